@@ -117,6 +117,18 @@ import Testing
     #expect(try reader() == 4)
   }
 
+  @Test func `a mistaken reload can be reverted although the original member is gone`() throws {
+    let members = try startHTTP()
+    members.reconfigure(try http(2), seed: 1)
+    #expect(run(loop) { members.history.choice.doubt == nil })
+    fakes[0].close()
+    members.reconfigure(try http(4), seed: 1)
+    #expect(run(loop) { members.history.decision.problem != nil })
+    members.reconfigure(try http(1), seed: 1)
+    #expect(serves(7))
+    #expect(try reader() == 2)
+  }
+
   @Test func `weights and the refresh interval apply at once`() throws {
     let members = try startHTTP()
     fakes[0].name = "renamed"

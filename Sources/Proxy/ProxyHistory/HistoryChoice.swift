@@ -89,9 +89,15 @@ package struct HistoryChoice<Site: Hashable> {
   }
 
   /// The operator has changed the configured sites. Call it before the lists are replaced.
-  package mutating func reconfigure(_ sites: Set<Site>) {
+  ///
+  /// - Parameter remembered: the cluster that these sites have led to before. It lets an operator revert a change even if the original
+  ///   members are gone.
+  package mutating func reconfigure(_ sites: Set<Site>, remembered: ClusterIdentity? = nil) {
     doubt = max(doubt ?? .edited, sites.isDisjoint(with: allSites) ? .replaced : .edited)
     (configured, provisional, candidate) = (sites, nil, nil)
+    if let remembered, followed?.conflicts(with: remembered) != true {
+      (followed, doubt) = (followed ?? remembered, .inherited)
+    }
   }
 
   package mutating func report(_ identity: ClusterIdentity, at site: Site) {
@@ -149,6 +155,8 @@ package struct HistoryChoice<Site: Hashable> {
   private mutating func leave(_ former: ClusterIdentity, at now: Instant) -> Change {
     (followed, doubt, provisional, candidate) = (nil, .replaced, nil, nil)
     _ = chooseFirst(at: now)
+    // Without a problem, connections to the former cluster would stay open until the choice is made.
+    if followed == nil { problem = problem ?? "the configuration no longer names \(former.name)" }
     return .moved(from: former)
   }
 

@@ -30,6 +30,8 @@ package final class SavedState {
   private let unwritten: Mailbox<(file: ClusterFile, content: Bytes)> = Mailbox()
   /// The last content for each path.
   private var written: [String: Bytes] = [:]
+  /// What this process has written to `history`.
+  private var lastIdentity: ClusterIdentity?
 
   /// Writes nothing.
   ///
@@ -62,14 +64,22 @@ package final class SavedState {
     }
   }
 
-  /// Begins an empty record after a reload. The record of the former source stays valid for that source.
-  func begin(_ source: ClusterSource) { (file, record, isInherited) = (file(of: source), Record(), false) }
+  /// Switches to another record after a reload. The record of the former source stays valid for that source.
+  func begin(_ source: ClusterSource) {
+    let own: ClusterFile = file(of: source)
+    // The writer may not have finished.
+    let json: JSONValue? = written[own.path].flatMap { try? JSONValue(parsing: $0) } ?? read(own)
+    (file, record, isInherited) = (own, json.map { Record(json: $0) } ?? Record(), false)
+  }
 
   /// They are written with the next change.
   func note(tokenPeers: [EndpointURL]) { record.tokenPeers = tokenPeers }
 
   func save(_ identity: ClusterIdentity, isVerified: Bool) {
-    guard written.isEmpty || record.identity != identity || record.isVerified != isVerified else { return }
+    guard
+      exchange(&lastIdentity, with: identity) != identity || record.identity != identity
+        || record.isVerified != isVerified
+    else { return }
     (record.identity, record.isVerified) = (identity, isVerified)
     write(identity.json.serialized(), to: historyFile)
   }

@@ -74,7 +74,7 @@ package final class UpstreamHistory {
   /// A reload has changed the addresses in the flags.
   func reconfigure(_ source: ClusterSource, _ sites: [EndpointURL]) {
     saved?.begin(source)
-    choice.reconfigure(Set(sites))
+    choice.reconfigure(Set(sites), remembered: saved?.record.identity)
   }
 
   /// See `HistoryChoice.vouchedFor`.
