@@ -28,9 +28,8 @@ package final class MirrorHost {
     case resumed
   }
   package var onWatchEvent: (WatchEvent) -> Void = { _ in }
-  private var wasClusterAway = false
-  private var wasFollowing: Bool = false
-  private var wasStalled: Bool = false
+  /// The mirror's state at the previous tick. Watches move when it changes.
+  private var previous: (isClusterAway: Bool, isFollowing: Bool, isStalled: Bool) = (false, false, false)
   /// Lasting problems that the log has named: the watch stream broke and no other one is open, and why members refuse the mirror's reads.
   private var logged: (isInterrupted: Bool, refusal: RPCStatus?) = (false, nil)
   private(set) var isClosed = false
@@ -148,7 +147,7 @@ package final class MirrorHost {
     reportHistory()
     rights.forgetAll()
     members.forgetLeader()
-    wasFollowing = false
+    previous.isFollowing = false
   }
 
   package func close() {
@@ -179,17 +178,17 @@ package final class MirrorHost {
     }
     performEffects()
     // Members serve the watches that require a leader while the mirror does not know of one.
-    if mirror.isClusterAway, !wasClusterAway, mirror.options.outageStaleness == .zero {
+    if mirror.isClusterAway, !previous.isClusterAway, mirror.options.outageStaleness == .zero {
       onWatchEvent(.lostLeader)
     }
-    wasClusterAway = mirror.isClusterAway
+    previous.isClusterAway = mirror.isClusterAway
     let isStalled = mirror.isStalled(now: loop.now)
-    if !exchange(&wasStalled, with: isStalled), isStalled {
+    if !exchange(&previous.isStalled, with: isStalled), isStalled {
       log(.warning, "the mirror's disk is slow or full; members serve its clients until it has caught up")
       onWatchEvent(.stoppedServing)
     }
     let isFollowing: Bool = mirror.state == .following && !mirror.isClusterAway && !isStalled
-    if !exchange(&wasFollowing, with: isFollowing), isFollowing { onWatchEvent(.resumed) }
+    if !exchange(&previous.isFollowing, with: isFollowing), isFollowing { onWatchEvent(.resumed) }
   }
 
   /// Call it at the end of each turn of the loop.
@@ -232,7 +231,7 @@ package final class MirrorHost {
       guard stream?.number == number else { return }
       stream?.rpc?.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
     case .endWatchers:
-      wasFollowing = false
+      previous.isFollowing = false
       onWatchEvent(.stoppedServing)
     case .historyChanged(let reason): members.history.reset(because: reason)
     case .stopped(let bytes):

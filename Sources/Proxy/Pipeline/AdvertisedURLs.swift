@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdHTTP
+import EtcdUpstream
 
 /// Where clients reach a proxy.
 package struct AdvertisedURLs {
@@ -20,7 +21,7 @@ package struct AdvertisedURLs {
       return [url.text]
     }
     return listening.map {
-      ["", "0.0.0.0", "::"].contains($0.host)
+      $0.isWildcard
         ? EndpointURL(scheme: $0.scheme, host: hostName(), port: $0.port).text : $0.text
     }
   }

@@ -75,5 +75,5 @@ extension EndpointURL {
   }
 
   private var isLoopback: Bool { ["localhost", "127.0.0.1", "::1"].contains(host) }
-  private var isWildcard: Bool { ["", "0.0.0.0", "::"].contains(host) }
+  package var isWildcard: Bool { ["", "0.0.0.0", "::"].contains(host) }
 }
