@@ -77,6 +77,14 @@ final class GatewayEndpoints {
     log(.info, "endpoints changed", LogField("endpoints", .texts(choice.endpoints.map(\.name))))
   }
 
+  /// Installs the list from a reloaded file. If it has no endpoint in common with the old one, and the old cluster was never identified,
+  /// the open connections may lead to another cluster, so they are closed.
+  func reload(_ endpoints: [Endpoint]) {
+    let isUnrelated = history.followed == nil && !endpoints.contains { choice.contains($0.name) }
+    replace(endpoints)
+    if isUnrelated { for name in exchange(&removed, with: []) { onAbandon(name) } }
+  }
+
   func stop() {
     retryTimer = nil
     outageTimer = nil
@@ -141,8 +149,8 @@ final class GatewayEndpoints {
     case .unreachable: choice.missed(name)
     case .silent:
       choice.missed(name)
-      // An endpoint that has never answered a probe may just speak another protocol.
-      if identities[name] != nil { review(name, isFit: false) }
+      // If no endpoint has ever answered a probe, they may just speak another protocol.
+      if !identities.isEmpty { review(name, isFit: false) }
     case .role(let role, _, let isFit):
       defer { review(name, isFit: isFit) }
       guard choice.found(role, at: name) else { return }
@@ -205,7 +213,7 @@ final class GatewayEndpoints {
       switch findings[endpoint.name] {
       case .role(_, _, isFit: true)?: return done(true)
       case .role?, .unreachable?: continue
-      case .silent? where identities[endpoint.name] != nil: continue
+      case .silent? where !identities.isEmpty: continue
       case .silent?, .unknown?, nil: unprobed.append(endpoint)
       }
     }
