@@ -83,6 +83,19 @@ int cshim_memory_file(const char *name);
 /// Starts a program of the PATH without this process's descriptors and signal settings. `output` reads its standard output and does
 /// not block. It gets a process group of its own and no input, unless it `has_terminal`. Returns 0, or the number of the error.
 int cshim_spawn(char *const *arguments, int has_terminal, int shows_errors, pid_t *child, int *output);
+/// The general form. The child gets `descriptors[i]` as its number i, and /dev/null in place of -1. With `holds_signals`, it starts with
+/// SIGHUP and SIGUSR2 blocked.
+int cshim_spawn_with(char *const *arguments, char *const *environment, const int *descriptors, int count, int has_own_group,
+                     int holds_signals, pid_t *child);
+/// Makes the kernel kill this process when its parent exits. An exec of the parent does not count.
+void cshim_die_with_parent(void);
+
+/// The kernel's limit for one message.
+#define CSHIM_MOST_DESCRIPTORS 253
+/// Sends a message with descriptors over a Unix socket. Returns 0, or the number of the error.
+int cshim_send_descriptors(int socket, const void *bytes, size_t length, const int *descriptors, int count);
+/// Receives such a message without blocking, and returns its length as recv(2) does. The descriptors are close-on-exec.
+ssize_t cshim_receive_descriptors(int socket, void *bytes, size_t capacity, int *descriptors, int *count);
 
 /// The files of the console, which are part of the program: their names, media types and bytes.
 struct cshim_file { const char *name; const char *type; const uint8_t *bytes; size_t count; };
