@@ -48,7 +48,7 @@ let awaited: Set<String> = ["Base", "Wire", "Server"]
 /// Reads and writes of keys do not pass these modules, so they are optimised for size.
 let cold: Set<String> = [
   "Config", "Diagnosis", "Console", "Fetch", "Discovery", "Bootstrap", "MemberPages", "CLI", "OfflineCommands",
-  "V2Commands", "V3Commands", "Join", "JoinHost",
+  "V2Commands", "V3Commands", "Join", "JoinHost", "Lifecycle",
 ]
 
 func module(_ name: String, _ path: String, uses: [String] = [], exclude: [String] = []) -> Target {
@@ -130,6 +130,8 @@ let package = Package(
         "CShim",
       ]),
     module("Transport", "Common/Transport", uses: ["Base", "Platform", "Config", "Event", "TLS", "HTTP"]),
+    module(
+      "Lifecycle", "Common/Lifecycle", uses: ["Base", "Platform", "Config", "Event", "Telemetry", "CShim"]),
     module("Fetch", "Common/Fetch", uses: ["Base", "CLibcurl"]),
     module(
       "Discovery", "Discovery",
@@ -200,7 +202,7 @@ let package = Package(
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Discovery", "Raft", "Storage", "StateMachine", "Recovery", "Replica", "Backup", "Monitoring",
-        "Interfaces", "Peers", "Bootstrap", "Join",
+        "Interfaces", "Peers", "Bootstrap", "Join", "Lifecycle",
       ]),
     module(
       "Server", "Member/Server",
@@ -208,7 +210,7 @@ let package = Package(
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Discovery", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Backup",
         "Monitoring",
-        "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "Recovery", "JoinHost", "CShim",
+        "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "Recovery", "JoinHost", "Lifecycle", "CShim",
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
     module("ProxyHistory", "Proxy/ProxyHistory", uses: ["Base"]),
@@ -219,13 +221,15 @@ let package = Package(
         "Telemetry", "ProxyHistory", "CShim",
       ]),
     module("Policy", "Proxy/Policy", uses: ["Base", "Wire", "Config", "TLS", "HTTP"]),
-    module("Downstream", "Proxy/Downstream", uses: ["Base", "Event", "HTTP", "Telemetry", "Transport"]),
+    module(
+      "Downstream", "Proxy/Downstream",
+      uses: ["Base", "Platform", "Config", "Event", "HTTP", "Telemetry", "Transport", "Lifecycle"]),
     module(
       "TCPGateway", "Proxy/TCPGateway",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery",
         "Upstream",
-        "ProxyHistory", "Downstream",
+        "ProxyHistory", "Downstream", "Lifecycle",
       ]),
     module(
       "Forwarding", "Proxy/Forwarding",
@@ -262,13 +266,13 @@ let package = Package(
       "ProxyServer", "Proxy/ProxyServer",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Mirror",
-        "Upstream", "Downstream", "Forwarding", "Pipeline",
+        "Upstream", "Downstream", "Forwarding", "Pipeline", "Lifecycle",
       ]),
     program(
       "etcd", "Member/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
-        "JoinHost", "TCPGateway", "ProxyServer",
+        "JoinHost", "TCPGateway", "ProxyServer", "Lifecycle",
       ]),
     module(
       "CLI", "Member/Tools/CLI",

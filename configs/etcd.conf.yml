@@ -403,6 +403,14 @@ proxy-write-timeout: 5000
 # which watches require.
 proxy-read-timeout: 0
 
+# Maximum time that open requests and connections get to finish when the proxy stops or is
+# upgraded. Not in Go etcd.
+proxy-drain-timeout: 5000000000
+
+# Time between SIGTERM and the start of the drain. The proxy keeps serving but fails /readyz, so
+# that a load balancer moves away first. Not in Go etcd.
+proxy-drain-delay: 0
+
 # Load-balancing weights by member client address, such as 10.0.0.1:2379=5. Members that are not
 # listed have weight 1. Not in Go etcd.
 proxy-endpoint-weights: []

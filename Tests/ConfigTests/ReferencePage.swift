@@ -49,7 +49,7 @@ extension ProxyCommand {
   /// The command's section of `docs/flags.md`.
   var page: String {
     var out =
-      "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables or a configuration file.\n\n"
+      "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables. Its [configuration file](reload.md#use-a-configuration-file) has the flag names as keys.\n\n"
     out += "| Flag | Default | Description |\n|---|---|---|\n"
     for flag in flags {
       out +=

@@ -55,7 +55,7 @@ final class GRPCProxies {
     let command = try GRPCProxyCommand(loop, settings, seed: 1, log: .silent)
     commands.append(command)
     serve(flush: loop.onTurnEnd ?? {})
-    command.start()
+    command.prepare { _ in command.start() }
     clients.append(try Client(loop, ClientSettings(endpoints: [address])))
     return clients[clients.count - 1]
   }

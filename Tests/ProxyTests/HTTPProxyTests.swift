@@ -50,7 +50,10 @@ import Testing
         flushProxy?()
         for member in members { member.flush() }
       }
-      proxy.start { [unowned self] in isListening = true }
+      proxy.prepare { [unowned self] failure in
+        proxy.start()
+        isListening = failure == nil
+      }
       #expect(run(loop) { isListening })
     }
 

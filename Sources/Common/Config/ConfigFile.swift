@@ -8,6 +8,8 @@ import EtcdBase
 struct ConfigFile {
   private(set) var settings = Settings.defaults
   private(set) var notes: [ConfigNote] = []
+  /// Known before the key `proxy` is stored, which is one of the last.
+  private var isProxy: Bool = false
 
   private typealias Pair = (key: String, value: JSONValue)
   /// The keys that hold a map.
@@ -33,7 +35,12 @@ struct ConfigFile {
       return pair.key.lowercased() != later && keys.contains(later)
     }
     let isProxyKey = { (pair: Pair) in MemberFlag.named(pair.key.lowercased())?.file == .proxy }
-    let joins = pairs.contains { $0.key.lowercased() == "join" && $0.value.string?.isEmpty == false }
+    let joins = pairs.contains {
+      $0.key.lowercased() == "join" && ![.null, .string(""), .array([])].contains($0.value)
+    }
+    isProxy = pairs.contains {
+      $0.key.lowercased() == "proxy" && [.bool(true), .string("on"), .string("readonly")].contains($0.value)
+    }
     for pair in pairs where !isProxyKey(pair) {
       do throws(ConfigFailure) { try read(pair) } catch {
         guard !joins, JoinSettings.memberFlags.contains(pair.key.lowercased()) else { throw error }
@@ -137,6 +144,11 @@ struct ConfigFile {
       try storeList(items, in: flag, field)
       settings.origins[flag.name] = .file(key: path)
       return
+    case ("string", .array(let items)) where flag.name == "join":
+      guard let list = flag.flag.text(ofList: items) else {
+        throw .verifying("join: each item must be one peer URL")
+      }
+      text = list
     // A text in 3.4, a list since 3.5.
     case ("[]string", .string(let word)) where flag.file.tlsKey != nil: text = word
     case ("string", .number(let number)) where flag.file == .proxy: text = number
@@ -150,10 +162,25 @@ struct ConfigFile {
     case (_, .number(let number)):
       if flag.name == "backup-retention" { settings.backup.isRetentionPlain = true }
       guard Self.fits(number, goType) else { throw Self.mismatch("number \(number)", field + goType) }
+      if goType == "time.Duration" { try checkUnit(of: number, flag, path: path) }
       text = goType == "time.Duration" ? number + "ns" : number
     default: throw Self.mismatch(value.typeName, field + goType)
     }
     try store(text, in: flag, path: path)
+  }
+
+  /// A duration without a unit counts nanoseconds, as in Go etcd, so a small number is almost certainly a mistake. It is an error unless
+  /// a release has accepted it.
+  private mutating func checkUnit(of number: String, _ flag: MemberFlag, path: String) throws(ConfigFailure) {
+    guard let count = Int64(number), (1..<TimeSpan.milliseconds(1).nanoseconds).contains(count) else { return }
+    let text =
+      "\(path): \(number) has no unit, so it means nanoseconds. Add a unit, as in \(number)s or \(number)ms"
+    switch flag.name {
+    case "join-replace-after" where !isProxy, "proxy-drain-timeout", "proxy-drain-delay": throw .verifying(text)
+    // `BackupSettings` explains what it would delete.
+    case "backup-retention": break
+    default: warn(text)
+    }
   }
 
   /// Converts a time with a unit into the form that the flag has on the command line.

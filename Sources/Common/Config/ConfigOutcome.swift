@@ -11,7 +11,7 @@ package enum ConfigOutcome: Sendable {
   /// `etcd discovery-token`.
   case token(DiscoveryTokenSettings)
   /// `--check-config`: print this text, then every reason why a start with these settings would fail, and end.
-  case check(Settings, standardOutput: String, standardError: String)
+  case check(any ProgramSettings, standardOutput: String, standardError: String)
   /// Print and end. Exit codes as etcd 3.4: 0 done, 1 refused, 2 unknown flag or bad value.
   case exit(code: Int32, standardOutput: String, standardError: String)
 }

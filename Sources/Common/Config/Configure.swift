@@ -4,18 +4,22 @@ import EtcdBase
 ///
 /// As etcd 3.4: etcdmain/config.go and embed/config.go. Reads nothing but `input`.
 package func configure(_ input: ConfigInput) -> ConfigOutcome {
+  var reader = ConfigReader(input: input)
+  return configure(input, &reader)
+}
+
+func configure(_ input: ConfigInput, _ reader: inout ConfigReader) -> ConfigOutcome {
   let words = input.arguments.map { Argument($0) }
   switch input.arguments.first {
   case GatewaySettings.command.name:
-    return GatewaySettings.command.outcome(words.dropFirst()) { .gateway($0) }
+    return GatewaySettings.command.outcome(words.dropFirst(), input) { .gateway($0) }
   case GRPCProxySettings.command.name:
-    return GRPCProxySettings.command.outcome(words.dropFirst()) { .grpcProxy($0) }
+    return GRPCProxySettings.command.outcome(words.dropFirst(), input) { .grpcProxy($0) }
   case "discovery-token": return DiscoveryTokenSettings.outcome(words.dropFirst())
   // For packages: the manual page.
   case "__manual": return .exit(code: 0, standardOutput: ManualPage.text, standardError: "")
   default: break
   }
-  var reader = ConfigReader(input: input)
   return reader.outcome(words)
 }
 
@@ -28,6 +32,8 @@ struct ConfigReader {
   var given: [String] = []
   /// The log settings are valid, so failures can use the configured log format.
   var isLogChecked = false
+  /// Why the settings were refused.
+  var failure: ConfigFailure?
 
   mutating func outcome(_ words: [Argument]) -> ConfigOutcome {
     let operands: [Argument]
@@ -59,7 +65,8 @@ struct ConfigReader {
   /// The notes as lines of the plain log, the only format available while arguments are parsed.
   private var plainNotes: String { notes.map { $0.line(.capnslog, at: input.now) }.joined() }
 
-  private func refusal(_ failure: ConfigFailure) -> ConfigOutcome {
+  private mutating func refusal(_ failure: ConfigFailure) -> ConfigOutcome {
+    self.failure = failure
     let format = isLogChecked ? settings.logFormat : .capnslog
     let text = notes.map { $0.line(format, at: input.now) }.joined() + failure.lines(format, at: input.now)
     return .exit(code: failure == unknownLevel ? 2 : 1, standardOutput: "", standardError: text)

@@ -81,10 +81,13 @@ enum Help {
     for flag in MemberFlag.all
     where flag.group != .ignored && flag.name != "version" && flag.name != "check-config" {
       if case .alias = flag.support { continue }
-      out +=
-        "\(flag.name) = \(goQuoted(flag.flag.text(of: settings)))  # \(settings.origin(of: flag.name).text)\n"
+      out += setting(flag.name, flag.flag.text(of: settings), settings.origin(of: flag.name))
     }
     return out
+  }
+
+  static func setting(_ name: String, _ value: String, _ origin: SettingOrigin) -> String {
+    "\(name) = \(goQuoted(value))  # \(origin.text)\n"
   }
 
   /// Lines of at most `width` characters, broken at blanks.

@@ -26,10 +26,11 @@ enum ManualPage {
     GRPCProxySettings.command.describe(in: &page)
     page.section("SIGNALS")
     page.entry("SIGTERM, SIGINT", "", "Transfer leadership, finish in-flight requests, and exit.")
-    page.entry("SIGHUP", "", "Reopen the log files.")
+    page.entry("SIGHUP", "", "Reopen the log files and reload the configuration file.")
     page.entry(
       "SIGUSR2", "",
-      "Re-execute the installed binary with the same arguments, without refusing connections.")
+      "Check the configuration with the installed binary, then execute that binary with the same arguments, without refusing connections."
+    )
     page.section("SEE ALSO")
     page.paragraph("etcdctl(1), etcdutl(1)")
     return page.text
@@ -40,7 +41,7 @@ extension ProxyCommand {
   /// Adds the command with its flags.
   func describe(in page: inout Roff) {
     page.section("etcd \(name) start".uppercased())
-    page.paragraph(purpose + " This command does not read environment variables or a configuration file.")
+    page.paragraph(purpose + " This command does not read environment variables.")
     for flag in flags { page.entry("--\(flag.name)", flag.defaultText, flag.help) }
   }
 }

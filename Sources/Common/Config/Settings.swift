@@ -181,6 +181,7 @@ package struct Settings: ClientPortOwner {
   package var proxyDialTimeout = TimeSpan.zero
   package var proxyWriteTimeout = TimeSpan.zero
   package var proxyReadTimeout = TimeSpan.zero
+  package var drain: DrainSettings = DrainSettings()
   /// `isReadOnly` follows from `proxy`.
   package var proxyFeatures = ProxyFeatures()
 
@@ -213,7 +214,7 @@ package struct Settings: ClientPortOwner {
   var reusesAddress = false
   /// The values of flags whose features are not built. They are kept to be compared with the defaults.
   var unbuilt: FlagValues = FlagValues([])
-  var configFile = ""
+  package var configFile = ""
   var printsVersion = false
   var checksOnly = false
 
@@ -233,15 +234,6 @@ extension Settings {
     for flag in MemberFlag.all { flag.flag.applyDefault(to: &settings) }
     return settings
   }()
-
-  /// Log settings of the gateway and the gRPC proxy: JSON lines on standard error, as in etcd 3.4.
-  package static func forProxyLog(debug: Bool) -> Settings {
-    var settings = Settings.defaults
-    settings.logger = LogFormat.zap.rawValue
-    settings.logOutputs = ["stderr"]
-    settings.debug = debug
-    return settings
-  }
 
   /// Election timeout in heartbeat ticks.
   package var electionTicks: Int { Int(electionTimeout.nanoseconds / heartbeatInterval.nanoseconds) }

@@ -35,7 +35,8 @@ extension ConfigReader {
     }
     try checkLeases()
     let features = settings.proxyFeatures
-    if let fault = features.preference.faultOfNames ?? features.fault(flagPrefix: "proxy-")
+    if let fault = features.preference.faultOfNames ?? features.fault(flagPrefix: "proxy-") ?? settings.drain
+      .fault(flagPrefix: "proxy-")
       ?? settings.clientPorts.fault ?? settings.backup.fault
     {
       throw .verifying(fault)

@@ -52,7 +52,10 @@ package func fileNames(inDirectory path: String) -> [String] {
 /// A datagram socket that is connected to a unix socket; nil if that fails. The caller closes it.
 ///
 /// - Parameter path: begins with a zero byte in the abstract name space.
-package func connectedDatagramSocket(to path: Bytes) -> Int32? {
+package func connectedDatagramSocket(to path: Bytes) -> Int32? { datagramSocket(path) { connect($0, $1, $2) } }
+
+/// - Parameter attach: `connect` or `bind`.
+func datagramSocket(_ path: Bytes, _ attach: (Int32, UnsafePointer<sockaddr>, socklen_t) -> Int32) -> Int32? {
   var address: sockaddr_un = sockaddr_un()
   guard path.count < MemoryLayout.size(ofValue: address.sun_path) else { return nil }
   address.sun_family = sa_family_t(AF_UNIX)
@@ -61,7 +64,7 @@ package func connectedDatagramSocket(to path: Bytes) -> Int32? {
   guard descriptor >= 0 else { return nil }
   let length: socklen_t = socklen_t(MemoryLayout<sa_family_t>.size + path.count)
   let result: Int32 = withUnsafePointer(to: &address) { pointer in
-    pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { connect(descriptor, $0, length) }
+    pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { attach(descriptor, $0, length) }
   }
   if result != 0 { close(descriptor) }
   return result == 0 ? descriptor : nil

@@ -85,7 +85,10 @@ package final class Listener {
       (descriptor, address) = (inherited, wanted)
     } else {
       ownsPath = true
-      (descriptor, address) = try Self.bindEveryFamily(wanted, reusesPort: reusesPort)
+      let former = ListeningSockets.overlapping(wanted, among: ListeningSockets.inherited)
+      (descriptor, address) = try Self.bind(wanted, beside: former, reusesPort: reusesPort, listens: true)
+      // The kernel prefers a specific address, so those sockets would keep getting the connections.
+      if wanted.isWildcard { for socket in former { Glibc.close(socket) } }
     }
     if descriptor >= 0 {
       if wanted.family != AF_UNIX { setTCPOptions(descriptor) }
@@ -101,15 +104,29 @@ package final class Listener {
   /// The reason why listening at `wanted` would fail now, or nil. Accepts no connection. Does not check unix sockets.
   package static func obstacle(to wanted: SocketAddress, reusesPort: Bool = false) -> EventError? {
     if case .unix = wanted.kind { return nil }
+    let own = ListeningSockets.all
+    if own.contains(where: { ListeningSockets.isBound($0, to: wanted) }) { return nil }
     do throws(EventError) {
-      Glibc.close(try bindEveryFamily(wanted, reusesPort: reusesPort, listens: false).0)
+      let former = ListeningSockets.overlapping(wanted, among: own)
+      Glibc.close(try bind(wanted, beside: former, reusesPort: reusesPort, listens: false).0)
       return nil
     } catch { return error }
   }
 
+  /// - Parameter former: sockets of the previous configuration that overlap with `wanted`, such as 0.0.0.0 with 127.0.0.1.
+  private static func bind(
+    _ wanted: SocketAddress, beside former: [Int32], reusesPort: Bool, listens: Bool
+  ) throws(EventError) -> (Int32, SocketAddress) {
+    let (descriptor, address) = try ListeningSockets.sharing(former) { () throws(EventError) in
+      try bindEveryFamily(wanted, reusesPort: reusesPort || !former.isEmpty, listens: listens)
+    }
+    if !reusesPort, !former.isEmpty { setOption(descriptor, SOL_SOCKET, SO_REUSEPORT, 0) }
+    return (descriptor, address)
+  }
+
   /// As in Go, `0.0.0.0` and `::` both mean all addresses, of IPv6 too where the system has it.
   private static func bindEveryFamily(
-    _ wanted: SocketAddress, reusesPort: Bool, listens: Bool = true
+    _ wanted: SocketAddress, reusesPort: Bool, listens: Bool
   ) throws(EventError) -> (Int32, SocketAddress) {
     guard wanted.isWildcard else { return try bind(wanted, reusesPort: reusesPort, listens: listens) }
     do throws(EventError) {

@@ -15,15 +15,14 @@ package enum ListeningSockets {
   /// it again, and could not bind the address while systemd holds it.
   package static func holdInherited() { held = [] }
 
-  /// Closes the held sockets, so that a process that is stopping queues no connections that it will never accept.
-  package static func releaseHeld() { for descriptor in held.take() ?? [] { close(descriptor) } }
+  /// Closes the held and kept sockets, so that a process that is stopping queues no connections that it will never accept.
+  package static func release() {
+    for descriptor in (held.take() ?? []).union(openDescriptors().filter(isKept)) { close(descriptor) }
+  }
 
   /// A socket from outside that is bound to this address; nil if there is none. The caller owns it.
   static func take(_ address: SocketAddress) -> Int32? {
-    let fits: (SocketAddress) -> Bool = {
-      $0 == address || $0.isWildcard && address.isWildcard && $0.port == address.port
-    }
-    guard let descriptor = inherited.first(where: { fits(self.address(of: $0)) }) else { return nil }
+    guard let descriptor = inherited.first(where: { isBound($0, to: address) }) else { return nil }
     _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
     _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
     guard held != nil, case let copy = fcntl(descriptor, F_DUPFD_CLOEXEC, first), copy >= 0 else {
@@ -36,29 +35,39 @@ package enum ListeningSockets {
   /// Closes the sockets from outside that no port uses. Their clients would wait for ever.
   package static func closeUnused() { for descriptor in inherited { close(descriptor) } }
 
+  /// Replaces `LISTEN_PID` for a child process, whose ID is not known before it starts.
+  package static let parentVariable: String = "LISTEN_PARENT_PID"
+
+  /// The process is a child that an upgrade has started, and shares its parent's sockets.
+  package static var areBorrowed: Bool { number(parentVariable) == getppid() }
+
   /// Those that no `Listener` has taken.
-  private static var inherited: [Int32] {
-    guard number("LISTEN_PID") == getpid(), let count = number("LISTEN_FDS"), count > 0 else { return [] }
+  static var inherited: [Int32] {
+    guard number("LISTEN_PID") == getpid() || areBorrowed, let count = number("LISTEN_FDS"), count > 0 else {
+      return []
+    }
     return (first..<(first + min(count, 1_000))).filter(isKept)
   }
 
   private static func number(_ name: String) -> Int32? { ProcessEnvironment[name].flatMap { Int32($0) } }
 
-  /// Keeps all listening sockets of the process open for its next version, also when their `Listener`s close.
-  package static func keep() {
-    for descriptor in openDescriptors() where isListening(descriptor) && held?.contains(descriptor) != true {
+  /// All listening sockets of the process. A held one appears twice.
+  package static var all: [Int32] { openDescriptors().filter(isListening) }
+
+  /// Keeps listening sockets open for the next version of the program, also when their `Listener`s close.
+  package static func keep(_ descriptors: [Int32] = all) {
+    for descriptor in descriptors where held?.contains(descriptor) != true {
       _ = fcntl(descriptor, F_DUPFD, first)
     }
   }
 
   /// True if the next version will have a socket with this address.
   static func isKept(_ address: SocketAddress) -> Bool {
-    openDescriptors().contains { isKept($0) && self.address(of: $0) == address }
+    areBorrowed || openDescriptors().contains { isKept($0) && self.address(of: $0) == address }
   }
 
-  /// Starts the program's present file in this process, with the same arguments. It gets the kept sockets and the `PipedFiles`.
-  /// Returns only if that fails, with the error.
-  package static func startNextVersion() -> Int32 {
+  /// Renumbers the kept sockets and names them in the environment. This overwrites other descriptors, so exec must follow.
+  package static func prepareExec() {
     let kept = openDescriptors().filter(isKept)
     let end = first + Int32(kept.count)
     // In two steps, because a kept socket may already have the number that another one is to get.
@@ -68,22 +77,41 @@ package enum ListeningSockets {
     for descriptor in openDescriptors() where descriptor >= end { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
     setenv("LISTEN_FDS", String(kept.count), 1)
     setenv("LISTEN_PID", String(getpid()), 1)
-    if let piped: Int32 = PipedFiles.export() {
-      _ = fcntl(piped, F_SETFD, 0)
-      setenv(PipedFiles.variable, String(piped), 1)
+  }
+
+  // MARK: A changed address
+
+  /// Those of `sockets` that have the port of `wanted`, where one of the two addresses is the wildcard.
+  static func overlapping(_ wanted: SocketAddress, among sockets: [Int32]) -> [Int32] {
+    sockets.filter {
+      let bound = address(of: $0)
+      return wanted.port != 0 && bound.port == wanted.port && bound.isWildcard != wanted.isWildcard
     }
-    let arguments: ExecList = execList(ProcessArguments.words)
-    guard let program = arguments[0] else { return ENOENT }
-    execvp(program, arguments)
-    return errno
+  }
+
+  /// Lets `bind` use the port of these sockets. The kernel allows overlapping addresses only while all sockets have SO_REUSEPORT.
+  static func sharing<Value>(_ sockets: [Int32], _ bind: () throws(EventError) -> Value) throws(EventError)
+    -> Value
+  {
+    let exclusive = sockets.filter { !isSet(SO_REUSEPORT, on: $0) }
+    for socket in exclusive { setOption(socket, SOL_SOCKET, SO_REUSEPORT, 1) }
+    defer { for socket in exclusive { setOption(socket, SOL_SOCKET, SO_REUSEPORT, 0) } }
+    return try bind()
   }
 
   // MARK: The kernel's knowledge
 
-  private static func isListening(_ descriptor: Int32) -> Bool {
+  static func isBound(_ descriptor: Int32, to wanted: SocketAddress) -> Bool {
+    let bound = address(of: descriptor)
+    return bound == wanted || bound.isWildcard && wanted.isWildcard && bound.port == wanted.port
+  }
+
+  private static func isListening(_ descriptor: Int32) -> Bool { isSet(SO_ACCEPTCONN, on: descriptor) }
+
+  private static func isSet(_ option: Int32, on descriptor: Int32) -> Bool {
     var value: Int32 = 0
     var size = socklen_t(MemoryLayout<Int32>.size)
-    return getsockopt(descriptor, SOL_SOCKET, SO_ACCEPTCONN, &value, &size) == 0 && value != 0
+    return getsockopt(descriptor, SOL_SOCKET, option, &value, &size) == 0 && value != 0
   }
 
   /// A listening socket that exec does not close.
@@ -91,7 +119,7 @@ package enum ListeningSockets {
     isListening(descriptor) && fcntl(descriptor, F_GETFD) & FD_CLOEXEC == 0
   }
 
-  private static func address(of descriptor: Int32) -> SocketAddress {
+  static func address(of descriptor: Int32) -> SocketAddress {
     SocketAddress.reading { getsockname(descriptor, $0, $1) }.address
   }
 }

@@ -43,7 +43,7 @@ package final class Exchange: MessageStream {
 
   /// When the request's head was complete.
   package internal(set) var beganAt: Instant = Instant(nanoseconds: 0)
-  package internal(set) var report: ExchangeReport = ExchangeReport()
+  package var report: ExchangeReport = ExchangeReport()
   var memory: RequestMemory = RequestMemory()
 
   /// Fields added to the head of every reply, except a gRPC error.
@@ -263,8 +263,8 @@ extension Exchange {
 /// What the connection's owner learns of an exchange, for limits of clients and the access log. Kept only where
 /// `ServerConnection.reportsExchanges` is set.
 package struct ExchangeReport {
-  /// The owner admitted the request.
-  package internal(set) var isAdmitted: Bool = false
+  /// The request counts against the limits of its client.
+  package var isCounted: Bool = false
   /// The name of the authenticated user.
   package fileprivate(set) var user: String?
   /// The endpoint that answered a proxy.
@@ -273,7 +273,7 @@ package struct ExchangeReport {
   package internal(set) var bodyStart: Bytes = []
 
   fileprivate mutating func reset() {
-    (isAdmitted, user, upstream) = (false, nil, nil)
+    (isCounted, user, upstream) = (false, nil, nil)
     if !bodyStart.isEmpty { bodyStart.removeAll(keepingCapacity: true) }
   }
 }

@@ -306,8 +306,7 @@ extension ServerConnection {
   @inline(__always)
   func admits(_ exchange: Exchange) -> Bool {
     guard reportsExchanges, let owner else { return true }
-    exchange.report.isAdmitted = owner.admits(exchange)
-    return exchange.report.isAdmitted
+    return owner.admits(exchange)
   }
 
   @inline(__always)

@@ -13,10 +13,15 @@ package enum PipedFiles {
   /// The first line of the memory file. Each further line is a path and its content, both in base64.
   private static let head: Bytes = "piped files 1\n".bytes
   private static let contents: Mutex<[String: Bytes]> = Mutex([:])
+  /// Regular files as they were when an upgrade checked them. Each replaces only the first read, so a reload sees the file itself.
+  private static let pinned: Mutex<[String: Bytes]> = Mutex([:])
+  /// Begins the line of a pinned file. It is not base64, so earlier releases skip the line.
+  private static let pinMark: String = "!"
 
   /// Reads any file as `BlockingIO.read(file:limit:)` does. A regular file is read anew each time.
   package static func read(_ path: String, limit: Int) -> (bytes: Bytes, failure: String?) {
     if let known: Bytes = contents.withLock({ $0[path] }) { return (known, nil) }
+    if let checked = pinned.withLock({ $0.removeValue(forKey: path) }) { return (checked, nil) }
     var status: stat = stat()
     let isPiped: Bool = stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG
     let (bytes, failure) = BlockingIO.read(file: path, limit: limit)
@@ -26,8 +31,11 @@ package enum PipedFiles {
 
   /// Writes the contents to a new memory file, and returns its descriptor, which is close-on-exec. Nil if there is nothing to pass on,
   /// or if the file cannot be written.
-  package static func export() -> Int32? {
-    let lines: [String] = contents.withLock { $0.map { "\(Base64.encode($0.bytes)) \(Base64.encode($1))\n" } }
+  package static func export(pinning files: [String: Bytes] = [:]) -> Int32? {
+    func line(_ path: String, _ content: Bytes) -> String {
+      "\(Base64.encode(path.bytes)) \(Base64.encode(content))\n"
+    }
+    let lines: [String] = contents.withLock { $0 }.map(line) + files.map { pinMark + line($0, $1) }
     guard !lines.isEmpty, case let descriptor = cshim_memory_file("piped files"), descriptor >= 0 else {
       return nil
     }
@@ -46,10 +54,15 @@ package enum PipedFiles {
     defer { close(descriptor) }
     lseek(descriptor, off_t(head.count), SEEK_SET)
     for line in String(utf8: BlockingIO.read(from: descriptor).bytes).split(separator: "\n") {
-      guard let (path, content) = String(line).cut(at: " "), let path: Bytes = try? Base64.decode(path),
+      guard let (path, content) = String(line.trimmingPrefix(pinMark)).cut(at: " "),
+        let path: Bytes = try? Base64.decode(path),
         let content: Bytes = try? Base64.decode(content)
       else { continue }
-      contents.withLock { $0[String(utf8: path)] = content }
+      if line.hasPrefix(pinMark) {
+        pinned.withLock { $0[String(utf8: path)] = content }
+      } else {
+        contents.withLock { $0[String(utf8: path)] = content }
+      }
     }
   }
 }

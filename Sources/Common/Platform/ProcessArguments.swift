@@ -29,10 +29,19 @@ package enum ProcessArguments {
 /// Arguments or environment entries as exec takes them: C strings, followed by a null pointer.
 package typealias ExecList = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
 
-/// The list is never freed.
+/// Free the list with `freeExecList`, unless exec follows.
 package func execList(_ words: [Bytes]) -> ExecList {
   let list: ExecList = .allocate(capacity: words.count + 1)
   for (place, word) in words.enumerated() { list[place] = strdup(word.map { CChar(bitPattern: $0) } + [0]) }
   list[words.count] = nil
   return list
+}
+
+package func freeExecList(_ list: ExecList) {
+  var next = list
+  while let word = next.pointee {
+    free(word)
+    next += 1
+  }
+  list.deallocate()
 }

@@ -16,6 +16,7 @@ package final class Thread: @unchecked Sendable {
   /// - Parameter givesWay: where processors are short, other threads go first. This one still gets a fifth of the time.
   package init(name: String, givesWay: Bool = false, _ run: @escaping @Sendable () -> Void) {
     let body: Body = Body {
+      HeldSignals.hold()
       cshim_name_thread(name)
       // On Linux this is the calling thread alone.
       if givesWay { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, Thread.politeness) }

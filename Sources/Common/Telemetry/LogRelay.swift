@@ -48,8 +48,6 @@ package final class LogRelay: @unchecked Sendable {
   package func start() {
     if locked({ exchange(&isStarted, with: true) }) { return }
     _ = Thread(name: "etcd-log") { [writes] in
-      // During an upgrade, SIGHUP and SIGUSR2 have no handlers, and would kill the process if this thread received them.
-      ProgramSignals.hold()
       while let taken = writes.waitForAll() { for write in taken { write() } }
     }
   }

@@ -19,22 +19,40 @@ package final class DescriptorLogSink: LogSink {
     case journal(JournalSocket)
   }
 
-  package let format: LogFormat
-  /// `--log-format=console`.
-  private let isConsole: Bool
-  private let outputs: [Output]
-  private let packageLevels: PackageLogLevels
+  /// What a reload replaces as a whole.
+  private struct Setup {
+    let format: LogFormat
+    /// `--log-format=console`.
+    let isConsole: Bool
+    let outputs: [Output]
+    let packageLevels: PackageLogLevels
+  }
+
+  private let setup: Mutex<Setup>
   private let general: Atomic<Int>
-  /// The level was set for all packages at run time. It overrides the levels of single packages.
-  private let isOneForAll = Atomic(false)
+  /// No package has a level of its own, or a level that was set at run time overrides them.
+  private let isOneForAll: Atomic<Bool>
+
+  package var format: LogFormat { setup.withLock { $0.format } }
+  private var outputs: [Output] { setup.withLock { $0.outputs } }
 
   /// Opens the outputs of the settings. Appends to files, and creates them with mode 0644.
   package init(_ settings: Settings) throws(LogSinkFailure) {
-    format = settings.logFormat
-    isConsole = settings.logLineFormat == "console"
-    packageLevels = settings.packageLogLevels
+    setup = Mutex(
+      Setup(
+        format: settings.logFormat, isConsole: settings.logLineFormat == "console",
+        outputs: try Self.open(settings),
+        packageLevels: settings.packageLogLevels))
     general = Atomic(settings.logLevel.rawValue)
-    outputs = try Self.open(settings)
+    isOneForAll = Atomic(settings.logPackageLevels.isEmpty)
+  }
+
+  /// Continues with the outputs, format and levels of another sink.
+  package func adopt(_ other: DescriptorLogSink) {
+    let new = other.setup.withLock { $0 }
+    setup.withLock { $0 = new }
+    level = other.level
+    isOneForAll.store(other.isOneForAll.load(ordering: .relaxed), ordering: .relaxed)
   }
 
   /// The level of packages without a level of their own. May be changed while other threads write.
@@ -52,7 +70,7 @@ package final class DescriptorLogSink: LogSink {
   package func accepts(_ level: LogLevel, package: String) -> Bool {
     let general = self.level
     if isOneForAll.load(ordering: .relaxed) { return level >= general }
-    return level >= packageLevels.level(of: package, general: general)
+    return level >= setup.withLock { $0.packageLevels.level(of: package, general: general) }
   }
 
   package func write(_ level: LogLevel, package: String, message: String, fields: [LogField]) {
@@ -81,7 +99,7 @@ package final class DescriptorLogSink: LogSink {
   ) -> Bytes {
     var line = Bytes()
     line.reserveCapacity(128 + message.utf8.count)
-    if isConsole {
+    if setup.withLock({ $0.isConsole }) {
       LogFormat.appendConsole(
         to: &line, level, package: package, message: message, fields: fields, at: time)
     } else {
@@ -131,7 +149,10 @@ package final class DescriptorLogSink: LogSink {
     }
     if names.remove("default") != nil, outputs.isEmpty { names.insert("stderr") }
     for name in names.sorted() {
-      if let rotation = settings.logRotation, !["stderr", "stdout"].contains(name) {
+      // Only one process may rotate a file, so a bridge process leaves that to its parent.
+      if let rotation = settings.logRotation, !ListeningSockets.areBorrowed,
+        !["stderr", "stdout"].contains(name)
+      {
         outputs.append(.rotated(try RotatingLogFile(name, rotation)))
       } else {
         outputs.append(.lines(try LogOutput.named(name)))

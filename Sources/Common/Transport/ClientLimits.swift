@@ -31,8 +31,8 @@ package final class ClientLimits: @unchecked Sendable {
     }
   }
 
-  private let openRequests: Int
-  private let requestsPerSecond: Int
+  private var openRequests: Int
+  private var requestsPerSecond: Int
   /// Clients with connections, and those that had one within the last second.
   private var clients: [Key: Client] = [:]
   private var refusedCount = 0
@@ -43,6 +43,16 @@ package final class ClientLimits: @unchecked Sendable {
     openRequests = settings.maxOpenRequestsPerClient
     requestsPerSecond = settings.maxRequestsPerSecondPerClient
     if openRequests == 0, requestsPerSecond == 0 { return nil }
+  }
+
+  /// Open requests stay counted.
+  func update(_ settings: ClientPortSettings, at now: Instant) {
+    lock.withLock { _ in
+      let rate = settings.maxRequestsPerSecondPerClient
+      openRequests = settings.maxOpenRequestsPerClient
+      guard exchange(&requestsPerSecond, with: rate) != rate else { return }
+      for client in clients.values { client.bucket = TokenBucket(burst: rate, perSecond: rate, at: now) }
+    }
   }
 
   // MARK: Connections

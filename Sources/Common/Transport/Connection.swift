@@ -29,7 +29,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   package private(set) lazy var clientAddress =
     if case .unix = socket.peer.kind { "" } else { socket.peer.host }
   let port: Port
-  private let client: ConnectionClient
+  private var client: ConnectionClient
   /// The common name of the client's certificate; empty without one.
   var certificateName: String { server.certificateName ?? "" }
   /// Of sent bytes, while output waits.
@@ -59,6 +59,14 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   deinit {
     server.owner = nil
     socket.delegate = nil
+  }
+
+  /// The server's limits or its access log have changed.
+  func reconfigure() {
+    if !client.hasLimits {
+      client = owner.ports.client(at: socket.peer, certificateName: certificateName, on: port)
+    }
+    server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits
   }
 
   // MARK: Input

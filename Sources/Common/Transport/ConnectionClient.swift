@@ -26,8 +26,9 @@ struct ConnectionClient {
 
   /// Counts a request. Returns false, after a reply to it, if it is above the limits.
   func admits(_ exchange: Exchange, at now: Instant) -> Bool {
-    guard let (limits, client) = sender(of: exchange, now), let reason = limits.refusal(of: client, at: now)
-    else {
+    guard let (limits, client) = sender(of: exchange, now) else { return true }
+    guard let reason = limits.refusal(of: client, at: now) else {
+      exchange.report.isCounted = true
       return true
     }
     exchange.refuseForNow(reason)
@@ -35,7 +36,7 @@ struct ConnectionClient {
   }
 
   func ended(_ exchange: Exchange, at now: Instant) {
-    if exchange.report.isAdmitted, let (limits, client) = sender(of: exchange, now) { limits.ended(client) }
+    if exchange.report.isCounted, let (limits, client) = sender(of: exchange, now) { limits.ended(client) }
   }
 
   func leave(at now: Instant) { if let (limits, own) = counted { limits.left(own, at: now) } }

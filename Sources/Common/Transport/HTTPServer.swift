@@ -31,7 +31,7 @@ package final class HTTPServer {
   /// A connection that accepts no output for this long is closed. Set it before `listen`.
   package var stalledOutputTime = Limits.Connection.stalledOutputTime
   /// Called with each request when it is over, whatever its outcome, the client's address, and the common name of its certificate.
-  /// Set it before `start`.
+  /// Set it before `start` or `reconfigure`.
   package var onRequestEnd: ((Exchange, SocketAddress, _ certificateName: String) -> Void)?
   /// Called about once a second for each connection with requests since then, and at its end. The client is its address and, with a
   /// certificate, a space and the common name. Set it before `start`.
@@ -102,6 +102,15 @@ package final class HTTPServer {
     }
     standIn?.budget = bytes
     ports.start(standIn: standIn)
+  }
+
+  /// Applies the per-client limits and `onRequestEnd` to open connections too.
+  ///
+  /// - Parameter limits: those of another server in the process, as in `init`.
+  package func reconfigure(_ clients: ClientPortSettings, limits: ClientLimits? = nil) {
+    ports.clientLimits = limits ?? ports.clientLimits ?? ClientLimits(clients)
+    ports.clientLimits?.update(clients, at: loop.now)
+    for connection in connections { connection.reconfigure() }
   }
 
   /// The ports have started with their own handlers.

@@ -19,7 +19,7 @@ final class Ports {
   private let isPeerPort: Bool
   private let proxyProtocol: ProxyProtocolUse
   private let forwardedClient: ForwardedClient
-  let clientLimits: ClientLimits?
+  var clientLimits: ClientLimits?
   private let checksClientAddress: Bool
   /// Nil unless clients with a certificate must connect from an address that it names.
   private(set) lazy var names: ClientNameCache? = checksClientAddress ? ClientNameCache(loop) : nil

@@ -1,20 +1,26 @@
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
+import EtcdLifecycle
 import EtcdPeers
+import EtcdPlatform
 import EtcdStorage
 import EtcdTelemetry
 import EtcdTransport
 import Glibc
 
-/// Runs a proxy with these settings. `companion` is called with its loop before it starts.
-package typealias ProxyRunner = (Settings, _ companion: (EventLoop) throws -> Void) -> ProgramEnd
+/// Runs a proxy with these settings. `companion` is called with its loop before it starts, and with a function that drains it.
+package typealias ProxyRunner = (
+  Settings, _ companion: @escaping (EventLoop, _ restart: @escaping () -> Void) throws -> Void
+) -> ProgramEnd
 
 /// It lives until the process exits or executes the next stage. Only the main thread uses it.
 private nonisolated(unsafe) var lobby: Lobby?
 
 /// Runs the lobby until the process is to end or to change its stage. Returns nil at once if it should run as a member.
-package func runLobby(_ settings: Settings, log: Log, runProxy: ProxyRunner) -> ProgramEnd? {
+package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, log: Log, runProxy: ProxyRunner)
+  -> ProgramEnd?
+{
   guard let target = settings.join.target else { return nil }
   let files = JoinFiles(SystemDisk(), settings.directory)
   if JoinStage.current == .member, files.hasData || files.assignment != nil { return nil }
@@ -33,20 +39,19 @@ package func runLobby(_ settings: Settings, log: Log, runProxy: ProxyRunner) -> 
   }
   let log = log.named("join")
   var outcome: Result<JoinStage, any Error>?
-  func open(_ loop: EventLoop) throws {
+  func open(_ loop: EventLoop, restart: @escaping () -> Void) throws {
     lobby = try Lobby(settings, target, loop, log: log) {
       outcome = $0
-      // A proxy drains its clients as it does for an upgrade.
-      if JoinStage.current == .proxy { return _ = kill(getpid(), SIGUSR2) }
-      ListeningSockets.keep()
-      loop.stop()
+      restart()
     }
   }
   do {
     if let obstacle = StartChecks.obstacle(toWritingIn: settings.directory.path), !files.hasData {
       throw JoinFailure(obstacle)
     }
-    let end = JoinStage.current == .proxy ? runProxy(settings.ofStandbyProxy, open) : try runAlone(log, open)
+    let end =
+      JoinStage.current == .proxy
+      ? runProxy(settings.ofStandbyProxy, open) : try runAlone(configuration, log, open)
     return [.code(0), .upgrade].contains(end) ? try outcome?.get().enter() ?? end : end
   } catch {
     log.markFailedStart()
@@ -55,18 +60,24 @@ package func runLobby(_ settings: Settings, log: Log, runProxy: ProxyRunner) -> 
   }
 }
 
-private func runAlone(_ log: Log, _ open: (EventLoop) throws -> Void) throws -> ProgramEnd {
+private func runAlone(
+  _ configuration: LiveConfiguration, _ log: Log, _ open: (EventLoop, @escaping () -> Void) throws -> Void
+) throws -> ProgramEnd {
   signal(SIGPIPE, SIG_IGN)
   signal(SIGUSR1, SIG_IGN)
-  ProgramSignals.hold()
+  HeldSignals.hold()
   let loop = EventLoop()
-  try open(loop)
-  let signals = ProgramSignals(loop, nil, log) { name, _ in
+  try open(loop) {
+    ListeningSockets.keep()
+    loop.stop()
+  }
+  let signals = ProgramSignals(loop, configuration, log) { _, name in
     log(.notice, "received \(name) signal, shutting down...")
     loop.stop()
   }
+  signals.started()
   loop.run()
-  return signals.end
+  return signals.finish()
 }
 
 extension Settings {

@@ -7,7 +7,9 @@ import EtcdConfig
 import EtcdDiscovery
 import EtcdEvent
 import EtcdJoinHost
+import EtcdLifecycle
 import EtcdPeers
+import EtcdPlatform
 import EtcdRecovery
 import EtcdStorage
 import EtcdTelemetry
@@ -22,11 +24,13 @@ import Glibc
 /// Runs a member until it ends.
 ///
 /// - Parameter seed: a random number, for election timeouts and hashes.
-package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEnd {
+package func runMember(_ settings: Settings, _ configuration: LiveConfiguration, log: Log, seed: UInt64)
+  -> MemberEnd
+{
   signal(SIGPIPE, SIG_IGN)
   // As in Go programs: this signal has no use here and must not end the process.
   signal(SIGUSR1, SIG_IGN)
-  ProgramSignals.hold()
+  HeldSignals.hold()
   let restartReason: Restart.Reason? = Restart.takeReason()
   let loop = EventLoop()
   let main = log.named("etcdmain")
@@ -96,7 +100,9 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     logFailedStart(error, settings, main)
     return .ended(.code(1))
   }
-  let signals = ProgramSignals(loop, accessLog, main) { signal, _ in member.exitGracefully(signal: signal) }
+  let signals = ProgramSignals(
+    loop, configuration, main, reopenLogs: { accessLog?.reopen() }, stop: { member.exitGracefully(signal: $1) })
+  signals.started()
   Restart.unlessStopped()
   member.run(wake)
   accessLog?.close()
@@ -108,7 +114,8 @@ package func runMember(_ settings: Settings, log: Log, seed: UInt64) -> MemberEn
     main(.critical, "\(damage.reason). The next start repairs this member")
   }
   if member.exit == .failure || member.exit == .damaged { return .ended(.code(1)) }
-  return .ended(member.nextStage?.enter() ?? signals.end)
+  let end = signals.finish()
+  return .ended(member.nextStage?.enter() ?? end)
 }
 
 /// A damaged page of the mapped store can cause a crash, and so can a bug. The start has verified the store, which tells the two apart.

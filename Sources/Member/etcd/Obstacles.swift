@@ -1,31 +1,75 @@
+import EtcdBase
 import EtcdConfig
+import EtcdEvent
 import EtcdProxyServer
 import EtcdServer
 import EtcdStorage
+import EtcdTCPGateway
 import EtcdTransport
 
-/// Prints on standard error every reason why a start with these settings would fail. Returns true if there is one.
-func reportObstacles(_ settings: Settings) -> Bool {
-  var found: [String] = []
-  let directory = DataDirectory(
-    settings.dataDirectory, wal: settings.walDirectory, isWitness: settings.isWitness)
-  var use = DataDirectory.Use.nothing
-  do throws(DataDirectoryError) { use = try directory.use(SystemDisk()) } catch { found.append("\(error)") }
-  let isProxy = use == .proxy || use == .nothing && settings.proxy != "off"
-  found += isProxy ? obstaclesToProxy(settings) : obstaclesToMember(settings)
-  let accessLog = settings.clientPorts.accessLog
-  found += (settings.logOutputs + (accessLog.isEmpty ? [] : [accessLog])).compactMap(
-    StartChecks.obstacle(toLoggingTo:))
-  if StartChecks.isLocked(anyOf: [directory.member, directory.snap + "/db"]) {
-    complain("note: a member is running on \(directory.path), so its ports were not checked")
-  } else {
-    let urls =
-      settings.listenClientURLs + settings.listenClientHTTPURLs + settings.listenMetricsURLs
-      + (isProxy ? [] : settings.listenPeerURLs)
-    found += Set(
-      urls.compactMap { StartChecks.obstacle(toListeningAt: $0, reusesPort: settings.reusesPort) }
-    ).sorted()
+/// Every reason why a start with some settings would fail. `--check-config`, a reload and an upgrade all use it.
+struct Obstacles {
+  private(set) var found: [String] = []
+  /// Warnings, and what could not be checked.
+  private(set) var remarks: [String] = []
+
+  private let command: String
+  /// The process has the ports of the running server, so any other user of a port is a conflict.
+  private let holdsPorts: Bool = !ListeningSockets.all.isEmpty
+
+  init(to settings: any ProgramSettings) {
+    command = type(of: settings).commandName
+    warn(settings.warnings)
+    do {
+      switch settings {
+      case let settings as Settings: check(settings)
+      case let settings as GRPCProxySettings:
+        check(CertificateUses(settings), logs: [settings.clientPorts.accessLog])
+        check(ports: try checkGRPCProxy(settings), isProxy: true)
+      case let settings as GatewaySettings:
+        check(CertificateUses(settings), logs: [])
+        check(ports: try checkGateway(settings), isProxy: true)
+      default: broken("etcd \(command) has no checks")
+      }
+    } catch { found.append("\(error)") }
   }
-  for problem in found { complain("a start would be refused: \(problem)") }
-  return !found.isEmpty
+
+  private mutating func check(_ settings: Settings) {
+    let directory = DataDirectory(
+      settings.dataDirectory, wal: settings.walDirectory, isWitness: settings.isWitness)
+    var role = Role(settings, use: .nothing)
+    do { role = try Role(settings) } catch { found.append("\(error)") }
+    warn(role.warning.map { [$0] } ?? [])
+    found += role.isProxy ? obstaclesToProxy(settings) : obstaclesToMember(settings)
+    check(
+      role.isProxy ? CertificateUses(proxy: settings) : CertificateUses(member: settings),
+      logs: settings.logOutputs + [settings.clientPorts.accessLog])
+    if !holdsPorts, StartChecks.isLocked(anyOf: [directory.member, directory.snap + "/db"]) {
+      return remarks.append("note: a member is running on \(directory.path), so its ports were not checked")
+    }
+    let urls = settings.listenClientURLs + settings.listenClientHTTPURLs + settings.listenMetricsURLs
+    check(
+      ports: urls + (role.isProxy ? [] : settings.listenPeerURLs), isProxy: role.isProxy,
+      reusesPort: settings.reusesPort)
+  }
+
+  private mutating func warn(_ warnings: [String]) { remarks += warnings.map { "warning: \($0)" } }
+
+  private mutating func check(_ certificates: CertificateUses, logs: [String]) {
+    warn(certificates.warnings)
+    found += certificates.problems + logs.filter { !$0.isEmpty }.compactMap(StartChecks.obstacle(toLoggingTo:))
+  }
+
+  private mutating func check(ports urls: [EndpointURL], isProxy: Bool, reusesPort: Bool = false) {
+    let problems = urls.compactMap { url in
+      StartChecks.obstacle(toListeningAt: url, reusesPort: reusesPort) { port in
+        guard isProxy, !holdsPorts, PortMarks.isSet(on: port, by: command) else { return false }
+        remarks.append(
+          "note: a proxy is running on port \(port); it could be reloaded or upgraded, but a second one could not start"
+        )
+        return true
+      }
+    }
+    found += Set(problems).sorted()
+  }
 }

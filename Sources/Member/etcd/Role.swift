@@ -1,46 +1,56 @@
 import EtcdBase
 import EtcdConfig
-import EtcdJoinHost
-import EtcdProxyServer
-import EtcdServer
 import EtcdStorage
-import EtcdTelemetry
 
-/// Runs a member or a proxy. The data directory decides; if it is empty, the flags do.
-/// As etcd 3.4: etcdmain/etcd.go, startEtcdOrProxyV2.
-func run(_ settings: Settings, _ log: Log, seed: UInt64) -> ProgramEnd {
-  // The member checks its directory again, and then logs the details.
+/// Whether `etcd` runs as a member or as the HTTP proxy. As in Go etcd, the data directory decides, and `--proxy` only if it is empty.
+struct Role {
   let use: DataDirectory.Use
-  do throws(DataDirectoryError) { use = try DataDirectory(settings.dataDirectory).use(SystemDisk()) } catch {
-    log.named("etcdmain").markFailedStart()
-    log.named("etcdmain")(.critical, "\(error)")
-    return .code(1)
-  }
-  switch use {
-  case .member, .proxy, .witness:
-    if !settings.join.isOn { announceUse(use, settings, log.named("etcdmain")) }
-    return use == .proxy && !settings.isWitness ? proxy() : member()
-  case .nothing: return settings.proxy == "off" ? member() : proxy()
+  let isProxy: Bool
+  /// Set if the directory overrides `--proxy`.
+  private(set) var warning: String?
+
+  static let proxyBecomesMember: String =
+    "the new configuration would turn this proxy into a member; check proxy and data-dir"
+
+  init(_ settings: Settings, use: DataDirectory.Use) {
+    self.use = use
+    isProxy = use == .proxy && !settings.isWitness || use == .nothing && settings.proxy != "off"
   }
 
-  func member() -> ProgramEnd {
-    if let end = runLobby(settings, log: log, runProxy: { runProxy($0, log: log, seed: seed, companion: $1) }) {
-      return end
+  /// Throws if the directory cannot be read, or would make a readonly proxy a writable member.
+  init(_ settings: Settings) throws {
+    self.init(settings, use: try DataDirectory(settings.dataDirectory).use(SystemDisk()))
+    let cause = "\(settings.dataDirectory) contains the data of a \(use.rawValue)"
+    let advice = "To run a proxy, give it a --data-dir of its own"
+    switch (settings.proxy, isProxy) {
+    case ("readonly", false): throw ConfigFailure.fatal("cannot start as --proxy readonly: \(cause). \(advice)")
+    case ("on", false): warning = "--proxy on is ignored and a member starts, because \(cause). \(advice)"
+    case ("off", true): warning = "--proxy is off, but a writable proxy starts, because \(cause)"
+    default: break
     }
-    return switch runMember(settings, log: log, seed: seed) {
-    case .ended(let end): end
-    case .clusterIsFull: proxy()
-    }
   }
 
-  func proxy() -> ProgramEnd { runProxy(settings, log: log, seed: seed) }
-}
-
-private func announceUse(_ use: DataDirectory.Use, _ settings: Settings, _ log: Log) {
-  let name = use.rawValue
-  log(
-    .notice, "the server is already initialized as \(name) before, starting as etcd \(name)...",
-    zap: ZapLine(
-      .info, "server has been already initialized", LogField("data-dir", settings.dataDirectory),
-      LogField("dir-type", name)))
+  /// Why a running server must not continue with the new settings, although they are valid. Unknown keys are ignored in a file, so one
+  /// misspelled key or a truncated file can have these effects.
+  static func conflict(running: any ProgramSettings, new: any ProgramSettings) -> String? {
+    guard let running = running as? Settings, let new = new as? Settings, let old = try? Role(running),
+      let next = try? Role(new)
+    else { return nil }
+    if old.isProxy, !next.isProxy { return proxyBecomesMember }
+    if running.proxy == "readonly", new.proxy == "off" {
+      return
+        "the key proxy is missing or off, which would make this readonly proxy writable; write \"proxy: on\" if that is intended"
+    }
+    guard !old.isProxy, old.use != .nothing else { return nil }
+    guard next.use != old.use else {
+      let wals = [running, new].map {
+        DataDirectory($0.dataDirectory, wal: $0.walDirectory, isWitness: $0.isWitness).wal
+      }
+      let isLost = WAL.exists(SystemDisk(), in: wals[0]) && !WAL.exists(SystemDisk(), in: wals[1])
+      return isLost
+        ? "the WAL of this member is in \(wals[0]), but the new configuration expects it in \(wals[1])" : nil
+    }
+    return
+      "the data of this member is in \(running.dataDirectory), but the new data-dir is \(new.dataDirectory)"
+  }
 }

@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdDiscovery
 import EtcdEvent
 import EtcdJoinHost
+import EtcdLifecycle
 import EtcdPlatform
 import EtcdProxyServer
 import EtcdTCPGateway
@@ -19,11 +20,11 @@ func complain(_ text: String) { write(text + "\n", to: 2) }
 /// Ends the process with an exit code, or by the signal that stopped the program, so that the parent process sees that
 /// signal. For an upgrade, the process goes on as the program's present version.
 func end(_ end: ProgramEnd) -> Never {
-  if end == .upgrade { ProgramSignals.hold() }
+  if end == .upgrade { HeldSignals.hold() }
   LogRelay.shared.flush()
   if end == .upgrade {
-    let error = ListeningSockets.startNextVersion()
-    complain("cannot start the program again: \(systemText(error))")
+    let error = InstalledProgram.execute()
+    complain("cannot start the program again: \(InstalledProgram.name): \(systemText(error))")
   }
   if case .signal(let number) = end {
     signal(number, SIG_DFL)
@@ -35,14 +36,23 @@ func end(_ end: ProgramEnd) -> Never {
   _exit(code)
 }
 
-/// The log of the gateway or the gRPC proxy.
-func proxyLog(_ name: String, debug: Bool) -> Log {
-  guard let log = try? openLog(.forProxyLog(debug: debug), notes: []) else { end(.code(1)) }
-  return log.named(name)
+/// Opens the log and runs a server until the process ends.
+func serve(
+  _ settings: any ProgramSettings, as name: String, notes: [ConfigNote] = [],
+  _ run: (LiveConfiguration, Log) -> ProgramEnd
+) -> Never {
+  let log: Log
+  do { log = try openLog(settings.logging, notes: notes).named(name) } catch {
+    complain(error.text)
+    exit(1)
+  }
+  for warning in settings.warnings { log(.warning, warning) }
+  let checks = ConfigurationChecks(obstacles: { Obstacles(to: $0).found }, conflict: Role.conflict)
+  end(run(LiveConfiguration(settings, checks, log: log), log))
 }
 
 prepareDescriptors()
-PipedFiles.adopt()
+ProgramSignals.prepareProcess()
 var randomNumbers = SystemRandomNumberGenerator()
 switch configure(.ofThisProcess()) {
 case .exit(let code, let output, let errors):
@@ -52,14 +62,17 @@ case .exit(let code, let output, let errors):
 case .check(let settings, let output, let errors):
   write(output, to: 1)
   write(errors, to: 2)
-  exit(reportObstacles(settings) ? 1 : 0)
+  let obstacles = Obstacles(to: settings)
+  for line in obstacles.remarks + obstacles.found.map({ "a start would be refused: \($0)" }) { complain(line) }
+  exit(obstacles.found.isEmpty ? 0 : 1)
 case .gateway(let settings):
-  end(
-    runGateway(settings, log: proxyLog("gateway", debug: false), seed: randomNumbers.next(), complain: complain)
-  )
+  serve(settings, as: "gateway") {
+    runGateway(settings, $0, log: $1, seed: randomNumbers.next(), complain: complain)
+  }
 case .grpcProxy(let settings):
-  let log = proxyLog("grpcproxy", debug: settings.debug)
-  end(runGRPCProxy(settings, log: log, seed: randomNumbers.next(), complain: complain))
+  serve(settings, as: "grpcproxy") {
+    runGRPCProxy(settings, $0, log: $1, seed: randomNumbers.next(), complain: complain)
+  }
 case .token(let settings):
   let token = hex16(randomNumbers.next()) + hex16(randomNumbers.next())
   do throws(DiscoveryFailure) {
@@ -70,13 +83,7 @@ case .token(let settings):
     exit(1)
   }
 case .run(let settings, let notes):
-  do throws(LogSinkFailure) {
-    end(
-      run(
-        settings, try openLog(settings, notes: JoinStage.current == nil ? notes : []),
-        seed: randomNumbers.next()))
-  } catch {
-    complain(error.text)
-    exit(1)
+  serve(settings, as: "etcdmain", notes: JoinStage.current == nil ? notes : []) {
+    run(settings, $0, $1, seed: randomNumbers.next())
   }
 }

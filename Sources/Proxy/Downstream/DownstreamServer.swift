@@ -7,7 +7,7 @@ import EtcdTransport
 package final class DownstreamServer {
   package let http: HTTPServer
   private unowned let loop: EventLoop
-  private var contexts: [ServerContext] = []
+  package private(set) var contexts: [ServerContext] = []
   private var ticker: Timer?
   private var drainTimer: Timer?
 
@@ -33,12 +33,11 @@ package final class DownstreamServer {
     http.start()
   }
 
-  /// Accepts no new connections, and calls `done` when the open ones have ended or `Limits.HTTPProxy.drainTime` is over.
+  /// Accepts no new connections, and calls `done` when the open ones have ended.
   package func drain(_ done: @escaping () -> Void) {
     http.drain()
-    let until = loop.now + Limits.HTTPProxy.drainTime
     drainTimer = Timer(loop, every: .milliseconds(20)) { [unowned self] in
-      guard http.connectionCount == 0 || loop.now >= until else { return }
+      guard http.connectionCount == 0 else { return }
       drainTimer = nil
       done()
     }

@@ -2,9 +2,10 @@ import EtcdBase
 import EtcdHTTP
 import EtcdTelemetry
 
-/// `/metrics`, and where the proxy has them `/health` and `/debug/pprof/`. Other requests get 404.
+/// `/metrics`, `/livez` and `/readyz`, and where the proxy has them `/health` and `/debug/pprof/`. Other requests get 404.
 package final class StatusPages: ExchangeHandler {
   private let metrics: MetricsPage
+  private let probes: ProbePages
   /// Calls back once, now or later, with true if the cluster can be reached. nil: the page is not served here.
   private let health: ((@escaping (Bool) -> Void) -> Void)?
   /// Why the proxy refuses members that answer; nil if it does not.
@@ -18,11 +19,12 @@ package final class StatusPages: ExchangeHandler {
   package var extendMetrics: ((Exchange, Bytes) -> Void)?
 
   package init(
-    _ metrics: MetricsPage, health: ((@escaping (Bool) -> Void) -> Void)? = nil,
+    _ metrics: MetricsPage, probes: ProbePages, health: ((@escaping (Bool) -> Void) -> Void)? = nil,
     problem: @escaping () -> String? = { nil }, mirrorAge: @escaping () -> UInt64? = { nil },
     profiles: Pages? = nil
   ) {
     self.metrics = metrics
+    self.probes = probes
     self.health = health
     self.problem = problem
     self.mirrorAge = mirrorAge
@@ -31,6 +33,7 @@ package final class StatusPages: ExchangeHandler {
 
   package func serves(_ exchange: Exchange) -> Bool {
     Self.isMetrics(exchange) || exchange.isPage(Self.ownMetricsPath) || servesProfile(exchange)
+      || ProbePages.serves(exchange)
       || health != nil && (exchange.isPage(Self.healthPath) || exchange.isPage(Self.ownHealthPath))
   }
 
@@ -39,6 +42,7 @@ package final class StatusPages: ExchangeHandler {
     if Self.isMetrics(exchange) || exchange.isPage(Self.ownMetricsPath) {
       return Self.sendMetrics(exchange, metrics)
     }
+    if ProbePages.serves(exchange) { return probes.serve(exchange) }
     if let health, exchange.isPage(Self.healthPath) || exchange.isPage(Self.ownHealthPath) {
       return sendHealth(exchange, health)
     }

@@ -11,14 +11,20 @@ package final class ClusterLink {
   /// For the proxy's own calls. It has no user.
   package let client: Client
   package let order: RevisionOrder
-  package let limits: MessageLimits
+  package var limits: MessageLimits { didSet { calls.settings.receiveBytes = limits.reply } }
+  private let calls: OwnCalls
   package let log: Log
 
-  package init(_ members: UpstreamMembers, ordersReads: Bool, limits: MessageLimits, seed: UInt64, log: Log) {
+  package init(
+    _ members: UpstreamMembers, staysConnected: Bool, ordersReads: Bool, limits: MessageLimits, seed: UInt64,
+    log: Log
+  ) {
     (self.members, self.limits, self.log) = (members, limits, log)
     var settings = ClientSettings(endpoints: [])
     (settings.seed, settings.receiveBytes) = (seed, limits.reply)
-    client = Client(OwnCalls(members, settings))
+    calls = OwnCalls(members, settings)
+    calls.waitsForConnection = staysConnected
+    client = Client(calls)
     order = RevisionOrder(isEnforced: ordersReads)
   }
 

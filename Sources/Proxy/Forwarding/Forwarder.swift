@@ -12,7 +12,7 @@ import EtcdWire
 package final class Forwarder: AnswerSource, ExchangeHandler {
   let members: UpstreamMembers
   let order: RevisionOrder
-  let limits: MessageLimits
+  package var limits: MessageLimits
   let headers: ForwardedHeaders
   /// The proxy keeps a connection to each member. Its gRPC calls wait for one, and fail as those of gRPC's own clients do.
   let staysConnected: Bool
@@ -109,6 +109,18 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   package func drain(_ done: @escaping () -> Void) {
     for request in requests where request.exchange.waitsForEvents { request.fail(503, "the proxy is stopping") }
     done()
+  }
+
+  /// Ends the open streams through which a client could still write. Other writes in progress finish.
+  package func endWritingStreams() {
+    for request in requests {
+      let exchange = request.exchange
+      let mayWrite =
+        request.head.map { $0.route.readOnlyVerdict != .pass } ?? (exchange.isGRPC || exchange.opensWebSocket)
+      if mayWrite, request.head == nil || exchange.waitsForEvents || exchange.opensWebSocket {
+        request.fail(503, "the proxy is now readonly")
+      }
+    }
   }
 
   package func appendMetrics(to text: inout MetricsText, clientCount: Int) {

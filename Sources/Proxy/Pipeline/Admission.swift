@@ -17,15 +17,15 @@ final class Admission {
   private let settings: PipelineSettings
   private let status: StatusPages
   private let log: Log
+  var isReadOnly: Bool
   private var refusedWrites: UInt64 = 0
   /// Since when no member with a leader has been in reach; nil while one is.
   private var leaderlessSince: Instant?
 
   init(_ members: UpstreamMembers, _ settings: PipelineSettings, _ status: StatusPages, log: Log) {
     (self.members, self.settings, self.status, self.log) = (members, settings, status, log)
+    isReadOnly = settings.features.isReadOnly
   }
-
-  private var isReadOnly: Bool { settings.features.isReadOnly }
 
   /// The rules that need only the headers. If this returns false, the request has been answered.
   func admits(_ exchange: Exchange, _ head: CallHead?, _ rules: NamespaceRules) -> Bool {
@@ -110,6 +110,9 @@ final class Admission {
     return ReadOnlyRules.isReading(page: exchange.target) || status.servesProfile(exchange)
   }
 
+  /// True for a write that was admitted before a reload made the proxy readonly.
+  func forbids(_ head: CallHead) -> Bool { isReadOnly && head.route.readOnlyVerdict == .refuse }
+
   /// The call may read or write, so its message decides.
   func inspects(_ head: CallHead) -> Bool { isReadOnly && head.route.readOnlyVerdict == .inspect }
 
@@ -127,7 +130,7 @@ final class Admission {
     return nil
   }
 
-  private static let readOnly: RPCStatus = RPCStatus(.permissionDenied, ReadOnlyRules.refusal)
+  static let readOnly: RPCStatus = RPCStatus(.permissionDenied, ReadOnlyRules.refusal)
 
   private func refuseWrite(_ exchange: Exchange) {
     refusedWrites += 1

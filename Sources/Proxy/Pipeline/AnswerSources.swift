@@ -30,8 +30,8 @@ package final class AnswerSources {
     memberList = ProxyMemberList(link, settings)
     link.members.history.onReset = { [unowned self] in dropState(.historyChanged) }
     guard features.handlesCalls else { return }
-    if features.mirror.isOn {
-      let host = try MirrorHost(features.mirror, directory: settings.mirrorDirectory, link, within: namespace)
+    if features.mirror.isOn, let directory = settings.mirrorDirectory {
+      let host = try MirrorHost(features.mirror, directory: directory, link, within: namespace)
       (mirrorHost, mirror) = (host, MirroredKV(host, link))
       // Mirrored prefixes are those of v3.
       if features.mirror.mirrorsAll, settings.forwardsPages, !features.isolatesNamespace {
@@ -51,6 +51,8 @@ package final class AnswerSources {
     authentication.onRefusal = { [unowned self] in dropState(.anonymousRefused($0)) }
     link.members.onConnected = { [unowned self] in memberConnected() }
   }
+
+  package var health: ClusterHealth { ClusterHealth(link: link, mirror: mirrorHost) }
 
   func answering(_ kind: CallRoute.Kind) -> [any AnswerSource] {
     let local: [(any AnswerSource)?] =
@@ -116,7 +118,12 @@ package final class AnswerSources {
   }
 
   /// Drains one source after the other.
-  package func drain(from index: Int = 0, _ done: @escaping () -> Void) {
+  package func drain(isHandover: Bool, _ done: @escaping () -> Void) {
+    memberList.staysRegistered = isHandover
+    drain(from: 0, done)
+  }
+
+  private func drain(from index: Int, _ done: @escaping () -> Void) {
     index < all.count ? all[index].drain { self.drain(from: index + 1, done) } : done()
   }
 

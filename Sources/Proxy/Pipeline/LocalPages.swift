@@ -21,7 +21,7 @@ package final class LocalPages {
   /// The proxy has the page itself, so that it can say that no member answers.
   private let console: ConsolePage
   private let hasConsole: Bool
-  private let isReadOnly: Bool
+  var isReadOnly: Bool
 
   init(_ link: ClusterLink, _ settings: PipelineSettings, _ sources: AnswerSources) {
     (members, memberList) = (link.members, sources.memberList)
@@ -53,8 +53,10 @@ package final class LocalPages {
   private static func status(
     _ link: ClusterLink, _ metrics: MetricsPage, _ mirror: MirrorHost?, hasOwnHealth: Bool, profiles: Pages?
   ) -> StatusPages {
+    let health = ClusterHealth(link: link, mirror: mirror)
     let pages = StatusPages(
-      metrics, health: hasOwnHealth || mirror != nil ? { checkHealth(link, mirror, $0) } : nil,
+      metrics, probes: health.probes,
+      health: hasOwnHealth || mirror != nil ? { done in health.checkReads { done($0 == nil) } } : nil,
       problem: { link.members.history.decision.problem }, mirrorAge: { mirror?.knownAgeSeconds },
       profiles: profiles)
     // The HTTP proxy reports a member's health, also with a mirror, unless that is serving through an outage.
@@ -63,20 +65,6 @@ package final class LocalPages {
       MemberFetch.health(link.members, query: query, done)
     }
     return pages
-  }
-
-  /// A linearizable read. A refusal for lack of rights shows a healthy cluster too. As etcd 3.4: proxy/grpcproxy/health.go.
-  /// A proxy that answers from its mirror during an outage stays healthy.
-  private static func checkHealth(_ link: ClusterLink, _ mirror: MirrorHost?, _ done: @escaping (Bool) -> Void)
-  {
-    if mirror?.isServingStale == true { return done(true) }
-    link.client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) {
-      [weak mirror] failure in
-      if failure?.isLackOfRights ?? true { return done(true) }
-      guard let mirror, mirror.answersDuringOutage else { return done(false) }
-      // The mirror may not have noticed the outage yet.
-      mirror.confirm(0, done)
-    }
   }
 
   // MARK: The endpoints

@@ -10,7 +10,8 @@ package struct PipelineSettings {
   package let access: AccessControl
   package let advertised: AdvertisedURLs
   package let hasConsole: Bool
-  package let mirrorDirectory: String
+  /// Nil in a bridge process, whose parent has locked the mirror. Members then answer in its place.
+  package var mirrorDirectory: String?
   /// Otherwise members get only calls, `/version`, `/history` and the requests of the console.
   package var forwardsPages: Bool = true
   /// `/health` is the proxy's own, and `--host-whitelist` covers its status endpoints too.
@@ -27,4 +28,14 @@ package struct PipelineSettings {
     (self.features, self.limits, self.access, self.advertised) = (features, limits, access, advertised)
     (self.hasConsole, self.mirrorDirectory) = (hasConsole, mirrorDirectory)
   }
+}
+
+extension PipelineSettings {
+  var decodesAllJSON: Bool {
+    features.changesCalls || features.mirror.isOn || features.ordersReads
+      || features.handlesCalls && limits.restrictJSON
+  }
+
+  /// Members decode a path before they route it, so a proxy with any rule about paths must decide on the decoded one.
+  var normalizesPaths: Bool { features.handlesCalls || features.isReadOnly || features.hidesMembers }
 }

@@ -15,6 +15,8 @@ final class ProxyMemberList: AnswerSource {
   private let history: UpstreamHistory
   /// Nil without `--resolver-prefix`.
   private let registration: Registration?
+  /// The next program replaces the registration. Removing it first would take the address away from clients.
+  var staysRegistered: Bool = false
 
   init(_ link: ClusterLink, _ settings: PipelineSettings) {
     (advertised, hidesMembers, history) = (
@@ -30,7 +32,9 @@ final class ProxyMemberList: AnswerSource {
 
   func start() { registration?.start() }
   func dropState(_ reason: StateLoss) { if reason == .historyChanged { registration?.followAgain() } }
-  func drain(_ done: @escaping () -> Void) { if let registration { registration.revoke(done) } else { done() } }
+  func drain(_ done: @escaping () -> Void) {
+    if let registration, !staysRegistered { registration.revoke(done) } else { done() }
+  }
 
   func answers(_ head: CallHead) -> Bool {
     hidesMembers || head.encoding == .grpc && !advertised.address.isEmpty

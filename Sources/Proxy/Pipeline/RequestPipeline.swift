@@ -33,14 +33,14 @@ package final class RequestPipeline: ExchangeHandler, Service {
   private let rules: NamespaceRules
   private let handlesCalls: Bool
   private let changesCalls: Bool
-  private let decodesAllJSON: Bool
-  /// Members decode a path before they route it, so a proxy with any rule about paths must decide on the decoded one.
-  private let normalizesPaths: Bool
+  private var decodesAllJSON: Bool
+  private var normalizesPaths: Bool
 
   package init(_ members: UpstreamMembers, _ settings: PipelineSettings, seed: UInt64, log: Log) throws {
     let features = settings.features
     let link = ClusterLink(
-      members, ordersReads: features.ordersReads, limits: settings.limits, seed: seed, log: log)
+      members, staysConnected: features.handlesCalls, ordersReads: features.ordersReads,
+      limits: settings.limits, seed: seed, log: log)
     self.members = members
     rules = NamespaceRules(features)
     sources = try AnswerSources(link, settings, rules.namespace)
@@ -52,18 +52,26 @@ package final class RequestPipeline: ExchangeHandler, Service {
     routes = EtcdWire.Method.all.map { [sources] in CallRoute($0, sources: sources.answering) }
     gatewayRoutes = Dictionary(
       uniqueKeysWithValues: routes.flatMap { route in route.method.gatewayPaths.map { (Key($0), route) } })
-    decodesAllJSON =
-      features.changesCalls || features.mirror.isOn || features.ordersReads
-      || features.handlesCalls && settings.limits.restrictJSON
     (handlesCalls, changesCalls) = (features.handlesCalls, features.changesCalls)
-    normalizesPaths = features.handlesCalls || features.isReadOnly || features.hidesMembers
+    (decodesAllJSON, normalizesPaths) = (settings.decodesAllJSON, settings.normalizesPaths)
     pages.metrics.add { [unowned self] in appendMetrics(to: &$0) }
+  }
+
+  /// Applies readonly mode and the limits on messages.
+  package func reconfigure(_ settings: PipelineSettings) {
+    let (isReadOnly, limits) = (settings.features.isReadOnly, settings.limits)
+    (decodesAllJSON, normalizesPaths) = (settings.decodesAllJSON, settings.normalizesPaths)
+    (sources.link.limits, sources.forwarder.limits, pages.isReadOnly) = (limits, limits, isReadOnly)
+    decoder.setLimits(grpc: limits.grpcRequest, json: limits.jsonRequest)
+    if !exchange(&admission.isReadOnly, with: isReadOnly), isReadOnly { sources.forwarder.endWritingStreams() }
   }
 
   // MARK: The head of a request
 
   package func requestBegan(_ exchange: Exchange) {
-    if let admitted = exchange.headNote as? CallHead { return begin(exchange, admitted) }
+    if let admitted = exchange.headNote as? CallHead, !admission.forbids(admitted) {
+      return begin(exchange, admitted)
+    }
     if normalizesPaths, !exchange.isGRPC { exchange.normalizeTarget() }
     let head = identify(exchange)
     guard admission.admits(exchange, head, rules) else { return }
@@ -125,6 +133,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
 
   package func receive(_ message: UnsafeRawBufferPointer, for server: ServerCall) throws(RPCStatus) {
     guard let call = server.proxyCall else { return }
+    if admission.forbids(call.head) { throw Admission.readOnly }
     if server.method.kind.streamsRequests { return try call.rewriteKeys(message) }
     // A unary call that starts over has absolute keys already.
     if let answer = call.answer { return try answer.receive(message, for: call) }

@@ -10,11 +10,12 @@ import EtcdTransport
 import EtcdUpstream
 
 /// The engine as `etcd --proxy` wants it: it learns the members from their peer ports, and then listens.
-final class HTTPProxy {
+final class HTTPProxy: EngineCommand {
   let engine: ProxyEngine
-  private let settings: Settings
+  private var settings: Settings
   let members: UpstreamMembers
-  let metrics: MetricsPage
+  private let seed: UInt64
+  private let log: Log
 
   /// - Parameter threadCount: what clients share takes one thread, so several forward only calls that pass as they come.
   convenience init(
@@ -33,9 +34,8 @@ final class HTTPProxy {
     try self.init(loop, settings, http, members, seed: seed, log: log)
     guard threadCount > 1 else { return }
     let threads = ProxyThreads(
-      loop, count: threadCount, members, http, metrics, settings, seed: seed, log: log)
+      loop, count: threadCount, members, http, engine.pipeline.pages.metrics, settings, seed: seed, log: log)
     engine.threads = threads
-    engine.accessLog?.onReopen = { threads.post { $0?.engine.accessLog?.reopen() } }
     members.onChange = { endpoints in threads.post { $0?.members.install(endpoints) } }
     members.history.onDecision = { decision in threads.post { $0?.members.history.adopt(decision) } }
     members.history.onDecision?(members.history.decision)
@@ -76,6 +76,13 @@ final class HTTPProxy {
   ) throws {
     self.settings = settings
     self.members = members
+    (self.seed, self.log) = (seed, log)
+    engine = try ProxyEngine(http, members, Self.pipeline(settings), settings.clientPorts, seed: seed, log: log)
+  }
+
+  private static func pipeline(_ settings: Settings) -> PipelineSettings {
+    var features = settings.proxyFeatures
+    if settings.proxy == "readonly" { features.isReadOnly = true }
     let requestBytes =
       settings.origin(of: "max-request-bytes") == .byDefault
       ? Limits.HTTPProxy.messageBytes : settings.maxRequestBytes + Limits.Request.grpcOverheadBytes
@@ -84,27 +91,66 @@ final class HTTPProxy {
       case .byDefault, .derived: []
       default: settings.advertiseClientURLs
       }
-    let pipeline = PipelineSettings(
-      settings.proxyFeatures,
+    return PipelineSettings(
+      features,
       limits: MessageLimits(
         grpcRequest: requestBytes, jsonRequest: requestBytes, reply: Limits.Client.receiveBytes),
       access: AccessControl(settings),
       advertised: AdvertisedURLs(configured: advertised.map(\.text), listening: settings.listenClientURLs),
       hasConsole: settings.clientPorts.enableConsole, mirrorDirectory: settings.dataDirectory + "/proxy/mirror")
-    engine = try ProxyEngine(http, members, pipeline, settings.clientPorts, seed: seed, log: log)
-    metrics = engine.pipeline.pages.metrics
   }
 
-  /// Listens after the first attempt to get the list of members, and calls `serving` then.
-  func start(_ serving: @escaping () -> Void) {
+  /// Binds the ports after the first attempt to get the list of members.
+  func prepare(_ done: @escaping ((any Error)?) -> Void) {
     members.start { [self] in
       engine.recoverOrdering { [self] in
-        do throws(ListenError) { try listen() } catch { return engine.fail(error) }
-        engine.start()
-        serving()
+        do throws(ListenError) { try listen() } catch { return done(error) }
+        done(nil)
       }
     }
   }
+
+  func start() {
+    engine.start()
+    for url in settings.listenClientURLs {
+      log(
+        .info, "v2 proxy started listening on client requests on \(goQuoted(url.text))",
+        zap: ZapLine(.info, "v2 proxy started listening on client requests", LogField("host", url.text)))
+    }
+  }
+
+  // MARK: Reload
+
+  static let reloadableFlags: Set<String> = ProxyEngine.reloadableFlags.union([
+    "proxy", "initial-cluster", "proxy-endpoint-weights", "proxy-nearest-first", "max-request-bytes",
+    "proxy-failure-wait", "proxy-refresh-interval", "proxy-dial-timeout", "proxy-read-timeout",
+    "proxy-write-timeout",
+    "proxy-drain-timeout", "proxy-drain-delay",
+  ])
+
+  func reload(_ new: Settings, _ done: @escaping () -> Void) throws {
+    try engine.openAccessLog(new.clientPorts)
+    apply(new, limits: nil)
+    guard let threads = engine.threads else { return done() }
+    threads.perform(
+      { [limits = engine.server.http.clientLimits] proxy, report in
+        do { try proxy.engine.openAccessLog(new.clientPorts) } catch {
+          proxy.log(.warning, "a thread of the proxy keeps the previous access log: \(error)")
+        }
+        proxy.apply(new, limits: limits)
+        report()
+      }, then: done)
+  }
+
+  private func apply(_ new: Settings, limits: ClientLimits?) {
+    settings = new
+    engine.server.http.reconfigure(new.clientPorts, limits: limits)
+    engine.server.contexts.forEach(configure)
+    engine.pipeline.reconfigure(Self.pipeline(new))
+    members.reconfigure(new, seed: seed)
+  }
+
+  // MARK: Ports
 
   private func listen() throws(ListenError) {
     let context = makeContext(engine.pipeline)
@@ -119,10 +165,14 @@ final class HTTPProxy {
 
   private func makeContext(_ handler: any ExchangeHandler) -> ServerContext {
     let context = engine.server.makeContext(handler)
+    configure(context)
+    engine.setDate(context)
+    return context
+  }
+
+  private func configure(_ context: ServerContext) {
     context.maxConcurrentStreams = min(settings.maxConcurrentStreams, Limits.HTTP2.concurrentStreams)
     context.pingPolicy = PingPolicy(minTime: settings.keepAliveMinTime)
     context.keepalive = Keepalive(interval: settings.keepAliveInterval, timeout: settings.keepAliveTimeout)
-    engine.setDate(context)
-    return context
   }
 }

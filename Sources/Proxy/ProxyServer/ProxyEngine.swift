@@ -4,6 +4,7 @@ import EtcdDownstream
 import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
+import EtcdLifecycle
 import EtcdMirror
 import EtcdPipeline
 import EtcdTelemetry
@@ -13,19 +14,17 @@ import EtcdWire
 
 /// A running proxy: the ports for its clients, and the pipeline that their requests pass. `etcd --proxy` and `etcd grpc-proxy` are two
 /// command lines of it.
-final class ProxyEngine: ProxyProgram {
+final class ProxyEngine {
   let server: DownstreamServer
   let pipeline: RequestPipeline
-  let accessLog: AccessLog?
-  /// Why the proxy ended by itself.
-  private(set) var failure: (any Error)?
+  private var accessLog: AccessLog?
   /// Only with the plain HTTP proxy.
   var threads: ProxyThreads?
-  /// Only with the gRPC proxy. It follows the members in DNS, or in their own list.
-  var memberSource: GRPCProxyMembers?
+
   private let loop: EventLoop
-  private let members: UpstreamMembers
+  let members: UpstreamMembers
   private let forwardsPages: Bool
+  private var ports: ClientPortSettings
   private var retryTimer: Timer?
   private var isServing: Bool = false
   private let log: Log
@@ -35,6 +34,9 @@ final class ProxyEngine: ProxyProgram {
     seed: UInt64, log: Log
   ) throws {
     (loop, self.members, forwardsPages, self.log) = (members.loop, members, settings.forwardsPages, log)
+    self.ports = ports
+    var settings = settings
+    if BridgeChannel.toParent != nil { settings.mirrorDirectory = nil }
     pipeline = try RequestPipeline(members, settings, seed: seed, log: log)
     accessLog = try AccessLog.open(ports, loop, log)
     http.onRequestEnd = accessLog?.record
@@ -76,10 +78,6 @@ final class ProxyEngine: ProxyProgram {
       pipeline.tick(at: loop.now)
     }
     pipeline.sources.start()
-    // The main thread speaks for the program.
-    if server.http.isFed { return }
-    Notify.ready()
-    ProgramPages.releaseAfterStart(loop)
   }
 
   func setDate(_ context: ServerContext) { context.setDate(unixSeconds: loop.wallSeconds) }
@@ -97,25 +95,39 @@ final class ProxyEngine: ProxyProgram {
     if members.hasOutput { loop.post {} }
   }
 
-  // MARK: End
+  // MARK: Reload
 
-  /// The proxy cannot go on.
-  func fail(_ error: any Error) {
-    failure = error
-    loop.stop()
+  /// The flags that both command lines have, and that a reload applies.
+  static let reloadableFlags: Set<String> = [
+    "access-log", "access-log-format", "max-open-requests-per-client", "max-requests-per-second-per-client",
+    "max-concurrent-streams", "grpc-keepalive-min-time", "grpc-keepalive-interval", "grpc-keepalive-timeout",
+  ]
+
+  /// The only step of a reload that can fail, so it comes first.
+  func openAccessLog(_ new: ClientPortSettings) throws {
+    guard (new.accessLog, new.accessLogFormat) != (ports.accessLog, ports.accessLogFormat) else { return }
+    exchange(&accessLog, with: try AccessLog.open(new, loop, log))?.close()
+    (ports, server.http.onRequestEnd) = (new, accessLog?.record)
   }
+
+  func reopenLogs() {
+    accessLog?.reopen()
+    threads?.post { $0?.engine.reopenLogs() }
+  }
+
+  // MARK: End
 
   /// First the proxy gives back what others wait for. Then it ends the requests without an end of their own, so that clients send them
   /// elsewhere, and finishes the others.
-  func drain(_ done: @escaping () -> Void) {
-    pipeline.sources.drain { [self] in
+  func drain(isHandover: Bool = false, _ done: @escaping () -> Void) {
+    pipeline.sources.drain(isHandover: isHandover) { [self] in
       var left = threads == nil ? 1 : 2
       let oneIsDone = {
         left -= 1
         if left == 0 { done() }
       }
       server.drain(oneIsDone)
-      threads?.drain(oneIsDone)
+      threads?.perform({ $0.engine.drain($1) }, then: oneIsDone)
     }
   }
 
@@ -123,5 +135,20 @@ final class ProxyEngine: ProxyProgram {
     threads?.stop()
     server.http.close()
     pipeline.sources.close()
+    accessLog?.close()
   }
+}
+
+/// One of the two command lines of the engine.
+protocol EngineCommand: ProxyProgram {
+  var engine: ProxyEngine { get }
+}
+
+extension EngineCommand {
+  var metrics: MetricsPage? { engine.pipeline.pages.metrics }
+  var servesDuringOutage: Bool { engine.pipeline.sources.health.servesDuringOutage }
+  func checkCluster(_ done: @escaping (String?) -> Void) { engine.pipeline.sources.health.checkCluster(done) }
+  func drain(isHandover: Bool, _ done: @escaping () -> Void) { engine.drain(isHandover: isHandover, done) }
+  func reopenLogs() { engine.reopenLogs() }
+  func close() { engine.close() }
 }

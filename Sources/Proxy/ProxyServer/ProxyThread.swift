@@ -64,14 +64,13 @@ final class ProxyThread {
       start.log(.error, "a thread of the proxy cannot serve clients: \(error)")
     }
     proxy?.engine.server.http.onConnectionEnd = { clients.add(-1) }
-    proxy?.metrics.remote = { done in
+    proxy?.metrics?.remote = { done in
       let done = TransferBox(done)
       start.collectMetrics { page in tasks.post { _, _ in done.value(page) } }
     }
     let watch: WakeWatch = wake.watch(on: loop) { for task in tasks.takeAll() { task(loop, proxy) } }
     withExtendedLifetime(watch) { loop.run() }
     proxy?.engine.close()
-    proxy?.engine.accessLog?.close()
   }
 }
 
@@ -134,21 +133,24 @@ final class ProxyThreads {
     }
     // The page comes back to the main thread before the box is opened.
     post { [tasks] proxy in
-      let page: Bytes = proxy?.metrics.text() ?? []
+      let page: Bytes = proxy?.metrics?.text() ?? []
       tasks.post { _ in add.value(page) }
     }
   }
 
-  /// Finishes what is open on all threads, then calls `done`.
-  func drain(_ done: @escaping () -> Void) {
+  /// Does some work on each thread, and calls `done` when all have reported its end.
+  func perform(
+    _ work: @escaping @Sendable (HTTPProxy, _ report: @escaping () -> Void) -> Void,
+    then done: @escaping () -> Void
+  ) {
     var left = threads.count
-    let drained = TransferBox<() -> Void> {
+    let finished = TransferBox<() -> Void> {
       left -= 1
       if left == 0 { done() }
     }
     post { [tasks] proxy in
-      let report: () -> Void = { tasks.post { _ in drained.value() } }
-      if let proxy { proxy.engine.drain(report) } else { report() }
+      let report: () -> Void = { tasks.post { _ in finished.value() } }
+      if let proxy { work(proxy, report) } else { report() }
     }
   }
 

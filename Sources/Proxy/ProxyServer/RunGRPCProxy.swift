@@ -4,6 +4,7 @@ import EtcdDownstream
 import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
+import EtcdLifecycle
 import EtcdPipeline
 import EtcdTLS
 import EtcdTelemetry
@@ -16,25 +17,35 @@ import EtcdUpstream
 ///   - seed: for the random waits between connection attempts.
 ///   - complain: prints why the proxy cannot start.
 package func runGRPCProxy(
-  _ settings: GRPCProxySettings, log: Log, seed: UInt64, complain: (String) -> Void
+  _ settings: GRPCProxySettings, _ configuration: LiveConfiguration, log: Log, seed: UInt64,
+  complain: (String) -> Void
 ) -> ProgramEnd {
-  runProgram(log: log, complain: complain) { loop in
+  runProgram(configuration, CertificateUses(settings), log: log, complain: complain) { loop in
     let command = try GRPCProxyCommand(loop, settings, seed: seed, log: log)
-    command.start()
-    return command.engine
+    configuration.allowReload(of: GRPCProxyCommand.reloadableFlags, command.reload)
+    return command
   }
 }
 
+/// For `--check-config`. Throws the reason why the gRPC proxy would not start, or returns the URLs that it would bind.
+package func checkGRPCProxy(_ settings: GRPCProxySettings) throws -> [EndpointURL] {
+  try GRPCProxyCommand.check(settings)
+}
+
 /// The engine as `etcd grpc-proxy` wants it: its settings or DNS name the members, and it listens at once.
-final class GRPCProxyCommand {
+final class GRPCProxyCommand: EngineCommand {
   let engine: ProxyEngine
-  private let settings: GRPCProxySettings
+  private var settings: GRPCProxySettings
+  private let source: GRPCProxyMembers
+  private let url: EndpointURL
+  private let seed: UInt64
   private let log: Log
 
   init(_ loop: EventLoop, _ settings: GRPCProxySettings, seed: UInt64, log: Log) throws {
     self.settings = settings
     self.log = log
-    let source: GRPCProxyMembers = try GRPCProxyMembers(settings, loop, log: log)
+    self.seed = seed
+    source = try GRPCProxyMembers(settings, loop, log: log)
     // Clients share watches, leases and replies, so one thread knows them. The others carry the bytes.
     let ioThreads = IOThreads(loop, count: settings.clientPorts.threads.forProxy)
     let http = HTTPServer(
@@ -42,11 +53,10 @@ final class GRPCProxyCommand {
       ioThreads: ioThreads)
     let members = try source.connect(
       loop, ioThreads: ioThreads, connectionLimit: http.connectionLimit, seed: seed)
-    let url = try Self.listenURL(settings.listenAddress, isSecure: settings.listensSecurely)
+    url = try Self.listenURL(settings.listenAddress, isSecure: settings.listensSecurely)
     var pipeline = Self.pipeline(settings, listening: url)
     pipeline.profiles = Self.profiles(loop, settings, log: log)
     engine = try ProxyEngine(http, members, pipeline, settings.clientPorts, seed: seed, log: log)
-    engine.memberSource = source
     engine.pipeline.pages.metricsPort.extendMetrics = MemberMetrics(members, source).reply
     try listen(at: url)
   }
@@ -85,35 +95,23 @@ final class GRPCProxyCommand {
   }
 
   private func listen(at clientURL: EndpointURL) throws {
-    let tls = try settings.listensSecurely ? TLSContext(.server, listenTLS()) : nil
+    let tls = try settings.listensSecurely ? TLSContext(.server, Self.listenTLS(settings)) : nil
     tls?.onReloadFailure = { [log] error in
       log(.warning, "the changed key pair cannot be used, the former stays in use: \(error)")
     }
     tls?.logTrustChanges(to: log)
     let server = engine.server
     let context = server.makeContext(engine.pipeline)
-    let streams = settings.maxConcurrentStreams
-    context.maxConcurrentStreams = streams == .max || streams == 0 ? Limits.HTTP2.concurrentStreams : streams
-    let keepAlives = settings.keepAlives
-    context.pingPolicy = PingPolicy(minTime: keepAlives.clientMinTime)
-    context.keepalive = Keepalive(interval: keepAlives.clientInterval, timeout: keepAlives.clientTimeout)
+    configure(context)
     try server.http.listen(clientURL, context: context, tls: tls)
     log(.info, "listening for gRPC proxy client requests", LogField("address", settings.listenAddress))
-    guard !settings.metricsURL.isEmpty else { return }
-    let url: EndpointURL
-    do { url = try EndpointURL(parsing: settings.metricsURL) } catch {
-      throw ProxyFailure("cannot parse \(goQuoted(settings.metricsURL)): \(error)")
-    }
-    if url.scheme.isSecure, tls == nil {
-      throw ProxyFailure(
-        "--metrics-addr \(settings.metricsURL) needs --cert-file and --key-file, or --auto-tls")
-    }
+    guard let url = try Self.metricsURL(settings) else { return }
     try server.http.listen(
       url, context: server.makeContext(engine.pipeline.pages.metricsPort), tls: tls, isReserved: true)
     log(.info, "gRPC proxy listening for metrics", LogField("address", url.text))
   }
 
-  private func listenTLS() throws -> TLSSettings {
+  private static func listenTLS(_ settings: GRPCProxySettings) throws -> TLSSettings {
     var tls = TLSSettings(
       certFile: settings.clientTLS.certificateFile, keyFile: settings.clientTLS.keyFile,
       trustedCAFile: settings.clientTLS.trustedCAFile)
@@ -141,10 +139,62 @@ final class GRPCProxyCommand {
     return EndpointURL(scheme: isSecure ? .https : .http, host: first.host, port: text)
   }
 
-  func start() {
-    engine.recoverOrdering { [self] in
-      engine.start()
-      log(.info, "started gRPC proxy", LogField("address", settings.listenAddress))
+  private static func metricsURL(_ settings: GRPCProxySettings) throws -> EndpointURL? {
+    guard !settings.metricsURL.isEmpty else { return nil }
+    let url: EndpointURL
+    do { url = try EndpointURL(parsing: settings.metricsURL) } catch {
+      throw ProxyFailure("cannot parse \(goQuoted(settings.metricsURL)): \(error)")
     }
+    if url.scheme.isSecure, !settings.listensSecurely {
+      throw ProxyFailure(
+        "--metrics-addr \(settings.metricsURL) needs --cert-file and --key-file, or --auto-tls")
+    }
+    return url
+  }
+
+  private func configure(_ context: ServerContext) {
+    let (streams, keepAlives) = (settings.maxConcurrentStreams, settings.keepAlives)
+    context.maxConcurrentStreams = streams == .max || streams == 0 ? Limits.HTTP2.concurrentStreams : streams
+    context.pingPolicy = PingPolicy(minTime: keepAlives.clientMinTime)
+    context.keepalive = Keepalive(interval: keepAlives.clientInterval, timeout: keepAlives.clientTimeout)
+  }
+
+  // MARK: Start and reload
+
+  /// Throws what a start would throw, and returns the URLs that it would bind. Creates no files.
+  static func check(_ settings: GRPCProxySettings) throws -> [EndpointURL] {
+    try GRPCProxyMembers.check(settings)
+    let generatesPair = settings.clientTLS.isAutomatic && settings.clientTLS.isEmpty
+    if settings.listensSecurely, !generatesPair { _ = try TLSContext(.server, listenTLS(settings)) }
+    if generatesPair || settings.features.mirror.isOn,
+      let problem = StartChecks.obstacle(toWritingIn: settings.dataDirectory)
+    {
+      throw ProxyFailure(problem)
+    }
+    return try [listenURL(settings.listenAddress, isSecure: settings.listensSecurely), metricsURL(settings)]
+      .compactMap(\.self)
+  }
+
+  func prepare(_ done: @escaping ((any Error)?) -> Void) { engine.recoverOrdering { done(nil) } }
+
+  func start() {
+    engine.start()
+    log(.info, "started gRPC proxy", LogField("address", settings.listenAddress))
+  }
+
+  static let reloadableFlags: Set<String> = ProxyEngine.reloadableFlags.union([
+    "readonly", "endpoints", "endpoint-weights", "nearest-first", "endpoints-auto-sync-interval",
+    "max-send-bytes", "max-recv-bytes",
+    "dial-keepalive-time", "dial-keepalive-timeout", "permit-without-stream", "drain-timeout", "drain-delay",
+  ])
+
+  func reload(_ new: GRPCProxySettings, _ done: () -> Void) throws {
+    try engine.openAccessLog(new.clientPorts)
+    settings = new
+    engine.server.http.reconfigure(new.clientPorts)
+    engine.server.contexts.prefix(1).forEach(configure)
+    engine.pipeline.reconfigure(Self.pipeline(new, listening: url))
+    source.reconfigure(new, engine.members, seed: seed)
+    done()
   }
 }

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdDownstream
 import EtcdEvent
+import EtcdLifecycle
 import EtcdTelemetry
 import EtcdTransport
 import EtcdUpstream
@@ -10,9 +11,10 @@ import Glibc
 /// Runs `etcd --proxy on|readonly` until a signal. As etcd 3.4: etcdmain/etcd.go, startProxy.
 ///
 /// - Parameter seed: for the random waits between connection attempts.
-/// - Parameter companion: starts something else on the proxy's loop.
+/// - Parameter companion: the lobby of a standby. Its configuration is a member's, and is reloaded as such.
 package func runProxy(
-  _ settings: Settings, log: Log, seed: UInt64, companion: (EventLoop) throws -> Void = { _ in }
+  _ settings: Settings, _ configuration: LiveConfiguration, log: Log, seed: UInt64,
+  companion: ProxyCompanion? = nil
 ) -> ProgramEnd {
   signal(SIGUSR1, SIG_IGN)
   let log = log.named("etcdmain")
@@ -25,9 +27,10 @@ package func runProxy(
   log(
     .notice, "proxy: \(mode) for the v2 API, the v3 API and its JSON form",
     zap: ZapLine(.info, "v2 API proxy starting", LogField("mode", mode)))
-  var settings = settings
-  settings.proxyFeatures.isReadOnly = mode == "readonly"
-  return runProgram(log: log, complain: { log(.critical, $0) }) { loop in
+  return runProgram(
+    configuration, CertificateUses(proxy: settings), log: log, complain: { log(.critical, $0) },
+    companion: companion
+  ) { loop in
     let file = ClusterFile(dataDirectory: settings.dataDirectory)
     try file.prepare()
     // Discovery may block: nothing else runs yet.
@@ -35,15 +38,8 @@ package func runProxy(
     let proxy = try HTTPProxy(
       loop, settings, peers: peers, tls: try UpstreamTLS(settings, log), seed: seed, log: log,
       threadCount: settings.clientPorts.threads.forProxy)
-    proxy.start { [urls = settings.listenClientURLs] in
-      for url in urls {
-        log(
-          .info, "v2 proxy started listening on client requests on \(goQuoted(url.text))",
-          zap: ZapLine(.info, "v2 proxy started listening on client requests", LogField("host", url.text)))
-      }
-    }
-    try companion(loop)
-    return proxy.engine
+    if companion == nil { configuration.allowReload(of: HTTPProxy.reloadableFlags, proxy.reload) }
+    return proxy
   }
 }
 

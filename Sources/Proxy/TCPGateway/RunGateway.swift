@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdDiscovery
 import EtcdDownstream
 import EtcdEvent
+import EtcdLifecycle
 import EtcdProxyHistory
 import EtcdTLS
 import EtcdTelemetry
@@ -15,17 +16,38 @@ import EtcdUpstream
 ///   - seed: for the random choice of endpoints.
 ///   - complain: prints why the gateway cannot start.
 package func runGateway(
-  _ settings: GatewaySettings, log: Log, seed: UInt64, complain: (String) -> Void
+  _ settings: GatewaySettings, _ configuration: LiveConfiguration, log: Log, seed: UInt64,
+  complain: (String) -> Void
 ) -> ProgramEnd {
-  runProgram(log: log, complain: complain) { loop in
-    try GatewayProgram(loop, settings, seed: seed, log: log)
+  runProgram(configuration, CertificateUses(settings), log: log, complain: complain) { loop in
+    let program = try GatewayProgram(loop, settings, seed: seed, log: log)
+    configuration.allowReload(of: GatewayProgram.reloadableFlags, program.reload)
+    return program
   }
+}
+
+/// For `--check-config`. Throws the reason why the gateway would not start, or returns the URLs that it would bind. Discovers no members.
+package func checkGateway(_ settings: GatewaySettings) throws -> [EndpointURL] {
+  try JoinedEndpoints.check(settings.join)
+  let usesSRV = !settings.discoveryDomain.isEmpty
+  let files = [
+    TLSSettings(certFile: settings.certificateFile, keyFile: settings.keyFile),
+    TLSSettings(trustedCAFile: usesSRV && !settings.insecureDiscovery ? settings.trustedCAFile : ""),
+  ]
+  for tls in files where !tls.isEmpty || !tls.trustedCAFile.isEmpty { _ = try TLSContext(.client, tls) }
+  let address = try GatewayPlan(settings, discovered: usesSRV || settings.join.target != nil ? [] : nil)
+    .listenAddress
+  return try [
+    EndpointURL(scheme: .http, host: address.host, port: String(address.port)),
+    GatewayProgram.metricsURL(settings),
+  ].compactMap(\.self)
 }
 
 /// A gateway, its pages, and its endpoints' source.
 private final class GatewayProgram: ProxyProgram {
   private let gateway: TCPGateway
-  private let pages: DownstreamServer?
+  private var pages: DownstreamServer?
+  private(set) var metrics: MetricsPage?
   /// nil where the endpoints are named by `--endpoints`.
   private let discovery: EndpointDiscovery?
   /// nil without `--join`.
@@ -52,17 +74,42 @@ private final class GatewayProgram: ProxyProgram {
       threadCount: settings.threads.forProxy, log: log)
     self.gateway = gateway
     try gateway.listen(plan.listenAddress)
-    pages =
-      try settings.metricsAddress.isEmpty
-      ? nil : Self.pages(loop, gateway, settings.metricsAddress, log)
-    gateway.start()
     discovery?.onChange = { endpoints.replace($0.map { EndpointChoice.Endpoint($0) }) }
-    Notify.ready()
-    ProgramPages.releaseAfterStart(loop)
+    if let url = try Self.metricsURL(settings) { try listenForMetrics(at: url, loop, log) }
   }
 
-  func drain(_ done: @escaping () -> Void) { gateway.drain(done) }
+  var servesDuringOutage: Bool { false }
+  func prepare(_ done: @escaping ((any Error)?) -> Void) { done(nil) }
+  func reopenLogs() {}
   func close() { gateway.close() }
+
+  func start() {
+    pages?.start()
+    gateway.start()
+  }
+
+  func checkCluster(_ done: @escaping (String?) -> Void) {
+    gateway.endpoints.checkHealth { [gateway] in
+      done($0 ? nil : gateway.endpoints.history.problem ?? "no endpoint is reachable and fit to serve")
+    }
+  }
+
+  func drain(isHandover: Bool, _ done: @escaping () -> Void) {
+    // During a shutdown, the metrics port keeps reporting it.
+    guard isHandover, let pages else { return gateway.drain(done) }
+    pages.http.drain()
+    gateway.drain { pages.drain(done) }
+  }
+
+  static let reloadableFlags: Set<String> = [
+    "endpoints", "endpoint-weights", "nearest-first", "retry-delay", "drain-timeout", "drain-delay",
+  ]
+
+  func reload(_ new: GatewaySettings, _ done: () -> Void) throws {
+    if discovery == nil, joined == nil { gateway.endpoints.reload(try GatewayPlan.configuredEndpoints(new)) }
+    gateway.endpoints.reconfigure(retryDelay: new.retryDelay, prefersNearest: new.preference.prefersNearest)
+    done()
+  }
 
   private static func discovery(
     _ settings: GatewaySettings, _ loop: EventLoop, _ log: Log
@@ -87,24 +134,23 @@ private final class GatewayProgram: ProxyProgram {
     }
   }
 
-  /// `--metrics-addr`.
-  private static func pages(
-    _ loop: EventLoop, _ gateway: TCPGateway, _ address: String, _ log: Log
-  ) throws -> DownstreamServer {
-    let metrics = MetricsPage(loop)
-    metrics.add { gateway.appendMetrics(to: &$0) }
-    let server = DownstreamServer(loop, HTTPServer(loop, log: log))
-    let url: EndpointURL
-    do { url = try EndpointURL(parsing: "http://" + address) } catch {
-      throw ProxyFailure("failed to validate metrics address \(goQuoted(address)): it must be host:port")
+  static func metricsURL(_ settings: GatewaySettings) throws -> EndpointURL? {
+    if settings.metricsAddress.isEmpty { return nil }
+    do { return try EndpointURL(parsing: "http://" + settings.metricsAddress) } catch {
+      throw ProxyFailure(
+        "failed to validate metrics address \(goQuoted(settings.metricsAddress)): it must be host:port")
     }
-    let pages = StatusPages(
-      metrics, health: { gateway.endpoints.checkHealth($0) },
-      problem: { gateway.endpoints.history.problem })
-    try server.http.listen(url, context: server.makeContext(pages), tls: nil, isReserved: true)
+  }
+
+  private func listenForMetrics(at url: EndpointURL, _ loop: EventLoop, _ log: Log) throws {
+    let (page, server) = (MetricsPage(loop), DownstreamServer(loop, HTTPServer(loop, log: log)))
+    page.add(gateway.appendMetrics)
+    let status = StatusPages(
+      page, probes: ProbePages(readiness: [("endpoints", checkCluster)]), health: gateway.endpoints.checkHealth,
+      problem: { [gateway] in gateway.endpoints.history.problem })
+    try server.http.listen(url, context: server.makeContext(status), tls: nil, isReserved: true)
     loop.onTurnEnd = { server.http.flush() }
-    server.start()
-    return server
+    (metrics, pages) = (page, server)
   }
 }
 
@@ -121,17 +167,14 @@ extension EndpointChoice.Endpoint {
 
 /// The gateway's endpoints and its own address, checked as by etcd 3.4 and with its texts.
 struct GatewayPlan {
-  private(set) var endpoints: [EndpointChoice.Endpoint]
+  let endpoints: [EndpointChoice.Endpoint]
   let listenAddress: SocketAddress
 
   /// Looks up names, and blocks until the reply.
   ///
   /// - Parameter discovered: endpoints from DNS; nil where `--endpoints` names them.
   init(_ settings: GatewaySettings, discovered: [EndpointChoice.Endpoint]?) throws {
-    endpoints = try discovered ?? settings.endpoints.filter { !$0.isEmpty }.map(Self.endpoint)
-    for (index, weight) in settings.preference.weights.enumerated() where index < endpoints.count {
-      endpoints[index].weight = weight
-    }
+    endpoints = try discovered ?? Self.configuredEndpoints(settings)
     guard let (host, portText) = splitHostPort(settings.listenAddress), let port = UInt16(portText) else {
       throw ProxyFailure("failed to validate listen address: \(settings.listenAddress)")
     }
@@ -153,7 +196,15 @@ struct GatewayPlan {
     if let host = unknown.first, discovered == nil || unknown.count == endpoints.count {
       throw ProxyFailure("failed to resolve endpoint host: \(host)")
     }
+  }
+
+  static func configuredEndpoints(_ settings: GatewaySettings) throws -> [EndpointChoice.Endpoint] {
+    var endpoints = try settings.endpoints.filter { !$0.isEmpty }.map(endpoint)
+    for (index, weight) in zip(endpoints.indices, settings.preference.weights) {
+      endpoints[index].weight = weight
+    }
     if endpoints.isEmpty { throw ProxyFailure("no endpoints found") }
+    return endpoints
   }
 
   private static func endpoint(_ text: String) throws -> EndpointChoice.Endpoint {

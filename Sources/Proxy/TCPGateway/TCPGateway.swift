@@ -12,7 +12,7 @@ import EtcdTransport
 
 /// Accepts connections and copies the bytes of each to and from a member. It does not know what they mean.
 /// As etcd 3.4: proxy/tcpproxy/userspace.go.
-final class TCPGateway: ProxyProgram {
+final class TCPGateway {
   struct Counts {
     var accepted: UInt64 = 0
     /// Closed because no endpoint could be reached.
@@ -89,17 +89,15 @@ final class TCPGateway: ProxyProgram {
     listener.take()?.close()
     endpoints.stop()
     guard !sessions.isEmpty else { return done() }
-    let timer: Timer = Timer(loop, after: Limits.HTTPProxy.drainTime) { [weak self] in self?.closeAll() }
-    drained = {
-      timer.cancel()
-      done()
-    }
+    drained = done
   }
 
-  func close() { for thread in threads { thread.stop() } }
-
-  private func closeAll() {
-    log(.warning, "connections still open at the end were closed", LogField("count", sessions.count))
+  func close() {
+    if !sessions.isEmpty {
+      log(.warning, "connections still open at the end were closed", LogField("count", sessions.count))
+    }
+    drained = nil
     for session in Array(sessions) { session.close() }
+    for thread in threads { thread.stop() }
   }
 }

@@ -6,21 +6,28 @@ extension MemberFetch {
   ///
   /// - Parameter query: empty, or with its question mark.
   package static func health(_ members: UpstreamMembers, query: String, _ done: @escaping (String?) -> Void) {
-    var (status, body): (Int, Bytes) = (0, [])
     // The member may wait for a test write, and then for a read.
-    let timeout: TimeSpan = Limits.Fitness.probeTimeout + Limits.Page.healthTimeout
+    page(members, "/health" + query, timeout: Limits.Fitness.probeTimeout + Limits.Page.healthTimeout) {
+      status, body in
+      if status == 200 { return done(nil) }
+      if members.servesOnlyGRPC { return members.checkHealthOverGRPC(done) }
+      done((try? JSONValue(parsing: body))?["reason"]?.string ?? "no member reports that it is healthy")
+    }
+  }
+
+  /// Fetches a short response. Calls back once; the status is 0 if no member has responded.
+  package static func page(
+    _ members: UpstreamMembers, _ path: String, timeout: TimeSpan,
+    _ done: @escaping (_ status: Int, Bytes) -> Void
+  ) {
+    var (status, body): (Int, Bytes) = (0, [])
     // The closure keeps the fetch until its last event.
     var fetch: MemberFetch?
-    fetch = MemberFetch(members, "/health" + query, [:], timeout: timeout) { event in
+    fetch = MemberFetch(members, path, [:], timeout: timeout) { event in
       switch event {
       case .began(let code, _): status = code
       case .body(let bytes): if body.count + bytes.count <= Limits.Page.bodyBytes { body += bytes }
-      case .ended where status != 200 && members.servesOnlyGRPC:
-        withExtendedLifetime(fetch.take()) { members.checkHealthOverGRPC(done) }
-      case .ended:
-        let reason: String =
-          (try? JSONValue(parsing: body))?["reason"]?.string ?? "no member reports that it is healthy"
-        withExtendedLifetime(fetch.take()) { done(status == 200 ? nil : reason) }
+      case .ended: withExtendedLifetime(fetch.take()) { done(status, body) }
       }
     }
   }

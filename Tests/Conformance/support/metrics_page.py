@@ -35,6 +35,7 @@ SECTIONS = [
     ("Member: gRPC", "`grpc_server_handling_seconds` requires `--metrics=extensive`. On a member, `etcd_grpc_proxy_*` is always 0.",
      ["MetricFamilies+Calls"]),
     ("Member: process", "The `go_*` metrics report the nearest equivalents of Go's runtime statistics.", ["MetricFamilies+Process"]),
+    ("Members and proxies: configuration", "See [Reload and upgrade a proxy](reload.md).", ["ReloadStatus"]),
     ("Waiting member", "A process with [`--join`](join.md) exports only this metric until it serves clients.", ["WaitingPages"]),
     ("All proxies and the TCP gateway", "The TCP gateway does not export `etcd_proxy_history_changes_total`.",
      ["MetricsPage", "CertificateWatch", "HistoryChoice+Metrics", "UpstreamHistory"]),

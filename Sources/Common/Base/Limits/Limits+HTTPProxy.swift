@@ -76,8 +76,5 @@ extension Limits {
     package static var hostBytes: Int { 255 }
     /// Largest `proxy/cluster` file that is read.
     package static var clusterFileBytes: Int { 1024 * 1024 }
-    /// Time for open requests and connections after the signal to stop, in every proxy and in the TCP gateway. Watches
-    /// end at once.
-    package static var drainTime: TimeSpan { .seconds(5) }
   }
 }

@@ -148,6 +148,32 @@ extension Flag {
     }
   }
 
+  func copy(from source: Target, to target: inout Target) {
+    func assign<Value>(_ path: WritableKeyPath<Target, Value>) { target[keyPath: path] = source[keyPath: path] }
+    switch kind {
+    case .text(let path), .choice(let path, _): assign(path)
+    case .bool(let path): assign(path)
+    case .int(let path), .uint(let path, _): assign(path)
+    case .int64(let path): assign(path)
+    case .uint32(let path): assign(path)
+    case .time(let path, _), .duration(let path): assign(path)
+    case .urls(let path): assign(path)
+    case .origins(let path), .list(let path), .uniqueList(let path, _), .repeated(let path): assign(path)
+    case .featureGates(let path): assign(path)
+    case .trustedCA, .ignored: break
+    }
+  }
+
+  /// The command-line form of a YAML list. Nil unless the flag takes comma-separated values, and the list has only such values.
+  func text(ofList items: [JSONValue]) -> String? {
+    switch kind {
+    case .list, .uniqueList: break
+    default: guard name == "join" else { return nil }
+    }
+    let words = items.compactMap { $0.string ?? $0.int64.map { String($0) } }.filter { !$0.contains(",") }
+    return words.count == items.count ? words.joined(separator: ",") : nil
+  }
+
   /// Name of the Go type, for errors about a configuration file.
   var goType: String {
     switch kind {

@@ -340,6 +340,12 @@ extension MemberFlag {
       "Timeout for reading an HTTP/1.1 response from a member, in milliseconds. 0 disables the timeout, which watches require."
     ),
     MemberFlag(
+      "proxy-drain-timeout", .duration(\.drain.timeout), "5s", .proxy,
+      DrainSettings.helpOfTimeout + " Not in Go etcd."),
+    MemberFlag(
+      "proxy-drain-delay", .duration(\.drain.delay), "0s", .proxy,
+      DrainSettings.helpOfDelay + " Not in Go etcd."),
+    MemberFlag(
       "proxy-endpoint-weights", .list(\.proxyFeatures.preference.weightTexts), "", .proxy,
       EndpointSettings.helpOfNamedWeights + " Not in Go etcd."),
     MemberFlag(

@@ -22,7 +22,7 @@ package struct GRPCProxySettings: ProxySettings, ClientPortOwner {
   /// Largest message to a member, and from a member.
   package var maxSendBytes = 0
   package var maxReceiveBytes = 0
-  package var debug = false
+  package var process: ProxyProcessSettings = ProxyProcessSettings()
   package var maxConcurrentStreams: UInt32 = 0
   package var keepAlives = ProxyKeepAlives()
   /// The endpoints are replaced by the members' client URLs this often. Zero: never.
@@ -68,6 +68,19 @@ package struct ProxyKeepAlives: Sendable, Equatable {
 }
 
 extension GRPCProxySettings {
+  package static var commandName: String { command.name }
+  package static var allFlags: [Flag<Self>] { command.flags }
+
+  package var warnings: [String] {
+    guard advertiseClientURL == Self.defaultAdvertisedURL, !features.hidesMembers || !resolverPrefix.isEmpty,
+      listenAddress.replacing("localhost", with: "127.0.0.1") != advertiseClientURL
+    else { return [] }
+    return [
+      "the proxy listens on \(listenAddress) but advertises \(advertiseClientURL), so clients that follow the member list may not reach it. "
+        + "Set --advertise-client-url to the address that clients use"
+    ]
+  }
+
   static let command = ProxyCommand(
     name: "grpc-proxy",
     purpose: "Forward gRPC requests to the members of a cluster, coalescing watches and caching reads.",
@@ -77,7 +90,7 @@ extension GRPCProxySettings {
     addressFlags + [
       Flag(
         "metrics-addr", .text(\.metricsURL), "",
-        "Additional URL that serves /health and /metrics. The metrics include those of the proxy and of one member."
+        "Additional URL that serves /health, /livez, /readyz and /metrics. The metrics include those of the proxy and of one member."
       ),
       Flag(
         "advertise-client-url", .text(\.advertiseClientURL), defaultAdvertisedURL,
@@ -148,11 +161,11 @@ extension GRPCProxySettings {
       Flag("stale", .text(\.features.mirror.stale), "never", MirrorSettings.helpOfStale),
       Flag(
         "max-staleness", .duration(\.features.mirror.maxStaleness), "10s", MirrorSettings.helpOfMaxStaleness),
-      Flag("debug", .bool(\.debug), "false", "Enable debug logging."),
+      Flag("debug", .bool(\.process.debug), "false", "Enable debug logging."),
       Flag(
         "max-concurrent-streams", .uint32(\.maxConcurrentStreams), "4294967295",
         "Maximum number of concurrent streams per client connection."),
-    ] + laterFlags + clientPortFlags
+    ] + laterFlags + clientPortFlags + processFlags
 
   /// Since 3.5.
   private static let laterFlags: [Flag<GRPCProxySettings>] = [

@@ -21,9 +21,13 @@ package struct GatewaySettings: ProxySettings {
   /// `host:port` of a listener for metrics. Empty: none.
   package var metricsAddress = ""
   package var threads = ThreadSettings()
+  package var process: ProxyProcessSettings = ProxyProcessSettings()
 }
 
 extension GatewaySettings {
+  package static var commandName: String { command.name }
+  package static var allFlags: [Flag<Self>] { command.flags }
+
   static let command = ProxyCommand(
     name: "gateway", purpose: "Forward TCP connections to the members of a cluster.", empty: GatewaySettings(),
     flags: addressFlags + [
@@ -46,9 +50,10 @@ extension GatewaySettings {
       ),
       Flag(
         "metrics-addr", .text(\.metricsAddress), "",
-        "Address on which to serve the gateway's /metrics and /health endpoints. Disabled if empty."),
+        "Address on which to serve the gateway's /metrics, /health, /livez and /readyz endpoints. Disabled if empty."
+      ),
       Flag("threads", .uint(\.threads.wanted), "0", ThreadSettings.help),
-    ],
+    ] + processFlags,
     verify: conflict)
 
   @Sendable private static func conflict(_ settings: GatewaySettings) -> String? {

@@ -1,10 +1,9 @@
 import EtcdBase
 
-/// `etcd gateway` or `etcd grpc-proxy`: a command whose only subcommand is `start`. Reads no environment variables and
-/// no configuration file.
+/// `etcd gateway` or `etcd grpc-proxy`: a command whose only subcommand is `start`. Reads no environment variables.
 ///
 /// As etcd 3.4: etcdmain/gateway.go, etcdmain/grpc_proxy.go.
-struct ProxyCommand<Target: Sendable>: Sendable {
+struct ProxyCommand<Target: ProxySettings>: Sendable {
   let name: String
   /// One sentence for the help text.
   let purpose: String
@@ -15,7 +14,9 @@ struct ProxyCommand<Target: Sendable>: Sendable {
   let verify: @Sendable (Target) -> String?
 
   /// - Parameter words: the arguments that follow the command's name.
-  func outcome(_ words: ArraySlice<Argument>, start: (Target) -> ConfigOutcome) -> ConfigOutcome {
+  func outcome(_ words: ArraySlice<Argument>, _ input: ConfigInput, start: (Target) -> ConfigOutcome)
+    -> ConfigOutcome
+  {
     var target: Target = empty
     for flag in flags { flag.applyDefault(to: &target) }
     var parser = FlagParser(flags, .pflag)
@@ -38,10 +39,18 @@ struct ProxyCommand<Target: Sendable>: Sendable {
         code: 0, standardOutput: overview,
         standardError: meant.isEmpty ? "" : "unknown command \(goQuoted(operands[0].text))\(meant)\n")
     }
-    if let conflict = verify(target) {
-      return .exit(code: 1, standardOutput: "", standardError: conflict + "\n")
+    var origins = Dictionary(parser.given.map { ($0.name, SettingOrigin.flag) }) { $1 }
+    do throws(ConfigFailure) {
+      if !target.configFile.isEmpty { try readFile(input, into: &target, &origins) }
+      if let conflict = verify(target) ?? target.drain.fault(flagPrefix: "") { throw .bare(conflict) }
+    } catch { return .exit(code: 1, standardOutput: "", standardError: error.text + "\n") }
+    target.process.origins = origins.sorted { $0.key < $1.key }.map { ($0, $1) }
+    guard target.process.checksOnly else { return start(target) }
+    let page = flags.filter { $0.name != "check-config" }.map {
+      Help.setting(
+        $0.name, SecretFlags.redacted($0.text(of: target), of: $0.name), target.origin(of: $0.name))
     }
-    return start(target)
+    return .check(target, standardOutput: page.joined(), standardError: "")
   }
 
   /// As in etcd 3.4, the error comes before the usage and after it.

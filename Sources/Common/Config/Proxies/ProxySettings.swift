@@ -1,5 +1,7 @@
-/// Settings that the gateway and the gRPC proxy share: the listen address, and how to find the members.
-package protocol ProxySettings: Sendable {
+import EtcdBase
+
+/// Settings that the gateway and the gRPC proxy share: the listen address, how to find the members, and how the process runs.
+package protocol ProxySettings: ProgramSettings {
   /// `host:port`.
   var listenAddress: String { get set }
   /// Each a `host:port` or a URL. Not used if `discoveryDomain` is set.
@@ -9,9 +11,57 @@ package protocol ProxySettings: Sendable {
   var discoveryServiceName: String { get set }
   var insecureDiscovery: Bool { get set }
   var join: ProxyJoinSettings { get set }
+  var process: ProxyProcessSettings { get set }
+}
+
+package struct ProxyProcessSettings: Sendable {
+  var configFile: String = ""
+  var checksOnly: Bool = false
+  var logLevel: String = ""
+  var debug: Bool = false
+  var drain: DrainSettings = DrainSettings()
+  /// For each flag that was set, in the order of the names.
+  var origins: [(flag: String, origin: SettingOrigin)] = []
 }
 
 extension ProxySettings {
+  package var configFile: String { process.configFile }
+  package var drain: DrainSettings { process.drain }
+
+  package func origin(of flag: String) -> SettingOrigin {
+    process.origins.first { $0.flag == flag }?.origin ?? .byDefault
+  }
+
+  package var guardedFlags: Set<String> {
+    Set(
+      ["readonly", "namespace", "namespace-isolation"]
+        + (discoveryDomain.isEmpty && join.target == nil ? ["endpoints"] : []))
+  }
+
+  /// JSON lines on standard error, as in etcd 3.4.
+  package var logging: Settings {
+    var settings = Settings.defaults
+    (settings.logger, settings.logOutputs) = (LogFormat.zap.rawValue, ["stderr"])
+    (settings.logLevelName, settings.debug) = (process.logLevel, process.debug)
+    return settings
+  }
+
+  static var processFlags: [Flag<Self>] {
+    [
+      Flag(
+        "log-level", .choice(\.process.logLevel, ["debug", "info", "warn", "error"]), "info",
+        "Minimum log level: 'debug', 'info', 'warn' or 'error'."),
+      Flag("drain-timeout", .duration(\.process.drain.timeout), "5s", DrainSettings.helpOfTimeout),
+      Flag("drain-delay", .duration(\.process.drain.delay), "0s", DrainSettings.helpOfDelay),
+      Flag(
+        "config-file", .text(\.process.configFile), "",
+        "YAML file with further settings, whose keys are the flag names. SIGHUP reloads it."),
+      Flag(
+        "check-config", .bool(\.process.checksOnly), "false",
+        "Print each setting and its source, report problems that would prevent startup, and exit."),
+    ]
+  }
+
   /// Why the flags that name the members do not fit together; nil if they do.
   func faultOfEndpoints(_ preference: EndpointSettings) -> String? {
     if join.target != nil, !preference.weightTexts.isEmpty {

@@ -48,13 +48,7 @@ package final class AccessLog {
   }
 
   /// Opens the file again, for a tool that has renamed it.
-  package func reopen() {
-    writer.reopen(log)
-    onReopen?()
-  }
-
-  /// Has the program's other threads do the same.
-  package var onReopen: (() -> Void)?
+  package func reopen() { writer.reopen(log) }
 
   /// Writes the last lines. Call after the last request.
   package func close() {

@@ -5,6 +5,10 @@ import EtcdWatchers
 // Rows MET-16 and MET-17: the process, the metrics page itself, and those of Go's runtime metrics that have a meaning here.
 
 extension MetricFamily {
+  static let reloadFamilies: [MetricFamily] = ReloadStatus.all.map { status in
+    .gauge(status.name, status.help) { _ in Double(status.value) }
+  }
+
   static let processFamilies: [MetricFamily] = [
     .vector(.counter, "process_cpu_seconds_total", "Total user and system CPU time spent in seconds.") {
       $1.sample(ProcessFacts.cpuSeconds)

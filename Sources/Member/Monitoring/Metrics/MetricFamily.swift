@@ -20,7 +20,7 @@ package struct MetricFamily: Sendable {
   static let all: [MetricFamily] =
     serverFamilies + diskFamilies + scrubFamilies + storeFamilies + watchAndLeaseFamilies + networkFamilies
     + callFamilies
-    + processFamilies
+    + reloadFamilies + processFamilies
 
   /// The body of `/metrics`.
   package static func page(of snapshot: MetricsSnapshot) -> Bytes {

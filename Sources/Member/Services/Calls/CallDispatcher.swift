@@ -42,8 +42,8 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   private let pages: any ExchangeHandler
   /// Applies `--cors` and `--host-whitelist` to the gateway; the pages apply them to themselves.
   private let accessRules: Pages?
-  private let gateway: Gateway?
-  private let options: Options
+  private var gateway: Gateway?
+  private var options: Options
   private var routes: [Key: Route] = [:]
   /// By name on the wire.
   private let services: [String: any Service]
@@ -108,6 +108,11 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       services: [], pages: Pages(PageTable(), access: nil, log: .silent),
       gateway: Gateway(messageLimit: jsonLimit), status: nil, rights: nil, deferral: nil,
       metrics: nil, loop: loop, options: Options(messageLimit: grpcLimit))
+  }
+
+  /// For a proxy. Open calls keep their limits.
+  package func setLimits(grpc: Int, json: Int) {
+    (options.messageLimit, gateway) = (grpc, Gateway(messageLimit: json))
   }
 
   private var isAuthenticationOn: Bool { rights?.enforced != nil }

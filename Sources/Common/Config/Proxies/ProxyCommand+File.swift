@@ -1,0 +1,64 @@
+import EtcdBase
+
+// The configuration file of the gateway and the gRPC proxy. Go etcd has none, so it can be stricter than a member's: a misspelled
+// `readonly` or a truncated file must not result in a writable proxy.
+
+extension ProxyCommand {
+  func readFile(_ input: ConfigInput, into target: inout Target, _ origins: inout [String: SettingOrigin])
+    throws(ConfigFailure)
+  {
+    let path = target.configFile
+    let (bytes, root): (Bytes, JSONValue)
+    do throws(ConfigInput.FileFailure) { bytes = try input.readFile(path).get() } catch {
+      throw .bare(error.text)
+    }
+    do throws(YAMLFailure) { root = try YAMLReader.read(bytes) } catch { throw .bare("\(path): \(error.text)") }
+    guard let pairs = root.members else {
+      throw .bare("\(path) contains no settings; expected lines such as \"endpoints: 10.0.0.1:2379\"")
+    }
+    guard !Self.hasSecondDocument(bytes) else {
+      throw .bare("\(path) contains more than one YAML document; remove the separator")
+    }
+    var seen: Set<String> = []
+    let known = flags.filter { !["config-file", "check-config"].contains($0.name) }
+    for pair in pairs {
+      guard let flag = known.first(where: { $0.name == pair.name.lowercased() }) else {
+        throw .bare("\(path): unknown key \(goQuoted(pair.name))\(didYouMean(pair.name, known.map(\.name)))")
+      }
+      guard seen.insert(flag.name).inserted else { throw .bare("\(path): \(flag.name) appears twice") }
+      guard !pair.value.isNull else { throw .bare("\(path): \(flag.name) has no value") }
+      let before = flag.text(of: target)
+      do throws(InvalidFlagValue) {
+        try flag.set(Self.text(of: pair.value, for: flag), on: &target, .pflag)
+      } catch {
+        throw .bare("\(path): \(flag.name): \(error.reason)\(flag.valueHint)")
+      }
+      if origins[flag.name] == .flag, flag.text(of: target) != before {
+        throw .bare("\(path): \(flag.name) contradicts the flag --\(flag.name); remove one of them")
+      }
+      origins[flag.name] = origins[flag.name] ?? .file(key: pair.name)
+    }
+  }
+
+  /// `YAMLReader` ignores all documents but the first, as Go etcd does.
+  private static func hasSecondDocument(_ bytes: Bytes) -> Bool {
+    let lines = String(utf8: bytes).trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline)
+    let content = lines.filter { line in line.first { !$0.isWhitespace }.map { !"#%".contains($0) } ?? false }
+    return content.split { $0.hasPrefix("---") || $0.hasPrefix("...") }.count > 1
+  }
+
+  /// The value in the form that the command line accepts.
+  private static func text(of value: JSONValue, for flag: Flag<Target>) throws(InvalidFlagValue) -> String {
+    if case .array(let items) = value, let list = flag.text(ofList: items) { return list }
+    switch (flag.kind, value) {
+    case (_, .string(let word)): return word
+    case (.bool, .bool(let isOn)): return String(isOn)
+    // YAML reads an unquoted `on` or `off` as a boolean.
+    case (.choice, .bool(let isOn)): return isOn ? "on" : "off"
+    case (.text, .bool), (.text, .number):
+      throw InvalidFlagValue(reason: "expected a string; put the value in quotes")
+    case (_, .number(let number)): return number
+    default: throw InvalidFlagValue(reason: "this \(value.typeName) is not a valid value")
+    }
+  }
+}

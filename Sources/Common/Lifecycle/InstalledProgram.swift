@@ -1,0 +1,64 @@
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
+import Glibc
+
+/// Why an upgrade does not take place.
+struct UpgradeRefusal: Error {
+  let text: String
+  init(_ text: String) { self.text = text }
+}
+
+/// The binary that is now installed under the name with which this process was started.
+package enum InstalledProgram {
+  /// The configuration file as the current upgrade has read it. The check, the bridge and the next program all get this content, so an
+  /// edit during the upgrade cannot break it. Only the main thread uses this.
+  nonisolated(unsafe) static var pinnedFiles: [String: Bytes] = [:]
+
+  package static var name: String { ProcessArguments.texts.first ?? "" }
+
+  /// Replaces this program, and passes on the arguments, the kept sockets and the `PipedFiles`. Returns only on failure, with the error.
+  package static func execute() -> Int32 {
+    ListeningSockets.prepareExec()
+    if let piped = PipedFiles.export(pinning: pinnedFiles) {
+      _ = fcntl(piped, F_SETFD, 0)
+      setenv(PipedFiles.variable, String(piped), 1)
+    }
+    let arguments = execList(ProcessArguments.words)
+    guard let program = arguments[0] else { return ENOENT }
+    execvp(program, arguments)
+    return errno
+  }
+
+  /// Starts the program as a child that shares the listening sockets.
+  ///
+  /// - Parameters:
+  ///   - standard: the child's standard input, output and error.
+  ///   - named: further descriptors, by the variable that tells the child their number.
+  static func spawn(_ arguments: [Bytes], standard: [Int32], named: [String: Int32] = [:], _ loop: EventLoop)
+    throws(UpgradeRefusal) -> ChildProcess
+  {
+    let (sockets, piped) = (ListeningSockets.all, PipedFiles.export(pinning: pinnedFiles))
+    defer { _ = piped.map(close) }
+    var (descriptors, named) = (standard + sockets, named)
+    named[PipedFiles.variable] = piped
+    // systemd accepts notifications only from the main process.
+    var environment = ProcessEnvironment.entries.filter { entry in
+      !["LISTEN_PID=", "LISTEN_FDS=", "NOTIFY_SOCKET="].contains(where: entry.hasPrefix)
+    }
+    environment += ["LISTEN_FDS=\(sockets.count)", "\(ListeningSockets.parentVariable)=\(getpid())"]
+    for (variable, descriptor) in named {
+      environment.append("\(variable)=\(descriptors.count)")
+      descriptors.append(descriptor)
+    }
+    let lists = [ProcessArguments.words.prefix(1) + arguments, environment.map(\.bytes)].map(execList)
+    defer { lists.forEach(freeExecList) }
+    // A supervisor may have left SIGCHLD ignored, which discards exit statuses.
+    signal(SIGCHLD, SIG_DFL)
+    var id: pid_t = 0
+    let error = cshim_spawn_with(lists[0], lists[1], descriptors, Int32(descriptors.count), 0, 1, &id)
+    guard error == 0 else { throw UpgradeRefusal("cannot run \(name): \(systemText(error))") }
+    return ChildProcess(id, loop)
+  }
+}

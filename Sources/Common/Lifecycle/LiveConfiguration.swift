@@ -1,0 +1,113 @@
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdPlatform
+import EtcdTelemetry
+
+/// The settings that are in effect, and their reload. A file is validated as a whole, and an invalid one changes nothing.
+package final class LiveConfiguration {
+  package private(set) var settings: any ProgramSettings
+  package private(set) var isReloading: Bool = false
+
+  private let checks: ConfigurationChecks
+  private let log: Log
+  private var reloadable: Set<String> = ["log-level", "debug"]
+  private var apply: (any ProgramSettings, @escaping () -> Void) throws -> Void = { $1() }
+  /// Another SIGHUP arrived during a reload, which may have read the file too early for it.
+  private var isOutdated: Bool = false
+
+  /// A change of one of these flags opens the log anew.
+  private static let logOutputFlags: Set<String> = [
+    "logger", "log-format", "log-outputs", "log-output", "log-package-levels", "enable-log-rotation",
+    "log-rotation-config-json",
+  ]
+
+  package init(_ settings: any ProgramSettings, _ checks: ConfigurationChecks, log: Log) {
+    (self.settings, self.checks, self.log) = (settings, checks, log)
+  }
+
+  /// Makes these flags and all log settings reloadable. By default, only the log level is.
+  ///
+  /// - Parameter apply: either throws before it has changed anything, or calls `done` when the settings are in effect.
+  package func allowReload<Own: ProgramSettings>(
+    of flags: Set<String>, _ apply: @escaping (Own, _ done: @escaping () -> Void) throws -> Void
+  ) {
+    reloadable.formUnion(flags.union(Self.logOutputFlags))
+    self.apply = { settings, done in
+      guard let own = settings as? Own else { broken("a program got the settings of another command") }
+      try apply(own, done)
+    }
+  }
+
+  /// Reads and checks the configuration on another thread, because files and DNS may block.
+  func validate(on loop: EventLoop, _ done: @escaping (ConfigurationChecks.Finding) -> Void) {
+    let wake = Wake()
+    let findings = Mailbox<ConfigurationChecks.Finding> { wake.signal() }
+    // The closure keeps the watch until the finding arrives.
+    var watch: WakeWatch?
+    watch = wake.watch(on: loop) {
+      for finding in findings.takeAll() { withExtendedLifetime(watch.take()) { done(finding) } }
+    }
+    _ = Thread(name: "check-config") { [checks, settings] in findings.post(checks.run(replacing: settings)) }
+  }
+
+  func reload(on loop: EventLoop) {
+    // Flags and variables cannot change, and a log level that was set at run time must stay.
+    guard !settings.configFile.isEmpty else { return }
+    if exchange(&isReloading, with: true) { return isOutdated = true }
+    validate(on: loop) { [self] finding in
+      switch finding.verdict {
+      case .invalid(let reason), .conflict(let reason): finish(refusal: reason, loop)
+      case .valid(let new, let warnings):
+        for warning in warnings { log(.warning, warning) }
+        do {
+          try adopt(new, loop)
+          // An upgrade in progress must not return to the earlier content.
+          if !InstalledProgram.pinnedFiles.isEmpty { InstalledProgram.pinnedFiles = finding.files }
+        } catch { finish(refusal: "\(error)", loop) }
+      }
+    }
+  }
+
+  private func adopt(_ new: any ProgramSettings, _ loop: EventLoop) throws {
+    var merged = settings
+    let changes = merged.update(reloadable, from: new)
+    let applied = changes.filter { reloadable.contains($0.flag) }
+    let opened =
+      try applied.contains { Self.logOutputFlags.contains($0.flag) } ? DescriptorLogSink(merged.logging) : nil
+    try apply(merged) { [self] in
+      settings = merged
+      let sink = log.sink as? DescriptorLogSink
+      let (before, level) = (sink?.level ?? .info, merged.logging.logLevel)
+      if let opened { sink?.adopt(opened) }
+      // The report is written at the more verbose of the two levels.
+      sink?.level = min(before, level)
+      if level != before { log(.notice, "the log level is now \(level)") }
+      report(applied, ignored: changes.filter { !applied.contains($0) })
+      sink?.level = level
+      finish(refusal: nil, loop)
+    }
+  }
+
+  private func report(_ applied: [SettingChange], ignored: [SettingChange]) {
+    func list(_ changes: [SettingChange]) -> String { changes.map(\.text).joined(separator: ", ") }
+    ReloadStatus.reloadSucceeded.set(true)
+    ReloadStatus.needsRestart.set(!ignored.isEmpty)
+    if !ignored.isEmpty {
+      log(.warning, "these changes are ignored until a restart or SIGUSR2: \(list(ignored))")
+    }
+    log(
+      .notice,
+      "configuration reloaded: "
+        + (applied.isEmpty ? "no setting in effect has changed" : "changed \(list(applied))"))
+  }
+
+  private func finish(refusal: String?, _ loop: EventLoop) {
+    if let refusal {
+      ReloadStatus.reloadSucceeded.set(false)
+      log(.error, "configuration not reloaded: \(refusal). The previous settings stay in effect")
+    }
+    isReloading = false
+    if exchange(&isOutdated, with: false) { reload(on: loop) }
+  }
+}

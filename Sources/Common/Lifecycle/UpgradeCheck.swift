@@ -1,0 +1,93 @@
+import CEtcdShim
+import EtcdBase
+import EtcdEvent
+import EtcdPlatform
+import Glibc
+
+/// The first step of an upgrade: the installed binary checks the configuration, while this program keeps serving.
+final class UpgradeCheck {
+  enum Outcome {
+    case passed
+    /// A rollback to a release before 0.4.0. It takes its own ports for a conflict and cannot be a bridge, so it has checked only the
+    /// flags, and this program has checked the rest.
+    case passedForEarlierRelease
+    case refused(String)
+  }
+
+  private let loop: EventLoop
+  private var done: ((Outcome) -> Void)?
+  private var child: ChildProcess?
+  private var timer: Timer?
+
+  /// Calls `done` once, after it has returned.
+  init(_ configuration: LiveConfiguration, _ loop: EventLoop, _ done: @escaping (Outcome) -> Void) {
+    (self.loop, self.done) = (loop, done)
+    timer = Timer(loop, after: Limits.Upgrade.startTimeout) { [weak self] in
+      self?.finish(
+        .refused(
+          "the check of the configuration took more than \(GoDuration.text(Limits.Upgrade.startTimeout))"))
+    }
+    configuration.validate(on: loop) { [self] finding in
+      guard self.done != nil else { return }
+      if case .conflict(let reason) = finding.verdict { return finish(.refused(reason)) }
+      InstalledProgram.pinnedFiles = finding.files
+      run(["--version".bytes]) { [self] in check(withVersion: $0, finding.verdict) }
+    }
+  }
+
+  func cancel() {
+    (done, timer) = (nil, nil)
+    child?.send(SIGKILL)
+  }
+
+  private func check(withVersion lines: [Substring], _ ownVerdict: ConfigurationChecks.Verdict) {
+    let label = "etcd-swift Version: "
+    guard let release = lines.first(where: { $0.hasPrefix(label) })?.dropFirst(label.count) else {
+      return finish(
+        .refused("\(InstalledProgram.name) is not etcd-swift, so it cannot take over the listening sockets"))
+    }
+    guard ["0.1.", "0.2.", "0.3."].contains(where: release.hasPrefix) else {
+      return run(Self.arguments(adding: "--check-config")) { [self] _ in finish(.passed) }
+    }
+    if case .invalid(let reason) = ownVerdict { return finish(.refused(reason)) }
+    run(Self.arguments(adding: "--help")) { [self] _ in finish(.passedForEarlierRelease) }
+  }
+
+  private static func arguments(adding flag: String) -> [Bytes] {
+    ProcessArguments.words.dropFirst().prefix { $0 != "--".bytes } + [flag.bytes]
+  }
+
+  /// Runs the installed binary, and calls `next` with its standard output if it succeeds.
+  private func run(_ arguments: [Bytes], _ next: @escaping ([Substring]) -> Void) {
+    let outputs = [cshim_memory_file("output"), cshim_memory_file("errors")]
+    do throws(UpgradeRefusal) {
+      guard !outputs.contains(-1) else {
+        throw UpgradeRefusal("cannot create a memory file: \(systemText(errno))")
+      }
+      child = try InstalledProgram.spawn(arguments, standard: [STDIN_FILENO] + outputs, loop)
+    } catch {
+      for output in outputs { close(output) }
+      return finish(.refused(error.text))
+    }
+    child?.onExit = { [self] failure in
+      let (output, errors) = (Self.takeLines(outputs[0]), Self.takeLines(outputs[1]))
+      guard done != nil else { return }
+      guard let failure else { return next(output) }
+      let command = "\(InstalledProgram.name) \(String(utf8: arguments.last ?? []))"
+      finish(.refused("\(command) failed with \(failure)" + (errors.last.map { ": \($0)" } ?? "")))
+    }
+  }
+
+  private static func takeLines(_ file: Int32) -> [Substring] {
+    defer { close(file) }
+    lseek(file, max(0, lseek(file, 0, SEEK_END) - Limits.Upgrade.outputBytes), SEEK_SET)
+    return String(utf8: BlockingIO.read(from: file, limit: Limits.Upgrade.outputBytes).bytes).split(
+      separator: "\n")
+  }
+
+  private func finish(_ outcome: Outcome) {
+    let done = done
+    cancel()
+    done?(outcome)
+  }
+}

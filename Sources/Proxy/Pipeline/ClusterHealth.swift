@@ -1,0 +1,46 @@
+import EtcdBase
+import EtcdDownstream
+import EtcdForwarding
+import EtcdMirroring
+import EtcdUpstream
+import EtcdWire
+
+/// Finds out whether a proxy can serve. Each check calls back once, with nil or with the reason why it cannot.
+package struct ClusterHealth {
+  let link: ClusterLink
+  let mirror: MirrorHost?
+
+  /// NOSPACE does not count. Reads still work, and so do the deletions and the compaction that end the alarm.
+  var probes: ProbePages {
+    ProbePages(readiness: [("linearizable_read", checkReads), ("data_corruption", checkCorruption)])
+  }
+
+  package var servesDuringOutage: Bool { mirror?.answersDuringOutage == true }
+
+  /// A linearizable read. A refusal for lack of permissions shows a healthy cluster too. As etcd 3.4: proxy/grpcproxy/health.go.
+  package func checkCluster(_ done: @escaping (String?) -> Void) {
+    link.client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) { failure in
+      guard let failure, !failure.isLackOfRights else { return done(nil) }
+      done(link.members.history.decision.problem ?? failure.message)
+    }
+  }
+
+  /// Passes during an outage too, as long as the mirror answers.
+  func checkReads(_ done: @escaping (String?) -> Void) {
+    if mirror?.isServingStale == true { return done(nil) }
+    checkCluster { problem in
+      guard problem != nil, servesDuringOutage, let mirror else { return done(problem) }
+      // The mirror may not have noticed the outage yet.
+      mirror.confirm(0) { done($0 ? nil : problem) }
+    }
+  }
+
+  /// Fails only on a member's own report: older Go releases and gRPC-only ports lack the endpoint.
+  private func checkCorruption(_ done: @escaping (String?) -> Void) {
+    if mirror?.isServingStale == true || link.members.servesOnlyGRPC { return done(nil) }
+    MemberFetch.page(link.members, "/readyz/data_corruption", timeout: Limits.Page.healthTimeout) { _, body in
+      let (line, label) = (String(utf8: body).prefix { $0 != "\n" }, "[-]data_corruption failed: ")
+      done(line.hasPrefix(label) ? String(line.dropFirst(label.count)) : nil)
+    }
+  }
+}
