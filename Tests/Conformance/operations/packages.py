@@ -99,6 +99,10 @@ def fronts(machine):
     for name, port in zip(SERVICES[1:], (23791, 23790, 23792)):
         code, out, err = machine.run("systemctl start " + name)
         score.check("%s starts as installed" % name, code == 0, out + err + machine.run("journalctl -n 20 --no-pager -u " + name)[1])
+        state, journal = "systemctl show -p MainPID -p ActiveState " + name, "journalctl --no-pager -u " + name
+        before = machine.must(state)
+        machine.must("systemctl kill --signal=USR2 " + name)
+        score.check("it is upgraded in place", until(lambda: "upgrade complete" in machine.must(journal) and machine.must(state) == before), machine.must(journal))
         code, out, err = machine.run("etcdctl --endpoints 127.0.0.1:%d get key1 --print-value-only" % port)
         score.equal("and a client reads through it", (code, out), (0, "value1\n"))
     users = machine.must("for unit in %s; do stat -c %%u /proc/$(systemctl show -p MainPID --value $unit); done" % " ".join(SERVICES)).split()

@@ -11,7 +11,7 @@ SPLIT = [
     "grpc_upstream", "http_transport", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics", "backup_checks",
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
-    "pipeline", "member_flags"]
+    "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "reloads_under_load"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -19,11 +19,13 @@ WHOLE = [
     "tcp_gateway", "certificates", "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate",
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",
     "proxy_certificates", "deployments", "watch_history", "formats_of_38", "false_alarms", "repair_restarts", "stop_checks", "hidden_faults",
-    "reference_pages", "runner", "peer_handshakes", "chaos checkers", "release_stages", "release_volumes"]
+    "reference_pages", "runner", "peer_handshakes", "chaos checkers", "release_stages", "release_volumes", "config_examples",
+    "credential_files"]
 
 # Scripts and cases of the lists above that `make test` leaves to `make proof`, because they take long or repeat a feature in another setting.
 DEFERRED = [
     "large_stores", "release_files row_index", "pipeline backpressure", "pipeline limits", "pipeline namespace", "member_flags",
+    "proxy_operation", "proxy_saved_state", "reloads_under_load", "config_examples", "credential_files",
     "console", "etcdutl", "etcdctl_v2",
     "etcdctl_cluster", "witness_tools", "member_replace", "followers", "peer_links", "large_deletions", "guides", "proxy_certificates",
     "extreme_inputs", "range_streams", "certificates", "backup_checks", "backup_histories", "proxy_history", "log_lines", "hidden_faults",
@@ -111,6 +113,7 @@ BUDGETS = [
     "bad_clients", "crowded_ports", "witness losses costs", "auth guessing load", "range_streams cost", "console million", "writes_once stalled ends",
     "threads http_proxy gateway", "slow_readers", "recovery killed ended behind", "followers cost", "backups away moments", "self_repair large",
     "http_proxy crowds kills", "grpc_upstream paces", "leasing owned", "join bootstrap large_volume", "crashes 200"]
+BUDGETS += ["reloads_under_load %s_full" % kind for kind in ("http_proxy", "grpc_proxy", "gateway", "mirror")]
 
 # `make sanitize` leaves these out. They test the command-line tools or the test runner, and only `etcd` is instrumented.
 UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "reference_pages"]
