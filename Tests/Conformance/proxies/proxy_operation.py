@@ -14,7 +14,8 @@ import socket
 
 import grpc
 from support.fronts import FrontProcess, fetch
-from support.lib import GO, OURS, Client, Score, Server, free_port, message, run, scratch, until, value
+from support.lib import GO, OURS, Client, Score, Server, free_port, message, need, run, scratch, until, value
+from support.own_releases import EARLIER
 
 COMMANDS = {"http": [], "grpc": ["grpc-proxy", "start"], "gateway": ["gateway", "start"]}
 OUTCOMES = {signal.SIGHUP: "configuration (not )?reloaded", signal.SIGUSR2: "upgrade (complete|refused)"}
@@ -197,6 +198,12 @@ def reload_limits(score):
     score.check("the log moves to a file", until(lambda: path.exists() and '"configuration reloaded' in path.read_text()))
 
 
+def reload_timeout(score):
+    front = start("http", Server(OURS))
+    front.send(signal.SIGHUP, {"proxy-read-timeout": 4000})
+    score.equal("the new read timeout ends a long poll", [front.page("/v2/keys/never?wait=true") for _ in range(2)], [(200, "")] * 2)
+
+
 def reload_endpoints(score):
     first, second = Server(OURS), Server(OURS)
     Client(second.endpoint).call("KV/Put", key=b"second")
@@ -219,6 +226,19 @@ def refused_upgrades(score):
         front.install(OURS)
         score.check(kind + ": a dead endpoint", "cannot reach the cluster" in front.send(signal.SIGUSR2, naming(kind, dead)))
         score.check(kind + ": the proxy serves, and no child is left", front.put() == 200 and until(lambda front=front: not children(front.pid)))
+
+
+def earlier_release(score):
+    need(EARLIER, "the previous release")
+    member = Server(OURS)
+    front = start("http", member)
+    for program in (EARLIER, OURS):
+        front.install(program)
+        front.send(signal.SIGUSR2, awaited="started listening")
+        score.equal("the same process serves with " + program, (os.path.samefile("/proc/%d/exe" % front.pid, program), front.put()), (True, 200))
+    front = start("grpc", member)
+    front.install(EARLIER)
+    score.check("a release that lacks a flag does not take over", re.search("upgrade refused.*config-file", front.send(signal.SIGUSR2)))
 
 
 def listen_address(score):
@@ -357,4 +377,4 @@ def members(score):
 
 
 Score("proxy_operation").run([check_config, reload_mode, reload_limits, reload_endpoints, refused_upgrades, listen_address, during_upgrade, supervised,
-                              probes, stop_during_upgrade, hung_endpoint, members])
+                              probes, stop_during_upgrade, hung_endpoint, reload_timeout, earlier_release, members])
