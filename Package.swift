@@ -272,7 +272,7 @@ let package = Package(
       "etcd", "Member/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
-        "JoinHost", "TCPGateway", "ProxyServer", "Lifecycle",
+        "Peers", "JoinHost", "TCPGateway", "ProxyServer", "Lifecycle",
       ]),
     module(
       "CLI", "Member/Tools/CLI",

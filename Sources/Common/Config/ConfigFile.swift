@@ -169,8 +169,8 @@ struct ConfigFile {
     try store(text, in: flag, path: path)
   }
 
-  /// A duration without a unit counts nanoseconds, as in Go etcd, so a small number is almost certainly a mistake. It is an error unless
-  /// a release has accepted it.
+  /// A duration without a unit counts nanoseconds, as in Go etcd, so a small number is almost certainly a mistake. Where an earlier
+  /// release accepted such a value, it causes only a warning.
   private mutating func checkUnit(of number: String, _ flag: MemberFlag, path: String) throws(ConfigFailure) {
     guard let count = Int64(number), (1..<TimeSpan.milliseconds(1).nanoseconds).contains(count) else { return }
     let text =

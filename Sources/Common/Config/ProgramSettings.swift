@@ -33,8 +33,7 @@ extension ProgramSettings {
 
   /// Why `new` must not replace these settings: it reverts a guarded flag by omission, as a misspelled key or a truncated file would.
   package func omission(in new: any ProgramSettings) -> String? {
-    var copy = self
-    let change = copy.update([], from: new).first {
+    let change = changes(to: Self.cast(new)).first {
       new.guardedFlags.contains($0.flag) && new.origin(of: $0.flag) == .byDefault
     }
     return change.map {
@@ -44,9 +43,18 @@ extension ProgramSettings {
 
   /// Takes over the `reloadable` flags from `new`, and returns all differences, including those that were not applied.
   package mutating func update(_ reloadable: Set<String>, from new: any ProgramSettings) -> [SettingChange] {
-    guard let new = new as? Self else { broken("a reload changed the command") }
+    let new = Self.cast(new)
     defer { for flag in Self.allFlags where reloadable.contains(flag.name) { adopt(flag, from: new) } }
-    return Self.allFlags.filter { $0.text(of: self) != $0.text(of: new) }.map { flag in
+    return changes(to: new)
+  }
+
+  private static func cast(_ settings: any ProgramSettings) -> Self {
+    guard let own = settings as? Self else { broken("a reload changed the command") }
+    return own
+  }
+
+  private func changes(to new: Self) -> [SettingChange] {
+    Self.allFlags.filter { $0.text(of: self) != $0.text(of: new) }.map { flag in
       let shown = [self, new].map { goQuoted(SecretFlags.redacted(flag.text(of: $0), of: flag.name)) }
       return SettingChange(flag: flag.name, text: "\(flag.name) from \(shown[0]) to \(shown[1])")
     }

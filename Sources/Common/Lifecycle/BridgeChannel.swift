@@ -18,7 +18,7 @@ package final class BridgeChannel {
   init(_ descriptor: Int32) { self.descriptor = descriptor }
   deinit { close(descriptor) }
 
-  /// The bridge's end; nil in any other process. Only the main thread uses it.
+  /// The bridge's end; nil in any other process. Only the main thread sends or receives on it.
   package nonisolated(unsafe) static let toParent: BridgeChannel? = {
     guard let descriptor = ProcessEnvironment[variable].flatMap({ Int32($0) }) else { return nil }
     // An orphan would keep the ports from the process that a supervisor starts next.
@@ -34,7 +34,7 @@ package final class BridgeChannel {
     receive(on: loop) { _, _ in accepted() }
   }
 
-  /// A message that is lost ends in the proxy's timeout.
+  /// If the bridge's message cannot be sent, the proxy times out and refuses the upgrade.
   func send(_ text: String = "", sockets: [Int32] = []) {
     let message = ("+" + text).bytes
     cshim_send_descriptors(descriptor, message, message.count, sockets, Int32(sockets.count))

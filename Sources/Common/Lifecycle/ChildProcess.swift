@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdEvent
+import EtcdPlatform
 import Glibc
 
 /// Waits on the event loop for a child process to exit.
@@ -21,7 +22,6 @@ final class ChildProcess {
     var status: Int32 = 0
     guard waitpid(id, &status, WNOHANG) != 0 else { return }
     timer = nil
-    let failure = status & 0x7F == 0 ? "exit status \(status >> 8 & 0xFF)" : "signal \(status & 0x7F)"
-    exchange(&onExit, with: { _ in })(status == 0 ? nil : failure)
+    exchange(&onExit, with: { _ in })(failureText(waitStatus: status))
   }
 }

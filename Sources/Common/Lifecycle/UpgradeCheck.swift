@@ -8,8 +8,8 @@ import Glibc
 final class UpgradeCheck {
   enum Outcome {
     case passed
-    /// A rollback to a release before 0.4.0. It takes its own ports for a conflict and cannot be a bridge, so it has checked only the
-    /// flags, and this program has checked the rest.
+    /// A rollback to a release before 0.4.0. Such a binary cannot be a bridge, and its `--check-config` would report the ports of the
+    /// running proxy as in use. It has therefore only parsed the flags, and this program has validated the configuration.
     case passedForEarlierRelease
     case refused(String)
   }

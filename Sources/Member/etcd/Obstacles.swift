@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
+import EtcdPeers
 import EtcdProxyServer
 import EtcdServer
 import EtcdStorage
@@ -35,8 +36,7 @@ struct Obstacles {
   }
 
   private mutating func check(_ settings: Settings) {
-    let directory = DataDirectory(
-      settings.dataDirectory, wal: settings.walDirectory, isWitness: settings.isWitness)
+    let directory = settings.directory
     var role = Role(settings, use: .nothing)
     do { role = try Role(settings) } catch { found.append("\(error)") }
     warn(role.warning.map { [$0] } ?? [])

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdPeers
 import EtcdStorage
 
 /// Whether `etcd` runs as a member or as the HTTP proxy. As in Go etcd, the data directory decides, and `--proxy` only if it is empty.
@@ -42,15 +43,12 @@ struct Role {
         "the key proxy is missing or off, which would make this readonly proxy writable; write \"proxy: on\" if that is intended"
     }
     guard !old.isProxy, old.use != .nothing else { return nil }
-    guard next.use != old.use else {
-      let wals = [running, new].map {
-        DataDirectory($0.dataDirectory, wal: $0.walDirectory, isWitness: $0.isWitness).wal
-      }
-      let isLost = WAL.exists(SystemDisk(), in: wals[0]) && !WAL.exists(SystemDisk(), in: wals[1])
-      return isLost
-        ? "the WAL of this member is in \(wals[0]), but the new configuration expects it in \(wals[1])" : nil
+    guard next.use == old.use else {
+      return
+        "the data of this member is in \(running.dataDirectory), but the new data-dir is \(new.dataDirectory)"
     }
-    return
-      "the data of this member is in \(running.dataDirectory), but the new data-dir is \(new.dataDirectory)"
+    let (wal, newWAL) = (running.directory.wal, new.directory.wal)
+    guard WAL.exists(SystemDisk(), in: wal), !WAL.exists(SystemDisk(), in: newWAL) else { return nil }
+    return "the WAL of this member is in \(wal), but the new configuration expects it in \(newWAL)"
   }
 }

@@ -20,7 +20,6 @@ func complain(_ text: String) { write(text + "\n", to: 2) }
 /// Ends the process with an exit code, or by the signal that stopped the program, so that the parent process sees that
 /// signal. For an upgrade, the process goes on as the program's present version.
 func end(_ end: ProgramEnd) -> Never {
-  if end == .upgrade { HeldSignals.hold() }
   LogRelay.shared.flush()
   if end == .upgrade {
     let error = InstalledProgram.execute()

@@ -53,7 +53,7 @@ private final class ProxyRun {
   private var failure: (any Error)?
   private var isServing: Bool = false
   private var isStopping: Bool = false
-  /// Leads to the next step, whichever that is.
+  /// The pending retry, delay or timeout. Each phase replaces the timer of the previous one.
   private var timer: Timer?
 
   init(

@@ -16,14 +16,13 @@ package final class ClusterLink {
   package let log: Log
 
   package init(
-    _ members: UpstreamMembers, staysConnected: Bool, ordersReads: Bool, limits: MessageLimits, seed: UInt64,
+    _ members: UpstreamMembers, ordersReads: Bool, limits: MessageLimits, seed: UInt64,
     log: Log
   ) {
     (self.members, self.limits, self.log) = (members, limits, log)
     var settings = ClientSettings(endpoints: [])
     (settings.seed, settings.receiveBytes) = (seed, limits.reply)
     calls = OwnCalls(members, settings)
-    calls.waitsForConnection = staysConnected
     client = Client(calls)
     order = RevisionOrder(isEnforced: ordersReads)
   }

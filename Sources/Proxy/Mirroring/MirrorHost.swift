@@ -162,6 +162,10 @@ package final class MirrorHost {
 
   package var now: Instant { loop.now }
 
+  var isReceivingChanges: Bool {
+    mirror.state == .following && !mirror.isClusterAway && !mirror.isStalled(now: now)
+  }
+
   // MARK: Time
 
   private func tick() {
@@ -187,7 +191,7 @@ package final class MirrorHost {
       log(.warning, "the mirror's disk is slow or full; members serve its clients until it has caught up")
       onWatchEvent(.stoppedServing)
     }
-    let isFollowing: Bool = mirror.state == .following && !mirror.isClusterAway && !isStalled
+    let isFollowing = isReceivingChanges
     if !exchange(&previous.isFollowing, with: isFollowing), isFollowing { onWatchEvent(.resumed) }
   }
 

@@ -39,7 +39,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
   package init(_ members: UpstreamMembers, _ settings: PipelineSettings, seed: UInt64, log: Log) throws {
     let features = settings.features
     let link = ClusterLink(
-      members, staysConnected: features.handlesCalls, ordersReads: features.ordersReads,
+      members, ordersReads: features.ordersReads,
       limits: settings.limits, seed: seed, log: log)
     self.members = members
     rules = NamespaceRules(features)

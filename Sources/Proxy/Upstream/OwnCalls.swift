@@ -5,8 +5,6 @@ import EtcdInternalClient
 /// Gives the calls of a `Client` their routes, so that a proxy's own calls use the same members as those of its clients.
 package final class OwnCalls: CallRouter {
   package var settings: ClientSettings
-  /// False at a proxy without `StandingConnections`, where a call must connect by itself.
-  package var waitsForConnection: Bool = true
   private let members: UpstreamMembers
   private let lane: Lane
   private let onlyMember: Director.ID?
@@ -40,7 +38,7 @@ package final class OwnCalls: CallRouter {
 
   package func open(_ call: RPC) {
     let route: MemberRoute = MemberRoute(
-      members, wait: waitsForConnection ? settings.connectWait ?? .forProxy : nil, onlyMember: onlyMember)
+      members, wait: members.staysConnected ? settings.connectWait ?? .forProxy : nil, onlyMember: onlyMember)
     routes.updateValue(route, forKey: ObjectIdentifier(call))?.end()
     route.send(Request(call, lane))
   }

@@ -88,6 +88,8 @@ package final class UpstreamMembers {
   package var tls: UpstreamTLS { dialer.tls }
   package var history: UpstreamHistory { dialer.history }
   var resolver: Resolver { dialer.resolver }
+  /// If false, a call must open its own connection instead of waiting for one.
+  var staysConnected: Bool { dialer.standing != nil }
 
   /// Fetches the list of members, and calls `done` after the first reply or failure.
   package func start(_ done: @escaping () -> Void) {

@@ -51,8 +51,8 @@ struct CredentialProcess {
     if stop?.isRaised == true { throw .stopped }
     // On a terminal, the program may ask for a password or a code.
     let hasTerminal: Bool = stop == nil && isatty(0) == 1
-    let words: [UnsafeMutablePointer<CChar>?] = arguments.map { strdup($0) } + [nil]
-    defer { for word in words { free(word) } }
+    let words = execList(arguments.map(\.bytes))
+    defer { freeExecList(words) }
     var (child, output): (pid_t, Int32) = (0, -1)
     let code: Int32 = cshim_spawn(words, hasTerminal ? 1 : 0, stop == nil ? 1 : 0, &child, &output)
     guard code == 0 else { throw failure("cannot be started: \(systemText(code))") }
@@ -64,8 +64,7 @@ struct CredentialProcess {
       if kill(group, SIGKILL) == 0 { while waitpid(group, nil, 0) > 0 || errno == EINTR {} }
       throw error
     }
-    guard status == 0 else {
-      let end: String = status & 0x7F == 0 ? "exit status \(status >> 8 & 0xFF)" : "signal \(status & 0x7F)"
+    if let end = failureText(waitStatus: status) {
       throw failure("ended with \(end)" + (stop == nil ? "" : " (run it as the member's user to see why)"))
     }
     return try keys(in: printed)

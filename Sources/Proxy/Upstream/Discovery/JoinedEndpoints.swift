@@ -55,9 +55,7 @@ package final class JoinedEndpoints {
   }
 
   private static func tls(_ settings: ProxyJoinSettings, log: Log) -> UpstreamTLS {
-    let files = settings.peerTLS
-    var peers = TLSSettings(
-      certFile: files.certificateFile, keyFile: files.keyFile, trustedCAFile: files.trustedCAFile)
+    var peers = settings.peerTLS.outgoing
     peers.sharedName = settings.target?.dnsName ?? ""
     return UpstreamTLS(endpoints: peers, log)
   }
