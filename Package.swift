@@ -148,7 +148,7 @@ let package = Package(
     module("Recovery", "Member/Recovery", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
     module(
       "Replica", "Member/Replica",
-      uses: ["Base", "Wire", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Recovery"]),
+      uses: ["Base", "Wire", "Diagnosis", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Recovery"]),
     module(
       "Services", "Member/Services",
       uses: [
@@ -422,7 +422,8 @@ let package = Package(
       path: "Tests/Simulate",
       exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings),
     .executableTarget(
-      name: prefixed("JoinSimulator"), dependencies: dependencies(["Base", "Join"]), path: "Tests/SimulateJoin",
+      name: prefixed("JoinSimulator"), dependencies: dependencies(["Base", "Diagnosis", "Join"]),
+      path: "Tests/SimulateJoin",
       swiftSettings: settings
     ),
   ],

@@ -15,6 +15,7 @@ func healthyCluster(members count: Int = 3) -> ClusterFacts {
     member.roundTrip = .milliseconds(1)
     member.clockOffset = .zero
     member.facts = healthyMember(number)
+    member.facts?.links = (1...count).filter { $0 != number }.map { PeerLink(to: MemberID(UInt64($0))) }
     return member
   }
   return cluster

@@ -7,25 +7,23 @@ import Testing
 
 /// What a member learns about its links to the others.
 @Suite struct LinkTests {
-  @Test func `Round trips are smoothed, and a failure keeps what was known`() {
-    var health = LinkHealth()
-    #expect(!health.isHealthy && health.roundTrip == nil && health.failure == "no answer yet")
-    health.replied(after: .milliseconds(8), theirs: nil, ours: 0)
-    #expect(health.isHealthy && health.roundTrip == .milliseconds(8))
-    health.replied(after: .milliseconds(16), theirs: nil, ours: 0)
-    #expect(health.roundTrip == .milliseconds(9))
-    health.failed("EOF")
-    #expect(!health.isHealthy && health.failure == "EOF" && health.roundTrip == .milliseconds(9))
+  @Test func `Round trips are smoothed`() {
+    var times = LinkTimes()
+    #expect(times.roundTrip == nil)
+    times.replied(after: .milliseconds(8), theirs: nil, ours: 0)
+    #expect(times.roundTrip == .milliseconds(8))
+    times.replied(after: .milliseconds(16), theirs: nil, ours: 0)
+    #expect(times.roundTrip == .milliseconds(9))
   }
 
   @Test func `The way back is no difference of clocks`() {
-    var health = LinkHealth()
-    health.replied(after: .milliseconds(400), theirs: 1_000_000_000, ours: 1_200_000_000)
-    #expect(health.clockDifference == .zero)
-    health.replied(after: .milliseconds(400), theirs: 0, ours: 3_600_000_000_000)
-    #expect(health.clockDifference == .seconds(3_600) - .milliseconds(200))
-    health.replied(after: .milliseconds(400), theirs: .min, ours: .max)
-    #expect(health.clockDifference > Limits.Peer.clockDifference)
+    var times = LinkTimes()
+    times.replied(after: .milliseconds(400), theirs: 1_000_000_000, ours: 1_200_000_000)
+    #expect(times.clockDifference == .zero)
+    times.replied(after: .milliseconds(400), theirs: 0, ours: 3_600_000_000_000)
+    #expect(times.clockDifference == .seconds(3_600) - .milliseconds(200))
+    times.replied(after: .milliseconds(400), theirs: .min, ours: .max)
+    #expect(times.clockDifference > Limits.Peer.clockDifference)
   }
 
   @Test func `Times of other members are read, whatever their zone`() {

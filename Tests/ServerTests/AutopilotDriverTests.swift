@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdJoin
 import EtcdMemoryStore
@@ -19,7 +20,7 @@ import Testing
     defer { withExtendedLifetime(member) { bench.driver.close(keepsStore: false) } }
     let replica = bench.driver.replica
     let pilot = AutopilotDriver(
-      member.context(loop: bench.loop), replica, propose: { _, _ in }, report: { _ in })
+      member.context(loop: bench.loop), replica, BlindObserver(), propose: { _, _ in }, report: { _ in })
     try bench.addLearner()
     let answer = RaftMessage(type: .heartbeatResp, to: replica.id.rawValue, from: 2, term: replica.node.term)
     for _ in 0..<3 * Settings.defaults.electionTicks {
@@ -27,6 +28,12 @@ import Testing
       if answers { try replica.receive(answer, now: bench.loop.now) }
     }
     let vitals = pilot.vitals(of: MemberID(2))
-    #expect(vitals.isHeard == answers && !vitals.isFit)
+    #expect(vitals.isHeard == answers && !vitals.isCaughtUp)
   }
+}
+
+private final class BlindObserver: ClusterObserver {
+  let recentView = ClusterView()
+
+  func examine(_ done: @escaping (ClusterFacts) -> Void) { done(ClusterFacts()) }
 }

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdJoin
 
 /// A model of Raft: a voter that is linked to a quorum leads, and its changes commit at once. Checks every decision against the true state.
@@ -80,17 +81,27 @@ final class Cluster {
       acknowledged = (ClusterSize(), world.now, [:])
     }
     let view = MemberView(leader.presence!, leader.process!.survey, now: world.now)
-    autopilot.observe(view, now: world.now) { id in
+    let cluster = ClusterView(members: seats.map(judged), leader: view.own.id)
+    autopilot.observe(view, cluster, now: world.now) { id in
       let seat = seats.first { $0.id == id }!
-      var vitals = Autopilot.Vitals(isFit: isFit(seat), isHeard: follower(seat) != nil)
+      var vitals = Autopilot.Vitals(isCaughtUp: isFit(seat), isHeard: follower(seat) != nil)
       vitals.isEarlierRelease = follower(seat)?.isEarlierRelease == true
       return vitals
     }
-    guard let decision = autopilot.decide(view) else { return }
+    guard let decision = autopilot.decide(view, cluster) else { return }
     world.note("\(leader.name) \(decision.text)", counting: "changes")
     check(decision.change, size: view.own.size ?? ClusterSize())
     apply(decision.change)
     replicate()
+  }
+
+  private func judged(_ seat: Seat) -> ClusterView.Member {
+    var member = ClusterView.Member(seat.id, name: seat.name, isFit(seat) ? .fit : .unfit(.lagging))
+    (member.isLearner, member.isReplicating) = (seat.isLearner, isFit(seat))
+    member.links = follower(seat).map { machine in
+      seats.filter { link(from: machine, to: $0) != nil }.map { PeerLink(to: $0.id) }
+    }
+    return member
   }
 
   private func replicate() {

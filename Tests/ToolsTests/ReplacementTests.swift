@@ -72,26 +72,6 @@ import Testing
     #expect(throws: Never.self) { try next([all[0], Self.member(2, id: 9), all[2]], "m3", old: old) }
   }
 
-  @Test(
-    arguments: [
-      // Whether the target, then whether each other voter is healthy, and a word of the refusal.
-      (false, [true, true], nil), (true, [true, true], nil), (true, [true], nil),
-      (false, [true, true, true, false], nil),
-      (false, [], "only voting member"), (false, [true], "the quorum is lost"),
-      (false, [true, false], "the quorum is lost"),
-      (true, [true, false], "would be lost"), (true, [true, true, false, false], "would be lost"),
-    ] as [(Bool, [Bool], String?)])
-  func `a member is removed only if a quorum remains`(_ target: Bool, _ others: [Bool], _ word: String?) throws
-  {
-    let voters = others.enumerated().map { RemovalCheck.Voter(name: "o\($0)", isHealthy: $1) }
-    let obstacle = RemovalCheck.obstacle(toRemoving: .init(name: "m", isHealthy: target), others: voters)
-    guard let word else {
-      #expect(obstacle == nil)
-      return
-    }
-    #expect(try #require(obstacle).contains(word))
-  }
-
   private func command(_ given: [String] = [], clientURLs: [String] = ["http://10.0.0.2:2379"]) -> StartCommand
   {
     StartCommand(

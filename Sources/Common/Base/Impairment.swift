@@ -1,5 +1,5 @@
-/// Why a member is not fit to lead. This is the one definition of fitness: leadership transfers, priorities, elections, the health
-/// endpoints, the proxies and the doctor all follow it. The raw values appear in JSON and in metrics.
+/// Why a member is not fit to lead. Each member determines this for itself, and reports it in its status and its
+/// heartbeat responses. The raw values appear in JSON and in metrics.
 package enum Impairment: String, CaseIterable, Sendable {
   /// A write to the WAL has not completed for an election timeout.
   case walHangs = "wal_hangs"
@@ -31,9 +31,4 @@ package enum Impairment: String, CaseIterable, Sendable {
 
   /// The `reason` of `/health`.
   package var healthReason: String { rawValue.split(separator: "_").joined(separator: " ").uppercased() }
-}
-
-/// How many more voters may fail before writes stop. A witness helps with the quorum, but one voter with data must remain.
-package func failureTolerance(voters: Int, fit: Int, fitWithData: Int) -> Int {
-  max(0, min(fit - (voters / 2 + 1), fitWithData - 1))
 }

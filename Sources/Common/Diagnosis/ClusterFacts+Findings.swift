@@ -78,8 +78,7 @@ extension ClusterFacts {
 
   /// The leader that the newest term knows; nil without one.
   package var leader: MemberID? {
-    let newest = replies.filter { $0.facts.leader != .none }.max { $0.facts.term < $1.facts.term }
-    return newest?.facts.leader
+    ClusterView.leader(of: replies.map(\.facts.status))
   }
 
   func member(_ id: MemberID) -> Member? { members.first { $0.id == id } }

@@ -4,7 +4,7 @@ import EtcdBase
 
 extension ClusterFacts.Member {
   /// It replies, and is not known to lack a leader.
-  package var isServing: Bool { facts.map { $0.term == 0 || $0.leader != .none } ?? false }
+  package var isServing: Bool { facts?.status.mayHaveLeader ?? false }
 }
 
 extension ClusterFacts {

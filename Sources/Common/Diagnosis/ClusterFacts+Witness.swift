@@ -49,7 +49,7 @@ extension ClusterFacts {
     let present: [Member] = dataVoters.filter { $0.facts != nil }
     let logs: [MemberFacts] = present.compactMap(\.facts)
     guard present.count == quorumSize - 1, present.count < dataVoters.count,
-      logs.allSatisfy({ $0.term > 0 && $0.leader == .none && $0.isBehind(acknowledged) }),
+      logs.allSatisfy({ $0.term > 0 && $0.leader == .none && $0.status.isBehind(acknowledged.status) }),
       let best: Member = present.max(by: { $0.facts?.committedIndex ?? 0 < $1.facts?.committedIndex ?? 0 })
     else { return nil }
     let missing: [Member] = dataVoters.filter { $0.facts == nil }
@@ -88,13 +88,5 @@ extension ClusterFacts {
           remedy: Finding.Step("put its --data-dir on a faster disk")))
     }
     return found
-  }
-}
-
-extension MemberFacts {
-  /// As a voter compares logs. Members of Go etcd tell only what they have committed.
-  fileprivate func isBehind(_ other: MemberFacts) -> Bool {
-    guard let lastTerm, let lastIndex else { return committedIndex < other.committedIndex }
-    return (lastTerm, lastIndex) < (other.lastTerm ?? 0, other.lastIndex ?? 0)
   }
 }

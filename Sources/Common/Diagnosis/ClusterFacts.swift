@@ -32,6 +32,8 @@ package struct ClusterFacts: Hashable, Sendable {
     /// Nil: the member did not reply, and `error` says why.
     package var facts: MemberFacts?
     package var error = ""
+    /// Instead of `facts`: the status of a process at the member's address that does not take part in Raft yet.
+    package var process: MemberStatus?
     package var roundTrip: TimeSpan?
     /// How far the member's clock is ahead of the asking program's. Exact to half a round trip.
     package var clockOffset: TimeSpan?
@@ -73,7 +75,7 @@ extension ClusterFacts.Member: JSONRecord {
       JSONField("error", \.error), JSONField("roundTripSeconds", \.roundTrip),
       JSONField("clockOffsetSeconds", \.clockOffset), JSONField("unreachable", \.unreachable),
       JSONField("hash", \.hash), JSONField("unchecked", \.unchecked), JSONField("isWitness", \.isWitness),
-      JSONField("isStuck", \.isStuck),
+      JSONField("isStuck", \.isStuck), JSONField("process", \.process),
     ]
   }
 }

@@ -40,6 +40,13 @@ package struct JSONField<Record> {
     read = { json, record in record[keyPath: path] = Value(json: json) }
     write = { $0[keyPath: path]?.json }
   }
+
+  /// A field of a nested record that appears at the top level of the JSON.
+  init<Part>(_ field: JSONField<Part>, in path: WritableKeyPath<Record, Part>) {
+    name = field.name
+    read = { json, record in field.read(json, &record[keyPath: path]) }
+    write = { field.write($0[keyPath: path]) }
+  }
 }
 
 extension JSONRecord {

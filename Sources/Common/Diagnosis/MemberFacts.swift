@@ -1,39 +1,18 @@
 import EtcdBase
 
-/// What one member says about itself: the JSON of `/diagnosis`. Nil: unknown, as most is of members of Go etcd.
+/// The JSON of `/diagnosis`: a member's status, and the details that only root may read. Nil means unknown, as most is for Go etcd.
+@dynamicMemberLookup
 package struct MemberFacts: Hashable, Sendable {
-  package var name = ""
-  package var id = MemberID.none
-  /// `3.4.45`, and the version that the cluster agreed on.
-  package var version = ""
+  package var status: MemberStatus = MemberStatus()
+  /// The version that the cluster agreed on, and the lowest protocol level of all members.
   package var clusterVersion = ""
-  /// The protocol level of this member, and the lowest of all members.
-  package var protocolLevel: Int64?
   package var clusterProtocolLevel: Int64?
-
-  package var leader = MemberID.none
-  package var term: UInt64 = 0
-  package var committedIndex: UInt64 = 0
-  package var appliedIndex: UInt64 = 0
-  /// Of the last entry in its log. Voters compare these.
-  package var lastTerm: UInt64?
-  package var lastIndex: UInt64?
   package var revision: Int64 = 0
   package var compactRevision: Int64?
-  package var isLearner = false
-  package var isWitness: Bool = false
-  /// Nil for a witness.
-  package var leaderPriority: Int64?
-  /// This leader commits with the witness in place of a member with data. On the witness: a leader of Go's does.
-  package var reliesOnWitness: Bool = false
-  /// Nil if it is fit to lead, or does not tell.
-  package var impairment: Impairment?
-  /// Only on a leader: the voters that it cannot count on.
+  /// Only on a leader: the voters that it cannot count on. Release 0.3.0 has this instead of `followers`.
   package var unfitVoters: [MemberID]?
   /// Only on a leader: the members that need its store, and have no disk space for it.
   package var refusedTransfers: [RefusedTransfer] = []
-  /// It has found damage that no other member can repair.
-  package var isStoreDamaged: Bool = false
   /// Within the last hour, or since the start of the process if that is later.
   package var leaderChanges: Int64?
 
@@ -44,8 +23,6 @@ package struct MemberFacts: Hashable, Sendable {
   package var repair: RepairFacts?
   /// What differed between the members at the last comparison, where nobody can mend it. Nil if nothing did.
   package var difference: String?
-  /// `History.name`. Nil while the cluster has no identity.
-  package var history: String?
   /// The members that it refuses because they hold another history.
   package var conflicts: [Finding] = []
   /// What automatic membership is waiting for. Nil without `--join`.
@@ -60,13 +37,16 @@ package struct MemberFacts: Hashable, Sendable {
   package var residentBytes: Int64?
   package var certificates: [CertificateFacts] = []
 
-  /// Time since 1970 by the member's own clock.
-  package var clock: TimeSpan?
   package var uptime: TimeSpan?
   /// The settings that should be equal in all members: flag and value.
   package var settings: [String: String] = [:]
 
   package init() {}
+
+  package subscript<Value>(dynamicMember path: WritableKeyPath<MemberStatus, Value>) -> Value {
+    get { status[keyPath: path] }
+    set { status[keyPath: path] = newValue }
+  }
 }
 
 /// The store of keys.
@@ -133,24 +113,16 @@ package struct AlarmFacts: Hashable, Sendable {
 
 extension MemberFacts: JSONRecord {
   package static var fields: [JSONField<Self>] {
-    [
-      JSONField("name", \.name), JSONField("id", \.id), JSONField("version", \.version),
-      JSONField("clusterVersion", \.clusterVersion), JSONField("leader", \.leader), JSONField("term", \.term),
-      JSONField("committedIndex", \.committedIndex), JSONField("appliedIndex", \.appliedIndex),
-      JSONField("revision", \.revision), JSONField("isLearner", \.isLearner),
+    MemberStatus.fields.map { JSONField($0, in: \.status) } + [
+      JSONField("clusterVersion", \.clusterVersion), JSONField("revision", \.revision),
       JSONField("leaderChanges", \.leaderChanges), JSONField("store", \.store), JSONField("disk", \.disk),
       JSONField("alarms", \.alarms), JSONField("residentBytes", \.residentBytes),
-      JSONField("certificates", \.certificates), JSONField("clockSeconds", \.clock),
-      JSONField("uptimeSeconds", \.uptime), JSONField("settings", \.settings),
-      JSONField("protocolLevel", \.protocolLevel), JSONField("clusterProtocolLevel", \.clusterProtocolLevel),
-      JSONField("isWitness", \.isWitness), JSONField("leaderPriority", \.leaderPriority),
-      JSONField("reliesOnWitness", \.reliesOnWitness), JSONField("repair", \.repair),
-      JSONField("impairment", \.impairment), JSONField("unfitVoters", \.unfitVoters),
-      JSONField("isStoreDamaged", \.isStoreDamaged), JSONField("refusedTransfers", \.refusedTransfers),
-      JSONField("difference", \.difference), JSONField("lastTerm", \.lastTerm),
-      JSONField("lastIndex", \.lastIndex), JSONField("isAuthEnabled", \.isAuthEnabled),
-      JSONField("compactRevision", \.compactRevision), JSONField("backupTarget", \.backupTarget),
-      JSONField("history", \.history), JSONField("conflicts", \.conflicts),
+      JSONField("certificates", \.certificates), JSONField("uptimeSeconds", \.uptime),
+      JSONField("settings", \.settings), JSONField("clusterProtocolLevel", \.clusterProtocolLevel),
+      JSONField("repair", \.repair), JSONField("unfitVoters", \.unfitVoters),
+      JSONField("refusedTransfers", \.refusedTransfers), JSONField("difference", \.difference),
+      JSONField("isAuthEnabled", \.isAuthEnabled), JSONField("compactRevision", \.compactRevision),
+      JSONField("backupTarget", \.backupTarget), JSONField("conflicts", \.conflicts),
       JSONField("quarantine", \.quarantine), JSONField("backup", \.backup), JSONField("joinPlan", \.joinPlan),
     ]
   }

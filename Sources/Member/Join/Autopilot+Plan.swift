@@ -16,7 +16,10 @@ extension Autopilot {
     guard let size = view.agreedSize else {
       return [Finding(.note, .join, "automatic membership waits for a quorum to confirm the cluster size")]
     }
-    return view.candidates.map { plan(for: $0, size) } + learners.map { plan(forLearner: $0, size) }
+    let held =
+      hazard.map { [Finding(.warning, .join, "the next membership change waits until it is safe: \($0.text)")] }
+      ?? []
+    return held + view.candidates.map { plan(for: $0, size) } + learners.map { plan(forLearner: $0, size) }
       + voters.filter(\.isGone).map { plan(forUnreachable: $0, size) } + sizeMismatch(size, view)
   }
 
@@ -73,7 +76,7 @@ extension Autopilot {
   private func sizeMismatch(_ size: Int, _ view: MemberView) -> [Finding] {
     let fact = "the cluster size is \(size), and the number of voters is \(voters.count)"
     if voters.count > size {
-      let awaited = members.first { !$0.seat.isLearner && !$0.vitals.isFit }.map {
+      let awaited = members.first { !$0.seat.isLearner && !$0.isFit }.map {
         ", and no fit one while \($0.seat.title) is unfit"
       }
       return [Finding(.note, .join, fact + ". Voters are removed one at a time" + (awaited ?? ""))]

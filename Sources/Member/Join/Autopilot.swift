@@ -16,24 +16,28 @@ package struct Autopilot {
     package var change: Change
     /// The change and its reason, in the past tense, for the event.
     package var text: String
+    /// The changes of the voters that this decision begins. Empty if it leaves the voters alone.
+    package var steps: [ClusterView.Change] = []
   }
 
-  /// What Raft shows about a member.
+  /// What the autopilot needs to know about a member besides its standing.
   package struct Vitals {
-    package var isFit: Bool
+    /// It has the entries that were committed a moment ago.
+    package var isCaughtUp: Bool
     /// It has responded within an election timeout.
     package var isHeard: Bool
     /// Go etcd, or a release without `--join`.
     package var isEarlierRelease: Bool = false
     package var leaderPriority: Int = 1
 
-    package init(isFit: Bool, isHeard: Bool) { (self.isFit, self.isHeard) = (isFit, isHeard) }
+    package init(isCaughtUp: Bool, isHeard: Bool) { (self.isCaughtUp, self.isHeard) = (isCaughtUp, isHeard) }
   }
 
   /// A member, and for how long it has been in its present condition.
   struct Watched {
     var seat: Seat
     var vitals: Vitals
+    var isFit: Bool = false
     var fitTime: TimeSpan = .zero
     var unfitTime: TimeSpan = .zero
     var silentTime: TimeSpan = .zero
@@ -50,6 +54,8 @@ package struct Autopilot {
   private var observedAt: Instant?
   /// The learner for which a voter was removed.
   private var successor: MemberID?
+  /// Why the last call of `decide` has held back a change of the voters.
+  private(set) var hazard: Safety.Hazard?
 
   package init(replaceAfter: TimeSpan, maxLearners: Int) {
     (self.replaceAfter, self.maxLearners) = (replaceAfter, maxLearners)
@@ -60,14 +66,17 @@ package struct Autopilot {
   private var restartTime: TimeSpan { min(Limits.Join.restartTime, replaceAfter) }
 
   /// Call it several times a second, and before `decide`.
-  package mutating func observe(_ view: MemberView, now: Instant, vitals: (MemberID) -> Vitals) {
+  package mutating func observe(
+    _ view: MemberView, _ cluster: ClusterView, now: Instant, vitals: (MemberID) -> Vitals
+  ) {
     // The time for which this process was paused says nothing about the others.
     let elapsed = min(now - (observedAt ?? now), Limits.Join.idleInterval)
     observedAt = now
     members = view.own.seats.sorted { precedes($0.name, $1.name) }.map { seat in
       var member = Watched(seat: seat, vitals: vitals(seat.id))
+      member.isFit = member.vitals.isCaughtUp && cluster[seat.id]?.standing == .fit
       guard view.own.leads, let former = members.first(where: { $0.seat.id == seat.id }) else { return member }
-      if member.vitals.isFit {
+      if member.isFit {
         member.fitTime = former.fitTime + elapsed
       } else {
         member.unfitTime = former.unfitTime + elapsed
@@ -80,11 +89,31 @@ package struct Autopilot {
   }
 
   /// Call it only when no other membership change is under way.
-  package mutating func decide(_ view: MemberView) -> Decision? {
+  package mutating func decide(_ view: MemberView, _ cluster: ClusterView) -> Decision? {
+    hazard = nil
     guard view.own.leads, reasonToPause(view) == nil, let size = view.agreedSize else { return nil }
     if let decision = addressChange(view) { return decision }
-    if voters.count > size { return shrink(to: size, view) }
-    return promotion(size, view) ?? admission(size, view) ?? cleanup()
+    if let decision = voters.count > size ? shrink(to: size, view) : promotion(size, view) {
+      checkInvariants(of: decision, size: size)
+      // The leader may fail after any step, so each must be safe.
+      hazard =
+        decision.steps.indices.lazy.compactMap { cluster.safety(after: Array(decision.steps[...$0])).hazard }
+        .first
+      if hazard == nil { return decision }
+    }
+    return voters.count > size ? nil : admission(size, view) ?? cleanup()
+  }
+
+  /// Invariant 4 of this module.
+  private func checkInvariants(of decision: Decision, size: Int) {
+    switch decision.change {
+    case .promote: invariant(voters.count < size, "the autopilot would exceed the cluster size")
+    case .remove(let id):
+      invariant(
+        voters.count > size || voters.contains { $0.seat.id == id && $0.isGone },
+        "the autopilot would remove a running voter that the cluster size requires")
+    default: break
+    }
   }
 
   func reasonToPause(_ view: MemberView) -> String? {
@@ -142,9 +171,12 @@ package struct Autopilot {
     guard let learner = ready.first(where: { $0.seat.id == successor }) ?? ready.first else { return nil }
     if voters.count < size {
       return Decision(
-        change: .promote(learner.seat.id), text: "promoted \(learner.seat.title), which has caught up")
+        change: .promote(learner.seat.id), text: "promoted \(learner.seat.title), which has caught up",
+        steps: [.promote(learner.seat.id)])
     }
-    guard let old = voters.max(by: { $0.silentTime < $1.silentTime }), old.silentTime >= replaceAfter else {
+    guard let old = voters.max(by: { $0.silentTime < $1.silentTime }), old.isGone,
+      old.silentTime >= replaceAfter
+    else {
       return nil
     }
     return replace(
@@ -154,13 +186,16 @@ package struct Autopilot {
 
   private mutating func replace(_ old: Watched, by learner: Watched, _ reason: String) -> Decision {
     successor = learner.seat.id
-    return removal(of: old, reason)
+    var decision = removal(of: old, reason)
+    decision.steps.append(.promote(learner.seat.id))
+    return decision
   }
 
   private func removal(of member: Watched, _ reason: String) -> Decision {
     Decision(
       change: .remove(member.seat.id),
-      text: "removed \(member.seat.title) (\(member.seat.id.hex)), because \(reason)")
+      text: "removed \(member.seat.title) (\(member.seat.id.hex)), because \(reason)",
+      steps: member.seat.isLearner ? [] : [.remove(member.seat.id)])
   }
 
   /// Unfit voters go first. A fit one goes only while all are stable, so that a restart does not change the choice.
@@ -176,7 +211,8 @@ package struct Autopilot {
     guard last.seat.id == view.own.id else { return removal(of: last, reason) }
     return Decision(
       change: .transferLeadership(to: ranked[0].seat.id),
-      text: "transferred leadership to \(ranked[0].seat.title) in order to leave, because \(reason)")
+      text: "transferred leadership to \(ranked[0].seat.title) in order to leave, because \(reason)",
+      steps: [.remove(view.own.id)])
   }
 
   // MARK: Learners

@@ -21,6 +21,3 @@
 // An example: A, B and C are voters, and C restarts with an empty volume. C finds data at A and asks to join that history under a new ID. The
 // leader sees that the old C is unreachable, frees its peer URL and adds the learner. When the learner has caught up, the leader removes the
 // old C and promotes the new one. If the old volume is mounted again later, the leader reports its ID as removed, and C sets it aside.
-
-/// Orders names so that `etcd-9` precedes `etcd-10`. A StatefulSet shrinks from its highest ordinal, and so must the cluster.
-func precedes(_ name: String, _ other: String) -> Bool { (name.utf8.count, name) < (other.utf8.count, other) }

@@ -8,7 +8,7 @@ import EtcdReplica
 import EtcdStateMachine
 import EtcdWire
 
-/// Feeds the `Autopilot` with what Raft shows, and proposes its changes one at a time.
+/// Feeds the `Autopilot` with the view of the cluster, and proposes its changes one at a time.
 ///
 /// A change is proposed only when Raft can append it at once, and it is never retried. A change that waited might reach the log after another
 /// one, or under another leader, when the reasons for it no longer hold.
@@ -16,30 +16,33 @@ package final class AutopilotDriver {
   package typealias Proposal = (ConfChange, @escaping (ApplyResult) -> Void) -> Void
 
   private let replica: Replica
+  private let observer: any ClusterObserver
   private let propose: Proposal
   private let report: (String) -> Void
   private let initial: Autopilot
-  private let electionTicks: Int
   private let log: Log
   private var autopilot: Autopilot
   private var term: UInt64 = 0
   private var isChanging: Bool = false
+  /// The result of the examination that precedes a change of the voters. Only the next step may use it.
+  private var examined: (view: ClusterView, term: UInt64)?
   private var pausedUntil: Instant = Instant(nanoseconds: 0)
   /// A learner has caught up if it has `goal`, the commit index of one to two intervals ago.
   private var commits: (goal: UInt64, next: UInt64, at: Instant) = (0, 0, Instant(nanoseconds: 0))
 
   /// - Parameter report: gets the description of each change that has taken effect.
   init(
-    _ member: MemberContext, _ replica: Replica, propose: @escaping Proposal, report: @escaping (String) -> Void
+    _ member: MemberContext, _ replica: Replica, _ observer: any ClusterObserver, propose: @escaping Proposal,
+    report: @escaping (String) -> Void
   ) {
     self.replica = replica
+    self.observer = observer
     self.propose = propose
     self.report = report
     log = member.log.named("join")
     initial = Autopilot(
       replaceAfter: member.settings.join.replaceAfter, maxLearners: member.settings.maxLearners)
     autopilot = initial
-    electionTicks = member.settings.electionTicks
   }
 
   /// This member leads, has applied all changes of earlier leaders, and a quorum is making progress.
@@ -49,16 +52,18 @@ package final class AutopilotDriver {
     }
     let voters = replica.confState.voters
     let active = replica.node.progress.count {
-      voters.contains($0.id) && ($0.id == replica.id.rawValue || $0.silentTicks <= electionTicks)
+      voters.contains($0.id)
+        && ($0.id == replica.id.rawValue || $0.silentTicks <= replica.options.electionTicks)
     }
     return active > voters.count / 2
   }
 
   func vitals(of id: MemberID) -> Autopilot.Vitals {
-    var vitals = Autopilot.Vitals(isFit: false, isHeard: false)
-    if let progress = replica.node.progress.first(where: { $0.id == id.rawValue }) {
-      vitals.isHeard = id == replica.id || progress.ticksSinceContact <= electionTicks
-      vitals.isFit = replica.isFit(progress) && progress.match >= max(1, commits.goal)
+    var vitals = Autopilot.Vitals(
+      isCaughtUp: id == replica.id && replica.impairment == nil, isHeard: id == replica.id)
+    if let follower = replica.followers.first(where: { $0.id == id }) {
+      vitals.isHeard = follower.age ?? .zero <= replica.options.electionTimeout
+      vitals.isCaughtUp = Standing(follower) == .fit && follower.matchIndex ?? 0 >= max(1, commits.goal)
     }
     vitals.isEarlierRelease = replica.releases.told[id].map { $0.level < .third } ?? false
     vitals.leaderPriority = replica.releases.role(of: id).leaderPriority
@@ -73,16 +78,34 @@ package final class AutopilotDriver {
     }
     guard replica.isLeader else { return }
     if exchange(&term, with: replica.node.term) != term { autopilot = initial }
-    autopilot.observe(view, now: now, vitals: vitals)
+    let (recent, fresh) = (observer.recentView, examined.take().flatMap { $0.term == term ? $0.view : nil })
+    autopilot.observe(view, recent, now: now, vitals: vitals)
     guard !isChanging, now >= pausedUntil, !replica.node.refusesChanges, replica.node.transferee == 0,
-      let decision = autopilot.decide(view)
+      let decision = autopilot.decide(view, recent)
     else { return }
+    if !decision.steps.isEmpty {
+      guard let fresh, fresh.voters.map(\.id).sorted() == recent.voters.map(\.id).sorted() else {
+        return examine()
+      }
+      guard autopilot.decide(view, fresh) == decision else {
+        return pausedUntil = now + Limits.Join.idleInterval
+      }
+    }
     isChanging = true
     carryOut(decision.change, now: now) { [unowned self] failure in
       isChanging = false
       guard let failure else { return report(decision.text) }
       log(.warning, "this change was not confirmed (\(failure)): \(decision.text)")
       pausedUntil = now + Limits.Join.stableTime
+    }
+  }
+
+  /// The recent view would miss a link that has just broken, and the hanging disk of an idle member.
+  private func examine() {
+    isChanging = true
+    observer.examine { [weak self, term] in
+      self?.examined = ($0.view, term)
+      self?.isChanging = false
     }
   }
 

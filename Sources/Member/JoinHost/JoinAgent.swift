@@ -39,7 +39,8 @@ package final class JoinAgent {
 
   /// Nil without `--join`.
   package init?(
-    _ member: MemberContext, _ replica: Replica, _ peers: PeerNetwork, clients: HTTPServer, _ journal: Journal,
+    _ member: MemberContext, _ replica: Replica, _ peers: PeerNetwork, _ observer: any ClusterObserver,
+    clients: HTTPServer, _ journal: Journal,
     _ recorder: EventRecorder?, propose: @escaping AutopilotDriver.Proposal
   ) throws {
     guard let target = member.settings.join.target else { return nil }
@@ -52,7 +53,7 @@ package final class JoinAgent {
     surveyor = try Surveyor(member.settings, target, peers.transport.dialer, hasData: true, log: log)
     keeper = RecordKeeper(member, journal)
     setAside = SetAsideCopies(member.settings.directory, journal)
-    pilot = AutopilotDriver(member, replica, propose: propose) { [log] text in
+    pilot = AutopilotDriver(member, replica, observer, propose: propose) { [log] text in
       log(.notice, text)
       recorder?.decided(text)
     }
@@ -123,7 +124,8 @@ package final class JoinAgent {
       (seat.isLearner, seat.isWitness, seat.hasServed) = (
         record.isLearner, record.isWitness, !record.clientURLs.isEmpty
       )
-      seat.holder = own.leads && pilot.vitals(of: record.id).isFit ? view?.holders[record.id]?.process : nil
+      seat.holder =
+        own.leads && pilot.vitals(of: record.id).isCaughtUp ? view?.holders[record.id]?.process : nil
       return seat
     }
     own.hasMoved = own.seat(own.id)?.peerURLs != own.peerURLs

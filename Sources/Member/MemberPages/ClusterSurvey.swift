@@ -4,15 +4,18 @@ import EtcdDiagnosis
 import EtcdEvent
 import EtcdInterfaces
 import EtcdPeers
+import EtcdReplica
 import EtcdStateMachine
 import EtcdTransport
 
 /// Asks the other members for their facts, over the peer port.
 ///
 /// Requests that come while the members are being asked wait for the same replies, so that many open pages cost no more than one.
-final class ClusterSurvey {
+package final class ClusterSurvey: ClusterObserver {
   /// Of this member.
-  let facts: (@escaping (MemberFacts) -> Void) -> Void
+  let status: () -> MemberStatus
+  private let details: () -> MemberFacts
+  private let replica: Replica
   private let member: MemberContext
   private let transport: PeerTransport
   private var waiting: [(ClusterFacts) -> Void] = []
@@ -22,21 +25,42 @@ final class ClusterSurvey {
   /// The members whose certificates have passed a recent handshake, with its time.
   private var handshakes: [MemberID: Instant] = [:]
 
-  init(
-    _ member: MemberContext, _ transport: PeerTransport,
-    facts: @escaping (@escaping (MemberFacts) -> Void) -> Void
+  package init(
+    _ member: MemberContext, _ replica: Replica, _ transport: PeerTransport,
+    status: @escaping () -> MemberStatus,
+    details: @escaping () -> MemberFacts
   ) {
-    self.member = member
-    self.transport = transport
-    self.facts = facts
+    (self.member, self.replica, self.transport) = (member, replica, transport)
+    (self.status, self.details) = (status, details)
+  }
+
+  package var recentView: ClusterView { transport.view(own: status()) }
+
+  package func examine(_ done: @escaping (ClusterFacts) -> Void) {
+    wait(waiting.isEmpty ? done : { [unowned self] _ in wait(done) })
+  }
+
+  /// This member's facts, once its disk has been checked.
+  func facts(_ done: @escaping (MemberFacts) -> Void) {
+    replica.checkFitness(now: member.loop.now) { [unowned self] _ in
+      var facts = details()
+      facts.status = status()
+      facts.isDiskUnverified = replica.isDiskUnverified
+      facts.unfitVoters = replica.isLeader ? recentView.voters.filter { $0.standing != .fit }.map(\.id) : nil
+      done(facts)
+    }
   }
 
   /// Calls `done` once, at the latest after twice `Limits.Diagnosis.replyTimeout`. Returns false if too many wait already.
   func run(_ done: @escaping (ClusterFacts) -> Void) -> Bool {
     guard waiting.count < Limits.Diagnosis.waitingRequests else { return false }
+    wait(done)
+    return true
+  }
+
+  private func wait(_ done: @escaping (ClusterFacts) -> Void) {
     waiting.append(done)
     if waiting.count == 1 { begin() }
-    return true
   }
 
   var isWitness: Bool { member.status.isWitness }
@@ -48,6 +72,7 @@ final class ClusterSurvey {
     found = [:]
     handshakes = handshakes.filter { member.loop.now - $0.value < Limits.Peer.probeInterval }
     pending = records.count
+    if records.isEmpty { return report() }
     for record in records {
       let row = ClusterFacts.Member(record)
       if record.id == member.status.id { addOwn(row) } else { ask(row) }
@@ -75,6 +100,8 @@ final class ClusterSurvey {
       switch result.read({ MemberFacts(json: $0) }) {
       case .noAnswer(let reason): row.error = reason
       case .refused, .notUnderstood: return askVersion(row, url)
+      case .answered(let facts) where facts.status.isOutsideCluster:
+        (row.process, row.error) = (facts.status, facts.activity ?? "it has not opened its data yet")
       case .answered(let facts) where facts.id != row.id: row.error = "another member answers at \(url)"
       case .answered(let facts):
         row.facts = facts

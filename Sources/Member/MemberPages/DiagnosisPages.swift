@@ -14,6 +14,11 @@ struct DiagnosisPages {
   func install(in table: inout PageTable) {
     table["/diagnosis"] = authorizer.rootPage { request in survey.facts { Self.reply(request, $0.json) } }
     table["/diagnosis/cluster"] = authorizer.rootPage(cluster)
+    // Like the metrics, this needs no user, so that a package upgrade can check whether the member may stop.
+    table[MemberStatus.clusterPath] = .get { request in
+      let isAccepted = survey.run { if !request.exchange.isClosed { Self.reply(request, $0.statusJSON) } }
+      if !isAccepted { PlainText.reply(request.exchange, 503, "too many requests\n") }
+    }
   }
 
   private func cluster(_ request: PageRequest) {
@@ -46,5 +51,5 @@ struct DiagnosisPages {
 
 extension MemberFacts {
   /// Earlier releases do not tell it. Members of Go etcd have no clock here, and nothing else to hide.
-  fileprivate var mayNeedRoot: Bool { isAuthEnabled ?? (clock != nil) }
+  fileprivate var mayNeedRoot: Bool { isAuthEnabled ?? (status.clock != nil) }
 }

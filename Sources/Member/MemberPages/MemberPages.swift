@@ -29,13 +29,13 @@ package struct MemberPages {
   private let hashes: HashQueue
   /// Nil at a witness, which holds no names of keys or users.
   private let events: EventPages?
-  private let facts: () -> MemberFacts
+  private let survey: ClusterSurvey
   private let metricsSnapshot: () -> MetricsSnapshot
 
   package init(
     _ member: MemberContext, _ replica: Replica, _ costs: CostLog, _ transport: PeerTransport,
     _ authorizer: Authorizer,
-    _ hashes: HashQueue, _ events: EventLog?, facts: @escaping () -> MemberFacts,
+    _ hashes: HashQueue, _ events: EventLog?, _ survey: ClusterSurvey,
     metricsSnapshot: @escaping () -> MetricsSnapshot
   ) {
     self.member = member
@@ -45,7 +45,7 @@ package struct MemberPages {
     self.authorizer = authorizer
     self.hashes = hashes
     self.events = events.map { EventPages($0, member, transport) }
-    self.facts = facts
+    self.survey = survey
     self.metricsSnapshot = metricsSnapshot
   }
 
@@ -61,7 +61,6 @@ package struct MemberPages {
     table["/version"] = .get { version($0) }
     table[History.path] = .get { history($0) }
     for (path, route) in more { table[path] = route }
-    let survey: ClusterSurvey = ClusterSurvey(member, transport, facts: checkedFacts)
     DiagnosisPages(authorizer: authorizer, survey: survey, events: events).install(in: &table)
     events?.install(in: &table, authorizer)
     let debug: DebugPages = DebugPages(calls: member.metrics.calls, replica: replica, hashes: hashes)
@@ -123,7 +122,8 @@ package struct MemberPages {
       pages.downgradeEnabled($0, awaitReadIndex: member.proposer.awaitReadIndex)
     }
     table["/members"] = .get { pages.members($0) }
-    table["/diagnosis"] = .get { request in checkedFacts { DiagnosisPages.reply(request, $0.json) } }
+    table["/diagnosis"] = .get { request in survey.facts { DiagnosisPages.reply(request, $0.json) } }
+    table[MemberStatus.path] = status
     table["/raft/probing"] = .any { pages.probing($0) }
     for (path, route) in more { table[path] = route }
     console?.installForPeers(in: &table)
@@ -168,15 +168,9 @@ package struct MemberPages {
       if isPassive { done(replica.impairment) } else { replica.checkFitness(now: loop.now, done) }
     }
     health.install(in: &table)
+    table[MemberStatus.path] = status
     return table
   }
 
-  /// This member's facts, once its disk has been checked.
-  private func checkedFacts(_ done: @escaping (MemberFacts) -> Void) {
-    replica.checkFitness(now: member.loop.now) { impairment in
-      var facts: MemberFacts = facts()
-      facts.impairment = impairment
-      done(facts)
-    }
-  }
+  private var status: Route { .get { DiagnosisPages.reply($0, survey.status().json) } }
 }

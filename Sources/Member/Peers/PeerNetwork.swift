@@ -52,6 +52,7 @@ package final class PeerNetwork {
 
   package func leaderChanged() {
     heartbeats.reset()
+    transport.expectNewStatuses()
     leader.abandon()
   }
 

@@ -59,6 +59,11 @@ extension Replica {
     fitness.checks.append(Fitness.Check(deadline: now + Limits.Fitness.probeTimeout, done: done))
   }
 
+  /// The disk has neither completed a write recently nor been silent for long enough to count as hanging.
+  package var isDiskUnverified: Bool {
+    impairment?.preventsServing != true && fitness.unprovenTicks >= ticks(in: Limits.Fitness.provenTime)
+  }
+
   /// Starts a test write. Returns false if a recent write makes it unnecessary.
   @discardableResult
   package func probeDisk() -> Bool {
@@ -158,29 +163,5 @@ extension Replica {
     let timeout: RPCStatus = refusal == .diskFull ? .timeoutDiskFull : .timeoutDiskHangs
     for waiting in proposals.removeAll() { output.failures.append((waiting.caller, timeout)) }
     if !isLeader { for waiting in reads.removeAll() { output.failures.append((waiting.caller, refusal)) } }
-  }
-
-  // MARK: The leader's view
-
-  /// Whether a member is fit and replicates, as this leader sees it. Go etcd and earlier releases do not report an impairment, so only
-  /// their progress counts.
-  package func isFit(_ progress: Progress) -> Bool {
-    if progress.id == id.rawValue { return impairment == nil }
-    return progress.isFit && progress.state != .snapshot && progress.catchUpIndex == nil
-      && progress.silentTicks <= options.electionTicks
-  }
-
-  /// Each voter, and whether it is fit. Empty unless this member leads.
-  package var voterFitness: [(id: MemberID, isFit: Bool)] {
-    node.progress.filter { !$0.isLearner }.map { (MemberID($0.id), isFit($0)) }
-  }
-
-  /// Nil unless this member leads.
-  package var failureTolerance: Int? {
-    guard isLeader else { return nil }
-    let voters = voterFitness
-    return EtcdBase.failureTolerance(
-      voters: voters.count, fit: voters.count(where: \.isFit),
-      fitWithData: voters.count { $0.isFit && $0.id.rawValue != node.witness })
   }
 }

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdRaft
 import EtcdStateMachine
 import EtcdWire
@@ -28,7 +29,8 @@ struct Succession {
   /// The pause after the first attempt is `base`, and doubles with each further one.
   func mayTry(_ member: MemberID, base: TimeSpan, now: Instant) -> Bool {
     guard let failed: Attempts = attempts[member] else { return true }
-    return now >= failed.last + base * (1 << Int64(min(failed.count - 1, Limits.Fitness.backoffDoublings)))
+    return now >= failed.last
+      + Backoff(from: base, doublings: Limits.Fitness.backoffDoublings).delay(after: failed.count - 1)
   }
 }
 
@@ -70,7 +72,7 @@ extension Replica {
   }
 
   private func isReady(_ progress: Progress) -> Bool {
-    !progress.isLearner && isFit(progress) && progress.state == .replicate
+    !progress.isLearner && Standing(follower(progress)) == .fit && progress.state == .replicate
       && progress.silentTicks <= options.electionTicks / 2
   }
 
@@ -128,7 +130,7 @@ extension Replica {
 
   /// Those of the members that can lead: the fit ones first, and among those the highest priority. Equal ones keep their order.
   package func preferred(among members: [MemberID]) -> [MemberID] {
-    let fit: [MemberID] = voterFitness.filter(\.isFit).map(\.id)
+    let fit: [MemberID] = followers.filter { Standing($0) == .fit }.map(\.id)
     func rank(_ member: MemberID) -> (Int, Int) {
       (fit.contains(member) ? 1 : 0, releases.role(of: member).leaderPriority)
     }

@@ -294,7 +294,7 @@ package struct ReplicaOptions: Sendable {
 
   /// How long a request may take. As etcd 3.4: etcdserver/config.go, ReqTimeout.
   package var requestTimeout: TimeSpan { .seconds(5) + electionTimeout * 2 }
-  var electionTicks: Int { Int(electionTimeout.nanoseconds / heartbeatInterval.nanoseconds) }
+  package var electionTicks: Int { Int(electionTimeout.nanoseconds / heartbeatInterval.nanoseconds) }
 }
 
 package struct ReplicaCounters: Sendable {

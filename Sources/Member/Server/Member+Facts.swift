@@ -30,10 +30,10 @@ extension Member {
     snapshot.isLeader = driver.isLeader
     snapshot.isLearner = driver.isLearner
     snapshot.isWitness = driver.isWitness
-    snapshot.reliesOnWitness = reliesOnWitness
+    snapshot.reliesOnWitness = status.reliesOnWitness
     snapshot.repairs = UInt64(clamping: checks.repair.last?.count ?? 0)
     snapshot.historyConflicts = checks.history.conflicts.count
-    snapshot.fitness = FitnessMetrics(driver.replica)
+    snapshot.fitness = FitnessMetrics(driver.replica, peers.transport.view(own: status))
     snapshot.committedIndex = driver.committedIndex
     snapshot.appliedIndex = driver.appliedIndex
     snapshot.pendingProposals = driver.replica.proposals.count
@@ -65,34 +65,18 @@ extension Member {
     return snapshot
   }
 
-  /// What this member says about itself at `/diagnosis`.
+  /// What `/diagnosis` adds to the status.
   var facts: MemberFacts {
     var facts = MemberFacts()
-    facts.name = settings.name
-    facts.id = driver.id
-    facts.version = etcdVersion
     facts.clusterVersion = stateMachine.membership.version?.text ?? ""
-    facts.protocolLevel = Int64(ProtocolLevel.current.number)
     facts.clusterProtocolLevel = Int64(context.proposer.releases.level.number)
-    facts.leader = MemberID(driver.leaderID)
-    facts.term = driver.term
-    facts.committedIndex = driver.committedIndex
-    facts.appliedIndex = driver.appliedIndex
-    let lastIndex: UInt64 = driver.replica.node.log.lastIndex
-    (facts.lastTerm, facts.lastIndex) = (driver.replica.node.log.term(at: lastIndex), lastIndex)
     facts.revision = driver.isWitness ? 0 : stateMachine.store.currentRevision
     facts.compactRevision = driver.isWitness ? nil : stateMachine.store.compactRevision
     facts.backupTarget = settings.backup.target.isEmpty ? nil : settings.backup.target
     facts.backup = backups?.status.facts
-    facts.isLearner = driver.isLearner
-    facts.isWitness = driver.isWitness
-    facts.leaderPriority = driver.isWitness ? nil : Int64(settings.leaderPriority)
-    facts.reliesOnWitness = reliesOnWitness
-    (facts.impairment, facts.isStoreDamaged) = (driver.replica.impairment, context.metrics.scrub.isStoreDamaged)
-    facts.unfitVoters = driver.isLeader ? driver.replica.voterFitness.filter { !$0.isFit }.map(\.id) : nil
     facts.refusedTransfers = peers.refusedTransfers
     (facts.repair, facts.difference) = (checks.repair.last, checks.digest.difference)
-    (facts.history, facts.conflicts) = (context.history.current?.name, checks.history.conflicts)
+    facts.conflicts = checks.history.conflicts
     facts.joinPlan = join?.findings
     facts.quarantine = checks.repair.quarantine.copies.map { checks.repair.quarantine.notePath($0.stamp) }
     facts.leaderChanges = Int64(costs.activity.leaderChanges)
@@ -102,14 +86,10 @@ extension Member {
     facts.isAuthEnabled = stateMachine.auth.isEnabled
     facts.residentBytes = Int64(ProcessFacts.memory.resident)
     facts.certificates = certificates.own
-    facts.clock = TimeSpan(nanoseconds: loop.wallNanoseconds)
     facts.uptime = TimeSpan(nanoseconds: loop.wallNanoseconds - peers.input.appendStats.startedWall)
     facts.settings = commonSettings
     return facts
   }
-
-  /// A leader of Go's cannot tell it, so the witness does.
-  private var reliesOnWitness: Bool { driver.replica.node.reliesOnWitness || driver.replica.isReliedOn }
 
   private var storeFacts: StoreFacts {
     var facts = StoreFacts()

@@ -116,13 +116,16 @@ final class Member {
   ///
   /// - Parameter isForced: `--force-new-cluster` has taken effect.
   func start(_ tls: MemberTLS, isForced: Bool) throws {
+    let survey = ClusterSurvey(
+      context, driver.replica, peers.transport, status: { [unowned self] in status },
+      details: { [unowned self] in facts })
     join = try JoinAgent(
-      context, driver.replica, peers, clients: ports.clients, journal, recorder,
+      context, driver.replica, peers, survey, clients: ports.clients, journal, recorder,
       propose: members.requests.propose)
     changeLog.started()
     let pages: MemberPages = MemberPages(
       context, driver.replica, costs, peers.transport, requests.authorizer, hashes, recorder?.events,
-      facts: { [unowned self] in facts },
+      survey,
       metricsSnapshot: { [unowned self] in metricsSnapshot })
     let peerPort: PeerPortHandler = PeerPortHandler(
       peers, changes: members, files: ReceivingFiles(driver.files.snapshots, engine: driver.files.engine),
@@ -139,7 +142,7 @@ final class Member {
     if !settings.isWitness { costs.activity.keep(in: journal, unixSeconds: loop.wallSeconds) }
     peers.linkPeers()
     ports.openToPeers()
-    housekeeping.start()
+    housekeeping.start(survey)
     certificates.start()
     backups?.start()
   }

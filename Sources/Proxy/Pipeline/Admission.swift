@@ -97,7 +97,8 @@ final class Admission {
     if path == "/version" || path == History.path { return true }
     guard settings.hasConsole, exchange.method == .get || exchange.method == .head else { return false }
     return path.hasPrefix("/console/")
-      || ["/", "/diagnosis/cluster", "/diagnosis/events", "/diagnosis/revision"].contains(path)
+      || ["/", "/status/cluster", "/diagnosis/cluster", "/diagnosis/events", "/diagnosis/revision"].contains(
+        path)
   }
 
   // MARK: Readonly mode

@@ -127,6 +127,8 @@ package enum RouteTable {
     "/console/locks": (.reads, .allKeys),
     "/console/clients": (.reads, .allKeys),
     "/console/deleted": (.reads, .allKeys),
+    "/status": (.reads, .cluster),
+    "/status/cluster": (.reads, .cluster),
     "/diagnosis": (.reads, .cluster),
     "/diagnosis/cluster": (.reads, .cluster),
     "/diagnosis/events": (.reads, .allKeys),

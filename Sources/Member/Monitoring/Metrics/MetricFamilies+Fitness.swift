@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdReplica
 import EtcdTelemetry
 
@@ -11,9 +12,11 @@ package struct FitnessMetrics: Sendable {
 
   init() {}
 
-  package init(_ replica: Replica) {
+  package init(_ replica: Replica, _ view: ClusterView) {
     (impairment, isFitToServe) = (replica.impairment, replica.isFitToServe)
-    (voters, failureTolerance) = (replica.voterFitness, replica.failureTolerance)
+    guard replica.isLeader else { return }
+    voters = view.voters.map { ($0.id, $0.standing == .fit) }
+    failureTolerance = view.safety().failureTolerance
   }
 }
 

@@ -8,7 +8,7 @@ import EtcdReplica
 import EtcdTransport
 import EtcdWire
 
-/// Another member: the streams to and from it, and its health.
+/// Another member: the streams to and from it.
 /// As etcd 3.4: etcdserver/api/rafthttp/{peer,peer_status,urlpick}.go.
 final class Peer {
   let id: MemberID
@@ -20,9 +20,11 @@ final class Peer {
   private lazy var pipeline: PeerPipeline = PeerPipeline(transport, to: id, url: { [unowned self] in url }) {
     [unowned self] in lost($0)
   }
-  private lazy var probe: PeerProbe = PeerProbe(self)
+  private(set) lazy var probe: PeerProbe = PeerProbe(self)
   /// When this member's streams to it became active; nil while none is open.
   private(set) var activeSince: Instant?
+  /// When one of those streams last carried a message or a heartbeat.
+  var heardAt: Instant = Instant(nanoseconds: 0)
   /// When the last stream was lost, in nanoseconds since 1970; nil if there was none yet.
   private var lostAt: Int64?
   private var lastFailure = ""
@@ -55,8 +57,7 @@ final class Peer {
 
   func stop() {
     for reader in readers.values { reader.stop() }
-    for writer in writers.values { writer.close() }
-    writers = [:]
+    closeWriters()
     pipeline.stop()
     probe.stop()
   }
@@ -65,6 +66,14 @@ final class Peer {
   var hasStream: Bool { isActive || !writers.isEmpty }
   var link: QuorumOutage.Link {
     isActive ? .connected : obstacle.map { .refused($0) } ?? lostAt.map { .lost(at: $0) } ?? .notReached
+  }
+
+  /// For this member's status; nil while it receives nothing from the peer.
+  var openLink: PeerLink? {
+    guard isActive else { return nil }
+    var link = PeerLink(to: id)
+    (link.age, link.isOneSided) = (transport.dialer.loop.now - heardAt, writers.isEmpty)
+    return link
   }
 
   // MARK: Addresses
@@ -95,10 +104,11 @@ final class Peer {
 
   /// Closes all streams. The readers try again, and so notice when the reason is gone.
   func disconnect(_ reason: String) {
-    for writer in writers.values { writer.close() }
-    writers = [:]
+    closeWriters()
     for reader in readers.values where reader.isOpen { reader.fail(reason) }
   }
+
+  private func closeWriters() { for writer in exchange(&writers, with: [:]).values { writer.close() } }
 
   func detach(_ exchange: Exchange) {
     for (kind, writer) in writers where writer.serves(exchange) {
@@ -117,7 +127,9 @@ final class Peer {
     refusals = 0
     rejections = 0
     guard activeSince == nil else { return }
-    activeSince = transport.dialer.loop.now
+    (activeSince, heardAt) = (transport.dialer.loop.now, transport.dialer.loop.now)
+    probe.linkOpened()
+    transport.expectNewStatuses()
     transport.log(
       .info, "peer \(id.hex) became active",
       zap: ZapLine(.info, "peer became active", LogField("peer-id", id.hex)))
@@ -137,10 +149,8 @@ final class Peer {
 
   /// Pause before a stream is opened again. Doubles while TLS fails.
   var dialPause: TimeSpan {
-    let doublings = min(rejections / PeerStreamKind.allCases.count, 16)
-    return min(
-      TimeSpan(nanoseconds: Limits.Peer.dialInterval.nanoseconds << Int64(doublings)),
-      Limits.Peer.refusedDialInterval)
+    Backoff(from: Limits.Peer.dialInterval, upTo: Limits.Peer.refusedDialInterval)
+      .delay(after: rejections / PeerStreamKind.allCases.count)
   }
 
   /// An open stream ended.
@@ -162,6 +172,9 @@ final class Peer {
   private func becomeInactive(_ reason: String) {
     if activeSince != nil {
       activeSince = nil
+      // After a silent loss, the kernel would keep the peer's own streams open for many minutes, and they would count as a link. A peer
+      // that can still reach this member opens them again at once.
+      if transport.dialer.loop.now - heardAt > Limits.Peer.heartbeatInterval * 2 { closeWriters() }
       lostAt = transport.dialer.loop.wallNanoseconds
       transport.log(
         .error, "peer \(id.hex) became inactive (message send to peer failed): \(reason)",

@@ -1,17 +1,27 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
 import EtcdMonitoring
+import EtcdReplica
+import EtcdStateMachine
 import EtcdTelemetry
 import EtcdTransport
 import EtcdV2Tree
 
-/// Probes another member every few seconds: is the link healthy, how long is a round trip, do the clocks agree?
+/// Asks another member for its status every few seconds, which also measures the round trip and the clock difference. Go etcd and
+/// earlier releases have no status, and report only their time.
+///
 /// As etcd 3.4: etcdserver/api/rafthttp/probing_status.go and xiang90/probing, prober.go. Go probes over two connections,
 /// because its streams and its POST requests dial differently. Here they dial alike.
 final class PeerProbe {
   private unowned let peer: Peer
-  private(set) var health = LinkHealth()
+  /// The result of the last probe; nil before the first one.
+  private var last: (result: Result<MemberStatus?, PeerFetchFailure>, at: Instant)?
+  private var times: LinkTimes = LinkTimes()
+  /// The peer's present process does not know `/status`.
+  private var lacksStatus: Bool = false
+  private var interval: Backoff = Backoff(from: Limits.Peer.probeInterval, upTo: Limits.Peer.probeInterval)
   private var picked = 0
   private var fetch: PeerFetch?
   private var probeTimer: Timer?
@@ -25,7 +35,7 @@ final class PeerProbe {
   private var transport: PeerTransport { peer.transport }
 
   func start() {
-    probeTimer = Timer(transport.dialer.loop, every: Limits.Peer.probeInterval) { [unowned self] in probe() }
+    probeTimer = Timer(transport.dialer.loop, after: interval.next()) { [unowned self] in probe() }
     // The first report comes early, to show problems that exist from the start.
     reportTimer = Timer(transport.dialer.loop, after: Limits.Peer.failedProbeReportInterval) { [unowned self] in
       report()
@@ -39,34 +49,63 @@ final class PeerProbe {
     fetch = nil
   }
 
+  /// A new link may lead to a new process.
+  func linkOpened() {
+    lacksStatus = false
+    if last != nil { last?.result = .success(nil) }
+  }
+
+  /// Probes more often for a few seconds, because the peer's status is likely to change.
+  func hurry() {
+    interval = Backoff(from: Limits.Diagnosis.firstStatusDelay, upTo: Limits.Peer.probeInterval)
+    probeTimer?.once(after: interval.next())
+  }
+
+  func complete(_ report: inout MemberReport) {
+    guard let last else { return }
+    (report.status, report.age) = (try? last.result.get(), transport.dialer.loop.now - last.at)
+    // A member that only the peer can connect to still replicates.
+    report.isUnreachable = failure != nil && !peer.hasStream
+  }
+
+  private var failure: String? { if case .failure(let failure) = last?.result { failure.text } else { nil } }
+
   private func probe() {
+    probeTimer?.once(after: interval.next())
     guard fetch == nil else { return }
     let url = peer.urls[picked % peer.urls.count]
-    let request = Request("GET", "/raft/probing", at: url)
+    let asksStatus = !lacksStatus && transport.input.replica.releases.told[peer.id]?.level ?? .none >= .third
+    let path = asksStatus ? MemberStatus.path : "/raft/probing"
     let loop = transport.dialer.loop
     let began = loop.clock
-    fetch = PeerFetch(transport.dialer, url, request, isRepeatable: true) { [unowned self] result in
+    fetch = PeerFetch(transport.dialer, url, Request("GET", path, at: url), isRepeatable: true) {
+      [unowned self] result in
       fetch = nil
-      handle(result, url, took: loop.clock - began)
+      if asksStatus, (try? result.get())?.status == 404 {
+        lacksStatus = true
+        return probe()
+      }
+      last = (result.flatMap { read($0, from: url.text + path, took: loop.clock - began) }, loop.now)
+      if failure != nil { picked += 1 }
     }
   }
 
-  private func handle(_ result: Result<PeerFetch.Reply, PeerFetchFailure>, _ url: EndpointURL, took: TimeSpan) {
-    switch result {
-    case .failure(let failure): health.failed(failure.text)
-    case .success(let reply):
-      guard reply.status == 200 else {
-        health.failed("got unexpected HTTP status code \(reply.status) from \(url.text)/raft/probing")
-        break
-      }
-      guard let json = try? JSONValue(parsing: reply.body), json["OK"]?.bool == true else {
-        health.failed("\(url.text)/raft/probing did not answer OK")
-        break
-      }
-      let now = json["Now"]?.string.flatMap { V2Time.nanoseconds($0) }
-      return health.replied(after: took, theirs: now, ours: transport.dialer.loop.wallNanoseconds)
+  private func read(_ reply: PeerFetch.Reply, from url: String, took: TimeSpan) -> Result<
+    MemberStatus?, PeerFetchFailure
+  > {
+    guard reply.status == 200 else {
+      return .failure(PeerFetchFailure(text: "got unexpected HTTP status code \(reply.status) from \(url)"))
     }
-    picked += 1
+    let json = try? JSONValue(parsing: reply.body)
+    let status = json.flatMap { MemberStatus(json: $0) }.flatMap {
+      $0.id == peer.id || $0.isOutsideCluster ? $0 : nil
+    }
+    guard status != nil || json?["OK"]?.bool == true else {
+      return .failure(PeerFetchFailure(text: "\(url) did not answer OK"))
+    }
+    let clock = status?.clock?.nanoseconds ?? json?["Now"]?.string.flatMap { V2Time.nanoseconds($0) }
+    times.replied(after: took, theirs: clock, ours: transport.dialer.loop.wallNanoseconds)
+    return .success(status)
   }
 
   /// Logs problems that the probes found, and records the round trip.
@@ -75,11 +114,12 @@ final class PeerProbe {
     let id = peer.id.hex
     let now = transport.dialer.loop.now
     // A member of another cluster answers probes too.
-    if failurePace.isDue(!health.isHealthy || peer.obstacle != nil, now: now) {
-      log(.warning, "health check for peer \(id) could not connect: \(peer.obstacle ?? health.failure)")
+    let problem: String? = peer.obstacle ?? (last == nil ? "no answer yet" : failure)
+    if failurePace.isDue(problem != nil, now: now) {
+      log(.warning, "health check for peer \(id) could not connect: \(problem ?? "")")
     }
-    if clockPace.isDue(health.clockDifference > Limits.Peer.clockDifference, now: now) {
-      let words = (health.clockDifference, Limits.Peer.clockDifference)
+    if clockPace.isDue(times.clockDifference > Limits.Peer.clockDifference, now: now) {
+      let words = (times.clockDifference, Limits.Peer.clockDifference)
       log(
         .warning,
         "the clock difference against peer \(id) is too high [\(GoDuration.text(words.0)) > \(GoDuration.text(words.1))]"
@@ -87,12 +127,12 @@ final class PeerProbe {
       log(
         matched: ZapLine(
           .warning, "prober found high clock drift", LogField("remote-peer-id", peer.id.hex),
-          LogField("clock-drift", health.clockDifference)))
+          LogField("clock-drift", times.clockDifference)))
     }
-    if let trip = health.roundTrip {
+    if let trip = times.roundTrip {
       transport.metrics[peer.id, default: PeerMetrics()].roundTrip.observe(trip)
     }
     reportTimer?.once(
-      after: health.isHealthy ? Limits.Peer.probeReportInterval : Limits.Peer.failedProbeReportInterval)
+      after: problem == nil ? Limits.Peer.probeReportInterval : Limits.Peer.failedProbeReportInterval)
   }
 }

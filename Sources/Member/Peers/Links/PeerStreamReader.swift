@@ -74,6 +74,7 @@ final class PeerStreamReader: PeerCallOwner {
       return
     }
     let transport = peer.transport
+    peer.heardAt = transport.dialer.loop.now
     transport.received(bytes.count, from: peer.id)
     do throws(PeerFrameError) {
       try decoder.receive(bytes) { transport.input.peerReceived($0, from: peer.id) }

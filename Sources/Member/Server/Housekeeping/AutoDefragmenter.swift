@@ -1,6 +1,7 @@
 import EtcdAPI
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
@@ -16,6 +17,8 @@ import EtcdWire
 /// A member first declares itself busy, then asks all other data members, and starts only if each of them replies that it is not busy. Of
 /// two members that ask at the same time, at least one therefore sees the other. A member that does not reply may be defragmenting too, so
 /// nothing starts while one is unreachable. Nothing is stored, so a crash leaves no claim behind.
+///
+/// The copy can saturate the member's disk, so it also waits until the cluster could do without this member.
 final class AutoDefragmenter {
   private static let path: String = "/members/defragmentation"
   private static let busy: String = "busy\n"
@@ -41,11 +44,13 @@ final class AutoDefragmenter {
     earliest = member.loop.now
   }
 
-  /// Of the peer port.
+  var isBusy: Bool { isClaiming || defragmenter.isRunning }
+
+  /// Release 0.3.0 reads the claim from this endpoint of the peer port instead of the status.
   var pages: [String: Route] {
     [
       Self.path: .get { [unowned self] request in
-        PlainText.reply(request.exchange, 200, isClaiming || defragmenter.isRunning ? Self.busy : Self.idle)
+        PlainText.reply(request.exchange, 200, isBusy ? Self.busy : Self.idle)
       }
     ]
   }
@@ -53,16 +58,31 @@ final class AutoDefragmenter {
   private var freeBytes: Int64 { storage.storeSizeBytes - storage.storeSizeInUseBytes }
 
   /// Call it about once a second while the member serves.
-  func step(now: Instant) {
-    guard thresholdBytes > 0, now >= earliest, !isClaiming, !defragmenter.isRunning,
+  func step(_ observer: any ClusterObserver, now: Instant) {
+    guard thresholdBytes > 0, now >= earliest, !isBusy,
       freeBytes >= thresholdBytes,
       !member.stateMachine.store.isCompacting
     else { return }
     if let reason: String = ownObstacle { return wait(because: reason) }
     isClaiming = true
-    // Go members and earlier releases do not defragment by themselves.
-    let releases: ClusterReleases = member.proposer.releases
-    let others: [MemberRecord] = releases.members.filter { $0.id != member.status.id && !$0.isWitness }
+    observer.examine { [weak self] in self?.decide($0) }
+  }
+
+  private func decide(_ cluster: ClusterFacts) {
+    let others = cluster.members.filter { $0.id != member.status.id && !$0.isWitness }
+    if let other = others.first(where: { $0.facts == nil || $0.facts?.isDefragmenting == true }) {
+      return wait(because: "member \(other.title) \(other.facts == nil ? "does not reply" : "goes first")")
+    }
+    var hazard = cluster.view.safety(after: [.stop(member.status.id)]).hazard
+    // A cluster of one or two voters never has a better time than when all are fit.
+    if case .tooSmall = hazard { hazard = cluster.view.safety().hazard }
+    if let hazard { return wait(because: "the cluster depends on this member (\(hazard.text))") }
+    askForClaims(
+      others.filter { $0.facts?.isDefragmenting == nil }.compactMap { member.stateMachine.membership[$0.id] })
+  }
+
+  /// For members whose status has no claim. Those that lack this endpoint too never defragment by themselves.
+  private func askForClaims(_ others: [MemberRecord]) {
     var obstacles: [String] = []
     transport.fetch(from: others, { _ in PeerPage(Self.path, timeout: Limits.Peer.replyTimeout) }) {
       other, reply in

@@ -1,6 +1,7 @@
 import EtcdAPI
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdInterfaces
 import EtcdMonitoring
@@ -70,7 +71,7 @@ final class Housekeeping {
     treeExpiry = TreeExpiry(member)
   }
 
-  func start() {
+  func start(_ observer: any ClusterObserver) {
     every(settings.heartbeatInterval) { [unowned self] in tick() }
     every(settings.backendBatch.interval) { [driver] in
       if driver.store.pendingOperations > 0 { driver.store.seal() }
@@ -83,7 +84,7 @@ final class Housekeeping {
       }
     }
     every(Limits.V2.expiryInterval) { [treeExpiry] in treeExpiry.step() }
-    every(.seconds(1)) { [unowned self] in everySecond() }
+    every(.seconds(1)) { [unowned self] in everySecond(observer) }
     every(settings.isWitness ? Limits.Witness.cleanUpInterval : .seconds(30)) { [unowned self] in purge() }
     if settings.isWitness {
       ProgramPages.limitFaultAround(toBytes: Limits.Witness.faultAroundBytes)
@@ -121,7 +122,7 @@ final class Housekeeping {
     publish()
   }
 
-  private func everySecond() {
+  private func everySecond(_ observer: any ClusterObserver) {
     let now = loop.now
     ports.tick(now: now)
     clusterVersion.step(now: now)
@@ -132,7 +133,7 @@ final class Housekeeping {
     space.check(isBusy: driver.replica.isBusy)
     driver.checkFiles()
     driver.store.reviewMemory()
-    if publisher.isPublished { defragmenter.step(now: now) }
+    if publisher.isPublished { defragmenter.step(observer, now: now) }
     costs.tick(now: now, v2: v2API?.metrics)
     recorder?.tick(now: now, repair: checks.repair.last)
   }

@@ -24,8 +24,15 @@ extension Command {
       Command(
         use: "resize <SIZE>", short: "Sets the number of voters",
         long: """
-          Stores the new size. The leader then adds or removes one voter at a time; `etcdctl cluster status` shows the progress.
-          """, run: resize),
+          Stores the new size. The leader then adds or removes one voter at a time.
+          When the cluster shrinks, the command waits until it is safe to stop the removed members, and names them. When the
+          cluster grows, it returns at once, and `etcdctl cluster status` shows the progress.
+          """,
+        flags: [
+          .duration(
+            "wait", "How long to wait for the cluster to shrink; with 0s, only store the size", default: "5m0s")
+        ],
+        run: resize),
       Command(
         use: "status", short: "Shows the size, the voters and the pending changes",
         long:
@@ -48,10 +55,11 @@ private func resize(_ invocation: Invocation) throws(Failure) {
   }
   try invocation.printer().require(.simple, .json)
   let member = try findMember(invocation)
+  let shrinking = try ShrinkWait(invocation, from: member.status, to: size)
   let reply = try request(
     "PUT", "/cluster/size?voters=\(size)", at: member.endpoint, token: member.token, invocation)
   guard case .answered(let json) = reply else { throw Failure(.error, explanation(reply)) }
-  try show(json, invocation)
+  try show(shrinking?.run() ?? json, invocation)
 }
 
 /// Only one process gets the consent, so that two groups that cannot reach each other do not both bootstrap.

@@ -114,7 +114,7 @@ struct EndpointHealthCheck {
       let subject: String = "\(member.isWitness ? "the witness" : "member") \(member.title)"
       switch cluster.standing(of: member) {
       case .fit: break
-      case .unfit(let reason): health.error = "\(subject) is unfit, because \(reason)"
+      case .unfit(let cause): health.error = "\(subject) is unfit, because \(cause.text)"
       case .unknown: health.error = "\(subject) runs, but its progress could not be checked"
       }
       return health

@@ -12,8 +12,8 @@ extension Command {
   static let canStopMember: Command = Command(
     use: "can-stop [name or ID] [options]", short: "Checks whether a member can be stopped without an outage",
     long: """
-      Checks that the other voters, including a witness, are fit and form a quorum without this member. Without an argument, the
-      member is the one at the endpoint.
+      Checks that the other voters, including a witness, are fit, reach each other and can elect a leader without this
+      member. Without an argument, the member is the one at the endpoint.
 
       The exit code is 0 if it is safe to stop the member now, 1 if it is not, and 2 if that could not be determined.
       """,
@@ -50,27 +50,36 @@ private func unchecked(_ failure: Failure) -> Failure {
 /// The line for a yes. Any other answer is thrown.
 private func approval(_ invocation: Invocation, _ visit: ClusterVisit) throws(Failure) -> String {
   let cluster: ClusterFacts
-  do throws(Failure) { cluster = try visit.factsAgain() } catch { throw unchecked(error) }
+  var responder: MemberID?
+  do throws(Failure) { cluster = try visit.factsAgain() } catch {
+    // Without a user the member list is refused, but a member can still collect the statuses.
+    let surveys = try visit.publicSurveys(at: invocation.endpoints().filter(visit.isAnswering))
+    let identities = Set(surveys.map { $0.members.map(\.id.hex) + [$0.asker?.facts?.history ?? ""] })
+    guard let survey = surveys.first, identities.count == 1 else { throw unchecked(error) }
+    cluster = survey
+    responder = survey.asker?.id
+  }
   if let (endpoint, reason) = cluster.foreigners.min(by: { $0.key < $1.key }) {
     throw Failure(.badConnection, "cannot tell which cluster is meant: \(endpoint) \(reason)")
   }
-  let member: ClusterFacts.Member = try target(invocation, visit, in: cluster)
-  if invocation.flags.bool("allow-outage"), cluster.lacksRedundancy, !member.isLearner {
-    return "\(member.title) can be stopped, but the cluster accepts no writes until it is back"
-  }
-  switch cluster.verdict(onStopping: member) {
+  let member: ClusterFacts.Member = try target(
+    invocation, at: try invocation.endpoints().first.flatMap(visit.member(at:)) ?? responder, in: cluster)
+  switch member.isLearner ? .safe : cluster.view.safety(after: [.stop(member.id)]).verdict {
   case .safe: return "\(member.title) can be stopped"
-  case .unsafe(let reason): throw Failure(.error, "stopping \(member.title) would stop the cluster: \(reason)")
-  case .unknown(let reason):
-    throw Failure(.badConnection, "cannot tell whether \(member.title) can be stopped: \(reason)")
+  case .unsafe(.tooSmall) where invocation.flags.bool("allow-outage"):
+    return "\(member.title) can be stopped, but the cluster accepts no writes until it is back"
+  case .unsafe(let hazard):
+    throw Failure(.error, "stopping \(member.title) would stop the cluster: \(hazard.text)")
+  case .unknown(let hazard):
+    throw Failure(.badConnection, "cannot tell whether \(member.title) can be stopped: \(hazard.text)")
   }
 }
 
-private func target(_ invocation: Invocation, _ visit: ClusterVisit, in cluster: ClusterFacts) throws(Failure)
+/// - Parameter id: the member at the endpoint.
+private func target(_ invocation: Invocation, at id: MemberID?, in cluster: ClusterFacts) throws(Failure)
   -> ClusterFacts.Member
 {
   guard let word: String = invocation.arguments.first?.text else {
-    let id: MemberID? = try invocation.endpoints().first.flatMap(visit.member(at:))
     guard let member: ClusterFacts.Member = cluster.members.first(where: { $0.id == id }) else {
       throw Failure(.badConnection, "cannot tell which member is at the endpoint, so name it")
     }

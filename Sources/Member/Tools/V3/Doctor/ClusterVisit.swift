@@ -111,7 +111,7 @@ final class ClusterVisit {
   }
 
   /// What only `/diagnosis` tells.
-  private static let machine: String = "disks, clocks, certificates and settings"
+  static let machine: String = "disks, clocks, certificates and settings"
 
   private func visitProxy(_ cluster: inout ClusterFacts, _ proxies: [String]) throws(Failure) {
     let (answers, reason): ([ClusterFacts], String) = try survey(at: proxies.filter { statuses[$0] == nil })
@@ -148,6 +148,7 @@ final class ClusterVisit {
     for index in records.indices where hasWitness || records[index].mayBeWitness {
       try askPeerPort(of: &cluster.members[index])
     }
+    try addStatuses(to: &cluster.members, places)
     chooseEndpoints(for: &cluster, given)
     cluster.foreigners = try foreignHistories(among: given, cluster).merging(foreignClusters(given, records)) {
       $1
@@ -200,10 +201,14 @@ final class ClusterVisit {
     }
     // A process that waits to join serves no gRPC.
     let pages = try invocation.fetch("/cluster", from: endpoints, timeout: Limits.Join.startCheckTime)
+    let processes = try processStatuses(at: endpoints)
     let reasons = zip(zip(endpoints, replies), pages).map { asked, page in
       let (endpoint, reply) = asked
       if case .answered(let json) = page.json, let reason = json["waiting"]?.string {
         return "\n  \(endpoint): waiting: \(reason)"
+      }
+      if let process = processes[endpoint], let phase = process.phase, phase != .serving {
+        return "\n  \(endpoint): \(phase.rawValue)" + (process.activity.map { ": " + $0 } ?? "")
       }
       return "\n  \(endpoint): \(reply.reason ?? "")"
     }
@@ -301,7 +306,7 @@ final class ClusterVisit {
       switch page.json.read({ MemberFacts(json: $0) }) {
       case .answered(let facts):
         // Behind a proxy another member may answer. `askOthers` fills this one in.
-        guard facts.id == members[index].id else { continue }
+        guard facts.id == members[index].id, !facts.status.isOutsideCluster else { continue }
         members[index].facts = facts
         if facts.leader == .none { members[index].unreachable[place] = nil }
         if facts.impairment?.preventsServing == true { excuseSilence(of: &members[index]) }
@@ -384,6 +389,7 @@ final class ClusterVisit {
       let row: ClusterFacts.Member? = survey.members.first { $0.id == members[index].id }
       let reasons: [String] = members[index].unreachable.values.sorted() + [row?.error].compactMap(\.self)
       members[index].facts = members[index].facts ?? row?.facts
+      members[index].process = row?.process
       if row?.isWitness == true { members[index].isWitness = true }
       if let row, row.isWitness, let asker { members[index].takeClock(of: row, askedBy: asker) }
       members[index].error =
@@ -426,6 +432,7 @@ final class ClusterVisit {
   private func askPeerPort(of member: inout ClusterFacts.Member) throws(Failure) {
     for url in member.peerURLs where member.facts == nil && !hasSurvey {
       switch try fetch("/diagnosis", [url])[url]?.json.read({ MemberFacts(json: $0) }) {
+      case .answered(let facts) where facts.status.isOutsideCluster: member.process = facts.status
       case .answered(let facts) where facts.id == member.id: (member.facts, member.error) = (facts, "")
       // It runs, and wants the certificate of a peer.
       case .noAnswer(let reason)
@@ -490,14 +497,14 @@ final class ClusterVisit {
 
 extension ClusterFacts {
   /// Reads `/diagnosis/cluster`.
-  fileprivate init?(survey json: JSONValue) {
+  init?(survey json: JSONValue) {
     guard let rows: [Member] = json["members"].flatMap({ [Member](json: $0) }) else { return nil }
     self.init()
     (members, events) = (rows, json["events"].flatMap { [ClusterEvent](json: $0) } ?? [])
   }
 
   /// The member that has made the survey.
-  fileprivate var asker: Member? { members.first { $0.roundTrip == .zero } }
+  var asker: Member? { members.first { $0.roundTrip == .zero } }
 }
 
 extension ClusterFacts.Member {

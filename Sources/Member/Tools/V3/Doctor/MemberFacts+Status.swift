@@ -6,15 +6,15 @@ extension MemberFacts {
   /// What a member of Go etcd says: its status, and its metrics if they can be read.
   init(_ status: StatusResponse, _ row: ClusterFacts.Member, metrics: Bytes?) {
     self.init()
-    name = row.name
-    id = row.id
-    version = status.version
-    leader = MemberID(status.leader)
-    term = status.raftTerm
-    committedIndex = status.raftIndex
-    appliedIndex = status.raftAppliedIndex
+    self.name = row.name
+    self.id = row.id
+    self.version = status.version
+    self.leader = MemberID(status.leader)
+    self.term = status.raftTerm
+    self.committedIndex = status.raftIndex
+    self.appliedIndex = status.raftAppliedIndex
     revision = status.header?.revision ?? 0
-    isLearner = status.isLearner
+    self.isLearner = status.isLearner
     alarms = status.errors.compactMap(AlarmFacts.init(error:))
     if let metrics { readFitness(from: metrics) }
     guard status.dbSize > 0 else { return }
@@ -29,18 +29,26 @@ extension MemberFacts {
     self.store = store
   }
 
-  /// Our members tell this to users who may not read `/diagnosis`.
+  /// Go etcd exports its links, and release 0.3.0 also its fitness.
   private mutating func readFitness(from metrics: Bytes) {
     let lines: [String] = metrics.split(separator: UInt8(ascii: "\n")).map { String(utf8: Bytes($0)) }
-    impairment = Impairment.allCases.first {
+    self.impairment = Impairment.allCases.first {
       lines.contains("etcd_server_impaired{reason=\"\($0.rawValue)\"} 1")
     }
-    isStoreDamaged = lines.contains("etcd_disk_store_damaged 1")
+    self.isStoreDamaged = lines.contains("etcd_disk_store_damaged 1")
+    let peers: [String] = lines.filter { $0.hasPrefix("etcd_network_active_peers{Local=\"\(status.id.hex)\"") }
+    // Behind a proxy, these may be the metrics of another process.
+    if !peers.isEmpty {
+      status.links = peers.filter { !$0.hasSuffix(" 0") }.compactMap(Self.lastID).map { PeerLink(to: $0) }
+    }
     let voters: [String] = lines.filter { $0.hasPrefix("etcd_server_voter_is_fit{") }
     guard !voters.isEmpty else { return }
-    unfitVoters = voters.filter { $0.hasSuffix(" 0") }.compactMap { line in
-      line.split(separator: "\"").dropFirst().first.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
-    }
+    unfitVoters = voters.filter { $0.hasSuffix(" 0") }.compactMap(Self.lastID)
+  }
+
+  /// The member ID in the last label of a sample.
+  private static func lastID(in line: String) -> MemberID? {
+    line.split(separator: "\"").dropLast().last.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
   }
 }
 

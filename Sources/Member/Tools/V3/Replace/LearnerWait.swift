@@ -1,5 +1,7 @@
 import EtcdBase
 import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
 import EtcdWire
@@ -7,6 +9,7 @@ import EtcdWire
 /// Waits until a learner has started and has caught up, and promotes it. A witness only has to start.
 struct LearnerWait {
   let invocation: Invocation
+  let visit: ClusterVisit
   /// Calls the other members.
   let cluster: Client
   /// By member.
@@ -21,6 +24,8 @@ struct LearnerWait {
   private(set) var hasStarted = false
   /// Polls in a row without the learner in the reply.
   private(set) var absences = 0
+  /// Why the promotion was last held back.
+  private(set) var obstacle: String?
 
   static let interrupted: Failure = Failure(.interrupted, "interrupted; the same command goes on from here")
 
@@ -36,7 +41,7 @@ struct LearnerWait {
     while !interruption.isRaised {
       if let member = try member() {
         if isWitness ? !member.name.isEmpty : !member.isLearner { return }
-        if try isLevel(member), try promote() { return }
+        if try isLevel(member), mayVote(), try promote() { return }
       }
       invocation.loop.pause(Limits.Etcdctl.learnerInterval, unless: { interruption.isRaised })
     }
@@ -88,6 +93,20 @@ struct LearnerWait {
   private func status(of client: Client) -> StatusResponse? {
     let limit = invocation.loop.now + Limits.Etcdctl.statusTimeout
     return try? invocation.call(EtcdRPC.status, StatusRequest(), on: client, deadline: limit).get()
+  }
+
+  /// Another voter can raise the quorum.
+  private mutating func mayVote() -> Bool {
+    guard let safety = try? visit.factsAgain().view.safety(after: [.promote(MemberID(id))]) else {
+      return false
+    }
+    if case .unknown = safety.verdict, invocation.flags.bool("force") { return true }
+    guard let reason = safety.hazard?.text else { return true }
+    if exchange(&obstacle, with: reason) != reason {
+      progress.clear()
+      Output.errorLine("\(name) is not promoted yet: \(reason)")
+    }
+    return false
   }
 
   /// Returns false if the leader finds it too early.

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
 import EtcdStateMachine
@@ -16,7 +17,7 @@ extension Command {
       + "If interrupted, run the same command again to resume. Flags after -- are added to the printed command.",
     flags: [
       .text("peer-urls", "comma separated peer URLs for the new member (default: those of the old one)"),
-      .bool("force", "replace the member even if it is healthy"),
+      .bool("force", "replace the member even if it is healthy, or if the other members could not be checked"),
       .bool("witness", "the member is a witness (needed only if no member reports its role)"),
       .bool("wait", "wait for the new member and promote it", default: true),
     ], isOurs: true, run: { invocation throws(Failure) in try MemberReplacement(invocation).run() })
@@ -33,6 +34,7 @@ private final class MemberReplacement {
   private var old: MemberRecord?
   private var places: [ClusterPlaces.Place] = []
   private var client: Client?
+  private let visit: ClusterVisit
 
   init(_ invocation: Invocation) throws(Failure) {
     guard let name = invocation.arguments.first?.text else {
@@ -40,12 +42,12 @@ private final class MemberReplacement {
     }
     try invocation.printer().require(.simple)
     self.invocation = invocation
-    invocation.logsFailedAttempts = false
     wanted = name
     peerURLs = invocation.flags.text("peer-urls").split(separator: ",").map { String($0) }
     do throws(EndpointURL.Failure) { _ = try peerURLs.map(EndpointURL.init(parsing:)) } catch {
       throw Failure(.error, error.text)
     }
+    visit = try ClusterVisit(invocation, comparesData: false)
   }
 
   func run() throws(Failure) {
@@ -66,8 +68,8 @@ private final class MemberReplacement {
       case .start(let member): return try finish(member, members, isWitness: true)
       case .finished(let member):
         // A witness votes by itself, also if this command did not wait for it.
-        let isDone: Bool =
-          old?.isWitness == true && places.contains { $0.member.id == member.id && $0.isHealthy }
+        let rows = old?.isWitness == true ? try visit.factsAgain().members : []
+        let isDone: Bool = rows.contains { $0.id.rawValue == member.id && $0.isServing }
         if old != nil { note.remove() }
         if old == nil || isDone {
           return Output.line("\(name(of: member)) (\(hex16(member.id))) votes already")
@@ -91,7 +93,7 @@ private final class MemberReplacement {
       places.compactMap { place in place.response.map { (place.member.id, $0.endpoint) } }
     ) { $1 }
     var wait: LearnerWait = LearnerWait(
-      invocation: invocation, cluster: try cluster(), endpoints: endpoints, id: member.id,
+      invocation: invocation, visit: visit, cluster: try cluster(), endpoints: endpoints, id: member.id,
       name: name(of: member), isWitness: isWitness, interruption: interruption)
     try wait.run()
     note.remove()
@@ -119,22 +121,13 @@ private final class MemberReplacement {
 
   private func remove(_ member: ClusterMember) throws(Failure) {
     let name = member.title
-    func voter(_ place: ClusterPlaces.Place) -> RemovalCheck.Voter {
-      RemovalCheck.Voter(
-        name: place.member.title, isHealthy: place.isHealthy, isWitness: place.member.isWitness)
-    }
-    let voters = places.filter { !$0.member.isLearner }
-    guard let target = voters.first(where: { $0.member.id == member.id }).map(voter) else { return }
-    let others = voters.filter { $0.member.id != member.id }.map(voter)
-    if let obstacle = RemovalCheck.obstacle(toRemoving: target, others: others) {
-      throw Failure(.error, "\(name) is not replaced: \(obstacle)")
-    }
+    let isServing: Bool = try checkRemoval(of: member)?.isServing == true
     let isWitness: Bool = member.isWitness || invocation.flags.bool("witness")
     if isWitness, !member.clientURLs.isEmpty {
       throw Failure(.error, "\(name) is not replaced: it has data, and --witness is only for a witness")
     }
     if isWitness { try ClusterPlaces.refuseSecondWitness(among: places.filter { $0.member.id != member.id }) }
-    if target.isHealthy { try confirm(name, isWitness: isWitness) }
+    if isServing { try confirm(name, isWitness: isWitness) }
     var record: MemberRecord = MemberRecord(
       id: MemberID(member.id), peerURLs: peerURLs.isEmpty ? member.peerURLs : peerURLs, name: member.name,
       clientURLs: member.clientURLs)
@@ -149,6 +142,32 @@ private final class MemberReplacement {
       "remove \(name)", EtcdRPC.memberRemove, MemberRemoveRequest(id: member.id), isDone: .memberNotFound)
     Output.line("removed \(name) (\(hex16(member.id)))")
     Output.flush()
+  }
+
+  /// Throws unless the cluster keeps working without the member. Returns what the check has found out about that member.
+  private func checkRemoval(of member: ClusterMember) throws(Failure) -> ClusterFacts.Member? {
+    let id = MemberID(member.id)
+    let deadline = invocation.loop.clock + Limits.Diagnosis.settlingTime
+    while true {
+      let cluster = try visit.factsAgain()
+      let verdict = cluster.view.safety(after: [.remove(id)]).verdict
+      guard let reason = refusal(verdict) else { return cluster.members.first { $0.id == id } }
+      guard invocation.loop.clock < deadline else {
+        throw Failure(.error, "\(member.title) is not replaced: \(reason)")
+      }
+      invocation.loop.pause(Limits.Etcdctl.learnerInterval)
+    }
+  }
+
+  private func refusal(_ verdict: Safety.Verdict) -> String? {
+    switch verdict {
+    case .safe: nil
+    case .unknown(let hazard):
+      invocation.flags.bool("force") ? nil : "\(hazard.text). Add --force to replace it anyway"
+    case .unsafe(.tooSmall):
+      "it is the only voting member with data, and that data would be lost. If it is lost already, restore a snapshot"
+    case .unsafe(let hazard): "\(hazard.text). `etcdctl doctor` shows what to do first"
+    }
   }
 
   private func confirm(_ name: String, isWitness: Bool) throws(Failure) {

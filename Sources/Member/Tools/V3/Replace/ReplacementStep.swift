@@ -92,36 +92,3 @@ extension ClusterMember {
   /// The name, or the ID of a member that has not started.
   var title: String { name.isEmpty ? hex16(id) : name }
 }
-
-/// Decides whether a member may be removed from the cluster.
-struct RemovalCheck {
-  /// A member with a vote.
-  struct Voter {
-    var name: String
-    var isHealthy: Bool
-    var isWitness: Bool = false
-  }
-
-  /// The reason why the removal must not happen; nil if it may.
-  static func obstacle(toRemoving target: Voter, others: [Voter]) -> String? {
-    if others.allSatisfy(\.isWitness) {
-      return
-        "\(target.name) is the only voting member\(others.isEmpty ? "" : " beside the witness"), and its data would be lost. If it is lost already, restore a snapshot"
-    }
-    let missing = others.filter { !$0.isHealthy }.map(\.name)
-    let healthy = others.count - missing.count
-    let list = missing.joined(separator: ", ")
-    let needed = (others.count + 1) / 2 + 1
-    if healthy + (target.isHealthy ? 1 : 0) < needed {
-      let dead = (missing + (target.isHealthy ? [] : [target.name])).joined(separator: ", ")
-      return
-        "the quorum is lost: of \(others.count + 1) voting members \(needed) must answer, and \(dead) do not. Start one of them "
-        + "again first. If they are lost for good, no member can be replaced: restart a remaining one with --force-new-cluster"
-    }
-    if healthy < others.count / 2 + 1 {
-      return
-        "without \(target.name) the quorum would be lost: \(list) does not answer either. Start or replace \(list) first"
-    }
-    return nil
-  }
-}

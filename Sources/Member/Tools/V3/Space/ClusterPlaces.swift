@@ -13,12 +13,7 @@ enum ClusterPlaces {
     /// Nil: no reply, for the reason in `problem`.
     var response: (endpoint: String, status: StatusResponse)?
     var problem = ""
-    /// Of a member without client URLs: what it has told another member.
-    var facts: MemberFacts?
-    /// It runs, and is not known to lack a leader.
-    var isHealthy: Bool {
-      response.map { $0.status.leader != 0 } ?? facts.map { $0.term == 0 || $0.leader != .none } ?? false
-    }
+
     var endpoint: String { response?.endpoint ?? member.clientURLs.first ?? "" }
     /// A gRPC proxy lists itself instead of the members, with the ID 0.
     var isProxy: Bool { member.id == 0 }
@@ -43,7 +38,7 @@ enum ClusterPlaces {
     for index in places.indices where places[index].member.mayBeWitness {
       let row: ClusterFacts.Member = try ClusterVisit(invocation, comparesData: false).visit(
         places[index].member, through: endpoints)
-      (places[index].member.isWitness, places[index].facts) = (row.isWitness, row.facts)
+      places[index].member.isWitness = row.isWitness
     }
     return places.sorted { $0.member.id < $1.member.id }
   }

@@ -1,0 +1,94 @@
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+
+/// Waits until a cluster with `--join` has shrunk and works without the removed members. Progress goes to the standard error.
+final class ShrinkWait {
+  private let invocation: Invocation
+  private let visit: ClusterVisit
+  private let size: Int
+  private let formerVoters: [String]
+  private var progress: String = ""
+
+  /// Call it before the resize. Nil if there is nothing to wait for.
+  ///
+  /// - Parameter status: the JSON of `/cluster`.
+  init?(_ invocation: Invocation, from status: JSONValue, to size: Int) throws(Failure) {
+    formerVoters = status["voters"]?.strings ?? []
+    // The leader may promote a learner before it learns of the new size.
+    let learners = status["size"]?.int64 ?? 0 > size ? status["learners"]?.strings ?? [] : []
+    guard formerVoters.count + learners.count > size, invocation.flags.duration("wait") > .zero else {
+      return nil
+    }
+    (self.invocation, self.size) = (invocation, size)
+    visit = try ClusterVisit(invocation, comparesData: false)
+    // The endpoint may be one of the members that leave, so the addresses of the others are needed.
+    _ = try? visit.facts()
+  }
+
+  /// Returns the final JSON of `/cluster`.
+  func run() throws(Failure) -> JSONValue {
+    let deadline = invocation.loop.clock + invocation.flags.duration("wait")
+    repeat {
+      if let status = try finalStatus() {
+        announce(remaining: status["voters"]?.strings ?? [])
+        return status
+      }
+      invocation.loop.pause(Limits.Etcdctl.learnerInterval)
+    } while invocation.loop.clock < deadline
+    throw Failure(
+      .error,
+      "the resize has not finished: \(progress)\nDo not stop any member yet. The size is stored, and the same command continues to wait"
+    )
+  }
+
+  private func finalStatus() throws(Failure) -> JSONValue? {
+    let cluster: ClusterFacts
+    do throws(Failure) { cluster = try visit.factsAgain() } catch { return waiting(error.text) }
+    guard let leader = cluster.members.first(where: { $0.id == cluster.leader }),
+      let status = try status(at: leader.reachableURLs + invocation.endpoints())
+    else { return waiting("no leader responds") }
+    guard status["size"]?.int64 == Int64(size) else {
+      return waiting(
+        "the leader reports another size, so either it has yet to learn of this resize, or a later one has replaced it"
+      )
+    }
+    let voters = status["voters"]?.strings ?? []
+    guard voters.count <= size, cluster.view.voters.count(where: { !$0.isWitness }) <= size else {
+      let plan = (status["plan"].flatMap { [Finding](json: $0) } ?? []).filter { $0.subject != .standby }
+      return waiting(
+        (["the voters are " + ClusterFacts.list(voters)] + plan.map(\.sentence)).joined(separator: "; "))
+    }
+    guard let hazard = cluster.view.safety().hazard else { return status }
+    return waiting(hazard.text)
+  }
+
+  private func status(at endpoints: [String]) throws(Failure) -> JSONValue? {
+    for endpoint in endpoints {
+      if case .answered(let json) = try visit.fetch("/cluster", [endpoint])[endpoint]?.json,
+        json["voters"] != nil
+      {
+        return json
+      }
+    }
+    return nil
+  }
+
+  private func waiting(_ reason: String) -> JSONValue? {
+    if exchange(&progress, with: reason) != reason { Output.errorLine("Waiting: " + reason) }
+    return nil
+  }
+
+  private func announce(remaining: [String]) {
+    let removed = formerVoters.filter { !remaining.contains($0) }
+    guard !removed.isEmpty else { return }
+    Output.errorLine("It is now safe to stop \(ClusterFacts.list(removed)).")
+    let later = remaining.filter { name in removed.contains { precedes($0, name) } }
+    guard !later.isEmpty else { return }
+    Output.errorLine(
+      "Warning: the members with the last names were not the ones removed. Do not scale a StatefulSet down, because the cluster "
+        + "still needs \(ClusterFacts.list(later)).")
+  }
+}
