@@ -61,6 +61,49 @@ import Testing
     #expect(!replica.areCommitsStalled)
   }
 
+  @Test func `each completed fsync counts as progress, and a pending write replaces the test write`() throws {
+    tick(1...1)
+    lone.write()
+    tick(2...20)
+    try beginWrite()
+    var results: [Impairment?] = []
+    replica.checkFitness { results.append($0) }
+    #expect(replica.output.diskTasks.count == 1)
+    for start in stride(from: 21, to: 60, by: 8) {
+      tick(start...start + 7)
+      #expect(replica.impairment == nil)
+      replica.diskProgressed()
+    }
+    #expect(results == [nil])
+  }
+
+  @Test func `a test write on the volume of the store has the time of a commit`() {
+    tick(1...1)
+    lone.write()
+    tick(2...20)
+    var results: [Impairment?] = []
+    replica.checkFitness(until: time(35)) { results.append($0) }
+    replica.probeReachedStore()
+    tick(21...70)
+    #expect(results == [nil] && replica.isDiskUnverified)
+    tick(71...71)
+    #expect(replica.impairment == .storeHangs && !replica.isDiskUnverified)
+  }
+
+  @Test func `a member that was impaired for as long as the leader is not better off`() {
+    var spells = ImpairedSpells()
+    func pass(_ ticks: Int, impaired: UInt64) {
+      for _ in 0..<ticks {
+        for member: UInt64 in 1...3 { spells.note(member, isImpaired: member == impaired, memory: 50) }
+      }
+    }
+    pass(5, impaired: 2)
+    pass(6, impaired: 1)
+    #expect(!spells.isBetterOff(2, than: 1) && spells.isBetterOff(3, than: 1))
+    pass(7, impaired: 1)
+    #expect(spells.isBetterOff(2, than: 1))
+  }
+
   @Test func `a large write gets more time`() throws {
     for _ in 0..<16 { try beginWrite(bytes: Limits.Fitness.slowBytesPerSecond / 16) }
     tick(1...19)
@@ -73,10 +116,10 @@ import Testing
     tick(1...1)
     lone.write()
     var results: [Impairment?] = []
-    replica.checkFitness(now: time(1)) { results.append($0) }
+    replica.checkFitness { results.append($0) }
     #expect(results == [nil])
     tick(2...15)
-    replica.checkFitness(now: time(15)) { results.append($0) }
+    replica.checkFitness { results.append($0) }
     #expect(results.count == 1 && replica.output.diskTasks.count == 1)
     tick(16...27)
     #expect(results == [nil, .walHangs])

@@ -20,6 +20,8 @@ package protocol ReplicaStatus: ServerStatus {
   var isStalledFollower: Bool { get }
   /// Entries in this member's log have long been waiting for a quorum.
   var areCommitsStalled: Bool { get }
+  /// As `Replica.hasSlowedReads`.
+  func hasSlowedReads(since start: Instant) -> Bool
   /// Zero while no leader is known.
   var leaderID: UInt64 { get }
   var term: UInt64 { get }

@@ -42,7 +42,7 @@ package final class ClusterSurvey: ClusterObserver {
 
   /// This member's facts, once its disk has been checked.
   func facts(_ done: @escaping (MemberFacts) -> Void) {
-    replica.checkFitness(now: member.loop.now) { [unowned self] _ in
+    replica.checkFitness(until: member.loop.now + Limits.Fitness.probeTimeout) { [unowned self] _ in
       var facts = details()
       facts.status = status()
       facts.isDiskUnverified = replica.isDiskUnverified

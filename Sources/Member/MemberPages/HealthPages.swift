@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
@@ -13,6 +14,7 @@ final class HealthPages {
   private let metrics: Metrics
   private let log: Log
   private let loop: EventLoop
+  private let readTimeout: TimeSpan
   private unowned let replica: any ReplicaStatus
   private unowned let proposer: any Proposer
   private let checkFitness: FitnessCheck
@@ -30,6 +32,8 @@ final class HealthPages {
     metrics = member.metrics
     self.log = log
     loop = member.loop
+    // The heartbeat interval should be about one round trip, and a read at a follower can take four.
+    readTimeout = max(Limits.Page.healthTimeout, member.settings.heartbeatInterval * 4)
   }
 
   func install(in table: inout PageTable) {
@@ -41,7 +45,7 @@ final class HealthPages {
       in: &table)
   }
 
-  /// Calls back with nil if a linearizable read succeeds within `Limits.Page.healthTimeout`, else with the reason.
+  /// Calls back with nil if a linearizable read succeeds in time or waits only for a slow disk, and otherwise with the reason.
   private func probe(_ done: @escaping (RPCStatus?) -> Void) {
     guard replica.leaderID != 0 else { return done(.noLeader) }
     // The timer's closure keeps it until the first of the two results.
@@ -51,7 +55,9 @@ final class HealthPages {
       running.cancel()
       done(status)
     }
-    timer = Timer(loop, after: Limits.Page.healthTimeout) { end(.timeout) }
+    timer = Timer(loop, after: readTimeout) { [self, start = loop.now] in
+      end(replica.hasSlowedReads(since: start) ? nil : .timeout)
+    }
     proposer.awaitReadIndex(end)
   }
 

@@ -164,8 +164,8 @@ package struct MemberPages {
         200, ["content-type": "text/plain; version=0.0.4; charset=utf-8"],
         body: MetricFamily.page(of: metricsSnapshot()))
     }
-    let health: HealthPages = HealthPages(member, log: log) { [replica, loop = member.loop] isPassive, done in
-      if isPassive { done(replica.impairment) } else { replica.checkFitness(now: loop.now, done) }
+    let health: HealthPages = HealthPages(member, log: log) { [replica] isPassive, done in
+      if isPassive { done(replica.impairment) } else { replica.checkFitness(done) }
     }
     health.install(in: &table)
     table[MemberStatus.path] = status

@@ -8,13 +8,18 @@ import EtcdWire
 //
 // Fault model: a disk may stop answering at any time, for any length of time, while the process keeps running. Raft alone does not notice
 // that, because heartbeats need no write. Time is counted in ticks, so a process that was paused does not blame its disk.
+//
+// A disk that completes each fsync within the election timeout is slow, not failed, however many fsyncs a task needs. A test write has the
+// same limits as the real write that it stands for, so an idle member is judged like a busy one.
 
 /// What a replica knows about its disk.
 struct Fitness {
   struct Check {
-    var deadline: Instant
+    var deadline: Instant?
     var done: (Impairment?) -> Void
   }
+
+  enum Probe { case wal, store }
 
   var impairment: Impairment?
   /// Ticks since the WAL last made progress, while it has work.
@@ -28,10 +33,13 @@ struct Fitness {
   var commit: (index: UInt64, ticks: Int) = (0, 0)
   /// Ticks since the disk last completed a write.
   var unprovenTicks: Int = 0
-  var isProbing: Bool = false
+  /// The volume of the test write that is under way.
+  var probe: Probe?
   var hasProbeFailed: Bool = false
   /// Callers that wait for the test write. Each is a request of a client.
   var checks: [Check] = []
+  /// When a linearizable read last waited for nothing but a write to this member's WAL.
+  var readWaitedAt: Instant?
   /// As the owner has measured it.
   var space: (isLow: Bool, isExhausted: Bool) = (false, false)
 }
@@ -54,29 +62,47 @@ extension Replica {
 
   /// Calls back with the impairment, after a test write if no recent write has shown that the disk works. An idle member would
   /// otherwise look healthy on any disk.
-  package func checkFitness(now: Instant, _ done: @escaping (Impairment?) -> Void) {
+  ///
+  /// - Parameter deadline: calls back by then, even if the disk is still unverified. Otherwise the limits for a hang bound the wait.
+  package func checkFitness(until deadline: Instant? = nil, _ done: @escaping (Impairment?) -> Void) {
     guard impairment?.preventsServing != true, probeDisk() else { return done(impairment) }
-    fitness.checks.append(Fitness.Check(deadline: now + Limits.Fitness.probeTimeout, done: done))
+    fitness.checks.append(Fitness.Check(deadline: deadline, done: done))
   }
 
-  /// The disk has neither completed a write recently nor been silent for long enough to count as hanging.
+  /// The disk has completed no write for longer than a hang takes to detect, and the present attempt has no result yet.
   package var isDiskUnverified: Bool {
-    impairment?.preventsServing != true && fitness.unprovenTicks >= ticks(in: Limits.Fitness.provenTime)
+    impairment?.preventsServing != true && fitness.unprovenTicks > hangTicks
   }
 
-  /// Starts a test write. Returns false if a recent write makes it unnecessary.
+  /// Whether linearizable reads have recently been late only because of a slow, working disk. A quorum has confirmed such a read.
+  package func hasSlowedReads(since start: Instant) -> Bool {
+    impairment?.preventsServing != true && fitness.readWaitedAt.map { $0 >= start } == true
+  }
+
+  private var isDiskProven: Bool { fitness.unprovenTicks < max(1, ticks(in: Limits.Fitness.provenTime)) }
+
+  /// Starts a test write, unless a real one is under way. Returns false if a recent write makes it unnecessary.
   @discardableResult
   package func probeDisk() -> Bool {
-    guard !isStopped, fitness.unprovenTicks >= ticks(in: Limits.Fitness.provenTime) else { return false }
-    if !exchange(&fitness.isProbing, with: true) { output.diskTasks.append(.probe) }
+    guard !isStopped, !isDiskProven else { return false }
+    if fitness.probe == nil, writes.underWay == 0 {
+      fitness.probe = .wal
+      output.diskTasks.append(.probe)
+    }
     return true
   }
+
+  /// The WAL's thread has completed a write or an fsync.
+  package func diskProgressed() { (fitness.walTicks, fitness.unprovenTicks) = (0, 0) }
+
+  package func probeReachedStore() { (fitness.probe, fitness.walTicks) = (.store, 0) }
 
   /// The disk has finished the test write.
   package func probed(failure: String?) {
     if let failure, !fitness.hasProbeFailed { log(.error, "a test write has failed: \(failure)") }
-    (fitness.isProbing, fitness.hasProbeFailed) = (false, failure != nil)
-    (fitness.walTicks, fitness.unprovenTicks) = (0, 0)
+    (fitness.probe, fitness.hasProbeFailed) = (nil, failure != nil)
+    if !backend.isCommitting { fitness.storeTicks = 0 }
+    diskProgressed()
     reviewFitness()
     for check in exchange(&fitness.checks, with: []) { check.done(impairment) }
   }
@@ -84,23 +110,29 @@ extension Replica {
   func tickFitness(now: Instant) {
     let isWaiting = node.log.committed == fitness.commit.index && node.log.lastIndex > node.log.committed
     fitness.commit = (node.log.committed, isWaiting ? fitness.commit.ticks + 1 : 0)
+    let wasProven = isDiskProven
     fitness.unprovenTicks += 1
-    fitness.storeTicks = backend.isCommitting ? fitness.storeTicks + 1 : 0
-    fitness.walTicks = writes.underWay > 0 || fitness.isProbing ? fitness.walTicks + 1 : 0
+    if let index = reads.index, index > node.stableIndex, index <= node.log.lastIndex {
+      fitness.readWaitedAt = now
+    }
+    fitness.storeTicks = backend.isCommitting || fitness.probe == .store ? fitness.storeTicks + 1 : 0
+    fitness.walTicks = writes.underWay > 0 || fitness.probe == .wal ? fitness.walTicks + 1 : 0
     if fitness.walTicks == 0 { fitness.walTerm = node.term }
     // By the second tick, the write under way has all its entries.
     if fitness.walTicks == 2 { fitness.walAllowance = allowanceForUnstableEntries }
-    if fitness.walTicks > 1 { noteDelay(options.heartbeatInterval * Int64(fitness.walTicks - 1)) }
+    if fitness.walTicks > 1, writes.underWay > 0 {
+      noteDelay(options.heartbeatInterval * Int64(fitness.walTicks - 1))
+    }
     if fitness.hasProbeFailed { probeDisk() }
     reviewFitness()
-    while let check = fitness.checks.first, now >= check.deadline || impairment?.preventsServing == true {
-      fitness.checks.removeFirst()
-      check.done(impairment?.preventsServing == true ? impairment : .walHangs)
+    for check in exchange(&fitness.checks, with: []) {
+      let isOver = wasProven || impairment?.preventsServing == true || check.deadline.map { now >= $0 } == true
+      if isOver { check.done(impairment) } else { fitness.checks.append(check) }
     }
   }
 
   private func ticks(in span: TimeSpan) -> Int { Int(span.nanoseconds / options.heartbeatInterval.nanoseconds) }
-  private var hangTicks: Int { max(options.electionTicks, ticks(in: Limits.Fitness.shortestHang)) }
+  var hangTicks: Int { max(options.electionTicks, ticks(in: Limits.Fitness.shortestHang)) }
 
   private var allowanceForUnstableEntries: Int {
     let unstable: [Entry] =
@@ -141,7 +173,7 @@ extension Replica {
     let isLeftBehind: Bool =
       found == .walHangs && fitness.walTicks > 2 * hangTicks + fitness.walAllowance
       && (node.log.committed > node.stableIndex || hasNewLeader)
-    let isHanging: Bool = found == .walHangs || found == .storeHangs
+    let isHanging: Bool = found?.isHang == true
     setStall(isLeftBehind || fitness.space.isExhausted ? (isHanging ? .diskHangs : .diskFull) : nil)
   }
 
@@ -164,4 +196,8 @@ extension Replica {
     for waiting in proposals.removeAll() { output.failures.append((waiting.caller, timeout)) }
     if !isLeader { for waiting in reads.removeAll() { output.failures.append((waiting.caller, refusal)) } }
   }
+}
+
+extension Impairment {
+  var isHang: Bool { self == .walHangs || self == .storeHangs }
 }

@@ -29,8 +29,13 @@ extension Replica {
       MemberID(progress.id), progress.match, progress.isFit
     )
     follower.needsStore = progress.state == .snapshot
+    // An acknowledgement can wait for several fsyncs. A member that would report a hanging disk itself therefore gets more time.
+    let reportsHangs =
+      releases.told[follower.id]?.level ?? .none >= .third
+      && progress.ticksSinceContact <= options.electionTicks
+    let patience = reportsHangs ? hangTicks * Limits.Fitness.commitStallFactor : options.electionTicks
     follower.keepsUp =
-      !follower.needsStore && progress.catchUpIndex == nil && progress.silentTicks <= options.electionTicks
+      !follower.needsStore && progress.catchUpIndex == nil && progress.silentTicks <= patience
     follower.age = options.heartbeatInterval * Int64(progress.ticksSinceContact)
     return follower
   }

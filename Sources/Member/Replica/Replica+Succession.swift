@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdDiagnosis
 import EtcdRaft
+import EtcdRecovery
 import EtcdStateMachine
 import EtcdWire
 
@@ -25,6 +26,7 @@ struct Succession {
   var attempts: [MemberID: Attempts] = [:]
   /// Ticks since the leader last changed.
   var reignTicks: Int = 0
+  var spells: ImpairedSpells = ImpairedSpells()
 
   /// The pause after the first attempt is `base`, and doubles with each further one.
   func mayTry(_ member: MemberID, base: TimeSpan, now: Instant) -> Bool {
@@ -42,6 +44,12 @@ extension Replica {
         $0.key.rawValue != node.lead && stateMachine.membership[$0.key] != nil
       }
     }
+    if !isLeader { leadership.succession.spells = ImpairedSpells() }
+    for progress in node.progress {
+      leadership.succession.spells.note(
+        progress.id, isImpaired: progress.id == id.rawValue ? impairment != nil : !progress.isFit,
+        memory: Limits.Fitness.settledElections * hangTicks)
+    }
     if isLeader, let impairment { handOver(because: impairment, now: now) }
     followPriorities(now: now)
   }
@@ -55,6 +63,10 @@ extension Replica {
   // MARK: An unfit leader
 
   private func handOver(because impairment: Impairment, now: Instant) {
+    // In an idle cluster only a test write hangs, and nothing shows whether the other disks work. An entry without effect does.
+    if impairment == .walHangs, node.stableIndex == node.log.lastIndex, node.transferee == 0, !isOnlyVoter {
+      try? proposeOwn(LostLog.barrier, id: requestIDs.next(), by: nil, now: now)
+    }
     guard node.transferee == 0,
       let successor: MemberID = fitSuccessors.first(where: {
         leadership.succession.mayTry($0, base: options.electionTimeout * 2, now: now)
@@ -66,8 +78,11 @@ extension Replica {
 
   /// The best first. A member whose disk has stopped together with this one has no newer entries, and would gain nothing.
   private var fitSuccessors: [MemberID] {
-    let least: UInt64 = impairment == .walHangs ? min(node.stableIndex + 1, node.log.lastIndex) : 0
+    let least: UInt64 = impairment == .walHangs ? node.stableIndex + 1 : 0
     let able: [Progress] = node.progress.filter { $0.id != id.rawValue && isReady($0) && $0.match >= least }
+      .filter {
+        impairment?.isHang != true || leadership.succession.spells.isBetterOff($0.id, than: id.rawValue)
+      }
     return preferred(among: able.sorted { $0.match > $1.match }.map { MemberID($0.id) })
   }
 

@@ -69,7 +69,8 @@ extension Replica {
   package func written(through batch: UInt64, taskCount: Int, byteCount: Int) {
     snapshots.logBytes += byteCount
     writes.underWay -= taskCount
-    (fitness.walTicks, fitness.unprovenTicks, fitness.walTerm) = (0, 0, node.term)
+    diskProgressed()
+    fitness.walTerm = node.term
     node.stable(through: batch)
     if writes.underWay == 0, let later = writes.deferredBatch {
       writes.deferredBatch = nil

@@ -22,7 +22,7 @@ package struct DiskError: Error, Equatable, Sendable, CustomStringConvertible {
   /// Another process holds the lock.
   package var isLocked: Bool { operation == .lock && (code == EWOULDBLOCK || code == EACCES) }
   package var isMissing: Bool { code == ENOENT }
-  var isDeviceFault: Bool { code == EIO || code == EROFS }
+  package var isDeviceFault: Bool { code == EIO || code == EROFS }
   package var isNoSpace: Bool { code == ENOSPC || code == EDQUOT }
 
   /// The system's reason first, then what failed and what an operator can do.

@@ -16,7 +16,7 @@ package enum DiskTask: Sendable {
   case giveUpNextFile
   /// Reports anew whether there is space for the log.
   case checkSpace
-  /// Writes, syncs and removes a small file beside the log and beside the store.
+  /// Requests a test write. The owner of the `LogWriter` makes it on another thread, so that it delays no entry.
   case probe
 }
 
@@ -27,6 +27,10 @@ package enum DiskReport: Sendable {
   /// There was no space for it. The log keeps its entries.
   case snapshotLeftOut(index: UInt64, reason: String)
   case logSpace(LogSpace)
+  /// An fsync has completed that no other report covers. See `SyncProgress`.
+  case progressed
+  /// The test write beside the WAL has succeeded, and the one on the store's own volume has begun.
+  case probingStore
   case probed(failure: String?)
   /// The disk failed. Nothing on it can be trusted any more, so the member must stop.
   case failed(String)
@@ -152,7 +156,7 @@ package final class LogWriter {
 
   private func performOther(_ task: DiskTask) throws {
     switch task {
-    case .write: break
+    case .write, .probe: break
     case .snapshot(let snapshot): try save(snapshot)
     case .purge(let logs, let kept):
       // Removing a file of the log takes 30 ms, and a busy member has dozens.
@@ -166,19 +170,7 @@ package final class LogWriter {
       _ = try whenThereIsSpace { try wal.flush() }
     case .giveUpNextFile: _ = wal.giveUpNextFile()
     case .checkSpace: break  // `perform` does it after every task.
-    case .probe:
-      report(
-        .probed(failure: probe(wal.directory + "/probe.tmp") ?? probe(snapshots.directory + "/db.tmp.probe")))
     }
-  }
-
-  /// A start removes files with these names. A lack of space or of descriptors is no fault of the disk.
-  private func probe(_ path: String) -> String? {
-    defer { try? disk.remove(path) }
-    do throws(DiskError) { try disk.write([0], to: path) } catch {
-      return error.isDeviceFault ? "\(error)" : nil
-    }
-    return nil
   }
 
   /// A file that cannot be removed now is tried again later. The log itself is not at risk.

@@ -143,10 +143,12 @@ private final class SystemFile: DiskFile, DiskLock {
   }
 
   func syncData() throws(DiskError) {
+    SyncProgress.willSync()
     if fdatasync(descriptor) != 0 { throw DiskError(.fdatasync, path, code: errno) }
   }
 
   func sync() throws(DiskError) {
+    SyncProgress.willSync()
     if fsync(descriptor) != 0 { throw DiskError(.fsync, path, code: errno) }
   }
 

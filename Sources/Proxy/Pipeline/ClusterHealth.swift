@@ -21,7 +21,15 @@ package struct ClusterHealth {
   package func checkCluster(_ done: @escaping (String?) -> Void) {
     link.client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) { failure in
       guard let failure, !failure.isLackOfRights else { return done(nil) }
-      done(link.members.history.decision.problem ?? failure.message)
+      if let problem = link.members.history.decision.problem { return done(problem) }
+      guard failure.code == .deadlineExceeded, !servesDuringOutage, !link.members.servesOnlyGRPC else {
+        return done(failure.message)
+      }
+      // A member can tell whether reads are late only because its disk is slow.
+      MemberFetch.page(link.members, "/readyz/linearizable_read", timeout: Limits.HTTPProxy.probeTimeout) {
+        status, _ in
+        done(status == 200 ? nil : failure.message)
+      }
     }
   }
 

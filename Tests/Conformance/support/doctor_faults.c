@@ -1,5 +1,6 @@
 // Preloaded: faults of a machine, switched by files in the folder FAULTS while a process runs. `clock` holds the seconds by which its clock
-// is ahead, `sync` the milliseconds that each sync takes longer. While `hang` holds 1 no sync returns, and while `readonly` does, each fails.
+// is ahead, `sync` and `fsync` the milliseconds that each fdatasync and fsync takes longer.
+// While `hang` holds 1 no sync returns, and while `readonly` does, each fails.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -39,4 +40,7 @@ int fdatasync(int descriptor) {
   return sync_with("fdatasync", descriptor);
 }
 
-int fsync(int descriptor) { return sync_with("fsync", descriptor); }
+int fsync(int descriptor) {
+  usleep(fault("fsync") * 1000);
+  return sync_with("fsync", descriptor);
+}

@@ -62,6 +62,8 @@ extension SimulatedMember {
         post(.purge(logs: world.plan.keptFiles, snapshots: world.plan.keptFiles))
       }
     case .snapshotLeftOut(let index, let reason): replica.snapshotLeftOut(index: index, reason: reason)
+    case .progressed: replica.diskProgressed()
+    case .probingStore: replica.probeReachedStore()
     case .probed(let failure): replica.probed(failure: failure)
     case .logSpace, .failed: break
     }

@@ -26,6 +26,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var isStopping = false
   var isStalledFollower = false
   var areCommitsStalled = false
+  func hasSlowedReads(since start: Instant) -> Bool { false }
   var leaderID: UInt64 = 0x8e9e_05c5_2164_694d
   var term: UInt64 = 2
   private(set) var appliedIndex: UInt64 = 4

@@ -15,7 +15,7 @@ extension Limits {
     package static var slowChangesPerSecond: Int { 5_000 }
     /// A health check makes a test write unless the disk has completed a write within this time.
     package static var provenTime: TimeSpan { .seconds(1) }
-    /// How long a health check waits for its test write. Peers wait two seconds for a diagnosis.
+    /// How long a diagnosis waits for its test write before it reports the disk as unverified. Peers wait two seconds for it.
     package static var probeTimeout: TimeSpan { .milliseconds(1_500) }
     /// A transfer has succeeded once its target has led for this many election timeouts.
     package static var settledElections: Int { 5 }

@@ -6,7 +6,7 @@ import Glibc
 /// Writes and fsyncs still succeed after a file was unlinked or mounted over, so only its path shows that the data would be lost.
 struct FileInUse {
   let path: String
-  private let device: dev_t
+  let device: dev_t
   private let inode: ino_t
 
   /// Nil if there is no such file.

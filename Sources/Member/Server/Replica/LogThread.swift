@@ -25,9 +25,11 @@ final class LogThread {
     }
     let purges: TransferBox<PurgeThread> = TransferBox(PurgeThread())
     let files: TransferBox<WALFileCheck> = TransferBox(WALFileCheck(directory: wal.directory))
+    let syncs = TransferBox(SyncProgress { report(.progressed) })
     let reportWithFiles: (DiskReport) -> Void = {
+      if case .written = $0 { syncs.value.wasReported() }
       if case .snapshotSaved(let index, _) = $0 { files.value.snapshotSaved(index: index) }
-      if case .probed(nil) = $0 { report(.probed(failure: files.value.fault)) } else { report($0) }
+      report($0)
     }
     let writer = TransferBox(
       LogWriter(
@@ -36,12 +38,19 @@ final class LogThread {
         runAside: purges.value.run))
     self.writer = writer
     end = wal.end
+    let startProbes = TransferBox {
+      ProbeThread(disk, wal: wal.directory, store: snapshots.directory, report: report)
+    }
     thread = Thread(name: "etcd-disk") { [tasks, unfinished] in
+      var probes: ProbeThread?
+      defer { probes?.finish() }
       while let waiting = tasks.waitForAll() {
         let hasChanged: Bool = waiting.contains(where: \.isCheck) && files.value.review()
-        guard writer.value.perform(hasChanged ? waiting + [.probe] : waiting) else {
-          return purges.value.finish()
+        if hasChanged || waiting.contains(where: \.isProbe) {
+          probes = probes ?? startProbes.value()
+          probes?.request(walFault: files.value.fault)
         }
+        guard syncs.value.observe({ writer.value.perform(waiting) }) else { return purges.value.finish() }
         unfinished.add(-waiting.count)
       }
       // Only the log's locks keep a purge from the files that are still needed.
@@ -70,6 +79,8 @@ final class LogThread {
 }
 
 extension DiskTask {
+  fileprivate var isProbe: Bool { if case .probe = self { true } else { false } }
+
   fileprivate var isCheck: Bool {
     switch self {
     case .probe, .checkSpace: true

@@ -19,6 +19,7 @@ extension ReplicaDriver: ReplicaStatus {
   var isStopping: Bool { replica.isStopped }
   var isStalledFollower: Bool { replica.isStalled && !replica.isLeader }
   var areCommitsStalled: Bool { replica.areCommitsStalled }
+  func hasSlowedReads(since start: Instant) -> Bool { replica.hasSlowedReads(since: start) }
   var leaderID: UInt64 { replica.node.lead }
   var term: UInt64 { replica.node.term }
   var committedIndex: UInt64 { replica.node.log.committed }

@@ -221,6 +221,8 @@ final class ReplicaDriver {
       replica.snapshotSaved(index: index, now: loop.now)
     case .snapshotLeftOut(let index, let reason): replica.snapshotLeftOut(index: index, reason: reason)
     case .logSpace(let space): handler(.logSpace(space))
+    case .progressed: replica.diskProgressed()
+    case .probingStore: replica.probeReachedStore()
     case .probed(let failure):
       reviewStoreFile()
       replica.probed(failure: failure ?? storeFile.fault)

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdCLI
+import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
@@ -52,10 +53,21 @@ struct EndpointHealthCheck {
   /// Returns the indices of the endpoints that passed the read, but gave no member's report. Only that always has a `reason`.
   private func addOwnReports(to list: inout [EndpointHealth]) throws(Failure) -> [Int] {
     let targets = list.enumerated().filter(\.element.isHealthy).map { (index: $0, endpoint: $1.endpoint) }
+    // A member responds when its test write has a result, which can take an election timeout.
+    let (start, timeout) = (
+      invocation.loop.clock, max(Limits.Etcdctl.doctorTime, invocation.flags.duration("command-timeout"))
+    )
+    var late: Set<String> = []
     let pages = try invocation.fetch(
-      "/health", from: targets.map(\.endpoint), timeout: Limits.Etcdctl.doctorTime
+      "/health", from: targets.map(\.endpoint), timeout: timeout,
+      received: {
+        if invocation.loop.clock - start + Limits.Fitness.progressInterval > timeout { late.insert($0) }
+      }
     ).map(\.body)
     for case (let target, .noAnswer(let body)) in zip(targets, pages) {
+      if late.contains(target.endpoint) {
+        list[target.index].error = "/health did not respond within --command-timeout"
+      }
       // The body of a reply with status 503.
       guard let reason: String = (try? JSONValue(parsing: body.bytes))?["reason"]?.string else { continue }
       if reason.hasPrefix("ALARM ") {

@@ -75,7 +75,21 @@ final class ClusterVisit {
     return try needsToken ? result.get() : facts()
   }
 
+  /// With a long election timeout, a test write may need more than one visit to succeed or to count as hanging.
   func facts() throws(Failure) -> ClusterFacts {
+    let deadline: Instant = invocation.deadline
+    var cluster: ClusterFacts
+    repeat {
+      cluster = try visitOnce()
+    } while cluster.members.contains(where: { $0.facts?.isDiskUnverified == true })
+      && invocation.loop.clock < deadline
+    for index in cluster.members.indices where cluster.members[index].facts?.isDiskUnverified == true {
+      cluster.members[index].unchecked["the disk"] = "a test write has not completed within --command-timeout"
+    }
+    return cluster
+  }
+
+  private func visitOnce() throws(Failure) -> ClusterFacts {
     (statuses, hasSurvey) = ([:], false)
     var cluster = ClusterFacts()
     cluster.etcdctl = try EtcdctlCall(invocation)
