@@ -64,7 +64,7 @@ LONG = [
     "http_transport readers large_reads", "live_fuzzing --seconds 2", "random_workloads 300 12", "doctor changes", "grpc_services @3.5",
     "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
-    "backup_checks long_snapshot"] + MATRIX
+    "backup_checks long_snapshot", "slow_disks", "broken_links", "shrinking"] + MATRIX
 
 # `make proof` runs one of these per core. They measure memory, flood a port, or run several clusters.
 HEAVY = [
@@ -109,7 +109,7 @@ WAITING_BUDGETS = [
     "srv_records grpcproxy httpproxy", "http_proxy v2 failures slow_calls drain", "migration from_34 from_35 leaders", "recovery majority paused",
     "hanging_disks leader leader_beside_witness", "hanging_disks follower_beside_witness silent_behind_gateway", "console cost", "peer_links probes",
     "failing_disks", "night", "v2 ttl", "http_pages HTTP-17 MET-01", "followers swallowed_snapshot", "mirror outage", "tcp_gateway choice service",
-    "etcdctl_cluster causes", "undelete accident"]
+    "etcdctl_cluster causes", "undelete accident", "slow_disks sweep", "slow_disks other_clusters equally_bad"]
 # These measure latency or throughput, and run one at a time.
 BUDGETS = [
     "bad_clients", "crowded_ports", "witness losses costs", "auth guessing load", "range_streams cost", "console million", "writes_once stalled ends",

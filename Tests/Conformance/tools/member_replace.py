@@ -159,7 +159,7 @@ def refused():
     third.kill()
     run = Replacement(cluster, member.name, "--force")
     score.check("not if the quorum would be lost, which names the dead one",
-                run.ends() == 1 and "the quorum would be lost: %s does not answer" % third.name in run.said, run.said)
+                run.ends() == 1 and "the quorum is 2. %s is unfit, because it does not reply" % third.name in run.said, run.said)
     member.kill()
     run = Replacement(cluster, member.name)
     score.check("not without a quorum", run.ends() == 1 and "the quorum is lost" in run.said, run.said)

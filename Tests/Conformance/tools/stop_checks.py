@@ -27,12 +27,13 @@ def witness(score):
     score.check("downgrade warns of it", until(lambda: "w is a witness" in ctl(first, "downgrade", "validate", "3.4")[2]))
     for words in ("user add root:r", "user grant-role root root", "user add other:o", "auth enable"):
         assert ctl(first, *words.split())[0] == 0
-    score.equal("without a user the result is unknown", can_stop(first)[0], 2)
+    score.equal("a package upgrade needs no user", can_stop(first, "--wait", "60s")[0], 0)
     first.credentials = ["--user", "other:o"]
     score.equal("any user will do", can_stop(first, "--wait", "60s")[:2], (0, "m0 can be stopped\n"))
     cluster.witness.kill()
     code, _, err = can_stop(first)
     score.check("without the witness a member is needed", code == 1 and "w is unfit" in err, err)
+    score.equal("also without a user", can_stop(cluster.members[1])[0], 1)
     score.equal("also with --allow-outage", can_stop(first, "--allow-outage")[0], 1)
     score.equal("what is down can be stopped", can_stop(first, "w")[0], 0)
     score.equal("an unknown name is a bad argument", can_stop(first, "nobody")[0], 128)

@@ -3,7 +3,7 @@ import dataclasses
 import functools
 import random
 
-from harness import backup_faults, faults, joining, maintenance, mistakes, restores, volumes
+from harness import approvals, backup_faults, faults, joining, maintenance, mistakes, restores, volumes
 from harness.processes import FRONTS, PATIENCE_SECONDS
 from support import own_releases
 from support.lib import OURCTL, OURS, OURUTL
@@ -121,6 +121,8 @@ def catalog(plan):
     if plan.joins:
         weights = {step: 0 if step in MANUAL_STEPS or step.__module__ == restores.__name__ else weight for step, weight in weights.items()}
     weights |= dict.fromkeys(joining.STEPS, 5 * plan.joins)
+    # `from_seed` ends the run with one of these.
+    weights |= dict.fromkeys(approvals.STEPS, 0)
     steps = {fault.__name__: (functools.partial(faults.in_minority, fault), 1) for fault in faults.FAULTS}
     return steps | {step.__name__: (step, weight) for step, weight in weights.items()}
 
@@ -145,4 +147,6 @@ def from_seed(seed):
     # The upgrade comes first, because the last release has known bugs.
     if upgrades:
         plan.steps[0] = "upgrade"
+    if members > 1:
+        plan.steps.append(dice.choice(["approved_stops", "approved_resize" if plan.joins else "approved_replacement"]))
     return plan
