@@ -98,9 +98,10 @@ LATEST_GO += ["acceptance %s --at %s" % (release, kind) for release in ("@3.6", 
 CLIENT = ["swift_client", "swift_package"]
 # `make proof` runs each kind of endpoint once, about half of them with TLS and users. They start far apart: each waits for an election and
 # then runs 45 tests at once, so the load at its start says nothing about the load to come.
-SHORT_CLIENT = ["swift_client " + case for case in (
-    "go_35_secure", "members_secure", "http_proxy", "grpc_proxy_secure", "mirror_secure", "gateway", "namespace", "leasing", "leader_kills")]
+SHORT_CLIENT = ["swift_client " + case for case in ("http_proxy", "gateway", "namespace", "leasing", "leader_kills")]
 SHORT_CLIENT += ["swift_package example programs"]
+# With TLS, those 45 tests need half a minute of CPU time in one burst, during which a session of 12 seconds must be renewed.
+HEAVY += ["swift_client %s_secure" % kind for kind in ("go_35", "members", "grpc_proxy", "mirror")]
 
 # `make budgets` runs the cases that call `Score.budget`, or that have tighter deadlines under `IS_BENCHMARK`. These mostly wait for timeouts,
 # so two of them share a core.
