@@ -30,7 +30,7 @@ kind: StatefulSet
 metadata:
   name: etcd
 spec:
-  # Run `etcdctl cluster resize` before you change this.
+  # Run `etcdctl cluster resize` before you change this. Scale down only if it has succeeded without a warning.
   replicas: 3
   serviceName: etcd-peers
   # With the default policy, the second pod would wait for the first to become ready.

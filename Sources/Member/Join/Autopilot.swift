@@ -174,9 +174,7 @@ package struct Autopilot {
         change: .promote(learner.seat.id), text: "promoted \(learner.seat.title), which has caught up",
         steps: [.promote(learner.seat.id)])
     }
-    guard let old = voters.max(by: { $0.silentTime < $1.silentTime }), old.isGone,
-      old.silentTime >= replaceAfter
-    else {
+    guard let old = voters.max(by: { $0.silentTime < $1.silentTime }), old.silentTime >= replaceAfter else {
       return nil
     }
     return replace(
