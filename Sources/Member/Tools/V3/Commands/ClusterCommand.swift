@@ -98,7 +98,11 @@ private func findMember(_ invocation: Invocation) throws(Failure) -> (
   for endpoint in try invocation.endpoints() {
     var (token, reply) = ("", try request("GET", "/cluster", at: endpoint, invocation))
     if case .refused(status: 401, _) = reply {
-      token = try invocation.client(for: [endpoint]).token
+      // A member that is cut off cannot authenticate anybody, but the next one may.
+      do throws(Failure) { token = try invocation.client(for: [endpoint]).token } catch {
+        if endpoint == (try invocation.endpoints().last) { throw error }
+        continue
+      }
       reply = try request("GET", "/cluster", at: endpoint, token: token, invocation)
     }
     if case .answered(let json) = reply, json["waiting"] == nil { return (endpoint, token, json) }

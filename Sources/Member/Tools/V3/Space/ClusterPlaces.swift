@@ -24,7 +24,8 @@ enum ClusterPlaces {
   static func find(_ invocation: Invocation) throws(Failure) -> [Place] {
     var known: [UInt64: (endpoint: String, status: StatusResponse)] = [:]
     for endpoint in try invocation.endpoints() {
-      guard case .success(let status) = try status(invocation, endpoint) else { continue }
+      // A member that is cut off cannot authenticate anybody. If the password is wrong, the member list reports that.
+      guard case .success(let status) = try? status(invocation, endpoint) else { continue }
       let id = status.header?.memberID ?? 0
       if known[id] == nil { known[id] = (endpoint, status) }
     }
@@ -53,10 +54,11 @@ enum ClusterPlaces {
     guard !place.isProxy else { return place.problem = "it is a gRPC proxy, not a member" }
     place.problem = "it has not started yet"
     for url in place.member.clientURLs {
-      switch try status(invocation, url) {
+      switch try? status(invocation, url) {
       case .success(let status) where status.header?.memberID == place.member.id:
         place.response = (url, status)
         return
+      case nil: place.problem = "authentication has failed at \(url)"
       case .success: place.problem = "another member answers at \(url)"
       case .failure(let failure): place.problem = failure.description
       }
