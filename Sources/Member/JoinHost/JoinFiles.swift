@@ -14,7 +14,7 @@ package struct JoinFiles {
   package init(_ disk: any Disk, _ directory: DataDirectory) { (self.disk, self.directory) = (disk, directory) }
 
   /// It is inside `member`, so that it goes wherever an operator moves the data.
-  private var path: String { directory.member + "/join" }
+  private var file: RecordFile { RecordFile(disk, in: directory.member, "join") }
 
   /// Remains count too: a store without its WAL means a volume that is not mounted, not an empty member.
   package var hasData: Bool {
@@ -33,15 +33,15 @@ package struct JoinFiles {
   package func refuseBootstrap() throws {
     guard !hasData, let cluster = (try? read())?.knownCluster else { return }
     throw JoinFailure(
-      "this data directory has waited to join the cluster \(cluster). Start with --join, or remove \(path) to bootstrap a new cluster"
+      "this data directory has waited to join the cluster \(cluster). Start with --join, or remove \(file.path) to bootstrap a new cluster"
     )
   }
 
   /// An empty record if there is no file.
   func read() throws -> JoinRecord {
-    guard try disk.exists(path) else { return JoinRecord() }
-    guard let json = try? JSONValue(checksummed: disk.contents(of: path)), let record = JoinRecord(json: json)
-    else { throw JoinFailure("\(path) cannot be read. Remove it to start as a new member") }
+    guard try file.exists() else { return JoinRecord() }
+    guard let json = file.read(), let record = JoinRecord(json: json)
+    else { throw JoinFailure("\(file.path) cannot be read. Remove it to start as a new member") }
     return record
   }
 
@@ -64,12 +64,10 @@ package struct JoinFiles {
   }
 
   /// Durable when it returns.
-  func write(_ record: JoinRecord) throws(DiskError) {
-    try disk.writeAtomically(record.json.checksummed, to: path)
-  }
+  func write(_ record: JoinRecord) throws(DiskError) { try file.write(record.json) }
 
   /// For a member that runs without `--join`. Its cluster may be resized by hand, and must not shrink to the old size later.
-  package func removeRecord() throws(DiskError) { if try disk.exists(path) { try disk.remove(path) } }
+  package func removeRecord() throws(DiskError) { try file.remove() }
 
   /// The membership with which the lobby has let this member start.
   package var assignment: Bootstrap.Membership? {

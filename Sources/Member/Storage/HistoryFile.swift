@@ -5,29 +5,21 @@ import EtcdBase
 /// Go etcd and earlier releases ignore the file, so a member can be rolled back. It lies beside the store, so that it goes wherever
 /// an operator moves that.
 package struct HistoryFile {
-  private let disk: any Disk
-  package let path: String
+  private let file: RecordFile
+  package var path: String { file.path }
   package static let nameInWAL: String = ".history"
 
   /// - Parameter member: the `member` or `witness` folder of a data directory.
-  package init(_ disk: any Disk, member: String) {
-    self.disk = disk
-    path = member + "/snap/history"
-  }
+  package init(_ disk: any Disk, member: String) { file = RecordFile(disk, in: member + "/snap", "history") }
 
   /// The copy beside the WAL. It is hidden, because scripts expect only segments in that directory.
-  package init(_ disk: any Disk, wal: String) {
-    self.disk = disk
-    path = wal + "/" + Self.nameInWAL
-  }
+  package init(_ disk: any Disk, wal: String) { file = RecordFile(disk, in: wal, Self.nameInWAL) }
 
   /// Nil if the file is missing or damaged. The identity is then unknown, which is safe: it never counts as a match.
-  package func read() -> JSONValue? { try? JSONValue(checksummed: disk.contents(of: path)) }
+  package func read() -> JSONValue? { file.read() }
 
   /// Durable when it returns.
-  package func write(_ record: JSONValue) throws(DiskError) {
-    try disk.writeAtomically(record.checksummed, to: path)
-  }
+  package func write(_ record: JSONValue) throws(DiskError) { try file.write(record) }
 
   /// For tools that read a stopped member's directory. Nil if the history is unknown.
   package var history: History? { read()?["history"].flatMap { History(json: $0) } }

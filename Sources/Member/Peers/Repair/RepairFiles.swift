@@ -29,7 +29,7 @@ package struct RepairFiles {
 
   /// From `peers`. Nil if the member has never had a peer that it could repair itself from.
   package var cluster: Cluster? {
-    guard let json: JSONValue = read("peers"), let id: UInt64 = json["cluster"]?.uint64,
+    guard let json: JSONValue = file("peers").read(), let id: UInt64 = json["cluster"]?.uint64,
       let own: UInt64 = json["member"]?.uint64,
       let members: [MemberRecord] = json["members"].flatMap({ MemberRecord.readList($0.serialized()) })
     else { return nil }
@@ -49,7 +49,7 @@ package struct RepairFiles {
 
   /// From `damage`. While that file exists the member does not serve.
   package var damage: Damage? {
-    read("damage").map {
+    file("damage").read().map {
       Damage(
         $0["reason"]?.string ?? "", isLogLost: $0["isLogLost"]?.bool ?? true,
         sources: $0["sources"].flatMap { [MemberID](json: $0) } ?? [])
@@ -65,7 +65,7 @@ package struct RepairFiles {
   }
 
   /// From `repaired`.
-  package var lastRepair: RepairFacts? { read("repaired").flatMap { RepairFacts(json: $0) } }
+  package var lastRepair: RepairFacts? { file("repaired").read().flatMap { RepairFacts(json: $0) } }
 
   /// Counts a repair, and keeps it for the doctor.
   package func noteRepair(_ reason: String, in place: String, from source: String, wallNanoseconds: Int64)
@@ -78,16 +78,10 @@ package struct RepairFiles {
     try write("repaired", repair.json)
   }
 
-  private func read(_ name: String) -> JSONValue? {
-    (try? disk.contents(of: directory + "/" + name)).flatMap { try? JSONValue(parsing: $0) }
-  }
+  private func file(_ name: String) -> RecordFile { RecordFile(disk, in: directory, name, format: .plain) }
 
   /// Durable when it returns. Nil removes the file.
   private func write(_ name: String, _ json: JSONValue?) throws(DiskError) {
-    let path: String = directory + "/" + name
-    if let json { return try disk.writeAtomically(json.serialized() + "\n".bytes, to: path) }
-    guard try disk.exists(path) else { return }
-    try disk.remove(path)
-    try disk.syncDirectory(directory)
+    if let json { try file(name).write(json) } else { try file(name).remove() }
   }
 }
