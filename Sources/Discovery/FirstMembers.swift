@@ -31,5 +31,5 @@ package func checkTokenSettings(_ settings: Settings) throws(DiscoveryFailure) {
 
 /// The pause after this many failures in a row, for both kinds of tokens: 2 s, 4 s … 256 s.
 func retryPause(after attempts: Int) -> TimeSpan {
-  .seconds(Int64(1) << Int64(min(attempts, Limits.Discovery.retryDoublings)))
+  Backoff(from: .seconds(1), doublings: Limits.Discovery.retryDoublings).delay(after: attempts)
 }

@@ -44,17 +44,15 @@ package final class SRVWatcher: Sendable {
 
 /// Computes the pause before the next lookup.
 struct RetryPauses {
-  private var failures = 0
+  private var backoff: Backoff = Backoff(
+    from: Limits.Discovery.shortestRecordTime, upTo: Limits.Discovery.failedRecordTime)
 
   mutating func next(after result: SRVWatcher.LookupResult) -> TimeSpan {
     switch result {
     case .success(let found):
-      failures = 0
+      backoff.reset()
       return found.timeToLive
-    case .failure:
-      failures += 1
-      let doubled = Limits.Discovery.shortestRecordTime.nanoseconds << Int64(min(failures - 1, 16))
-      return min(TimeSpan(nanoseconds: doubled), Limits.Discovery.failedRecordTime)
+    case .failure: return backoff.next()
     }
   }
 }

@@ -122,17 +122,14 @@ extension Mirror {
 
 /// When to try again what failed. Only one thing is under way at a time: a watch, a page or a new copy.
 struct Retries {
-  private var pause = Limits.Mirror.shortestPause
+  private var backoff: Backoff = Backoff(from: Limits.Mirror.shortestPause, upTo: Limits.Mirror.longestPause)
   private var due: Instant?
 
   var isPausing: Bool { due != nil }
   func isDue(now: Instant) -> Bool { due.map { now >= $0 } ?? false }
 
-  mutating func failed(now: Instant) {
-    due = now + pause
-    pause = min(pause * 2, Limits.Mirror.longestPause)
-  }
+  mutating func failed(now: Instant) { due = now + backoff.next() }
 
   mutating func began() { due = nil }
-  mutating func succeeded() { pause = Limits.Mirror.shortestPause }
+  mutating func succeeded() { backoff.reset() }
 }

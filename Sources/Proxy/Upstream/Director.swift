@@ -66,8 +66,8 @@ package struct Director {
     case ready
     /// It answers that it is unhealthy.
     case unready
-    /// `pause`: time between probes.
-    case failed(pause: TimeSpan)
+    /// `retries`: the probes that have failed since then.
+    case failed(retries: Int)
   }
 
   /// Endpoints with the lowest rank get the requests.
@@ -116,7 +116,7 @@ package struct Director {
   private var nextFetch: Instant?
   private var lastFetch = Instant(nanoseconds: 0)
   /// Time between fetches. It is short after an endpoint failed, since its member may have been replaced, and doubles up to the interval.
-  private var fetchPause: TimeSpan
+  private var fetchBackoff: Backoff?
   private var lastFailure: String?
   private var lastID = 0
   private var preference: EndpointPreference
@@ -129,13 +129,12 @@ package struct Director {
     self.rules = rules
     self.peers = peers
     self.saved = saved
-    fetchPause = rules.refreshInterval
     preference = rules.preference
   }
 
   /// Endpoints keep their state. Waits that exceed the new rules are shortened.
   mutating func reconfigure(_ new: Rules, at now: Instant) {
-    if new.refreshInterval != rules.refreshInterval { fetchPause = new.refreshInterval }
+    if new.refreshInterval != rules.refreshInterval { fetchBackoff = nil }
     (rules, preference) = (new, new.preference)
     nextFetch = nextFetch.map { min($0, now + new.refreshInterval) }
     for (index, endpoint) in endpoints.enumerated() {
@@ -175,9 +174,8 @@ package struct Director {
     lastFailure = nil
     knownPeersFailure = nil
     lastFetch = now
-    nextFetch = now + fetchPause
+    nextFetch = now + (fetchBackoff?.next() ?? rules.refreshInterval)
     if isProvisional { fetchAfterFailureWait() }
-    fetchPause = min(TimeSpan(nanoseconds: fetchPause.nanoseconds * 2), rules.refreshInterval)
     if let cluster, cluster != id {
       effects.append(
         .logMembers(
@@ -208,8 +206,9 @@ package struct Director {
 
   /// An endpoint failed. Its member may have been replaced, and the others may be next.
   mutating func fetchSoon(at now: Instant) {
-    fetchPause = min(Limits.HTTPProxy.memberListRetryInterval, rules.refreshInterval)
-    if let due = nextFetch { nextFetch = min(due, max(now, lastFetch + fetchPause)) }
+    let backoff = Backoff(from: Limits.HTTPProxy.memberListRetryInterval, upTo: rules.refreshInterval)
+    fetchBackoff = backoff
+    if let due = nextFetch { nextFetch = min(due, max(now, lastFetch + backoff.delay(after: 0))) }
   }
 
   /// The proxy serves another history now, so endpoints and peers that were refused may be of use.
@@ -344,8 +343,8 @@ package struct Director {
     guard let index = index(of: id) else { return [] }
     fetchSoon(at: now)
     guard !endpoints[index].isFailed else { return [] }
-    let pause = min(Limits.HTTPProxy.firstRetryInterval, rules.failureWait)
-    endpoints[index].state = .failed(pause: pause)
+    let pause = probeBackoff.delay(after: 0)
+    endpoints[index].state = .failed(retries: 0)
     if endpoints[index].nextProbe != nil { endpoints[index].nextProbe = now + pause }
     return [.log(.warning, "marked endpoint \(endpoints[index].url.text) unavailable: \(reason)")]
       + disconnected(index, reason)
@@ -405,17 +404,20 @@ package struct Director {
     return now - since >= Limits.Fitness.abandonTime ? [.disconnect(endpoints[index].id)] : []
   }
 
+  private var probeBackoff: Backoff {
+    Backoff(from: Limits.HTTPProxy.firstRetryInterval, upTo: rules.failureWait)
+  }
+
   private mutating func missed(_ index: Int, _ health: Health, _ reason: String, at now: Instant) -> [Effect] {
-    guard case .failed(let pause) = endpoints[index].state else {
+    guard case .failed(let retries) = endpoints[index].state else {
       endpoints[index].nextProbe = now
       let id: ID = endpoints[index].id
       // Frequent probes also meet a member that refuses new connections while it finishes its calls.
       return failed(id, reason, at: now)
         + (health == .unreachable && !rules.staysConnected ? [.disconnect(id)] : [])
     }
-    let next: TimeSpan = min(pause * 2, rules.failureWait)
-    endpoints[index].state = .failed(pause: next)
-    endpoints[index].nextProbe = now + next
+    endpoints[index].state = .failed(retries: retries + 1)
+    endpoints[index].nextProbe = now + probeBackoff.delay(after: retries + 1)
     return []
   }
 

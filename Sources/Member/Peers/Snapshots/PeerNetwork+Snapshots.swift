@@ -18,8 +18,10 @@ extension PeerNetwork {
       return reportSnapshot(receiver, hasBegun: false, problem: "too many snapshots are on their way")
     }
     let url = peer.url
-    let doublings: Int = min(peer.silentSnapshots, Limits.Peer.snapshotDoublings)
-    let patience: TimeSpan = replica.options.electionTimeout * (1 << doublings)
+    let patience: TimeSpan = Backoff(
+      from: replica.options.electionTimeout, doublings: Limits.Peer.snapshotDoublings
+    )
+    .delay(after: peer.silentSnapshots)
     transport.metrics[receiver, default: PeerMetrics()].snapshotsSent.underWay += 1
     replica.sendingSnapshot()
     replica.captureState(for: receiver) { [unowned self] captured in

@@ -121,8 +121,8 @@ final class TransferSender: OutgoingSnapshot {
     headers.add(TransferRequest.numberHeader, String(number))
     headers.add(TransferRequest.sizeHeader, String(storeBytes))
     let saving: TimeSpan = .milliseconds(Int64(part.count / (Limits.Peer.snapshotBytesPerSecond / 1_000)))
-    let doublings: Int = min(failure?.timeouts ?? 0, Limits.Peer.snapshotDoublings)
-    let timeout: TimeSpan = (patience + saving) * (1 << doublings) + network.transport.dialer.dialTimeout
+    let backoff = Backoff(from: patience + saving, doublings: Limits.Peer.snapshotDoublings)
+    let timeout: TimeSpan = backoff.delay(after: failure?.timeouts ?? 0) + network.transport.dialer.dialTimeout
     let began: Instant = network.loop.now
     network.transport.sent(part.count, to: receiver)
     fetch = PeerFetch(
