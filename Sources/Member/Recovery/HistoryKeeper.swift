@@ -94,12 +94,20 @@ package final class HistoryKeeper {
   }
 
   /// What a peer has stated last, if it belongs to this member.
-  package func statement(of peer: MemberID) -> CopyStatement? { heard[peer] }
+  package func statement(of peer: MemberID) -> CopyStatement? {
+    invariant(heard[peer] == nil || disputes[peer] == nil, "a refused peer counts as a member of this history")
+    return heard[peer]
+  }
 
   private func change(_ edit: (inout CopyRecord) -> Void) {
     let former = record
     edit(&record)
     if record != former { edition &+= 1 }
+    invariant(record.directory == former.directory, "a running member changes the identity of its directory")
+    guard let old = former.history, current != old else { return }
+    invariant(
+      current?.origin == .forced && current?.ancestors.first?.timeline == old.timeline,
+      "a running member leaves its history for one that does not continue it")
   }
 
   // MARK: The log
@@ -368,6 +376,14 @@ package final class HistoryKeeper {
   ///   - term: this member's current term.
   ///   - lastIndex: of this member's log.
   package func admits(_ message: RaftMessage, term: UInt64, lastIndex: UInt64) -> Bool {
+    guard screen(message, term: term, lastIndex: lastIndex) else { return false }
+    invariant(expectedBy == nil, "a member that has lost its directory takes part in Raft")
+    invariant(
+      disputes.isEmpty || disputes[MemberID(message.from)] == nil, "Raft gets a message from another history")
+    return true
+  }
+
+  private func screen(_ message: RaftMessage, term: UInt64, lastIndex: UInt64) -> Bool {
     let sender = MemberID(message.from)
     if expectedBy != nil || !disputes.isEmpty && disputes[sender] != nil { return false }
     if !silentPeers.isEmpty, !admits(silent: message) {

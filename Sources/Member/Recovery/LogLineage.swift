@@ -58,6 +58,7 @@ package struct LogLineage: Equatable, Sendable {
     } else if isComplete, marks.last?.first == LogPoint(index: entry.index - 1, term: entry.term) {
       marks[marks.count - 1].fingerprint = CRC32C.of(entry.data ?? [])
     }
+    invariant(marks.count <= Limits.History.termMarks, "a lineage outgrows its bound")
     end = point
   }
 

@@ -128,6 +128,9 @@ package struct Quarantine {
       || older.reduce(0, { $0 + $1.bytes }) > Limits.History.quarantinedBytes
     {
       let oldest = older.removeFirst()
+      invariant(
+        oldest.kind == .damaged && oldest.history == history.name && oldest.stamp != newest,
+        "the quarantine removes a copy that may be the only one of its data")
       for file in oldest.files { try disk.remove(file) }
       removed.append(oldest.stamp)
     }

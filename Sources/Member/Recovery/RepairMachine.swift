@@ -109,6 +109,7 @@ package struct RepairMachine {
   }
 
   package mutating func fetched(_ download: Download, now: Instant) -> Step {
+    invariant(!candidates.isEmpty, "a repair has fetched a state that it did not ask for")
     let source = candidates.removeFirst()
     switch download {
     case .failed(let obstacle):
@@ -150,6 +151,13 @@ package struct RepairMachine {
     invariant(
       damage.sources.isEmpty || damage.sources.contains(source), "a repair takes the state of the minority")
     invariant(place.index >= leastIndex, "a repair leaves a gap between the state and the log")
+    invariant(
+      !own.record.lineage.contradicts(LogPoint(index: place.index, term: place.term)),
+      "a repair takes the state of a fork")
+    let voters = LostLog.votersToAsk(place.confState.voters.map { MemberID($0) }, own: own.member)
+    invariant(
+      logStart != nil || voters.allSatisfy { voter in statements[voter].map { $0.term <= place.term } == true },
+      "a repair drops a term in which the member may have voted")
     var record = own.record
     record.lineage.move(to: LogPoint(index: place.index, term: place.term), from: theirs.record.lineage)
     record.isIndependent = false

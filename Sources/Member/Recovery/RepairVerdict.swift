@@ -45,6 +45,8 @@ package enum RepairVerdict: Equatable, Sendable {
       if independent.count * 2 <= voters.count {
         self = .keepAll(.unprovenMajority)
       } else {
+        invariant(
+          independent.allSatisfy(voters.contains), "an intact copy is outvoted by members that have no vote")
         self = canQuarantine() ? .repair(from: independent) : .keepAll(.quarantineFull)
       }
     }
