@@ -161,7 +161,8 @@ let package = Package(
     module(
       "Monitoring", "Member/Monitoring",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport", "Raft",
+        "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
+        "Raft",
         "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "CShim",
       ]),
     module(

@@ -145,7 +145,7 @@ extension ConnectionFailure {
       case .lost where wasReady, .finished, .closed: ""
       case .lost(0): "EOF"
       case .lost(let code): systemText(code)
-      case .writeFailed: "\(self)"
+      case .writeFailed, .notServing: "\(self)"
       }
     return text.isEmpty ? "transport is closing" : "connection error: desc = \"transport: \(text)\""
   }
@@ -161,6 +161,7 @@ extension EndpointFailure.Cause {
     case .expectsTLS: self = .wantsTLS
     case .notHTTP2: self = .notGRPC
     case .lost: self = .hungUp
+    case .notServing: self = .notServing
     case .writeFailed, .finished, .closed: self = .other
     }
   }

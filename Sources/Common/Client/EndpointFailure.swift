@@ -18,6 +18,8 @@ package struct EndpointFailure: Error, Equatable, Sendable {
     case wantsTLS
     /// The port does not use gRPC.
     case notGRPC
+    /// The member is waiting, starting or repairing.
+    case notServing
     /// The port accepts connections and sends nothing.
     case silent
     /// The server closed the connection without sending anything.
@@ -46,7 +48,7 @@ package struct EndpointFailure: Error, Equatable, Sendable {
     switch cause {
     case .malformed, .wantsTLS, .notGRPC, .noPassword: true
     case .tls(let cause): cause != .other
-    case .refused, .unreachable, .unknownHost, .silent, .hungUp, .noLeader, .other: false
+    case .refused, .unreachable, .unknownHost, .silent, .hungUp, .notServing, .noLeader, .other: false
     }
   }
 }

@@ -113,6 +113,14 @@ package final class Listener {
     } catch { return error }
   }
 
+  /// Whether listening at `wanted` would take no connections from another socket, as sharing a port or replacing a unix socket does.
+  package static func isUncontested(_ wanted: SocketAddress) -> Bool {
+    if ListeningSockets.isInherited(wanted) { return true }
+    if case .unix(let path) = wanted.kind { return access(path, F_OK) != 0 }
+    return ListeningSockets.overlapping(wanted, among: ListeningSockets.inherited).isEmpty
+      && obstacle(to: wanted) == nil
+  }
+
   /// - Parameter former: sockets of the previous configuration that overlap with `wanted`, such as 0.0.0.0 with 127.0.0.1.
   private static func bind(
     _ wanted: SocketAddress, beside former: [Int32], reusesPort: Bool, listens: Bool

@@ -8,12 +8,23 @@ import Glibc
 /// table of them. The kernel knows which descriptors are listening sockets, and exec closes only those of a `Listener`.
 package enum ListeningSockets {
   private static let first: Int32 = 3
-  /// Sockets from outside of which a `Listener` has a copy. Nil unless `holdInherited` was called. Only the main thread uses it.
+  /// Sockets from outside of which a `Listener` has a copy. Nil unless `holdInherited` was called. One thread at a time uses it.
   private nonisolated(unsafe) static var held: Set<Int32>?
 
   /// From now on, a socket from outside stays open under its number when its `Listener` closes. A member that restarts for a repair needs
   /// it again, and could not bind the address while systemd holds it.
   package static func holdInherited() { held = [] }
+
+  /// Makes the held sockets available to new `Listener`s. Those that took them must be closed.
+  package static func giveBack() {
+    for descriptor in held ?? [] { _ = fcntl(descriptor, F_SETFD, 0) }
+    held?.removeAll()
+  }
+
+  /// A socket from outside is bound to this address, and no `Listener` has taken it.
+  package static func isInherited(_ address: SocketAddress) -> Bool {
+    inherited.contains { isBound($0, to: address) }
+  }
 
   /// Closes the held and kept sockets, so that a process that is stopping queues no connections that it will never accept.
   package static func release() {

@@ -20,6 +20,12 @@ package final class Wake: Sendable {
     while write(descriptor, &one, 8) == -1, errno == EINTR {}
   }
 
+  /// Blocks a thread that has no loop. Returns whether there is a signal, and leaves it pending.
+  package func wait(for span: TimeSpan) -> Bool {
+    var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+    return poll(&request, 1, Int32(clamping: span.nanoseconds / 1_000_000)) > 0
+  }
+
   /// Runs `woken` on the loop after each signal, as long as the returned watch is kept.
   package func watch(on loop: EventLoop, _ woken: @escaping () -> Void) -> WakeWatch {
     WakeWatch(loop, self, woken)

@@ -156,7 +156,7 @@ package final class ServerConnection {
     let shared = min(sniffed.count, H2FrameReader.preface.count)
     let isPreface = sniffed[..<shared].elementsEqual(H2FrameReader.preface[..<shared])
     if isPreface, shared < H2FrameReader.preface.count { return }
-    if isPreface, context.servesHTTP2 {
+    if isPreface {
       startHTTP2()
     } else {
       h1 = HTTP1Server(self)

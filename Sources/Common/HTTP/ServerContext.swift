@@ -41,8 +41,6 @@ package final class ServerContext {
   package var budget = ByteBudget()
   /// The time allowed for the first request's head, and for the rest of any head that has begun.
   package var headTime = Limits.Server.handshakeTime
-  /// False: a connection that begins with the HTTP/2 preface is refused as an invalid HTTP/1.1 request.
-  package var servesHTTP2: Bool = true
   /// The `Date` field of replies; empty for none. Set with `setDate` once a second.
   package private(set) var date = Bytes()
 

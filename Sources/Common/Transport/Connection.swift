@@ -39,13 +39,13 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   private let acceptedAt: Instant
 
   /// - Parameter tls: established.
-  init(_ socket: Socket, _ port: Port, tls: TLSSession?, owner: HTTPServer) {
+  init(_ socket: Socket, _ port: Port, _ context: ServerContext, tls: TLSSession?, owner: HTTPServer) {
     self.port = port
     self.socket = socket
     self.tls = tls
     self.owner = owner
     acceptedAt = socket.loop.now
-    server = ServerConnection(port.context, now: socket.loop.now)
+    server = ServerConnection(context, now: socket.loop.now)
     client = owner.ports.client(at: socket.peer, certificateName: tls?.peer?.commonName ?? "", on: port)
     server.owner = self
     server.turn.isLimited = true

@@ -16,6 +16,8 @@ package enum ConnectionFailure: Error {
   case expectsTLS
   /// The port uses HTTP/1.1, but HTTP/2 was expected.
   case notHTTP2
+  /// The server is a member that cannot serve yet. It has processed no call.
+  case notServing
   /// The server ended the connection (`errno` 0), or it broke.
   case lost(errno: Int32)
   case writeFailed(errno: Int32)
@@ -52,6 +54,7 @@ extension ConnectionFailure: CustomStringConvertible {
     case .tls(let error): error.explained
     case .expectsTLS: "the server expects TLS"
     case .notHTTP2: "the server does not speak HTTP/2"
+    case .notServing: "the member is not serving yet"
     case .lost(0): "EOF"
     case .lost(let code): "read: \(systemText(code))"
     case .writeFailed(let code): "write: \(systemText(code))"

@@ -15,6 +15,7 @@ package final class HTTPServer {
   var goAways: GoAwayLog
   private(set) var connections: [Connection] = []
   private var handshakes: [Handshake] = []
+  private lazy var early: EarlyClients = EarlyClients(self)
   private var isDraining = false
   let handshakeThreads: HandshakeThreads
   private var dirty: [Connection] = []
@@ -63,6 +64,7 @@ package final class HTTPServer {
       ConnectionEviction(loop, budget) { [unowned self, unowned budget] in
         var all: [any EvictableConnection] = connections.filter { $0.port.budget === budget }
         for handshake in handshakes where handshake.port.budget === budget { all.append(handshake) }
+        for client in early.all where client.port.budget === budget { all.append(client) }
         return all
       }
     }
@@ -88,20 +90,19 @@ package final class HTTPServer {
     if isFed { return }
     try ports.bind(port, reusesPort: reusesPort) { [unowned self] socket in
       if !isReserved, let passOn, passOn(socket, index) { return port.budget.release() }
-      accept(socket, port.standIn ?? port)
+      accept(socket, port)
     }
   }
 
-  /// Accepts connections from now on, and closes those of an earlier stand-in.
+  /// Accepts connections from now on, and serves those that a stand-in has held.
   ///
-  /// - Parameter standIn: serves all ports, with HTTP/1.1 only, until `start` is called without one.
-  package func start(standIn: ServerContext? = nil) {
-    if ports.hasStandIns {
-      for handshake in Array(handshakes) { handshake.close() }
-      for connection in Array(connections) { connection.leave() }
-    }
-    standIn?.budget = bytes
-    ports.start(standIn: standIn)
+  /// - Parameter standIn: handles all ports until `start` is called without one.
+  package func start(standIn: StandIn? = nil) {
+    standIn?.context.budget = bytes
+    early.standIn = standIn
+    ports.start()
+    // Posted, because the caller may be in the middle of work that requests must not interrupt.
+    if !early.all.isEmpty { loop.post { [early] in early.review() } }
   }
 
   /// Applies the per-client limits and `onRequestEnd` to open connections too.
@@ -114,7 +115,7 @@ package final class HTTPServer {
   }
 
   /// The ports have started with their own handlers.
-  package var isServing: Bool { ports.isStarted && !ports.hasStandIns }
+  package var isServing: Bool { ports.isStarted && early.standIn == nil }
 
   /// Serves a client that another thread has accepted on one of the same ports.
   package func adopt(_ descriptor: Int32, peer: SocketAddress, port index: Int) {
@@ -130,7 +131,7 @@ package final class HTTPServer {
 
   private func accept(_ socket: Socket, _ port: Port) {
     guard port.tls != nil || port.proxyProtocol != .off else {
-      open(socket, port, nil)
+      if early.standIn == nil { open(socket, port, nil) } else { early.add(socket, port, nil) }
       return
     }
     let handshake = Handshake(socket, port, owner: self)
@@ -139,10 +140,41 @@ package final class HTTPServer {
   }
 
   @discardableResult
-  private func open(_ socket: Socket, _ port: Port, _ tls: TLSSession?) -> Connection {
-    let connection: Connection = Connection(socket, port, tls: tls, owner: self)
+  private func open(_ socket: Socket, _ port: Port, _ tls: TLSSession?, standIn: ServerContext? = nil)
+    -> Connection
+  {
+    let connection: Connection = Connection(socket, port, standIn ?? port.context, tls: tls, owner: self)
     connections.add(connection)
     return connection
+  }
+
+  // MARK: Stand-ins
+
+  func tls(of port: Port) -> TLSContext? { early.standIn == nil ? port.tls : port.standInTLS }
+
+  func open(_ client: EarlyClient, standIn: ServerContext?) {
+    let connection = open(client.socket, client.port, client.tls, standIn: standIn)
+    // The client's next request may be one for the real handler.
+    if standIn != nil { connection.drain() }
+    client.input.withUnsafeBytes { connection.server.receive($0, at: loop.now) }
+  }
+
+  /// Closes the listeners, and no connection.
+  package func stopAccepting() { ports.close() }
+
+  /// Gives up the clients that the stand-in holds.
+  package func detachEarlyClients() -> [DetachedClient] { early.detach() }
+
+  /// Continues with the clients that another server's stand-in has held. Call it after `start`.
+  package func adopt(_ clients: [DetachedClient]) {
+    for client in clients {
+      let socket = Socket(loop, client.descriptor, peer: client.peer, isNew: false)
+      if let port = ports.all.first(where: { $0.address == client.portAddress }), port.budget.take() {
+        early.add(socket, port, client.tls, input: client.input)
+      } else {
+        socket.close()
+      }
+    }
   }
 
   // MARK: Facts
@@ -161,6 +193,7 @@ package final class HTTPServer {
   /// `session` is established, or nil if the client does not use TLS and the port allows that. `first` holds bytes that followed.
   func handshakeFinished(_ handshake: Handshake, _ session: TLSSession?, first: Bytes) {
     handshakes.remove(handshake)
+    if early.standIn != nil { return early.add(handshake.socket, handshake.port, session, first: first) }
     let connection: Connection = open(handshake.socket, handshake.port, session)
     if isDraining { connection.drain() }
     connection.begin(with: first)
@@ -215,6 +248,7 @@ package final class HTTPServer {
     ports.watchConnections()
     clientLimits?.tick(at: now, log)
     for eviction in evictions { eviction.forget() }
+    early.review()
     // Copy the lists: connections that end remove themselves.
     for connection in Array(connections) {
       reportActivity(of: connection)
@@ -237,6 +271,7 @@ package final class HTTPServer {
   /// Ends everything at once.
   package func close() {
     ports.close()
+    early.close()
     for handshake in Array(handshakes) { handshake.close() }
     for connection in Array(connections) { connection.leave() }
     ioThreads?.stop()

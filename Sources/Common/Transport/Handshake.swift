@@ -38,7 +38,7 @@ final class Handshake: SocketDelegate, Listed {
   deinit { if socket.delegate === self { socket.delegate = nil } }
 
   func begin() {
-    if port.proxyProtocol == .off, let tls = port.tls { return shakeHands(tls, first: []) }
+    if port.proxyProtocol == .off, let tls = owner.tls(of: port) { return shakeHands(tls, first: []) }
     socket.delegate = self
     socket.resumeReading()
   }
@@ -58,7 +58,7 @@ final class Handshake: SocketDelegate, Listed {
     case .malformed(let reason): return reject(TLSError("proxy protocol: malformed header: \(reason)"))
     }
     let first: Bytes = exchange(&input, with: [])
-    if let tls = port.tls { shakeHands(tls, first: first) } else { finish(nil, first: first) }
+    if let tls = owner.tls(of: port) { shakeHands(tls, first: first) } else { finish(nil, first: first) }
   }
 
   func socketWritable(_ socket: Socket) {}

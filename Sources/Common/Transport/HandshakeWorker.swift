@@ -37,6 +37,8 @@ final class HandshakeWorker {
     ticker = Timer(loop) {}
     loop.onTurnEnd = { [unowned self] in endTurn() }
     loop.run()
+    // Their events must be freed before the loop.
+    (watch, ticker, clients) = (nil, nil, [:])
   }
 
   private func receive() {

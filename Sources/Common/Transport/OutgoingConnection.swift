@@ -286,6 +286,7 @@ package final class OutgoingConnection {
   private func receivedHTTP(_ bytes: UnsafeRawBufferPointer) {
     startHTTP()
     guard let http, !isClosed else { return }
+    if !didReceive, bytes.starts(with: StandIn.http2Refusal) { return end(.notServing) }
     didReceive = true
     http.receive(bytes, at: loop.now)
     if !isReady, !isClosed, http.isAvailable { becomeReady() }

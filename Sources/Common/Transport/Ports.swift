@@ -97,10 +97,7 @@ final class Ports {
     } catch { throw .cannotListen(error) }
   }
 
-  var hasStandIns: Bool { all.contains { $0.standIn != nil } }
-
-  func start(standIn: ServerContext?) {
-    for port in all { port.standIn = standIn.map(port.servingOnlyHTTP1) }
+  func start() {
     isStarted = true
     for listener in listeners { listener.start() }
   }
@@ -141,8 +138,6 @@ final class Port {
   var takesPlain: Bool
   /// It is for metrics or for peers, not for clients.
   var isReserved: Bool = false
-  /// Gets the new connections in place of this port.
-  var standIn: Port?
   var proxyProtocol = ProxyProtocolUse.off
   var stalledOutputTime = Limits.Connection.stalledOutputTime
 
@@ -161,16 +156,17 @@ final class Port {
     takesPlain = tls == nil
   }
 
-  /// The same address with another handler.
-  func servingOnlyHTTP1(_ context: ServerContext) -> Port {
-    var settings = tls?.settings
-    settings?.protocols = ["http/1.1"]
-    let port = Port(
-      address, context, settings.flatMap { try? TLSContext(.server, $0) } ?? tls, budget, isPeerPort: isPeerPort
-    )
-    (port.takesPlain, port.proxyProtocol, port.isReserved) = (takesPlain, proxyProtocol, isReserved)
-    return port
+  /// Prefers HTTP/1.1, in which a stand-in responds. gRPC clients offer only HTTP/2, and get it.
+  private(set) lazy var standInTLS: TLSContext? = tls.map { tls in
+    var settings = tls.settings
+    settings.protocols = ["http/1.1", "h2"]
+    return (try? TLSContext(.server, settings)) ?? tls
   }
+}
+
+extension EndpointURL {
+  /// Nil if the URL names no address to listen on.
+  package var listeningAddress: SocketAddress? { try? Ports.address(of: self) }
 }
 
 extension Connection {

@@ -1,6 +1,8 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdDiscovery
+import EtcdMonitoring
 import EtcdStateMachine
 
 // Finds the members of a new cluster by a discovery token or by DNS.
@@ -32,6 +34,7 @@ extension Bootstrap {
   func discovered(as role: DiscoveryProtocol.Role, willRegister: () throws -> Void = {}) throws
     -> InitialCluster
   {
+    phases.enter(.waiting, "this member waits until the discovery service lists all initial members")
     let text: String
     do throws(DiscoveryFailure) {
       text = try findFirstMembers(settings, as: role, seed: seed, log: log, willRegister: willRegister)
@@ -48,15 +51,20 @@ extension Bootstrap {
 
 /// The settings with the initial cluster from DNS, if `--discovery-srv` is set.
 /// As etcd 3.4: embed/config.go, PeerURLsMapAndToken.
-package func settingsWithSRVMembers(_ settings: Settings, _ log: Log) throws -> Settings {
+package func settingsWithSRVMembers(_ settings: Settings, _ log: Log, _ phases: PhaseTracker = PhaseTracker())
+  throws -> Settings
+{
   guard !settings.discoveryDomain.isEmpty else { return settings }
   let members = SRVMembers(
     domain: settings.discoveryDomain, serviceName: settings.discoveryServiceName,
     patience: settings.discoveryTimeout, log: log)
   var settings = settings
   do throws(SRVFailure) {
-    settings.initialCluster = try members.find(name: settings.name, advertised: settings.advertisePeerURLs)
-      .joined(separator: ",")
+    settings.initialCluster = try phases.during(
+      .waiting, "this member waits for the SRV records of its cluster"
+    ) { () throws(SRVFailure) in
+      try members.find(name: settings.name, advertised: settings.advertisePeerURLs).joined(separator: ",")
+    }
   } catch {
     // If the records only lack this member, they were resolved.
     let lacksThis = if case .invalid = error { true } else { false }

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdDiscovery
 import EtcdMonitoring
 import EtcdPeers
@@ -46,6 +47,12 @@ extension Bootstrap {
       throw BootstrapError.refused(
         "\(directory.member) is incomplete. Move it aside, and this member joins as a new one")
     }
+    return try phases.during(.waiting, "this member is contacting the other members of its initial cluster") {
+      try configuredMembership(isRepeated: isRepeated)
+    }
+  }
+
+  private func configuredMembership(isRepeated: Bool) throws -> Membership {
     let cluster = try checkInitialCluster()
     if !settings.isNewCluster { return try membershipOfRunningCluster(cluster) }
     if !settings.usesToken { return try membershipOfNewCluster(cluster) }

@@ -1,7 +1,9 @@
 import CEtcdShim
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
+import EtcdMonitoring
 import EtcdPeers
 import EtcdRaft
 import EtcdRecovery
@@ -27,7 +29,7 @@ extension Bootstrap {
       damage = known
     } else {
       do {
-        try verifyStore()
+        try phases.during(.starting, "this member is verifying its data", verifyStore)
         return try open()
       } catch BootstrapError.lostLog(let reason) {
         damage = Damage(reason, isLogLost: true)
@@ -45,6 +47,7 @@ extension Bootstrap {
           + (isLogUnreadable ? ". " + lastResort(isLogUnreadable: true) : ""))
     }
     log(.error, "\(damage.reason). This member serves nobody until it has fetched the state of a healthy one")
+    phases.enter(.repairing, "this member is examining its damaged data")
     if let obstacle: String = try repair(damage, cluster) {
       if settings.forceNewCluster { warnOfIgnoredFlag(cluster.members.filter { $0.id != cluster.own }) }
       throw BootstrapError.refused(
@@ -52,6 +55,7 @@ extension Bootstrap {
           + lastResort(isLogUnreadable: isLogUnreadable)
       )
     }
+    phases.enter(.starting, "this member is opening its repaired data")
     var start: MemberStart = try open()
     start.isRepaired = true
     return start
@@ -110,6 +114,7 @@ extension Bootstrap {
     while true {
       switch step {
       case .survey(let pause):
+        phases.enter(.repairing, "this member is looking for a member with an intact copy of the data")
         usleep(UInt32(pause.milliseconds) * 1_000)
         members = presentMembers(of: cluster)
         let replies = members.filter { $0.id != cluster.own }.map {
@@ -159,9 +164,13 @@ extension Bootstrap {
     -> Result<RaftSnapshot, RepairObstacle>
   {
     var obstacle: RepairObstacle = .failed("its peer URL cannot be read")
+    phases.enter(.repairing, "this member is fetching the store of \(source.shownName)")
+    defer { phases.endTransfer() }
     for url in source.peerEndpoints {
       let download: StateDownload = StateDownload(
         to: downloadPath, disk, ReceivingFiles(snapshots, engine: engine), keepsStore: !settings.isWitness)
+      phases.beginTransfer(totalBytes: nil)
+      download.onProgress = phases.received
       switch remoteCluster.state(
         request, for: own, from: url, into: download, dialTimeout: settings.peerDialTimeout)
       {

@@ -3,6 +3,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdDiscovery
 import EtcdEvent
+import EtcdMonitoring
 import EtcdPeers
 import EtcdRaft
 import EtcdRecovery
@@ -58,6 +59,7 @@ package struct Bootstrap {
   package let remoteCluster: RemoteClusterClient
   /// A random number, for election timeouts and hashes.
   package var seed: UInt64 = 1
+  package var phases: PhaseTracker = PhaseTracker()
   package var tokens: TokenKind = .none
   /// Hashes a password that a member of 3.4 wrote into the log as clear text.
   package var hashPassword: @Sendable (String) -> Bytes? = { _ in nil }

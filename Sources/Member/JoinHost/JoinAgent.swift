@@ -27,6 +27,7 @@ package final class JoinAgent {
   private let pilot: AutopilotDriver
   private let recorder: EventRecorder?
   private let clients: HTTPServer
+  private let memberStatus: () -> MemberStatus
   private let log: Log
   private var timers: [Timer] = []
   private var outage: Outage = Outage()
@@ -41,7 +42,8 @@ package final class JoinAgent {
   package init?(
     _ member: MemberContext, _ replica: Replica, _ peers: PeerNetwork, _ observer: any ClusterObserver,
     clients: HTTPServer, _ journal: Journal,
-    _ recorder: EventRecorder?, propose: @escaping AutopilotDriver.Proposal
+    _ recorder: EventRecorder?, status: @escaping () -> MemberStatus,
+    propose: @escaping AutopilotDriver.Proposal
   ) throws {
     guard let target = member.settings.join.target else { return nil }
     self.member = member
@@ -49,6 +51,7 @@ package final class JoinAgent {
     self.peers = peers
     self.clients = clients
     self.recorder = recorder
+    memberStatus = status
     log = member.log.named("join")
     surveyor = try Surveyor(member.settings, target, peers.transport.dialer, hasData: true, log: log)
     keeper = RecordKeeper(member, journal)
@@ -60,8 +63,6 @@ package final class JoinAgent {
     timers = [
       Timer(member.loop, every: Limits.Join.busyInterval) { [unowned self] in tick() },
       Timer(member.loop, every: Limits.Join.idleInterval) { [setAside] in setAside.refresh() },
-      // Until then clients wait in the backlog, so that an ordinary restart refuses none.
-      Timer(member.loop, after: member.settings.electionTimeout * 2) { [unowned self] in answerProbes() },
     ]
   }
 
@@ -102,23 +103,16 @@ package final class JoinAgent {
     return [Finding(.warning, .join, text)]
   }
 
-  private func answerProbes() {
-    guard !clients.isServing else { return }
-    let pages = WaitingPages { [unowned self] in
-      lostQuorum?.line
-        ?? (replica.node.lead == 0
-          ? "this member has data, and waits for a leader" : "this member is catching up")
-    }
-    clients.start(standIn: pages.context(log: log))
-  }
+  /// Why the cluster has no leader, and what to do, once it has lost its quorum.
+  package var outageText: String? { lostQuorum?.line }
 
   private var presence: Presence {
     var own = surveyor.base
-    let cluster = ClusterKey(id: member.status.clusterID.rawValue, history: member.history.current?.name)
-    (own.stage, own.id, own.cluster, own.size) = (.member, replica.id, cluster, keeper.stored.size)
-    (own.hasLeader, own.leads) = (replica.node.lead != 0, pilot.hasQuorum)
-    own.lastIndex = replica.node.log.lastIndex
-    own.lastTerm = replica.node.log.term(at: own.lastIndex)
+    let status = memberStatus()
+    let cluster = ClusterKey(id: member.status.clusterID.rawValue, history: status.history)
+    (own.stage, own.id, own.cluster, own.size) = (.member, status.id, cluster, keeper.stored.size)
+    (own.hasLeader, own.leads) = (status.leader != .none, pilot.hasQuorum)
+    (own.lastIndex, own.lastTerm) = (status.lastIndex ?? 0, status.lastTerm ?? 0)
     own.seats = replica.releases.members.map { record in
       var seat = Seat(id: record.id, name: record.name, peerURLs: record.peerURLs.sorted())
       (seat.isLearner, seat.isWitness, seat.hasServed) = (

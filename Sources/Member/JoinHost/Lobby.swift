@@ -1,11 +1,14 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
 import EtcdJoin
+import EtcdMonitoring
 import EtcdPeers
 import EtcdRecovery
 import EtcdStorage
+import EtcdTLS
 import EtcdTelemetry
 import EtcdTransport
 
@@ -20,7 +23,8 @@ final class Lobby {
   private let settings: Settings
   private let files: JoinFiles
   private let surveyor: Surveyor
-  private let ports: LobbyPorts
+  private let ports: WaitingPorts
+  private let phases: PhaseTracker
   private let backups: BackupVeto?
   private let loop: EventLoop
   private let log: Log
@@ -29,8 +33,9 @@ final class Lobby {
   /// As it is on disk.
   private var record: JoinRecord
   private var waiting: WaitLog = WaitLog()
-  private var timer: Timer?
+  private var timers: [Timer] = []
   private lazy var lineage: LogLineage = files.readLineage()
+  private var isStandby: Bool = false
   private var hasStoodBy: Bool = false
   /// Called once, with the next stage or the reason why the process must exit.
   private let leave: (Result<JoinStage, any Error>) -> Void
@@ -52,7 +57,8 @@ final class Lobby {
       source: settings.peerSource.flatMap { SocketAddress(literal: $0, port: 0) })
     surveyor = try Surveyor(settings, target, dialer, hasData: false, log: log)
     backups = BackupVeto(settings)
-    ports = LobbyPorts(settings, loop, log: log)
+    ports = WaitingPorts(settings, loop, log: log)
+    phases = PhaseTracker(name: settings.name, isWitness: settings.isWitness)
     machine =
       if isRestored {
         .restored(RestoreCheck(surveyor.base))
@@ -61,15 +67,26 @@ final class Lobby {
       } else {
         newCandidate()
       }
-    try ports.servePeers(surveyor.route { [unowned self] _ in presence }, tls: tls.server)
-    if JoinStage.current != .proxy {
-      let pages = WaitingPages(
-        reason: { [unowned self] in waiting.reason }, allow: { [unowned self] in allow($0) })
-      // The clients of a member that merely restarts wait in the backlog.
-      try ports.serveClients(pages, after: files.hasData ? Limits.Join.startCheckTime * 2 : .zero)
-    }
-    timer = Timer(loop, every: Limits.Join.busyInterval) { [unowned self] in tick() }
+    phases.enter(.waiting, waiting.reason)
+    try listen(peerTLS: tls.server)
+    timers.append(Timer(loop, every: Limits.Join.busyInterval) { [unowned self] in tick() })
     loop.post { [unowned self] in tick() }
+  }
+
+  private func listen(peerTLS: TLSContext?) throws {
+    var pages = WaitingPages(settings) { [phases] in phases.status() }
+    pages.isStandby = { [unowned self] in isStandby }
+    pages.allowBootstrap = { [unowned self] in allow($0 ? .forced : .given) }
+    var table = pages.peerTable
+    table[Surveyor.path] = surveyor.route { [unowned self] _ in presence }
+    try ports.listenForPeers(table, tls: peerTLS)
+    ports.peers.start()
+    guard JoinStage.current != .proxy else { return }
+    try ports.listenForClients(tls: makeTLS(settings, log))
+    let standIn = pages.clientStandIn(patience: .zero, then: .refuse, loop, log: log)
+    // The clients of a member that merely restarts wait in the backlog. Accepted connections would not survive the change of stage.
+    let delay: TimeSpan = files.hasData ? Limits.Join.startCheckTime * 2 : .zero
+    timers.append(Timer(loop, after: delay) { [ports] in ports.clients.start(standIn: standIn) })
   }
 
   private func newCandidate() -> Machine {
@@ -96,6 +113,7 @@ final class Lobby {
   }
 
   private func tick() {
+    isStandby = false
     do {
       switch machine {
       case .candidate(let candidate): try step(candidate)
@@ -104,6 +122,7 @@ final class Lobby {
       case nil: break
       }
     } catch { finish(.failure(error)) }
+    phases.enter(.waiting, waiting.reason)
     if let presence { surveyor.poll(as: presence.id, known: record.addresses) }
   }
 
@@ -152,6 +171,7 @@ final class Lobby {
   }
 
   private func standBy(_ reason: String) {
+    isStandby = true
     waiting.note(reason, now: loop.now, .info, log)
     guard !exchange(&hasStoodBy, with: true), JoinStage.current != .proxy else { return }
     // `systemctl start` would otherwise block until a voter fails.

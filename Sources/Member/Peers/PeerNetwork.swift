@@ -15,6 +15,8 @@ package final class PeerNetwork {
   package let input: PeerInput
   package let transport: PeerTransport
   package let leader: LeaderCalls
+  /// Gets the progress of incoming snapshots.
+  package let phases: PhaseTracker
   let member: MemberContext
   private var heartbeats: HeartbeatMonitor
   private var holders: [MemberID: [String]] = [:]
@@ -27,12 +29,15 @@ package final class PeerNetwork {
   weak var stateSender: StateSender?
 
   /// Opens no link yet: `linkPeers` does.
-  package init(_ member: MemberContext, _ replica: Replica, tls: TLSContext?) {
+  package init(
+    _ member: MemberContext, _ replica: Replica, tls: TLSContext?, phases: PhaseTracker = PhaseTracker()
+  ) {
     let settings: Settings = member.settings
     let dialer: PeerCall.Dialer = PeerCall.Dialer(
       loop: member.loop, resolver: Resolver(member.loop), tls: tls, dialTimeout: settings.peerDialTimeout,
       source: settings.peerSource.flatMap { SocketAddress(literal: $0, port: 0) })
     self.member = member
+    self.phases = phases
     input = PeerInput(member, replica)
     transport = PeerTransport(
       PeerIdentity(

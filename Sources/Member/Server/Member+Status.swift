@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInterfaces
+import EtcdJoinHost
 import EtcdMonitoring
 import EtcdPeers
 import EtcdReplica
@@ -11,15 +12,50 @@ import EtcdTransport
 
 extension Member {
   var status: MemberStatus {
-    var status = driver.replica.status
-    (status.name, status.version, status.release) = (settings.name, etcdVersion, projectVersion)
+    updatePhase()
+    var status = peers.phases.status(of: driver.replica.status)
     status.protocolLevel = Int64(ProtocolLevel.current.number)
-    status.phase =
-      gracefulExit != nil || exit != nil ? .stopping : ports.clients.isServing ? .serving : .starting
-    status.clock = TimeSpan(nanoseconds: loop.wallNanoseconds)
     status.isStoreDamaged = context.metrics.scrub.isStoreDamaged
     status.isDefragmenting = housekeeping.defragmenter.isBusy
     status.links = peers.transport.openLinks
     return status
+  }
+
+  var metricsWithStatus: MetricsSnapshot {
+    var snapshot = metricsSnapshot
+    (snapshot.status, snapshot.areCommitsStalled) = (status, driver.replica.areCommitsStalled)
+    return snapshot
+  }
+
+  /// Also called with every tick, so that the age of a phase does not depend on when somebody asks.
+  func updatePhase() {
+    let phases = peers.phases
+    if gracefulExit != nil || exit != nil {
+      phases.enter(.stopping, "this member is shutting down")
+    } else if phases.hasTransfer {
+      phases.enter(.receiving, "this member is receiving the leader's store")
+    } else if ports.clients.isServing {
+      phases.enter(.serving, nil)
+    } else if driver.leaderID == 0 {
+      phases.enter(.waiting, join?.outageText ?? "this member has data, and waits for a leader")
+    } else {
+      phases.enter(.starting, "this member is catching up")
+    }
+  }
+
+  /// Clients wait until the member serves, as with Go etcd. With `--join`, they are disconnected if that takes longer than a restart.
+  func reportStatusUntilServing(_ held: [DetachedClient]) {
+    let delay = peers.phases.remainingQuietTime
+    let begin = { [unowned self] in
+      guard !ports.clients.isServing else { return }
+      var pages = WaitingPages(settings) { [unowned self] in status }
+      pages.memberMetrics = { [unowned self] in MetricFamily.page(of: metricsWithStatus) }
+      ports.clients.start(
+        standIn: pages.clientStandIn(
+          patience: settings.restartPatience - delay, then: join == nil ? .hold : .refuse, loop, log: log))
+    }
+    if held.isEmpty { return housekeeping.once(after: delay, begin) }
+    begin()
+    ports.clients.adopt(held)
   }
 }

@@ -55,7 +55,8 @@ final class Member {
 
   /// - Parameter wake: other threads signal it when they have something for the loop.
   init(
-    _ start: MemberStart, _ settings: Settings, _ tokens: TokenProvider, _ tls: MemberTLS, seed: UInt64,
+    _ start: MemberStart, _ settings: Settings, _ tokens: TokenProvider, _ tls: MemberTLS,
+    _ phases: PhaseTracker, seed: UInt64,
     wake: Wake, backupKeys: BackupKeyFile? = nil,
     loop: EventLoop, log: Log
   ) {
@@ -76,7 +77,7 @@ final class Member {
       settings.isWitness
       ? nil : EventRecorder(journal, driver.replica, name: settings.name, loop: loop, log: log)
 
-    peers = PeerNetwork(context, driver.replica, tls: tls.peers.client)
+    peers = PeerNetwork(context, driver.replica, tls: tls.peers.client, phases: phases)
     members = Reconfiguration(context, own, peers.transport)
     certificates = MemberCertificateWatch(context, tls, peers.transport)
 
@@ -115,18 +116,18 @@ final class Member {
   /// Binds the ports first, so that an address in use is reported at once. Then starts the links and the timers.
   ///
   /// - Parameter isForced: `--force-new-cluster` has taken effect.
-  func start(_ tls: MemberTLS, isForced: Bool) throws {
+  func start(_ tls: MemberTLS, isForced: Bool, held: StatusThread.Held) throws {
     let survey = ClusterSurvey(
       context, driver.replica, peers.transport, status: { [unowned self] in status },
       details: { [unowned self] in facts })
     join = try JoinAgent(
       context, driver.replica, peers, survey, clients: ports.clients, journal, recorder,
-      propose: members.requests.propose)
+      status: { [unowned self] in status }, propose: members.requests.propose)
     changeLog.started()
     let pages: MemberPages = MemberPages(
       context, driver.replica, costs, peers.transport, requests.authorizer, hashes, recorder?.events,
       survey,
-      metricsSnapshot: { [unowned self] in metricsSnapshot })
+      metricsSnapshot: { [unowned self] in metricsWithStatus })
     let peerPort: PeerPortHandler = PeerPortHandler(
       peers, changes: members, files: ReceivingFiles(driver.files.snapshots, engine: driver.files.engine),
       pages: pages.peers(
@@ -142,7 +143,9 @@ final class Member {
     if !settings.isWitness { costs.activity.keep(in: journal, unixSeconds: loop.wallSeconds) }
     peers.linkPeers()
     ports.openToPeers()
-    housekeeping.start(survey)
+    ports.peers.adopt(held.peers)
+    reportStatusUntilServing(held.clients)
+    housekeeping.start(survey) { [unowned self] in updatePhase() }
     certificates.start()
     backups?.start()
   }

@@ -4,10 +4,12 @@ import EtcdBackup
 import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdDiscovery
 import EtcdEvent
 import EtcdJoinHost
 import EtcdLifecycle
+import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
 import EtcdRecovery
@@ -32,6 +34,8 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
   signal(SIGUSR1, SIG_IGN)
   HeldSignals.hold()
   let restartReason: Restart.Reason? = Restart.takeReason()
+  let phases = PhaseTracker(name: settings.name, isWitness: settings.isWitness)
+  phases.enter(.starting, "this member is opening its data")
   let loop = EventLoop()
   let main = log.named("etcdmain")
   let isUsed = WAL.exists(SystemDisk(), in: settings.directory.wal)
@@ -53,10 +57,18 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
   let accessLog: AccessLog?
   do {
     accessLog = try AccessLog.open(settings.clientPorts, loop, log.named("embed"))
-    let settings = isUsed ? settings : try settingsWithSRVMembers(settings, log.named("embed"))
+    var reporter: StatusThread?
+    defer { reporter?.cancel() }
+    // The member's own TLS depends on the SRV records, and its errors are reported after theirs.
+    if !isUsed, !settings.discoveryDomain.isEmpty {
+      reporter = try? StatusThread(
+        settings, (makeTLS(settings, .silent), makePeerTLS(settings, .silent)), phases, log: log.named("embed"))
+    }
+    let settings = isUsed ? settings : try settingsWithSRVMembers(settings, log.named("embed"), phases)
     let tls: MemberTLS = (
       try makeTLS(settings, log.named("embed")), try makePeerTLS(settings, log.named("embed"))
     )
+    reporter = reporter ?? StatusThread(settings, tls, phases, log: log.named("embed"))
     let tokens = try TokenProvider(settings, log.named("auth"))
     let backupKeys: BackupKeyFile? = try BackupKeyFile(path: settings.backup.keyFile)
     var bootstrap: Bootstrap = Bootstrap(settings, peerTLS: tls.peers.client, log: log.named("etcdserver"))
@@ -64,6 +76,7 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
     if !settings.join.isOn, settings.isNewCluster { try joinFiles.refuseBootstrap() }
     bootstrap.assignment = settings.join.isOn ? joinFiles.assignment : nil
     bootstrap.seed = seed
+    bootstrap.phases = phases
     bootstrap.tokens = tokens.kind
     bootstrap.hashPassword = { [cost = settings.bcryptCost] in try? Passwords.hash($0, cost: cost) }
     bootstrap.onCommitted = { wake.signal() }
@@ -80,13 +93,14 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
       reportCrash(restartReason?.text ?? "", isRepaired: start.isRepaired, main)
     }
     member = Member(
-      start, settings, tokens, tls, seed: seed, wake: wake, backupKeys: backupKeys,
+      start, settings, tokens, tls, phases, seed: seed, wake: wake, backupKeys: backupKeys,
       loop: loop,
       log: log.named("etcdserver"))
     member.ports.clients.onRequestEnd = accessLog?.record
     announceQuota(settings, log.named("etcdserver"))
+    phases.enter(.starting, "this member is verifying its data")
     if isUsed { try member.checks.corruption.checkAtStart(bootstrap.remoteCluster) }
-    try member.start(tls, isForced: isForced)
+    try member.start(tls, isForced: isForced, held: reporter?.finish() ?? ([], []))
     announceServing(settings, member: member.driver.id.hex, log.named("embed"))
   } catch BootstrapError.discovery(let failure) {
     // Only etcd 3.6 knows the other kind of token, and it has no such proxy.

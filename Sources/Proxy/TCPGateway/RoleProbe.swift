@@ -47,7 +47,8 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   /// Runs only while an answer is awaited.
   private var timeout: Timer?
   private lazy var next: Timer = Timer(dialer.loop) { [unowned self] in start() }
-  private var backoff: TimeSpan = Limits.Gateway.roleInterval
+  private var backoff: Backoff = Backoff(
+    from: Limits.Gateway.roleInterval, upTo: Limits.Gateway.longestRoleInterval)
 
   /// Starts at once, and calls `report` after each attempt, but never before `init` has returned.
   init(_ endpoint: EndpointChoice.Endpoint, _ dialer: Dialer, report: @escaping (Finding) -> Void) {
@@ -124,14 +125,14 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     guard connection.isConnected else {
       return finish(.unreachable, nextAfter: Limits.Gateway.roleRetryInterval)
     }
+    if case .notServing = failure { return finish(.silent, nextAfter: Limits.Gateway.outageCheckInterval) }
     usesTLS.toggle()
     guard hasTriedOther else {
       hasTriedOther = true
       return start()
     }
     // Members log each connection that they reject.
-    finish(.unknown(reason: failure.description), nextAfter: backoff)
-    backoff = min(backoff * 2, Limits.Gateway.longestRoleInterval)
+    finish(.unknown(reason: failure.description), nextAfter: backoff.next())
   }
 
   func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
@@ -141,7 +142,7 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
 
   func callEnded(_ call: Call) {
     let role: EndpointRole = EndpointRole(refusal: call.grpcStatus.message) ?? .voter
-    backoff = Limits.Gateway.roleInterval
+    backoff.reset()
     let isFit: Bool =
       call.grpcStatus.message != RPCStatus.noLeader.message
       && (try? HealthCheckResponse(decoding: reply.dropFirst(5)))?.status != .notServing

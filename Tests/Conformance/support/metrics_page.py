@@ -25,7 +25,7 @@ INDIRECT_LABELS = {
 }
 # Heading, introduction and source files.
 SECTIONS = [
-    ("Member: server and Raft", "", ["MetricFamilies+Server", "MetricFamilies+Fitness"]),
+    ("Member: server and Raft", "", ["MetricFamilies+Server", "MetricFamilies+Fitness", "MetricFamilies+Phase"]),
     ("Member: disk and backups", "The `rebalance` and `spill` histograms exist for compatibility and are always empty.",
      ["MetricFamilies+Disk", "MetricFamilies+Scrub"]),
     ("Member: store", "The `etcd_debugging_store_*` metrics describe the v2 store.", ["MetricFamilies+Store"]),
@@ -36,7 +36,9 @@ SECTIONS = [
      ["MetricFamilies+Calls"]),
     ("Member: process", "The `go_*` metrics report the nearest equivalents of Go's runtime statistics.", ["MetricFamilies+Process"]),
     ("Members and proxies: configuration", "See [Reload and upgrade a proxy](reload.md).", ["ReloadStatus"]),
-    ("Waiting member", "A process with [`--join`](join.md) exports only this metric until it serves clients.", ["WaitingPages"]),
+    ("Waiting member", "A process with [`--join`](join.md) exports these metrics until it serves clients. Before a process has opened its data,\n"
+     "its only other metrics are `etcd_server_phase`, `etcd_server_transfer_received_bytes` and, without `--join`,\n`etcd_server_has_leader`.",
+     ["WaitingPages"]),
     ("All proxies and the TCP gateway", "The TCP gateway does not export `etcd_proxy_history_changes_total`.",
      ["MetricsPage", "CertificateWatch", "HistoryChoice+Metrics", "UpstreamHistory"]),
     ("HTTP proxy", "A gRPC proxy with `--forward-pages` also exports these metrics.", ["ForwarderMetrics"]),

@@ -5,6 +5,12 @@ extension Limits {
     package static var acceptsPerTurn: Int { 64 }
     /// Backlog of a listening socket. As Go: net.core.somaxconn of current kernels.
     package static var backlog: Int32 { 4096 }
+    /// A member that is not serving after this time begins to report its status. A faster start does not pay for that.
+    package static var quietStartTime: TimeSpan { .milliseconds(500) }
+    /// The requests of all clients that wait for a member to serve. Further clients are disconnected.
+    package static var earlyRequestBytes: Int { 32 * 1024 * 1024 }
+    /// A probe is recognized within this many bytes of its request.
+    package static var probeHeadBytes: Int { 1024 }
     /// Pause after the system refused another descriptor.
     package static var acceptRetryInterval: TimeSpan { .milliseconds(100) }
     /// Descriptors kept for files and peers. Connections use the rest. As etcd 3.4: embed/etcd.go.

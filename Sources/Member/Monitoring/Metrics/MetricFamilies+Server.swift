@@ -8,10 +8,12 @@ import EtcdWire
 // Rows MET-01 to MET-05, and metrics that later versions added to them. As etcd 3.4: etcdserver/metrics.go.
 
 extension MetricFamily {
+  static let leaderFamily: MetricFamily = .gauge(
+    "etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.", \.hasLeader)
+
   static let serverFamilies: [MetricFamily] =
     [
-      .gauge(
-        "etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.", \.hasLeader),
+      leaderFamily,
       .gauge(
         "etcd_server_is_leader", "Whether or not this member is a leader. 1 if is, 0 otherwise.", \.isLeader),
       .gauge(

@@ -19,13 +19,15 @@ package struct MetricFamily: Sendable {
 
   static let all: [MetricFamily] =
     serverFamilies + diskFamilies + scrubFamilies + storeFamilies + watchAndLeaseFamilies + networkFamilies
-    + callFamilies
+    + callFamilies + phaseFamilies + [stallFamily]
     + reloadFamilies + processFamilies
 
   /// The body of `/metrics`.
-  package static func page(of snapshot: MetricsSnapshot) -> Bytes {
+  package static func page(of snapshot: MetricsSnapshot) -> Bytes { page(of: snapshot, all) }
+
+  static func page(of snapshot: MetricsSnapshot, _ families: [MetricFamily]) -> Bytes {
     var page = MetricsText(capacity: Limits.Page.metricsBytes)
-    for family in all {
+    for family in families {
       page.begin(family.name, family.kind, family.help)
       family.write(snapshot, &page)
     }

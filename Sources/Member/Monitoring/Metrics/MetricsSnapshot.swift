@@ -23,6 +23,8 @@ package struct MetricsSnapshot {
   package var features: [FeatureGates.State] = []
   package var id = MemberID.none
   var clusterVersion: SemanticVersion?
+  package var status: MemberStatus = MemberStatus()
+  package var areCommitsStalled: Bool = false
   package var hasLeader = false
   package var isLeader = false
   package var isLearner = false

@@ -11,6 +11,8 @@ package final class StateDownload: PeerCallOwner {
   private let disk: any Disk
   private let files: ReceivingFiles
   private let keepsStore: Bool
+  /// Called with the size of each piece of the state that arrives.
+  package var onProgress: (_ bytes: Int) -> Void = { _ in }
   private var status: Int = 0
   /// True if the store comes as a store stream, which is verified as it is written. Otherwise it is a bbolt image.
   package private(set) var isStream: Bool = false
@@ -45,6 +47,7 @@ package final class StateDownload: PeerCallOwner {
 
   package func peerCallBody(_ call: PeerCall, _ bytes: UnsafeRawBufferPointer) {
     guard status == 200 else { return unread += bytes.prefix(max(0, 256 - unread.count)) }
+    onProgress(bytes.count)
     do {
       if image != nil { return try write(bytes) }
       unread += bytes

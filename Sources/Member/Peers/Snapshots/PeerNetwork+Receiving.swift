@@ -35,7 +35,8 @@ extension PeerNetwork {
     transport.snapshotReceiveFailed(from: exchange.claimedSender)
   }
 
-  func beganReceiving(_ message: RaftMessage) {
+  func beganReceiving(_ message: RaftMessage, totalBytes: Int64? = nil) {
+    phases.beginTransfer(totalBytes: totalBytes)
     let from: MemberID = MemberID(message.from)
     log(.info, "receiving database snapshot [index: \(message.snapshot.metadata.index), from \(from.hex)] ...")
     transport.metrics[from, default: PeerMetrics()].snapshotsReceived.underWay += 1
@@ -44,6 +45,7 @@ extension PeerNetwork {
   /// - Parameter problem: nil if the store is durable under its name.
   func endedReceiving(_ message: RaftMessage, began: Instant, problem: String?) {
     snapshotReceiver = nil
+    phases.endTransfer()
     let (index, from, took): (UInt64, MemberID, TimeSpan) = (
       message.snapshot.metadata.index, MemberID(message.from), loop.now - began
     )

@@ -96,7 +96,11 @@ final class SnapshotReceiver: IncomingSnapshot {
     let mailbox = Mailbox<Piece>()
     pieces = mailbox
     let snapshots = TransferBox(snapshots)
-    let consumed: @Sendable (Int) -> Void = network.member.completions.sender(to: exchange.consumed)
+    let consumed: @Sendable (Int) -> Void = network.member.completions.sender {
+      [exchange, phases = network.phases] count in
+      phases.received(bytes: count)
+      exchange.consumed(count)
+    }
     let ended: @Sendable (Outcome) -> Void = network.member.completions.sender(to: written)
     _ = Thread(name: "etcd-receive") { [keepsStore = !network.replica.isWitness] in
       ended(Self.write(mailbox, snapshots.value, message.snapshot, keepsStore: keepsStore, written: consumed))

@@ -74,7 +74,7 @@ final class TransferReceiver: IncomingSnapshot {
   }
 
   private func start(_ files: ReceivingFiles, storeBytes: Int64) {
-    network.beganReceiving(message)
+    network.beganReceiving(message, totalBytes: storeBytes > 0 ? storeBytes : nil)
     let wrote: @Sendable (Int) -> Void = network.member.completions.sender { [weak self] count in
       self?.unwrittenParts -= count
       self?.reply()
@@ -99,6 +99,7 @@ final class TransferReceiver: IncomingSnapshot {
         return network.refuseSnapshot(exchange, 409, "part \(number) does not follow part \(self.number)")
       }
       (self.number, unwrittenParts, hasLastPart) = (number, unwrittenParts + 1, StoreStreamWriter.isLast(part))
+      network.phases.received(bytes: part.count)
       parts.post(part)
     }
     // The sender has given up on an earlier request for the same part.

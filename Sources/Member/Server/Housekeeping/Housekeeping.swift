@@ -71,8 +71,11 @@ final class Housekeeping {
     treeExpiry = TreeExpiry(member)
   }
 
-  func start(_ observer: any ClusterObserver) {
-    every(settings.heartbeatInterval) { [unowned self] in tick() }
+  func start(_ observer: any ClusterObserver, afterTick: @escaping () -> Void) {
+    every(settings.heartbeatInterval) { [unowned self] in
+      tick()
+      afterTick()
+    }
     every(settings.backendBatch.interval) { [driver] in
       if driver.store.pendingOperations > 0 { driver.store.seal() }
     }

@@ -51,6 +51,8 @@ extension EndpointFailure.Cause {
     case .wantsTLS: "the server wants TLS there: write https:// in front, and name its CA with --cacert"
     case .notGRPC:
       "no member of etcd answers there: name a URL of --listen-client-urls. If it is waiting to join, `etcdctl cluster status` says why"
+    case .notServing:
+      "`etcdctl doctor` says why it is not ready, and so does `etcdctl cluster status` if it is waiting to join"
     case .silent:
       "the port is open, but nothing responds: a member serves only once it has a leader, so start the others too"
     case .hungUp: "the server hung up at once: it may be stopping, or a proxy that reaches no member"
