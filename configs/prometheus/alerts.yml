@@ -1,6 +1,6 @@
-# Prometheus alerting rules for etcd members. Load them with `rule_files: [alerts.yml]`.
+# Prometheus alerting rules for etcd members and proxies. Load them with `rule_files: [alerts.yml]`.
 #
-# The name of the scrape job must contain `etcd`. Alerts that also exist for Go etcd keep their usual names; most others
+# The name of the members' scrape job must contain `etcd`. Alerts that also exist for Go etcd keep their usual names; most others
 # use metrics that only etcd-swift exports. etcdGRPCRequestsSlow requires --metrics=extensive.
 #
 # runbook_url is relative to /usr/share/doc/etcd-swift. If you publish the manual, prefix it with your base URL.
@@ -39,13 +39,65 @@ groups:
           description: The cluster cannot accept writes without a quorum. Restart the failed members, or restore from a snapshot.
 
       - alert: etcdNoLeader
-        expr: etcd_server_has_leader{job=~".*etcd.*"} == 0
+        expr: |
+          etcd_server_has_leader{job=~".*etcd.*"} == 0
+          unless on (job, instance) etcd_server_phase{job=~".*etcd.*",phase=~"starting|repairing"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           runbook_url: docs/alerts.md#etcdnoleader
           summary: "{{ $labels.instance }} has no leader."
           description: The member has been unable to serve writes or linearizable reads for one minute.
+
+      # last_over_time bridges the failed scrapes of a process that keeps restarting. Go etcd and earlier releases export no phase.
+      - alert: etcdNoMemberServing
+        expr: |
+          max by (job) (
+            last_over_time(etcd_server_phase{job=~".*etcd.*",phase="serving"}[2m])
+            or on (job, instance) etcd_server_has_leader{job=~".*etcd.*"}
+            or on (job, instance) 1 - etcd_join_waiting{job=~".*etcd.*"}
+          ) == 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdnomemberserving
+          summary: "No member of {{ $labels.job }} serves clients."
+          description: The processes are running, but all are waiting, starting or repairing. /status on each one reports why.
+
+      # A transfer may take longer, as long as it makes progress and does not start over.
+      - alert: etcdMemberNotServing
+        expr: |
+          max by (job, instance) (last_over_time(etcd_server_phase{job=~".*etcd.*",phase="serving"}[5m])) == 0
+          unless on (job, instance) last_over_time(etcd_join_standby{job=~".*etcd.*"}[5m]) == 1
+          unless on (job, instance) (
+            delta(etcd_server_transfer_received_bytes{job=~".*etcd.*"}[5m]) > 0 and resets(etcd_server_transfer_received_bytes{job=~".*etcd.*"}[30m]) == 0
+          )
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdmembernotserving
+          summary: "{{ $labels.instance }} is running, but has not served clients for 10 minutes."
+          description: The member is stuck waiting, starting, receiving a store or repairing. Its /status reports why.
+
+      - alert: etcdCommitsStalled
+        expr: max by (job) (etcd_server_commits_stalled{job=~".*etcd.*"} and etcd_server_is_leader{job=~".*etcd.*"} == 1) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdcommitsstalled
+          summary: "{{ $labels.job }} has a leader, but commits no writes."
+          description: No quorum acknowledges new entries, usually because disks are hanging. `etcdctl doctor` names the members.
+
+      - alert: etcdTargetsMissing
+        expr: |
+          (group by (job) (last_over_time(up{job=~".*etcd.*"}[1d])) unless on (job) up{job=~".*etcd.*"})
+          or on () absent(up{job=~".*etcd.*"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdtargetsmissing
+          summary: "Prometheus has no scrape targets for {{ or $labels.job `etcd` }}."
+          description: Service discovery finds no member, so the cluster may be down and no other alert can fire.
 
       - alert: etcdHighNumberOfLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*etcd.*"}[15m]) >= 4
@@ -312,3 +364,30 @@ groups:
           summary: "A certificate that {{ $labels.instance }} depends on expires within a day or has expired."
           description: >-
             Port {{ $labels.port }}, certificate "{{ $labels.certificate }}" {{ $labels.To }}. After it expires, new connections fail, including those between members.
+
+      # The remaining rules match any job, so that proxies can have one that the quorum rules above ignore.
+      - alert: etcdConfigReloadFailed
+        expr: etcd_config_last_reload_successful == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcdconfigreloadfailed
+          summary: "{{ $labels.instance }} rejected its configuration file."
+          description: The process keeps its previous settings, but may fail at its next start. Its log has the reason.
+
+      - alert: etcdProxyCertificateEndsSoon
+        expr: etcd_proxy_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 60 * 60
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcdproxycertificateendssoon
+          summary: "A certificate of the proxy {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          description: Port {{ $labels.port }}, certificate "{{ $labels.certificate }}". Renew it; the files are reloaded without a restart.
+
+      - alert: etcdProxyCertificateEndsNow
+        expr: etcd_proxy_certificate_expiry_timestamp_seconds - time() < 24 * 60 * 60
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdproxycertificateendsnow
+          summary: "A certificate of the proxy {{ $labels.instance }} expires within a day or has expired."
+          description: Port {{ $labels.port }}, certificate "{{ $labels.certificate }}". After it expires, new connections fail.

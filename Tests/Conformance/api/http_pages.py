@@ -6,6 +6,7 @@ and what is ours alone (profiles, top prefixes) is held against the text that is
 usage: http_pages.py [part of a case's name ...]
 """
 import http.client, re, shutil, ssl, struct, sys, threading
+from support import metrics_page
 from support.lib import *
 
 need(OURS, "our etcd")
@@ -571,6 +572,8 @@ def _(score):
     there = families(member.get("/metrics"))
     member.kill()
     names = set(there) | {name + suffix for name, f in there.items() if f.kind == "histogram" for suffix in ("_bucket", "_sum", "_count")}
+    # Only waiting processes and proxies export these.
+    names |= {metric.name for file in ("WaitingPages", "CertificateWatch") for metric in metrics_page.declared()[file]}
     board = json.load(open(os.path.join(ROOT, "configs", "grafana", "etcd.json")))
     asked = [t["expr"] for p in board["panels"] for t in p.get("targets", [])] + [v["query"] for v in board["templating"]["list"]]
     rules = open(os.path.join(ROOT, "configs", "prometheus", "alerts.yml")).read()

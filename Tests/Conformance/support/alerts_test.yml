@@ -51,6 +51,7 @@ tests:
   - name: a large disk is nearly full long before its space is low
     interval: 1m
     input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
       - {series: 'etcd_disk_size_bytes{job="etcd",instance="m1"}', values: 100000000000x20}
       - {series: 'etcd_disk_free_bytes{job="etcd",instance="m1"}', values: 50000000000x20}
       - {series: 'etcd_disk_size_bytes{job="etcd",instance="m2"}', values: 100000000000x20}
@@ -101,3 +102,118 @@ tests:
         exp_samples:
           - {labels: '{alertname="etcdBackupsMissing",instance="never"}', value: 1}
           - {labels: '{alertname="etcdBackupsBehind",instance="old"}', value: 1}
+
+  - name: a transfer alerts only if it stalls or starts over
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'etcd_server_phase{job="etcd",instance="m1",phase="serving"}', values: 1x20}
+      - {series: 'etcd_server_phase{job="etcd",instance="m2",phase="serving"}', values: 0x20}
+      - {series: 'etcd_server_transfer_received_bytes{job="etcd",instance="m2"}', values: 0+100x20}
+      - {series: 'etcd_server_phase{job="etcd",instance="m3",phase="serving"}', values: 0x20}
+      - {series: 'etcd_server_transfer_received_bytes{job="etcd",instance="m3"}', values: 100x20}
+      - {series: 'etcd_server_phase{job="etcd",instance="m4",phase="serving"}', values: 0x20}
+      - {series: 'etcd_server_transfer_received_bytes{job="etcd",instance="m4"}', values: 0+100x6 0+100x6 0+100x6}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdMemberNotServing",instance="m3"}', value: 1}
+          - {labels: '{alertname="etcdMemberNotServing",instance="m4"}', value: 1}
+
+  - name: a member that keeps restarting is an outage
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1 0 1}
+      - {series: 'etcd_server_phase{job="etcd",instance="m1",phase="serving"}', values: 0 stale 0 stale 0 stale 0 stale 0 stale 0 stale 0 stale 0 stale 0 stale 0 stale 0}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdNoMemberServing"}', value: 1}
+          - {labels: '{alertname="etcdMemberNotServing",instance="m1"}', value: 1}
+
+  - name: a slow start beside a Go member is no outage
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'etcd_server_phase{job="etcd",instance="m2",phase="serving"}', values: 0x20}
+      - {series: 'etcd_server_phase{job="etcd",instance="m2",phase="starting"}', values: 1x20}
+      - {series: 'etcd_server_has_leader{job="etcd",instance="m2"}', values: 0x20}
+    promql_expr_test:
+      - eval_time: 8m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples: []
+
+  - name: waiting processes of release 0.3.0 are an outage
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'etcd_join_waiting{job="etcd",instance="m1"}', values: 1x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdNoMemberServing"}', value: 1}
+
+  - name: all members are down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 0x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdInsufficientMembers"}', value: 1}
+          - {labels: '{alertname="etcdMembersDown",instance="m1"}', value: 1}
+
+  - name: the targets of one of two clusters are gone
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'up{job="etcd-other",instance="other"}', values: 1 1 stale}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdTargetsMissing"}', value: 1}
+
+  - name: there have never been any targets
+    interval: 1m
+    input_series:
+      - {series: 'up{job="front",instance="proxy"}', values: 1x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdTargetsMissing"}', value: 1}
+
+  - name: alarms and history conflicts alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'etcd_debugging_server_alarms{job="etcd",instance="m1",alarm_type="NOSPACE"}', values: 1x20}
+      - {series: 'etcd_debugging_server_alarms{job="etcd",instance="m2",alarm_type="CORRUPT"}', values: 1x20}
+      - {series: 'etcd_server_history_conflicts{job="etcd",instance="m3"}', values: 1x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdAlarmRaised",instance="m1"}', value: 1}
+          - {labels: '{alertname="etcdAlarmRaised",instance="m2"}', value: 1}
+          - {labels: '{alertname="etcdHistoryConflict",instance="m3"}', value: 1}
+
+  - name: a proxy has a rejected configuration and an expiring certificate
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x70}
+      - {series: 'etcd_config_last_reload_successful{job="front",instance="proxy"}', values: 0x70}
+      - {series: 'etcd_proxy_certificate_expiry_timestamp_seconds{job="front",instance="proxy"}', values: 9000x70}
+    promql_expr_test:
+      - eval_time: 70m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdConfigReloadFailed",instance="proxy"}', value: 1}
+          - {labels: '{alertname="etcdProxyCertificateEndsSoon",instance="proxy"}', value: 1}
+          - {labels: '{alertname="etcdProxyCertificateEndsNow",instance="proxy"}', value: 1}
