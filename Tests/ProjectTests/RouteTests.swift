@@ -9,6 +9,7 @@ import Testing
     #""/\(group.name)/\(check.rawValue)""#: ["/livez/*", "/readyz/*"],
     #""/debug/pprof/\(name)""#: ["/debug/pprof/*"],
     #""/""#: ["/"],
+    "MemberStatus.path": ["/status"], "MemberStatus.clusterPath": ["/status/cluster"],
     "History.path": ["/history"],
     "V2Keys.prefix": ["/v2/keys", "/v2/keys/*"],
     "V2MembersPage.prefix": ["/v2/members", "/v2/members/*"],

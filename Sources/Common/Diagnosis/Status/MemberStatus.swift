@@ -1,6 +1,6 @@
 import EtcdBase
 
-/// The one description of a member: the JSON of `/status`. It names no keys, users or files of credentials, so anybody may read it.
+/// The one description of a member: the JSON of `/status`. It contains no keys, users or secrets, so anybody may read it.
 ///
 /// Nil means unknown. Go etcd and earlier releases report only some of the facts, and a process that has not opened its data yet reports
 /// little more than its phase. A fact is current at the time of the response, unless it has an age of its own.
