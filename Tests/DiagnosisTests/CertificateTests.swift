@@ -30,8 +30,8 @@ import Testing
     var certificate = CertificateFacts(.server, subject: "CN=m1", end: now + 12 * day, file: "/pki/m1.crt")
     #expect(
       certificate.finding(member: "m1", at: now)?.line
-        == "the server certificate CN=m1 expires in 12 days, on 2027-01-27: write the renewed certificate to /pki/m1.crt, "
-        + "and its key to the key file; no restart is needed")
+        == "the server certificate CN=m1 expires in 12 days, on 2027-01-27. Write the renewed certificate to /pki/m1.crt, "
+        + "and its key to the key file. No restart is needed")
     certificate.use = .peerCA
     certificate.end = now - 1
     let finding = certificate.finding(member: "m1", at: now)
@@ -43,7 +43,10 @@ import Testing
     var cluster = healthyCluster()
     let end = 1_800_000_000 + 3 * day
     cluster.members[1].facts?.certificates = [CertificateFacts(.peer, subject: "CN=m2", end: end)]
-    #expect(cluster.lines == ["warning m2: the peer certificate CN=m2 expires in 3 days, on 2027-01-18"])
+    #expect(
+      cluster.lines == [
+        "warning m2: needs a new certificate: the peer certificate CN=m2 expires in 3 days, on 2027-01-18"
+      ])
     cluster.members[1].facts?.clock = .seconds(end + 1)
     #expect(cluster.findings()[0].severity == .problem)
   }

@@ -44,12 +44,15 @@ private func healthyMember(_ number: Int) -> MemberFacts {
   facts.disk?.syncMedian = .milliseconds(1)
   facts.disk?.sync99thPercentile = .milliseconds(8)
   facts.clock = .seconds(1_800_000_000)
+  facts.deployment = .systemd(unit: "etcd")
   facts.uptime = .seconds(86_400)
   facts.settings = ["heartbeat-interval": "100", "pre-vote": "true"]
   return facts
 }
 
 extension ClusterFacts {
+  func findings() -> [Finding] { symptoms().map(renderer.finding) }
+  var conditions: [Condition] { symptoms().map(\.condition) }
   /// Subject, member and text of all findings, for comparisons.
   var lines: [String] { findings().map { "\($0.severity) \($0.member): \($0.text)" } }
   /// All commands of the remedies.

@@ -15,8 +15,7 @@ import Testing
     cluster.stop(2)
     #expect(
       cluster.lines == [
-        "problem : one more failure stops all writes: 2 of 3 members reply",
-        "problem m3: does not reply: connection refused",
+        "problem m3: does not reply: connection refused. The failure tolerance is 0: one more failure stops all writes"
       ])
     #expect(
       cluster.commands == [
@@ -28,7 +27,7 @@ import Testing
   @Test func `of five members one may be down without danger`() {
     var cluster = healthyCluster(members: 5)
     cluster.stop(4)
-    #expect(cluster.lines == ["problem m5: does not reply: connection refused"])
+    #expect(cluster.lines == ["problem m5: does not reply: connection refused. The failure tolerance is 1"])
   }
 
   @Test func `a lost quorum comes first, and is not also reported as a missing leader`() {
@@ -38,7 +37,7 @@ import Testing
     cluster.members[2].facts?.leader = .none
     #expect(
       cluster.lines.first
-        == "problem : no quorum: 1 of 3 members reply, 2 are needed. Nothing can be written")
+        == "problem : no quorum: 1 of 3 members reply, 2 are needed. The cluster accepts no writes")
     #expect(cluster.findings().map(\.subject) == [.quorum, .reachability, .reachability])
   }
 
@@ -66,7 +65,7 @@ import Testing
     #expect(cluster.findings()[0].remedy[0].text.contains("network"))
     cluster.members[2].facts?.disk?.sync99thPercentile = .milliseconds(700)
     #expect(cluster.findings()[0].remedy[0].text.contains("give m3 a faster disk"))
-    #expect(cluster.lines[1].contains("its slowest fsyncs take 700 ms, with a median of 1.0 ms"))
+    #expect(cluster.lines[1].contains("the slowest fsyncs take 700 ms"))
   }
 
   @Test func `an alarm is reported once, not once for every member that knows it`() {
@@ -74,7 +73,8 @@ import Testing
     for index in cluster.members.indices {
       cluster.members[index].facts?.alarms = [AlarmFacts("NOSPACE", of: MemberID(2))]
     }
-    #expect(cluster.lines == ["problem m2: NOSPACE: writes are refused in the whole cluster"])
+    #expect(
+      cluster.lines == ["problem m2: has raised the alarm NOSPACE: writes are refused in the whole cluster"])
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 space recover"])
   }
 
@@ -95,13 +95,16 @@ import Testing
       cluster.members[index].hash = ClusterFacts.KeyHash()
       cluster.members[index].hash?.hash = Int64(index)
     }
-    #expect(cluster.lines == ["problem : the members hold different data at revision 0: m1 0, m2 1"])
+    #expect(
+      cluster.lines == [
+        "problem : the members hold different data at revision 0. The hashes are 0 (m1), 1 (m2)"
+      ])
   }
 
   @Test func `a store near its quota, and one that is mostly empty, each get the command that helps`() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.store?.sizeBytes = 1_700_000_000
-    #expect(cluster.lines[0].hasPrefix("warning m1: its store uses 85 % of the quota of 2.0 GB"))
+    #expect(cluster.lines[0].hasPrefix("warning m1: uses 85% of the quota of 2.0 GB"))
     cluster.members[0].facts?.store?.sizeBytes = 500_000_000
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 defrag"])
   }
@@ -109,9 +112,13 @@ import Testing
   @Test func `a disk that is nearly full is a warning, one that stops writes a problem`() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.disk?.freeBytes = 200_000_000
-    #expect(cluster.lines[0].hasPrefix("warning m1: 200 MB are free on the disk of /var/lib/etcd"))
+    #expect(
+      cluster.lines[0].hasPrefix(
+        "warning m1: is low on disk space: 200 MB are free on the disk of /var/lib/etcd"))
     cluster.members[0].facts?.disk?.freeBytes = 1_000_000
-    #expect(cluster.lines[0].hasPrefix("problem m1: 1.0 MB are free on the disk of /var/lib/etcd. It refuses"))
+    #expect(
+      cluster.lines[0].hasPrefix(
+        "problem m1: is low on disk space: 1.0 MB are free on the disk of /var/lib/etcd. It refuses"))
   }
 
   @Test func `the clock that differs from the others' is named; of two nobody knows which`() {
@@ -120,7 +127,7 @@ import Testing
     for index in cluster.members.indices { cluster.members[index].clockOffset = .seconds(100) }
     #expect(cluster.lines == [])
     cluster.members[2].clockOffset = .seconds(40)
-    #expect(cluster.lines[0].hasPrefix("warning m3: its clock is 60 s behind the others'"))
+    #expect(cluster.lines[0].hasPrefix("warning m3: has a clock that is 60 s behind the other members"))
     cluster.members.remove(at: 1)
     #expect(cluster.lines == ["warning : the clock of m1 is 60 s ahead of the clock of m3"])
     // A slow reply says little about the clock.
@@ -148,7 +155,7 @@ import Testing
     cluster.members[3].isLearner = true
     cluster.members[3].facts?.isLearner = true
     cluster.members[3].facts?.appliedIndex = 10
-    #expect(cluster.lines == ["warning m4: is a learner and 9990 entries behind"])
+    #expect(cluster.conditions == [.laggingLearner(entries: 9_990)])
     cluster.members[3].facts?.appliedIndex = 9_999
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 member promote 4"])
     #expect(cluster.summary == "3 members and 1 learner, leader m1, revision 9000, failure tolerance 1")
@@ -157,7 +164,7 @@ import Testing
   @Test func `a voter that is far behind is named`() {
     var cluster = healthyCluster()
     cluster.members[1].facts?.appliedIndex = 100
-    #expect(cluster.lines[0].hasPrefix("warning m2: is 9900 entries behind"))
+    #expect(cluster.conditions == [.lagging(entries: 9_900)])
   }
 
   @Test func `our members count only the space in use against the quota`() {

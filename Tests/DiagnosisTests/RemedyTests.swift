@@ -25,7 +25,7 @@ import Testing
     cluster.members[2].facts?.leader = .none
     cluster.members[2].facts?.alarms = [AlarmFacts("NOSPACE", of: MemberID(3))]
     #expect(!cluster.commands.contains { $0.contains("etcdctl") })
-    #expect(cluster.findings()[0].remedy[1].text.contains("restart m3 with --force-new-cluster"))
+    #expect(cluster.findings()[0].remedy[1].text.contains("start m3 once with --force-new-cluster"))
   }
 
   @Test mutating func `a member is not replaced while another is cut off`() {
@@ -115,12 +115,9 @@ import Testing
     cluster = healthyCluster(members: 5)
     cluster.stop(3, "dial 10.0.0.4:2379: refused")
     cluster.stop(4, "dial 10.0.0.5:2379: refused")
-    let merged: [Finding] = Finding.merged(cluster.findings())
-    #expect(merged.map(\.member) == ["", "m4 and m5"])
-    #expect(merged[1].text == "does not reply: dial [10.0.0.4:2379, 10.0.0.5:2379]: refused")
-    #expect(merged[1].remedy[0].line == "on the machine of m4 and m5: systemctl start etcd")
-    #expect(Set(merged[1].remedy.map(\.command)).isSuperset(of: cluster.commands))
-    cluster.members[4].error = "dial 10.0.0.5:2379: timeout"
-    #expect(Finding.merged(cluster.findings()) == cluster.findings())
+    let merged: [Finding] = cluster.merged(cluster.symptoms())
+    #expect(merged.map(\.member) == ["m4 and m5"])
+    #expect(merged[0].text.hasPrefix("do not reply: dial 10.0.0.4:2379: refused; dial 10.0.0.5:2379: refused"))
+    #expect(Set(merged[0].remedy.map(\.command)).isSuperset(of: cluster.commands))
   }
 }

@@ -50,9 +50,8 @@ import Testing
     cluster.members[0].facts?.reliesOnWitness = true
     cluster.stop(1)
     cluster.stop(3)
-    #expect(cluster.lines[0] == "problem : one more failure stops all writes: 3 of 5 members reply")
     #expect(
-      cluster.lines[1]
+      cluster.lines[0]
         == "problem m1: relies on the witness m5 in place of m2 and m4: new writes have only 2 copies")
   }
 
@@ -61,7 +60,7 @@ import Testing
     cluster.members[0].facts?.protocolLevel = nil
     #expect(cluster.lines == [])
     cluster.stop(1)
-    #expect(cluster.findings().map(\.subject) == [.quorum, .witness, .reachability])
+    #expect(cluster.findings().map(\.subject) == [.witness, .reachability])
   }
 
   @Test func `only a member that lacks what the witness has acknowledged must wait for the other one`() {

@@ -69,9 +69,8 @@ import Testing
     #expect(
       repairAdvice(name: "m2", isAlone: false, clientURLs: urls).contains(
         "`etcdctl --endpoints=http://10.0.0.1:2379,http://10.0.0.3:2379 member replace m2`"))
-    #expect(
-      repairAdvice(name: "m2", isAlone: false, clientURLs: []).contains("`etcdctl member replace m2`")
-    )
+    #expect(!repairAdvice(name: "m2", isAlone: false, clientURLs: []).contains("member replace"))
+    #expect(!repairAdvice(name: "m2", isAlone: false, clientURLs: urls, usesJoin: true).contains("replace"))
     #expect(!repairAdvice(name: "m2", isAlone: true, clientURLs: []).contains("replace"))
   }
 }

@@ -13,8 +13,8 @@ import Testing
     cluster.members[1].facts?.version = "3.4.46"
     #expect(
       DoctorReport(cluster).text() == """
-        problem  m2 NOSPACE: writes are refused in the whole cluster
-                   etcdctl space recover
+        problem  m2 has raised the alarm NOSPACE: writes are refused in the whole cluster
+                   remove old revisions: etcdctl space recover
         note     the members have different versions: 3.4.45 (m1), 3.4.46 (m2)
                    upgrade the older members when convenient
         1 problem, 1 note: 2 members, leader m1, revision 9, failure tolerance 0

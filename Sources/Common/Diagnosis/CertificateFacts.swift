@@ -50,36 +50,16 @@ package struct CertificateFacts: Hashable, Sendable {
 
   /// What is wrong with it at `now`, in seconds since 1970; nil if it lasts. For log lines take its `line`.
   package func finding(member: String, at now: Int64) -> Finding? {
-    guard let urgency = urgency(at: now) else { return nil }
-    let name = "the \(use.rawValue) certificate" + (subject.isEmpty ? "" : " \(subject)")
-    let state =
-      urgency == .ended
-      ? "expired on \(Self.date(end))" : "expires in \(timeLeft(at: now)), on \(Self.date(end))"
-    return Finding(
-      urgency >= .day ? .problem : .warning, .certificate, member: member, "\(name) \(state)",
-      remedy: Finding.Step(remedy))
+    var finding = symptom(member: "", at: now).map(Renderer(usesJoin: false).finding)
+    finding?.member = member
+    return finding
   }
 
-  private func timeLeft(at now: Int64) -> String {
-    let hours = (end - now) / 3_600
-    if hours >= 24 { return ClusterFacts.count(Int(hours / 24), "day") }
-    return hours == 0 ? "less than an hour" : ClusterFacts.count(Int(hours), "hour")
-  }
-
-  private var remedy: String {
-    let place = file.isEmpty ? "its file" : file
-    return switch use {
-    case .server, .peer, .client:
-      "write the renewed certificate to \(place), and its key to the key file; no restart is needed"
-    case .clientCA, .peerCA:
-      "append the new CA certificate to \(place) on every member, then renew the certificates; only Go etcd and releases before 0.3.0 need a restart in between"
-    }
-  }
-
-  private static func date(_ seconds: Int64) -> String {
-    var text = Bytes()
-    CivilTime(unixSeconds: Int(clamping: seconds)).appendDate(to: &text)
-    return String(utf8: text)
+  func symptom(member: String, at now: Int64) -> Symptom? {
+    guard urgency(at: now) != nil else { return nil }
+    return Symptom(
+      .expiringCertificate(self, nowSeconds: now), member: member,
+      remedies: [.renewCertificate(use, file: file)])
   }
 }
 

@@ -18,54 +18,24 @@ extension BackupFacts: JSONRecord {
 }
 
 extension ClusterFacts {
-  func backups(of member: Member) -> Finding? {
+  func backups(of member: Member) -> Symptom? {
     guard let facts: MemberFacts = member.facts, let target: String = facts.backupTarget else { return nil }
-    let verify: Finding.Step = Self.onMachine(
-      of: member, "test a restore" + Self.backupAccess(facts),
-      run: [etcdctl.program, "backup", "verify", target].map(EtcdctlCall.quoted).joined(separator: " "))
-    func finding(_ severity: Finding.Severity, _ text: String, _ advice: String? = nil) -> Finding {
-      Finding(severity, .backup, member: member.title, text, remedy: advice.map { Finding.Step($0) }, verify)
+    if let failure = facts.backup?.failure {
+      return member.symptom(.failingBackups(error: failure, restorable: facts.backup?.restorable), .fixBackups)
     }
-    guard let backup: BackupFacts = facts.backup else {
-      return finding(.warning, "does not report whether its backups in \(target) can be restored")
+    // A member that does not work has nothing new to back up, and the finding about that says what to do.
+    guard standing(of: member).isWorking else { return nil }
+    guard let backup = facts.backup else {
+      return member.symptom(.unreportedBackups(target: target), .testRestore)
     }
-    let reach: String =
-      backup.restorable.map { "The newest state known to be restorable is from \(Self.text(of: $0))" }
-      ?? "No backup is known to be restorable"
-    if let failure: String = backup.failure {
-      return finding(
-        .problem, "has failing backups: \(failure). \(reach)",
-        "fix the cause; the member retries automatically")
+    guard let restorable = backup.restorable else {
+      return member.symptom(.noBackup(target: target), .awaitBackup)
     }
-    guard let restorable: TimeSpan = backup.restorable else {
-      return finding(
-        .warning, "has not found a restorable backup in \(target) yet",
-        "wait until it has checked the target or written its first snapshot")
-    }
-    // Without a leader nothing new can be backed up, and the finding about that says what to do.
-    guard let now: TimeSpan = facts.clock, facts.leader != .none else { return nil }
-    let age: Double = now.seconds - restorable.seconds
-    guard age > Threshold.lateBackup.seconds else { return nil }
-    return finding(
-      age > Threshold.staleBackup.seconds ? .problem : .warning,
-      "has backups in \(target) that lag by \(Int(age / 60)) minutes. \(reach)",
-      "check the speed of the target, and the member's log")
-  }
-
-  /// A clause that names what else a command needs to read the member's backups. Empty if it needs nothing.
-  static func backupAccess(_ facts: MemberFacts) -> String {
-    let flags: [String] =
-      (facts.backup?.key == nil ? [] : ["--encryption-key-file"])
-      + (facts.backupTarget?.hasPrefix("s3://") == true ? ["the member's S3 settings"] : [])
-    return flags.isEmpty ? "" : ", adding " + list(flags)
-  }
-
-  /// For the summary: one member's backups are enough for a restore. Nil if no member reports one.
-  var backupSummary: String? {
-    replies.compactMap(\.facts.backup?.restorable).max().map { "backups restorable to " + Self.text(of: $0) }
-  }
-
-  private static func text(of time: TimeSpan) -> String {
-    CivilTime(nanoseconds: time.nanoseconds).text(decimals: 0)
+    guard let age = facts.clock.map({ $0.seconds - restorable.seconds }), age > Threshold.lateBackup.seconds
+    else { return nil }
+    return member.symptom(
+      .lateBackups(
+        target: target, minutes: Int(age / 60), restorable: restorable,
+        isStale: age > Threshold.staleBackup.seconds), .speedUpBackups)
   }
 }

@@ -13,28 +13,26 @@ extension ClusterFacts {
   }
 
   /// Nobody knows whether a deletion was meant, so it is only a note.
-  func deletions() -> [Finding] {
-    let found: [Finding] = eventsOfLastHour.reversed().compactMap { event in
+  func deletions() -> [Symptom] {
+    let found: [Symptom] = eventsOfLastHour.reversed().compactMap { event in
       guard let revision: Int64 = event.deletion?.revision, let arguments: String = event.undeleteArguments
       else { return nil }
-      return Finding(.note, .deletion, event.text, remedy: undoing(arguments, revision: revision))
+      return Symptom(.deletion(event), remedies: [undoing(arguments, revision: revision)])
     }
     return Array(found.prefix(Threshold.shownDeletions))
   }
 
-  private func undoing(_ arguments: String, revision: Int64) -> Finding.Step? {
+  private func undoing(_ arguments: String, revision: Int64) -> Remedy {
     guard replies.contains(where: { $0.facts.compactRevision ?? 0 >= revision }) else {
-      return withQuorum("if that was a mistake", run: etcdctl() + " " + arguments)
+      return .run(.undelete(arguments: arguments))
     }
     guard let (member, facts) = replies.first(where: { $0.facts.backupTarget != nil }),
       let target: String = facts.backupTarget
     else {
-      return Finding.Step(
-        "the history is compacted. If that was a mistake, give `etcdctl \(arguments)` a backup with --from")
+      return .findBackupForUndelete(revision: revision)
     }
-    return withQuorum(
-      "if that was a mistake, run this where the backups of \(member.title) can be read"
-        + Self.backupAccess(facts),
-      run: etcdctl("undelete", "--from=" + target) + arguments.drop { $0 != " " })
+    return .run(
+      .undeleteFromBackups(
+        arguments: arguments, member: member.title, target: target, isEncrypted: facts.backup?.key != nil))
   }
 }

@@ -1,51 +1,62 @@
 import EtcdBase
 
 extension ClusterFacts {
-  /// What is wrong, worst first. Empty: all is well.
-  package func findings() -> [Finding] {
+  /// What is wrong, worst first. Empty if all is well.
+  package func symptoms() -> [Symptom] {
+    // A member that holds another history must not simply be restarted or replaced, as its other findings would advise.
+    let conflicts = historyConflicts()
+    var found =
+      conflicts + availability().filter { symptom in !conflicts.contains { $0.member == symptom.member } }
+    found += foreignEndpoints() + alarms() + hashes()
+    for check in [space, diskSpace, diskSpeed] { found += members.compactMap(check) }
+    found += members.flatMap(certificates) + clocks()
+    for check in [repair, quarantine, backups] { found += members.compactMap(check) }
+    found += [difference(), versions()].compactMap(\.self) + joinPlan()
+    found += settings() + failedChecks() + deletions()
+    return Finding.Severity.allCases.flatMap { severity in
+      found.filter { $0.condition.classification.severity == severity }
+    }
+  }
+
+  /// For people: members with the same condition share one finding.
+  package func merged(_ symptoms: [Symptom]) -> [Finding] { renderer.grouped(symptoms) }
+
+  var renderer: Renderer { Renderer(etcdctl: etcdctl, usesJoin: usesJoin, hasQuorum: hasQuorum) }
+
+  private func availability() -> [Symptom] {
     // A blocked election explains the missing leader, and the silent client port of a member that waits for one.
-    var found: [Finding] = blockedElection().map { [$0] } ?? availability()
-    found += members.compactMap(fitness)
-    // A member that holds another history must not simply be restarted or replaced, as the other findings would advise.
-    let conflicts: [Finding] = historyConflicts()
-    found = conflicts + found.filter { finding in !conflicts.contains { $0.member == finding.member } }
-    found += foreignEndpoints()
-    found += alarms() + hashes() + members.compactMap(space) + members.flatMap(disk)
-    found += members.flatMap(certificates) + clocks() + members.compactMap(progress)
-    found += members.compactMap(repair) + members.compactMap(quarantine) + [difference()].compactMap(\.self)
-    found += members.compactMap(backups)
-    for finding in replies.flatMap({ $0.facts.joinPlan ?? [] }) where !found.contains(finding) {
-      found.append(finding)
+    if let blocked = blockedElection() {
+      return [blocked]
+        + members.filter {
+          $0.process != nil || $0.facts?.impairment != nil && standing(of: $0) != .unfit(.noLeader)
+        }.compactMap(fitness)
     }
-    // A member that waits for the leader's store looks as if it had a fault of the network, or had no entries to catch up on.
-    for refusal in refusedTransfers() {
-      found.removeAll {
-        $0.member == refusal.member && [.reachability, .leader, .lag, .learner].contains($0.subject)
-      }
-      found.insert(refusal, at: 0)
+    let safety = view.safety()
+    var found = [lostQuorum(), reliance(), uselessWitness(), brokenLinks()].compactMap(\.self)
+    for member in members {
+      var symptom = fitness(of: member)
+      if !member.isLearner, safety.verdict == .safe { symptom?.failureTolerance = safety.failureTolerance }
+      if let symptom { found.append(symptom) }
+      if case .notServing? = symptom?.condition { continue }
+      if case .refusedTransfer? = symptom?.condition { continue }
+      found += connections(to: member)
     }
-    // The members of one side do not lag behind the leader of the other.
-    if isSplit { found.removeAll { $0.subject == .lag } }
-    found += versions() + settings() + failedChecks() + deletions()
-    return found.enumerated().sorted { ($0.element.severity, $0.offset) < ($1.element.severity, $1.offset) }
-      .map(\.element)
+    return found + unknownEndpoints() + [frequentElections()].compactMap(\.self)
   }
 
-  private func availability() -> [Finding] {
-    let witnessing: [Finding] = [reliance(), uselessWitness()].compactMap(\.self)
-    return quorum() + witnessing + members.flatMap(reachability) + unknownEndpoints() + leadership()
+  /// The only problem that members report under the subject `join` is the lost quorum.
+  private func joinPlan() -> [Symptom] {
+    replies.flatMap { $0.facts.joinPlan ?? [] }.withoutDuplicates
+      .filter { ($0.severity, $0.subject) != (.problem, .join) || lostQuorum() == nil }.map(
+        Symptom.init(reported:))
   }
 
-  /// A check without a result must not pass for a good one.
-  private func failedChecks() -> [Finding] {
-    Set(members.flatMap(\.unchecked.keys)).sorted().flatMap { check in
-      let reasons: [(name: String, value: String)] = members.compactMap { member in
-        member.unchecked[check].map { (member.title, $0) }
-      }
-      return Self.groups(reasons).map { reason, names in
-        Finding(
-          .warning, .unchecked, "could not check \(check) of \(Self.list(names)): \(reason)",
-          remedy: Finding.Step("run this again, with --user root if authentication is on"))
+  /// A check without a result must not pass for a good one. An unfit member already has a finding, which explains the failure.
+  private func failedChecks() -> [Symptom] {
+    let members = members.filter { standing(of: $0).cause?.stillReplicates ?? true }
+    return Set(members.flatMap(\.unchecked.keys)).sorted().flatMap { check in
+      Self.groups(members.compactMap { member in member.unchecked[check].map { (member.title, $0) } }).map {
+        Symptom(.unchecked(check: check, members: $0.names, error: $0.value), remedies: [.retryAsRoot])
       }
     }
   }
@@ -62,13 +73,19 @@ extension ClusterFacts {
       parts.append("revision \(revision)")
     }
     parts.append("failure tolerance " + (failureTolerance.map { "\($0)" } ?? "unknown"))
-    if let backupSummary { parts.append(backupSummary) }
+    // One member's backups are enough for a restore.
+    if let time = replies.compactMap(\.facts.backup?.restorable).max() {
+      parts.append("backups restorable to " + renderer.timestamp(time))
+    }
     return parts.joined(separator: ", ")
   }
 
   /// The members promote and replace each other by themselves, with `--join`.
-  var isSelfManaged: Bool {
-    !replies.isEmpty && replies.allSatisfy { $0.facts.joinPlan != nil || $0.member.isWitness }
+  var usesJoin: Bool {
+    let withData = replies.filter { !$0.member.isWitness }
+    // A member that does not serve may have reported only its status.
+    return withData.contains { $0.facts.joinPlan != nil }
+      && withData.allSatisfy { $0.facts.joinPlan != nil || $0.facts.phase != nil && $0.facts.deployment == nil }
   }
 
   /// Facts of all members that replied.

@@ -5,88 +5,61 @@ import EtcdBase
 extension ClusterFacts {
   var witness: Member? { members.first(where: \.isWitness) }
   private var dataVoters: [Member] { members.filter { !$0.isLearner && !$0.isWitness } }
-  /// Of a cluster with a witness.
-  private var quorumSize: Int { (dataVoters.count + 1) / 2 + 1 }
 
   /// With two voters, both are needed.
-  func uselessWitness() -> Finding? {
+  func uselessWitness() -> Symptom? {
     guard let witness, dataVoters.count == 1 else { return nil }
-    let removal: String = etcdctl("member", "remove", witness.id.hex, at: reachable)
-    return Finding(
-      .warning, .witness,
-      "one data member and a witness cannot tolerate a failure: writes stop if \(dataVoters[0].title) or \(witness.title) fails",
-      remedy: Finding.Step("add a second data member as a learner, and promote it"),
-      withQuorum("or remove the witness", run: removal))
+    return Symptom(
+      .uselessWitness(witness.title, dataMember: dataVoters[0].title),
+      remedies: [.addDataMember, .run(.removeWitness(witness.id, endpoints: reachable))])
   }
 
-  func reliance() -> Finding? {
-    guard let witness, dataVoters.count > 1, let leader: Member = leader.flatMap(member),
-      let facts: MemberFacts = leader.facts, facts.leader == leader.id
+  func reliance() -> Symptom? {
+    guard let witness, let told = witness.facts?.reliesOnWitness, dataVoters.count > 1,
+      let leader = leader.flatMap(member),
+      let facts = leader.facts, facts.leader == leader.id
     else { return nil }
-    let absent: [Member] = dataVoters.filter { $0.facts.map { $0.term > 0 && $0.leader == .none } ?? true }
-    // A leader of Go's does not tell it, and the witness notices it only with a write.
-    let mustRely: Bool = facts.protocolLevel == nil && dataVoters.count - absent.count < quorumSize
-    guard let told: Bool = witness.facts?.reliesOnWitness, told || facts.reliesOnWitness || mustRely else {
-      return nil
+    // A Go leader does not report it, and the witness notices it only with a write.
+    var mustRely = false
+    if case .unsafe(.tooFewFit) = view.excusing(\.standing.isWorking).safety(after: [.stop(witness.id)]).verdict
+    {
+      mustRely = facts.protocolLevel == nil
     }
-    let late: [Member] = dataVoters.filter { $0.id != leader.id }
-      .sorted { $0.facts?.appliedIndex ?? 0 < $1.facts?.appliedIndex ?? 0 }
-    let missing: [Member] = absent.isEmpty ? Array(late.prefix(dataVoters.count - quorumSize + 1)) : absent
-    let names: String = Self.list(missing.map(\.title))
-    let copies: String = quorumSize == 2 ? "one copy" : "\(quorumSize - 1) copies"
-    return Finding(
-      .problem, .witness, member: leader.title,
-      "relies on the witness \(witness.title) in place of \(names): new writes have only \(copies)",
-      remedy: Finding.Step(
-        absent.isEmpty
-          ? "wait until \(names) can keep up. If this lasts, look at the disk and the network there"
-          : "bring back \(names), and do not stop \(leader.title) until this finding is gone"))
+    guard told || facts.reliesOnWitness || mustRely else { return nil }
+    let followers = dataVoters.filter { $0.id != leader.id }
+    let unfit = followers.filter { standing(of: $0).cause?.stillReplicates == false }
+    // Members that have just caught up are fit before the leader stops relying on the witness.
+    let slowest = followers.sorted { $0.facts?.appliedIndex ?? 0 < $1.facts?.appliedIndex ?? 0 }.prefix(
+      dataVoters.count / 2)
+    let missing = unfit.count < slowest.count ? Array(slowest) : unfit
+    return leader.symptom(
+      .reliesOnWitness(
+        witness.title, insteadOf: missing.map(\.title), copies: dataVoters.count - missing.count),
+      .keepRunning(leader.title))
   }
 
-  /// A quorum is up, but elects nobody: the witness has acknowledged entries that the members beside it lack.
-  func blockedElection() -> Finding? {
-    guard let witness, let acknowledged: MemberFacts = witness.facts else { return nil }
-    let present: [Member] = dataVoters.filter { $0.facts != nil }
-    let logs: [MemberFacts] = present.compactMap(\.facts)
-    guard present.count == quorumSize - 1, present.count < dataVoters.count,
-      logs.allSatisfy({ $0.term > 0 && $0.leader == .none && $0.status.isBehind(acknowledged.status) }),
-      let best: Member = present.max(by: { $0.facts?.committedIndex ?? 0 < $1.facts?.committedIndex ?? 0 })
+  /// A quorum is up, but elects nobody: the witness has acknowledged entries that the data members beside it lack.
+  func blockedElection() -> Symptom? {
+    guard let witness, let acknowledged = witness.facts, let best = mostAdvancedVoter,
+      dataVoters.compactMap(\.facts).allSatisfy({ $0.term > 0 && $0.leader == .none })
     else { return nil }
-    let missing: [Member] = dataVoters.filter { $0.facts == nil }
-    // A member that is known to run needs its connections mended. A forced cluster beside it would split the cluster.
-    guard missing.allSatisfy({ LinkObstacle(reason: $0.error) == nil }) else { return nil }
-    let names: String = Self.list(missing.map(\.title))
-    let others: String = Self.list(replies.map(\.member).filter { $0.id != best.id }.map(\.title))
-    let last: UInt64 = acknowledged.lastIndex ?? acknowledged.committedIndex
-    let lost: UInt64 = last - min(last, best.facts?.committedIndex ?? 0)
-    return Finding(
-      .problem, .witness,
-      "no leader: the newest writes are only on \(names), so the witness \(witness.title) does not vote for "
-        + "\(Self.list(present.map(\.title))). Nothing can be written",
-      remedy: Finding.Step("to avoid data loss, bring back \(names)", run: "systemctl start etcd"),
-      Finding.Step(
-        "only if that data is permanently lost, stop \(others), restart \(best.title) with --force-new-cluster, and add the other members again. "
-          + "That loses up to \(Self.count(Int(clamping: lost), "acknowledged write"))"))
-  }
-
-  /// A witness needs no reserve and has no store. Its syncs count only while a leader relies on it.
-  func disk(ofWitness member: Member, _ disk: DiskFacts) -> [Finding] {
-    var found: [Finding] = []
-    if disk.totalBytes > 0, disk.freeBytes < Threshold.freeWitnessDisk {
-      let isFull: Bool = member.facts?.lacksSpace == true || disk.freeBytes < Limits.Witness.segmentBytes
-      found.append(
-        Finding(
-          isFull ? .problem : .warning, .disk, member: member.title,
-          "\(sizeText(disk.freeBytes)) are free on the disk of \(disk.directory), and a witness may need "
-            + sizeText(Threshold.freeWitnessDisk), remedy: Self.clear(disk, of: member)))
+    // Without a leader the logs stand still, so they can be compared.
+    var election = view.excusing { member($0.id)?.facts != nil }
+    for (index, member) in members.enumerated() {
+      election.members[index].isBehindWitness = member.facts?.status.isBehind(acknowledged.status) ?? true
+      election.members[index].links = nil
     }
-    if disk.isSlow {
-      found.append(
-        Finding(
-          .note, .disk, member: member.title,
-          "its slowest fsyncs take \(Self.text(disk.slowestSyncs)). Writes wait for them while the leader relies on this witness",
-          remedy: Finding.Step("put its --data-dir on a faster disk")))
-    }
-    return found
+    let missing = dataVoters.filter { $0.facts == nil }
+    // A member that is known to run needs its connections fixed. A forced cluster beside it would split the cluster.
+    guard case .unsafe(.behindWitness(let candidates)) = election.safety().verdict, !missing.isEmpty,
+      missing.allSatisfy({ $0.obstacle == nil && !$0.isOpeningData })
+    else { return nil }
+    let last = acknowledged.lastIndex ?? acknowledged.committedIndex
+    let lost = last - min(last, best.facts?.committedIndex ?? 0)
+    return Symptom(
+      .blockedElection(witness: witness.title, candidates: candidates, missing: missing.map(\.title)),
+      remedies: [
+        .bringBack(missing.map(\.title)), .when(.othersAreLost, .forceNewCluster(best.title, lostWrites: lost)),
+      ])
   }
 }

@@ -91,12 +91,13 @@ extension ClusterFacts.KeyHash: JSONRecord {
 
 extension ClusterFacts {
   /// `{"members":[…],"findings":[…],"mergedFindings":[…],"omissions":[…],"events":[…],"failureTolerance":1}`
-  package var json: JSONValue { json(with: findings()) }
+  package var json: JSONValue { json(with: symptoms()) }
 
   /// `findings` has one for each member, for programs. `mergedFindings` is for people.
-  package func json(with findings: [Finding]) -> JSONValue {
+  package func json(with symptoms: [Symptom]) -> JSONValue {
     JSONValue([
-      "members": members.json, "findings": findings.json, "mergedFindings": Finding.merged(findings).json,
+      "members": members.json, "findings": symptoms.map(renderer.finding).json,
+      "mergedFindings": merged(symptoms).json,
       "omissions": omissions.json, "events": events.json,
       "failureTolerance": failureTolerance.map { .integer($0) },
     ])

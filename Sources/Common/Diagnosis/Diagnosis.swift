@@ -1,7 +1,7 @@
 // Diagnosis: finds out what is wrong with a cluster, and says it in words.
 //
 // `MemberFacts` is what one member says about itself, `ClusterFacts` what somebody learned about all members.
-// `ClusterFacts.findings` decides what of it is wrong, and names the remedy. `etcdctl doctor`, the members' `/diagnosis` pages and
-// their log lines share these texts.
+// The checks in the extensions of `ClusterFacts` produce `Symptom`s: a typed `Condition` with its `Remedy`s. Other modules produce them too.
+// The `Renderer` has all their texts, for `etcdctl doctor`, the console and the log.
 //
 // Pure: values in, values out. Whoever asks the members has the sockets and the clock.

@@ -37,11 +37,23 @@ package struct MemberFacts: Hashable, Sendable {
   package var residentBytes: Int64?
   package var certificates: [CertificateFacts] = []
 
+  /// Nil for Go etcd and earlier releases.
+  package var deployment: Deployment?
   package var uptime: TimeSpan?
   /// The settings that should be equal in all members: flag and value.
   package var settings: [String: String] = [:]
 
   package init() {}
+
+  var lacksSpace: Bool { status.impairment == .lowSpace || status.impairment == .diskFull }
+
+  var hasSlowDisk: Bool {
+    let heartbeat =
+      settings["heartbeat-interval"].flatMap { Int64($0) } ?? Threshold.defaultHeartbeatMilliseconds
+    let election = settings["election-timeout"].flatMap { Int64($0) } ?? 0
+    guard let disk else { return false }
+    return disk.slowestSyncs.nanoseconds / 1_000_000 > max(heartbeat, election / Threshold.slowSyncsPerElection)
+  }
 
   package subscript<Value>(dynamicMember path: WritableKeyPath<MemberStatus, Value>) -> Value {
     get { status[keyPath: path] }
@@ -72,7 +84,6 @@ package struct DiskFacts: Hashable, Sendable {
   package init() {}
 
   var slowestSyncs: TimeSpan { max(sync99thPercentile ?? .zero, newestSyncMedian ?? .zero) }
-  var isSlow: Bool { slowestSyncs > Threshold.slowSync }
   var isFull: Bool { totalBytes > 0 && freeBytes < Threshold.diskReserve }
 }
 
@@ -124,6 +135,7 @@ extension MemberFacts: JSONRecord {
       JSONField("isAuthEnabled", \.isAuthEnabled), JSONField("compactRevision", \.compactRevision),
       JSONField("backupTarget", \.backupTarget), JSONField("conflicts", \.conflicts),
       JSONField("quarantine", \.quarantine), JSONField("backup", \.backup), JSONField("joinPlan", \.joinPlan),
+      JSONField("deployment", \.deployment),
     ]
   }
 }

@@ -6,8 +6,10 @@ enum Threshold {
   static let leaderChanges: Int64 = 6
   /// A healthy follower is some entries behind at any moment. So many take it a noticeable time.
   static let lateEntries: UInt64 = 5_000
-  /// The heartbeat's usual interval: a leader whose syncs take longer comes near an election. Disks as etcd needs them take 10 ms.
-  static let slowSync = TimeSpan.milliseconds(100)
+  /// An fsync is slow if it takes longer than both the heartbeat interval and this fraction of the election timeout.
+  static let slowSyncsPerElection: Int64 = 10
+  /// For a member that does not report its settings.
+  static let defaultHeartbeatMilliseconds: Int64 = 100
   /// Members log a warning from the same difference on.
   static let clockDifference = Limits.Peer.clockDifference
   /// Less empty space than this is not worth a defragmentation.

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
@@ -9,6 +10,8 @@ import EtcdWire
 // Damage that a start finds in the WAL or in the store, and what `--force-new-cluster` accepts of it.
 
 extension Bootstrap {
+  var renderer: Renderer { Renderer(usesJoin: settings.join.isOn) }
+
   /// Opens the WAL, unless it has lost entries. A member applies an entry only after its own WAL has made it durable, so a store that is
   /// ahead of the WAL proves a loss.
   func openLog(at position: SnapshotMetadata) throws -> (WAL, WALContents) {
@@ -24,8 +27,7 @@ extension Bootstrap {
         throw BootstrapError.lostLog(
           "\(error). The log of member \(settings.name) in \(directory.wal) may have lost entries too")
       }
-      let hint: String = forceHint(
-        "go on with the keys in the store; lost entries may have changed members or v2 keys")
+      let hint: String = forceHint(.forceWithStore)
       throw BootstrapError.lostLog(
         "\(error). The store of member \(settings.name) is intact"
           + (applied > 0 ? " and ends at index \(applied)" : "") + hint)
@@ -56,13 +58,13 @@ extension Bootstrap {
     guard case .damaged = error else { return error }
     return BootstrapError.lostData(
       "\(error). Member \(settings.name) does not start with it"
-        + forceHint("go on with what can still be read"))
+        + forceHint(.forceWithReadableData))
   }
 
   /// Only for a member that no other one can repair.
-  private func forceHint(_ effect: String) -> String {
+  private func forceHint(_ remedy: Remedy) -> String {
     guard repairFiles.cluster == nil, !isForced else { return "" }
-    return ". If there is no other member and no backup, start once with --force-new-cluster to \(effect)"
+    return ". " + renderer.advice(.when(.noOtherCopy, remedy))
   }
 
   /// `--force-new-cluster` declares this copy to be the only one. If the store does not open because of damage, it is replaced by what can

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
@@ -30,8 +31,8 @@ extension Bootstrap {
     if try disk.exists(mark) { return warnOfIgnoredFlag(others) }
     if membership.isRemoved(log.id) {
       throw BootstrapError.refused(
-        "--force-new-cluster: member \(log.id.hex) was removed from its cluster. To go on with its keys, make a backup of "
-          + "the directory (`ETCDCTL_API=2 etcdctl backup --with-v3`) and start that with --force-new-cluster")
+        "--force-new-cluster: member \(log.id.hex) was removed from its cluster. "
+          + renderer.advice(.forceFromCopy))
     }
     try refuseWhileOthersReply(others, log.clusterID)
     let confState = log.snapshot?.metadata.confState ?? ConfState()
@@ -82,12 +83,11 @@ extension Bootstrap {
   func warnOfIgnoredFlag(_ others: [MemberRecord]) {
     let advice =
       others.isEmpty
-      ? ""
-      : ". Should the other \(others.count) members be lost for good, remove \(mark), or start once without the flag, and then start with it again"
+      ? renderer.advice(.dropForceFlag)
+      : renderer.advice(.dropForceFlag, .when(.othersAreLost, .rearmForceFlag(marker: mark)))
     log(
       .warning,
-      "--force-new-cluster is ignored: the previous start of this data directory had it too. Take it out of the settings "
-        + "(ETCD_FORCE_NEW_CLUSTER, force-new-cluster)\(advice)")
+      "--force-new-cluster is ignored: the previous start of this data directory had it too. \(advice)")
   }
 
   /// Refuses while another member of this cluster replies. A backup has a cluster id of its own, so the cluster that it was
@@ -100,9 +100,8 @@ extension Bootstrap {
       else { continue }
       throw BootstrapError.refused(
         "--force-new-cluster is refused: member \(other.id.hex) of this cluster answers at "
-          + "\(other.peerURLs.joined(separator: ",")). A new cluster would lose what the others hold. To start as a member of "
-          + "the cluster, take the flag out of the settings (ETCD_FORCE_NEW_CLUSTER, force-new-cluster). To give the "
-          + "others up, stop them first")
+          + "\(other.peerURLs.joined(separator: ",")). A new cluster would lose what the others hold. "
+          + renderer.advice(.dropForceFlag, .when(.keeping([settings.name]), .forceNewCluster(settings.name))))
     }
   }
 
@@ -111,14 +110,12 @@ extension Bootstrap {
   func refuseStoreWithoutLog() throws {
     if let part = try NewDataDirectory.leftover(disk, directory) {
       throw BootstrapError.refused(
-        "\(part) was left by a restore that was interrupted: run `etcdctl snapshot restore` again, or remove it to "
-          + "begin with an empty store")
+        "\(part) was left by a restore that was interrupted. " + renderer.advice(.finishRestore))
     }
     let index = try OfflineStore.consistentIndex(of: storePath, engine: engine)
     guard index > 0 else { return }
     throw BootstrapError.refused(
-      "\(storePath) holds a member's store up to log index \(index), but there is no log in \(directory.wal): is its disk mounted, "
-        + "and --wal-dir right? To begin anew, remove \(directory.member); to go on with these keys, use `etcdctl snapshot "
-        + "restore --skip-hash-check` on a copy of the db file")
+      "\(storePath) holds a member's store up to log index \(index), but there is no log in \(directory.wal). "
+        + renderer.advice(.mountWAL(memberDirectory: directory.member)))
   }
 }

@@ -59,8 +59,8 @@ extension Bootstrap {
       problem = "\(text(wal)), but the store in \(directory.snap) belongs to \(text(store))"
     }
     throw BootstrapError.refused(
-      "the WAL in \(directory.wal) belongs to \(problem). Nothing was changed. Check that both volumes are mounted, and that "
-        + "--data-dir and --wal-dir are right. To start with this combination anyway, remove \(recordFiles.copy.path). \(repairAdvice())"
+      "the WAL in \(directory.wal) belongs to \(problem). Nothing was changed. "
+        + "\(renderer.advice(.checkDirectories(record: recordFiles.copy.path))). \(repairAdvice())"
     )
   }
 
@@ -85,13 +85,13 @@ extension Bootstrap {
     // Without a quorum the new cluster can never serve, and its members only log the mismatch, as those of Go etcd do.
     let count = membership.members.count
     guard let (peer, found) = strangers.first, count - strangers.count > count / 2 else { return }
-    let add = EtcdctlCall()(
-      "member", "add", settings.name, "--peer-urls=" + membership.own.peerURLs.joined(separator: ","),
-      at: found.members.filter { !$0.isWitness }.flatMap(\.clientURLs))
+    let add = RemedyCommand.add(
+      settings.name, peerURLs: membership.own.peerURLs,
+      endpoints: found.members.filter { !$0.isWitness }.flatMap(\.clientURLs))
     throw BootstrapError.refused(
       "cluster ID mismatch: \(peer.name) of --initial-cluster already serves the cluster \(found.clusterID.hex), and this "
-        + "start would bootstrap a second cluster, \(membership.clusterID.hex), beside it. To join the running cluster, run "
-        + "`\(add)` and start with the settings that it prints. To begin anew instead, stop \(peer.name) first")
+        + "start would bootstrap a second cluster, \(membership.clusterID.hex), beside it. "
+        + renderer.advice(.run(add), .when(.startingEmpty, .stop([peer.name]))))
   }
 
   /// A supervisor may restart a member with its old flags during `member replace`. A data directory under the removed ID would keep the
@@ -104,8 +104,7 @@ extension Bootstrap {
     else { return }
     throw .refused(
       "the member has been permanently removed from the cluster: these settings are those of member \(membership.own.id.hex). Nothing "
-        + "was written. Start with the settings that `etcdctl member add` or `member replace` prints, including "
-        + "--initial-cluster-state existing")
+        + "was written. " + renderer.advice(.useAddedSettings))
   }
 
   private func isExpectedToHaveData(

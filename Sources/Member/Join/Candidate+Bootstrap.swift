@@ -16,8 +16,10 @@ extension Candidate {
     if let pledge = record.membership, let coordinator = pledge.seats.first, coordinator.id != record.id {
       guard isVoid(pledge, others, isForced: isForced, now: now) else {
         return .wait(
-          "this member has agreed to bootstrap a cluster, and waits for \(coordinator.name) to begin. If that machine is gone for good, "
-            + "run `etcdctl cluster init --force`")
+          Finding(
+            join: .pledged(coordinator: coordinator.name),
+            remedies: [.when(.gone(coordinator.name), .run(.forceInitialization))]
+          ).line)
       }
       record.membership = nil
     }
@@ -31,7 +33,22 @@ extension Candidate {
       (record.membership, pledgedAt) = (isAsked ? all[0].pledge : nil, now)
       return .wait("\(seats[0].name) is about to bootstrap the cluster")
     }
-    return coordinate(seats, others, now: now)
+    let step = coordinate(seats, others, now: now)
+    if step == .start { assertMayBootstrap(survey, isForced: isForced, now: now) }
+    return step
+  }
+
+  /// Asserts invariant 1 at the commit point.
+  private func assertMayBootstrap(_ survey: Survey, isForced: Bool, now: Instant) {
+    let all = survey.others(now: now).map(\.presence) + [presence(now: now)]
+    invariant(
+      record.membership?.seats.count == size && all.count { $0.pledge == record.membership } == size,
+      "a cluster is bootstrapped by exactly --cluster-size candidates with the same membership")
+    invariant(all.allSatisfy { $0.stage == .empty }, "no cluster is bootstrapped beside a member with data")
+    let haveAllReplied = survey.replies(now: now).allSatisfy { if case .present = $0.1 { true } else { false } }
+    invariant(
+      isForced || haveAllReplied && all.allSatisfy { $0.knownCluster == nil },
+      "only an operator may bootstrap a cluster while another one may exist")
   }
 
   private mutating func coordinate(_ seats: [Seat], _ others: [Survey.Sighting], now: Instant) -> Step {
@@ -82,9 +99,10 @@ extension Candidate {
     if isForced, survey.isComplete { return nil }
     if let witness = all.first(where: { $0.knownCluster != nil }) {
       guard survey.isComplete else { return "asking the other members" }
-      return
-        "\(witness.name) has seen the cluster \(witness.knownCluster ?? ""), and none of its members replies. Start them, or restore a "
-        + "backup. To give up its data and start empty, run `etcdctl cluster init --force`"
+      return Finding(
+        join: .knownCluster(witness.knownCluster ?? "", seenBy: witness.name),
+        remedies: [.startFormerMembers, .when(.startingEmpty, .run(.forceInitialization))]
+      ).line
     }
     if let failure = survey.lookupFailure { return failure }
     for case (let address, .silent(let reason)) in replies {
@@ -97,10 +115,10 @@ extension Candidate {
   /// Why these candidates cannot form a cluster.
   private func disagreement(_ all: [Presence], _ others: [Survey.Sighting]) -> String? {
     if let hidden = others.first(where: { !$0.isReachable }) {
-      return "\(hidden.presence.title) cannot be reached at that URL. Check its --initial-advertise-peer-urls"
+      return Finding(join: .wrongPeerURL(candidate: hidden.presence.title), remedies: [.correctPeerURL]).line
     }
     if let (one, other) = zip(all, all.dropFirst()).first(where: { $0.name == $1.name }) {
-      return "\(one.title) and \(other.title) have the same name. Give each its own --name"
+      return Finding(join: .sameName([one.title, other.title]), remedies: [.rename]).line
     }
     if Set(all.map(\.id)).count < all.count {
       return "two candidates have started from a copy of the same volume"
@@ -112,8 +130,8 @@ extension Candidate {
       return "\(all.count) of \(size) members have started: \(ClusterFacts.list(all.map(\.name)))"
     }
     if all.contains(where: \.needsConsent), all.allSatisfy({ $0.consent == nil }) {
-      return
-        "all members are empty. If this is a new cluster, run `etcdctl cluster init`; otherwise restore a backup"
+      return Finding(join: .needsConsent, remedies: [.run(.initialize), .when(.dataIsLost, .restoreBackup)])
+        .line
     }
     return nil
   }

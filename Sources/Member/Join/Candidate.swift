@@ -54,9 +54,15 @@ package struct Candidate {
   package mutating func step(_ survey: Survey, now: Instant) -> Step {
     let others = survey.others(now: now).map(\.presence)
     let withData = others.filter { $0.stage != .empty }
-    if others.contains(where: isTaken) { drawID() }
+    // The replies name finitely many IDs, so this ends.
+    while others.contains(where: isTaken) { drawID() }
     wanted = nil
-    return withData.isEmpty ? bootstrap(survey, now: now) : join(withData, now: now)
+    let step = withData.isEmpty ? bootstrap(survey, now: now) : join(withData, now: now)
+    // Invariant 2.
+    invariant(
+      step != .start || record.cluster == nil && !others.contains(where: isTaken),
+      "an empty data directory starts under an unused member ID")
+    return step
   }
 
   /// Whether a reply shows that this candidate's ID is, or was, in use by another data directory.
@@ -81,7 +87,9 @@ package struct Candidate {
     }
     if let rival = leaders.first(where: { $0.cluster != cluster }) {
       return .wait(
-        "\(leader.title) and \(rival.title) lead different clusters. Stop the one that does not belong here")
+        Finding(
+          join: .twoLeaders([leader.title, rival.title]), remedies: [.chooseHistory, .discardOtherCluster]
+        ).line)
     }
     (wanted, record.addresses) = (cluster, leader.seats.flatMap(\.peerURLs).sorted())
     if leader.seat(record.id) != nil {

@@ -7,10 +7,11 @@
 // Fault model. Processes crash, pause, lose their volumes and change their addresses. Volumes may be cloned. The network may partition, and
 // DNS may be late, partial, or different for each process. Processes do not lie.
 //
-// Invariants:
+// Invariants, which `Candidate`, `StartCheck` and `Autopilot` assert before they act:
 //
 // 1. A cluster is bootstrapped only by exactly `--cluster-size` candidates that have stored the same `InitialMembership`. None of them has ever seen
 //    a member with data, and every address that any of them has heard of has replied that it is empty.
+//    `etcdctl cluster init --force` waives the second sentence.
 // 2. A member ID belongs to one data directory. An empty directory always gets a new ID.
 // 3. Data is set aside only if a leader of the same history, with a quorum, reports that the cluster no longer uses it. It is never deleted.
 // 4. The autopilot never has more voters than the size, and never lowers the failure tolerance unless the size was lowered.

@@ -18,14 +18,11 @@ package struct Outage {
     else { return nil }
     let voters = newest.seats.filter { !$0.isLearner }
     let missing = voters.filter { seat in !running.contains { $0.id == seat.id } }
-    guard !missing.isEmpty, voters.count - missing.count <= voters.count / 2 else { return nil }
+    let view = ClusterView(reachingVoters: voters.map { !missing.contains($0) })
+    guard view.unmetQuorum != nil else { return nil }
+    let names = missing.map(\.title).sorted()
     return Finding(
-      .problem, .join,
-      "the cluster has lost its quorum, which is never repaired automatically. The data of "
-        + "\(ClusterFacts.list(missing.map(\.title).sorted())) is missing or unreachable",
-      remedy: Finding.Step("start those members with their volumes"),
-      Finding.Step(
-        "if the volumes are lost for good, accept that the latest writes may be lost too, stop the other members that have data, and start "
-          + "\(newest.name) once as `etcd --force-new-cluster` with its usual flags"))
+      join: .lostQuorum(missing: names),
+      remedies: [.bringBack(names), .when(.othersAreLost, .forceSurvivor(newest.name))])
   }
 }

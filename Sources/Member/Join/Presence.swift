@@ -67,23 +67,12 @@ package struct Presence: Equatable, Sendable {
 
   /// What the members of another cluster report about this leader.
   var asRival: Finding {
-    Finding(
-      .problem, .history, "\(title) leads another cluster or history under the same --join name",
-      remedy: Finding.Step(
-        "decide which data to keep. Stop the members that have the other data, move their data directories aside, and start them again"
-      ))
+    Finding(join: .rival(leader: title), remedies: [.chooseHistory, .discardOtherCluster])
   }
 
   /// What the members report whose committed logs contradict that of this member.
   var asFork: Finding {
-    Finding(
-      .problem, .history,
-      "the cluster has split: the committed log of \(title) contradicts that of another member, as happens when a clone of a volume "
-        + "starts during a network partition, or when most volumes are rolled back",
-      remedy: Finding.Step(
-        "decide which data to keep, and choose one member that has it. Stop all members and any clones, move all other data "
-          + "directories aside, start that member once with --force-new-cluster, and start the other members, but no clone"
-      ))
+    Finding(join: .fork(member: title), remedies: [.chooseHistory, .forceNewCluster(nil)])
   }
 
   /// Whether both have data, and nothing shows that it belongs to different histories.

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 
 /// Decides whether a freshly restored single member may start. It is its own quorum, so it would accept writes beside any other cluster
 /// under the same name. Two such processes both listen before they ask, so at least one of them sees the other.
@@ -18,9 +19,10 @@ package struct RestoreCheck {
     rivalTitle = rivalTitle ?? rival?.presence.title
     if let rivalTitle {
       presence.stage = .sidelined
-      return
-        "this member has restored data, and would form a second cluster beside \(rivalTitle). To use the restored data, stop the other "
-        + "members, move their data directories aside, and restart this one. To join them instead, do the same with this member"
+      return Finding(
+        join: .restoredBeside(rivalTitle),
+        remedies: [.useRestoredData, .when(.keeping([rivalTitle]), .rejoin(presence.name))]
+      ).line
     }
     let reason = "this member has restored data, and checks that no other cluster is running"
     for case (let address, .foreign(let text)) in survey.replies(now: now) {

@@ -45,13 +45,17 @@ package struct StartCheck {
     }
     if let leader, leader.removed == presence.id {
       if isForked(leader) { return stayOut(forkedFrom: leader) }
-      return .setAside("the leader \(leader.name) confirmed that member \(presence.id.hex) was removed")
+      return setAside(
+        confirmedBy: leader, twin: nil,
+        "the leader \(leader.name) confirmed that member \(presence.id.hex) was removed")
     }
     let seat = leader?.seat(presence.id)
     let twins = peers.filter { $0.id == presence.id }
     if let leader, let twin = twins.first(where: { $0.process == seat?.holder }) {
       if isForked(leader) { return stayOut(forkedFrom: leader) }
-      return .setAside("it is a clone of the volume of \(twin.title), which is running and up to date")
+      return setAside(
+        confirmedBy: leader, twin: twin,
+        "it is a clone of the volume of \(twin.title), which is running and up to date")
     }
     // The twin may acknowledge writes that this copy lacks, so this copy must not take over when the twin stops.
     twinTitle =
@@ -67,7 +71,9 @@ package struct StartCheck {
     if let rival, !peers.contains(where: \.hasLeader) {
       return .wait(
         present?.asRival.line
-          ?? "\(rival.title) led another cluster or history under the same name. If that cluster is gone for good, restart this member"
+          ?? Finding(
+            join: .formerRival(leader: rival.title), remedies: [.when(.clusterIsGone, .restartThisMember)]
+          ).line
       )
     }
     if let seat, seat.holder != nil, seat.peerURLs != presence.peerURLs {
@@ -78,12 +84,24 @@ package struct StartCheck {
     return survey.isComplete || now >= deadline ? .start : .wait("asking the other members")
   }
 
+  /// Asserts invariant 3.
+  private func setAside(confirmedBy leader: Presence, twin: Presence?, _ reason: String) -> Step {
+    invariant(
+      leader.leads && presence.belongs(with: leader) && (isNew || leader.cluster == presence.cluster),
+      "data is set aside only on the word of a leader of the same history")
+    let isHeldByTwin =
+      twin.map { $0.id == presence.id && $0.process == leader.seat(presence.id)?.holder } ?? false
+    invariant(
+      leader.removed == presence.id || isHeldByTwin, "data is set aside only if the cluster no longer uses it")
+    return .setAside(reason)
+  }
+
   private mutating func stayOut(forkedFrom leader: Presence) -> Step {
-    let reason =
-      "this member has committed writes that the cluster of \(leader.title) lacks, as happens when a clone of a volume starts during a "
-      + "network partition. Decide which data to keep. To keep this member's data, stop all members, move the other data directories "
-      + "aside, and start this member once with --force-new-cluster. To join that cluster instead, move this member's data directory "
-      + "aside and restart it"
+    let remedies: [Remedy] = [
+      .chooseHistory, .when(.keeping([presence.name]), .forceNewCluster(presence.name)),
+      .when(.keeping([leader.name]), .rejoin(presence.name)),
+    ]
+    let reason = Finding(join: .forkedFrom(leader: leader.title), remedies: remedies).line
     (forkReason, presence.stage) = (reason, .sidelined)
     return .wait(reason)
   }
@@ -91,18 +109,17 @@ package struct StartCheck {
   private func reasonToStayOut(_ others: [Presence]) -> String? {
     if let forkReason { return forkReason }
     if let twinTitle {
-      return
-        "this volume is a clone: \(twinTitle) has the same member ID. Its data is kept until a leader confirms that the other copy "
-        + "is up to date. If the other copy is gone for good, restart this member"
+      return Finding(join: .clone(of: twinTitle), remedies: [.when(.gone(twinTitle), .restartThisMember)]).line
     }
     guard wasRemoved else { return nil }
     guard let other = others.first(where: { $0.leads && $0.cluster != presence.cluster }) else {
       return
         "this member was removed. Its data is kept until a leader of its cluster that runs with --join confirms the removal"
     }
-    return
-      "this member was removed, but \(other.title) leads another history, which may lack writes that this member has. To join that "
-      + "cluster, stop this member, move its data directory aside, and start it again"
+    return Finding(
+      join: .removedByRival(leader: other.title),
+      remedies: [.when(.keeping([other.name]), .rejoin(presence.name))]
+    ).line
   }
 }
 

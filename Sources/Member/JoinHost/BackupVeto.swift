@@ -23,10 +23,13 @@ final class BackupVeto {
       ("s3-credentials-file", backup.credentialsFile), ("encryption-key-file", backup.keyFile),
       ("data-dir", settings.dataDirectory), ("wal-dir", settings.walDirectory),
     ]
-    let command = EtcdctlCall()(["snapshot", "restore"] + flags.filter { !$1.isEmpty }.map { "--\($0)=\($1)" })
+    let restore = RemedyCommand.restoreFromBackups(
+      member: settings.name, flags: flags.filter { !$1.isEmpty }.map { "--\($0)=\($1)" })
     advice =
-      "\(backup.target) holds backups of an earlier cluster. To restore it, run `\(command)` on the machine of \(settings.name) only; the "
-      + "others then join. To start empty instead, use another --backup-dir"
+      Finding(
+        join: .backupsExist(target: backup.target),
+        remedies: [.run(restore), .when(.startingEmpty, .changeBackupDirectory)]
+      ).line
   }
 
   /// The reason not to bootstrap, as of the last check; nil if the location was empty.

@@ -41,12 +41,7 @@ extension JoinAgent {
     let copies = setAside.paths
     guard !copies.isEmpty else { return shared }
     return shared + [
-      Finding(
-        .note, .join, member: member.settings.name,
-        "keeps data that it has set aside in \(ClusterFacts.list(copies))",
-        remedy: Finding.Step(
-          "delete it when you no longer need it. With \(Limits.Join.copiesSetAside) such copies, the member cannot rejoin"
-        ))
+      Finding(join: .dataSetAside(paths: copies), member: member.settings.name, remedies: [.deleteDataSetAside])
     ]
   }
 

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdMonitoring
 import EtcdV2Tree
 
@@ -68,13 +69,17 @@ struct QuorumOutage {
   }
 
   private static func isQuorum(_ voters: [Voter]) -> Bool {
-    voters.count { $0.link == .connected } > voters.count / 2
+    !voters.isEmpty && unmetQuorum(voters) == nil
+  }
+
+  private static func unmetQuorum(_ voters: [Voter]) -> Int? {
+    ClusterView(reachingVoters: voters.map { $0.link == .connected }).unmetQuorum
   }
 
   // MARK: Texts
 
   private static func firstText(_ voters: [Voter], _ lasted: TimeSpan) -> String {
-    let (connected, needed) = (voters.count { $0.link == .connected }, voters.count / 2 + 1)
+    let connected = voters.count { $0.link == .connected }
     let missing = voters.compactMap { voter -> String? in
       switch voter.link {
       case .connected: nil
@@ -86,7 +91,7 @@ struct QuorumOutage {
     if voters.isEmpty {
       return "this member has not heard from a leader yet, and waits for one to send it the cluster's state"
     }
-    if connected >= needed {
+    guard let needed = unmetQuorum(voters) else {
       return
         "no leader for \(lasted.nanoseconds / 1_000_000_000) seconds, although \(connected) of \(voters.count) "
         + "voting members are connected; writes wait for an election"

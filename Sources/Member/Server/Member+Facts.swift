@@ -87,6 +87,7 @@ extension Member {
     facts.residentBytes = Int64(ProcessFacts.memory.resident)
     facts.certificates = certificates.own
     facts.uptime = TimeSpan(nanoseconds: loop.wallNanoseconds - peers.input.appendStats.startedWall)
+    facts.deployment = .current
     facts.settings = commonSettings
     return facts
   }

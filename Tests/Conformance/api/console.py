@@ -65,6 +65,9 @@ def state(score):
             score.check("what fills the store is named", page.shows("/registry/services/", "Current keys"), page.text)
             score.check("the median and the slowest sync are named", page.shows("Median fsync", "p99 fsync"), page.text)
             score.check("the last events are there", page.shows("Recent events"), page.text)
+            own = json.loads(cluster.members[0].get("/status"))
+            score.check("the release and the phase are shown", page.shows("%s\netcd-swift %s" % (own["version"], own["release"]), "serving"), page.text)
+            score.check("no proxy is mentioned", "through a proxy" not in page.text, page.text)
             page.keep("well")
             score.equal("the browser has no complaints", page.complaints(), [])
             down = next(member for member in cluster.members[1:] if member is not cluster.leader())
@@ -527,7 +530,7 @@ def fronts(score):
         cluster.members[0].call("KV/DeleteRange", key=b"/config/app/2")
         for name, front in (("HTTP proxy", http), ("readonly proxy", readonly), ("gRPC proxy", grpc)):
             with Browser("http://" + front.endpoint) as page:
-                score.check("%s: the members" % name, page.shows("3 of 3 members reachable", "m0", "m2"), page.text)
+                score.check("%s: the members" % name, page.shows("3 of 3 members reachable", "m0", "m2", "through a proxy"), page.text)
                 score.check("%s: what fills the store" % name, page.shows("/registry/services/"), page.text)
                 page.open(address("key", "/config/app/2"))
                 score.check("%s: a deleted key, with its age" % name, until(lambda: re.search(r"Deleted at revision \d+, (just now|.* ago)", page.text)), page.text)

@@ -12,6 +12,7 @@ from pathlib import Path
 from support.clusters import STEADY, Cluster, ClusterMember, put_many
 from support.damage import flip_text, store_path
 from support.lib import GO, OURS, OURCTL, OURUTL, Client, Score, Server, need, run, scratch, until
+from support.remedies import proves
 from support.witnesses import WitnessCluster, facts, log_of
 
 need(OURS, "our etcd")
@@ -116,7 +117,7 @@ def emptied_majority(score):
     score.check("it names both ways out", "--force-new-cluster" in said and "member replace m0" in said, said)
     code, report, _ = doctor(*others)
     score.check("the doctor names the conflict, and does not advise a restart",
-                code != 0 and "m0 holds another history" in report and "systemctl start" not in report, report)
+                code != 0 and "m0 holds another history" in report and "m0 does not reply" not in report, report)
     score.equal("the others go on", count(others[1], b"new/"), 80)
     stop(*others)
     force(old)
@@ -344,7 +345,11 @@ def second_cluster(score):
     said = last_words(newcomer)
     score.check("a list that names a running cluster does not bootstrap a second one", "would bootstrap a second cluster" in said, said)
     command = shlex.split(re.search("`(.*)`", said)[1])
-    score.equal("its command adds the member", run([OURCTL] + command[1:])[0], 0)
+    code, out, err = run([OURCTL] + command[1:])
+    score.check("its command adds the member", code == 0, err)
+    newcomer.initial, newcomer.state = (re.search('ETCD_INITIAL_%s="(.*)"' % name, out)[1] for name in ("CLUSTER", "CLUSTER_STATE"))
+    newcomer.start()
+    proves(score, "add", shlex.join(command), lambda: history(newcomer) == history(running.members[0]))
 
 
 def quarantine(score):

@@ -16,8 +16,16 @@ from cryptography import x509
 from support import bulk, machines, pki, zones
 from support.fleet import JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
 from support.lib import GO, Score, run, scratch, until
+from support.remedies import proves
 
 QUICK = ["--join-replace-after", "4s"]
+
+
+def run_printed_command(host):
+    """Runs the command in the host's reason for waiting, and returns it."""
+    command = until(lambda: re.search("run `(etcdctl .*?)`", str(host.status())), PATIENCE_SECONDS)[1]
+    host.must(*shlex.split(command)[1:])
+    return command
 
 
 def members(host):
@@ -74,8 +82,9 @@ def silent_address(score):
         host.start()
     hosts[3].await_text("has seen the cluster")
     score.check("standbys that have lost their cluster bootstrap no other", not any(host.has_data() for host in hosts[3:]))
-    hosts[4].must("cluster", "init", "--force")
+    command = run_printed_command(hosts[4])
     await_voters(hosts[3:])
+    proves(score, "forceInitialization", command, lambda: command not in str(hosts[4].status()))
 
 
 def lost_volume(score, keys=1000):
@@ -231,7 +240,7 @@ def split_by_clone(score):
         host.await_text("the cluster has split")
     text = a.ctl("doctor")[1]
     score.check("the doctor names a clone as a cause, and no manual membership change", "clone" in text and "member add" not in text, text)
-    score.check("and does not pick the data to discard", "rejoins automatically" not in text, text)
+    score.check("and does not pick the data to discard", not re.search(r"(?m)^ +stop \w+, move its data directory aside", text), text)
     score.check("nor advises steps that leave one side without a quorum", "start them again" not in text, text)
     original.kill(signal.SIGTERM)
     original.start()
@@ -256,7 +265,7 @@ def lost_majority(score):
     for host in (a, b, c):
         host.start()
     for host in (a, b, c):
-        host.await_text("start m2 once as `etcd --force-new-cluster`")
+        host.await_text("start m2 once with --force-new-cluster")
     score.equal("the survivor is live but not ready", [c.get("/livez")[0], c.get("/readyz")[0]], [200, 503])
     code, text = a.ctl("cluster", "init", "--force", "--command-timeout=3s")
     score.check("not even a forced init bootstraps beside it", code == 1 and not a.has_data(), text)
@@ -272,8 +281,9 @@ def all_volumes(score):
     hosts[0].await_text("does not exist: mount or create it")
     pathlib.Path(backups).mkdir()
     hosts[0].await_text("run `etcdctl cluster init`")
-    hosts[2].must("cluster", "init")
+    command = run_printed_command(hosts[2])
     await_voters(hosts)
+    proves(score, "initialize", command, lambda: command not in str(hosts[2].status()))
     score.check("a second init changes nothing", "already" in hosts[1].must("cluster", "init"))
     hosts[0].must("put", "key", "value")
     assert until(lambda: hosts[0].ctl("snapshot", "restore", "--from", backups, "--revision", "2", "--data-dir", scratch("trial"))[0] == 0, PATIENCE_SECONDS)
@@ -284,8 +294,10 @@ def all_volumes(score):
     hosts[0].await_text("holds backups of an earlier cluster")
     code, text = hosts[0].ctl("cluster", "init", "--force", "--command-timeout=3s")
     score.check("backups prevent a bootstrap", code == 1 and not hosts[0].has_data(), text)
-    hosts[0].must(*shlex.split(re.search("`etcdctl (.*?)`", text)[1]))
+    command = re.search("`(etcdctl .*?)`", text)[1]
+    hosts[0].must(*shlex.split(command)[1:])
     await_voters(hosts)
+    proves(score, "restoreFromBackups", command, lambda: "holds backups" not in str(hosts[0].status()))
     score.equal("the printed command restores the cluster", hosts[2].must("get", "key"), "key\nvalue\n")
 
 

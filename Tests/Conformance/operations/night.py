@@ -30,6 +30,7 @@ from support.lib import IS_BENCHMARK, OURCTL, OURS, Client, Score, Server, free_
 from support.mounts import may_mount, mounted
 from support.pki import make, root
 from support.relays import Relay
+from support.remedies import as_service, proves
 
 need(OURS, "our etcd")
 need(OURCTL, "our etcdctl")
@@ -126,7 +127,7 @@ class Machine(Server):
 
     def start(self, *flags, settings=None):
         with open(self.log, "ab") as out:
-            self.process = subprocess.Popen([OURS, *flags], stdout=out, stderr=out, env={**self.faults.env, **self.settings(settings)})
+            self.process = subprocess.Popen([OURS, *flags], stdout=out, stderr=out, env={**as_service(self.faults.env, "etcd"), **self.settings(settings)})
         started(self)
 
     def wipe(self):
@@ -137,7 +138,7 @@ class Machine(Server):
         return read(self.log)
 
     def shell(self, command):
-        code, out, err = run(["sh", "-c", command.replace("/etc/default/etcd", self.defaults)], env={"PATH": self.folder + ":" + os.environ["PATH"]})
+        code, out, err = run(["sh", "-c", command], env={"PATH": self.folder + ":" + os.environ["PATH"]})
         assert code == 0, (command, out, err)
         if os.path.exists(self.file("started")):
             self.stop()
@@ -257,7 +258,7 @@ class Night:
 
     def renew(self, step):
         """Writes a good certificate to the file that a step names."""
-        name, flag, path = re.search(r"on the machine of (m\d), write a valid certificate for \S+ to (?:the file of --(\S+)|(\S+)),", step).groups()
+        name, flag, path = re.search(r"on (m\d), write a valid certificate for \S+ to (?:the file of --(\S+)|(\S+)),", step).groups()
         machine = self.machine(name)
         machine.renew(path or machine.settings()["ETCD_" + flag.upper().replace("-", "_")])
 
@@ -306,7 +307,7 @@ def full_disk():
         steps = night.finding("m3 .* free on the disk of %s/data. It refuses writes" % disk, before=fill)
         for front in night.proxies:
             score.check("writes go on", until(lambda: night.through(front, "put", "a", "b")[0] == 0))
-        score.check("the command shows the full disk", until(lambda: fill() or "100%" in night.follow(steps[0])))
+        score.check("the remedy is to free up space", "free up disk space" in steps[0], steps)
         os.remove(filler)
         night.is_mended("are free on the disk")
         night.machines[2].kill()
@@ -325,7 +326,7 @@ def expired():
     night = Night()
     machine = night.machines[2]
     machine.renew(machine.file("server.pem"), begins=-300, ends=-1)
-    night.renew(night.finding("m3 its client URL .*certificate has expired")[0])
+    night.renew(night.finding("m3 is serving, but its client URL .*certificate has expired")[0])
     night.is_mended()
 
 
@@ -337,10 +338,10 @@ def expired_and_restarted():
         machine.renew(machine.file(use + ".pem"), begins=-300, ends=-1)
     machine.start()
     night.begin()
-    night.tells("its log", machine.said, "the peer certificate CN=m3 expired on .*write the renewed certificate to " + machine.file("peer.pem"))
+    night.tells("its log", machine.said, "the peer certificate CN=m3 expired on .*Write the renewed certificate to " + machine.file("peer.pem"))
     night.renew(night.finding("m3 is running, but .*certificate has expired")[0])
     night.begin()
-    night.renew(night.finding("m3 its client URL .*certificate has expired")[0])
+    night.renew(night.finding("m3 is serving, but its client URL .*certificate has expired")[0])
     night.is_mended()
 
 
@@ -348,7 +349,7 @@ def another_host():
     """The first member is the one that the doctor asks about the others."""
     night = Night()
     machine = night.machines[0]
-    for use, pattern in (("server", "its client URL"), ("peer", "is cut off as soon as a connection breaks")):
+    for use, pattern in (("server", "is serving, but its client URL"), ("peer", "is cut off as soon as a connection breaks")):
         machine.renew(machine.file(use + ".pem"), names=ELSEWHERE)
         night.begin()
         night.renew(night.finding("m1 %s.*x509: cannot validate certificate for 127.0.0.1" % pattern)[0])
@@ -358,7 +359,7 @@ def another_host():
 def clock():
     night = Night()
     night.machines[1].faults.set("clock", 600)
-    night.follow(night.finding("m2 its clock is (59[0-9]|60[0-9]) s ahead of the others'")[0])
+    night.follow(night.finding("m2 has a clock that is (59[0-9]|60[0-9]) s ahead of the other members")[0])
     night.is_mended()
 
 
@@ -389,7 +390,7 @@ def deleted_directory():
     night.begin()
     steps = night.finding(machine.name + " does not reply")
     night.follow(steps[0])
-    score.check("the doctor points to the log", "journalctl -u etcd" in steps[1], steps)
+    score.check("the doctor points to the log", "the journal of the unit etcd" in steps[1], steps)
     night.replace(night.tells("its log", machine.said, "its data is not in %s.*" % machine.data)[0], machine)
     night.is_mended()
 
@@ -422,7 +423,7 @@ def slow_disk():
         client, done = night.client(leader), threading.Event()
         for _ in range(5000):
             client.call("KV/Put", key=b"a", value=b"b")
-        leader.faults.set("sync", 300)
+        leader.faults.set("sync", 600)
         night.begin()
 
         def keep_writing():
@@ -430,13 +431,13 @@ def slow_disk():
                 client.attempt("KV/Put", key=b"a", value=b"b")
         threading.Thread(target=keep_writing, daemon=True).start()
         try:
-            steps = night.finding(leader.name + " its slowest fsyncs take")
+            steps = night.finding(leader.name + " is the leader and has a slow disk")
         finally:
             done.set()
         score.check("the leader moves before the disk is changed", " move-leader " in steps[0] and "--wal-dir" in steps[1], steps)
         night.follow(steps[0])
         score.check("another member leads", night.leader() is not leader)
-        score.check("the leader is to stay there", "move-leader" not in night.doctor(), night.doctor())
+        proves(score, "moveLeader", command_of(steps[0]), lambda: not re.search("is the leader and has a slow disk|move-leader", night.doctor()))
         leader.faults.end("sync")
         night.is_mended()
         for machine in night.machines:
@@ -504,10 +505,11 @@ def two_lost():
         machine.wipe()
     night.begin()
     steps = night.finding("no quorum: 1 of 3 members reply")
-    score.check("both are one finding", "problem  m2 and m3: does not reply" in night.report, night.report)
+    score.check("both are one finding", "problem  m2 and m3 do not reply" in night.report, night.report)
     score.check("nothing is proposed that needs a quorum", "member replace" not in night.report, night.report)
-    night.follow(steps[1])
-    score.check("the setting does not stay", "ETCD_FORCE_NEW_CLUSTER" not in survivor.settings())
+    score.check("the survivor is to be forced", "start m1 once with --force-new-cluster" in steps[1], steps)
+    survivor.stop()
+    survivor.start("--force-new-cluster")
     # "Add the others anew", as the guide says.
     for machine in lost:
         added = until(lambda: night.ctl("member", "add", machine.name, "--peer-urls", machine.peer_url, at=survivor)[1], 40)
@@ -527,8 +529,10 @@ def everything_deleted():
     night.begin()
     night.ctl("del", "", "--prefix")
     night.ctl("put", "greeting", "written anew")
-    night.follow(night.finding(r"302 keys.* deleted .*by alice at 127\.0\.0\.1")[0])
-    score.check("the keys are back", night.ctl("get", "/app/", "--prefix")[1] == before)
+    step = night.finding(r"302 keys.* deleted .*by alice at 127\.0\.0\.1")[0]
+    night.follow(step)
+    # The note records an event, so it stays.
+    proves(score, "undelete", command_of(step), lambda: night.ctl("get", "/app/", "--prefix")[1] == before)
     score.check("the newer write stays", "written anew" in night.ctl("get", "greeting")[1])
     night.is_mended()
 

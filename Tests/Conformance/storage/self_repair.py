@@ -221,9 +221,10 @@ def old_copy(score):
 
 # Other clusters
 
-def ended_with_advice(score, name, member, *texts):
+def ended_with_advice(score, name, member, *texts, has_quorum=True):
     score.equal(name + ": it ends", member.process.wait(60), 1)
-    score.check(name + ": with advice", all(text in member.tail(3) for text in ("member replace %s`" % member.name, *texts)), member.tail(5))
+    score.check(name + ": with advice", all(text in member.tail(3) for text in texts), member.tail(5))
+    score.equal(name + ": a replacement is offered only with a quorum", "member replace %s`" % member.name in member.tail(3), has_quorum)
 
 
 def five(score):
@@ -506,7 +507,7 @@ def no_source(score):
     until(lambda: FOUND.search(log_of(member)))
     score.equal("SIGTERM ends the wait for a source", member.stop(), -signal.SIGTERM)
     member.start(wait=False)
-    ended_with_advice(score, "without a source", member, "The next start tries again", "matches its checksums now", "member/damage")
+    ended_with_advice(score, "without a source", member, "The next start tries again", "matches its checksums now", "member/damage", has_quorum=False)
     copy = scratch("copy")
     run(["cp", "-a", "--sparse=always", member.data, copy])
     for each in [*others, member]:

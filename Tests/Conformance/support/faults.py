@@ -7,11 +7,11 @@ from support.lib import HERE, run, scratch
 
 
 @functools.lru_cache
-def library():
-    path = scratch("faults.so")
+def library(name="doctor_faults"):
+    path = scratch(name + ".so")
     compiler = next(filter(shutil.which, ("cc", "gcc", "clang")), None)
     assert compiler, "no C compiler"
-    code, _, err = run([compiler, "-shared", "-fPIC", "-o", path, os.path.join(HERE, "doctor_faults.c"), "-ldl"])
+    code, _, err = run([compiler, "-shared", "-fPIC", "-o", path, os.path.join(HERE, name + ".c"), "-ldl"])
     assert code == 0, err
     return path
 

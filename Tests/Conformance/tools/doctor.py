@@ -1,10 +1,11 @@
 """`etcdctl doctor`: each kind of fault is made on purpose. The doctor must name it, and the remedy, run as it is printed, must mend it.
 
 What a remedy does on a member's machine goes to stand-ins of `systemctl` and `timedatectl`: they do to the member of this test what the real
-ones do to a service.
+ones do to a service. Those members detect systemd through `remedies.as_service`.
 """
 import fcntl, pty, select, termios
-from support import damage
+from unittest import mock
+from support import damage, remedies
 from support.pki import make, root
 from support.clusters import *
 from support.faults import Faults
@@ -27,6 +28,7 @@ class Doctor:
 
     def __init__(self, score, cluster, flags=()):
         self.score, self.cluster, self.flags = score, cluster, list(flags)
+        self.last_command = None
         self.machine = scratch("machine")
         os.makedirs(self.machine)
 
@@ -63,6 +65,7 @@ class Doctor:
         if not self.score.check(name + ": it has a remedy to run", commands[number:], finding):
             return
         self.score.check(name + ": the report prints it", commands[number] in self.run()[1], commands[number])
+        self.last_command = commands[number]
         code, out, err = run(["sh", "-c", commands[number]], timeout=120, env={"PATH": self.machine + ":" + os.environ["PATH"]})
         self.score.check(name + ": the remedy runs as printed", code == 0, (commands[number], out, err))
 
@@ -70,6 +73,7 @@ class Doctor:
         """Follows the command that replaces a member, and starts the new one as that command says."""
         commands = [step["command"] for step in finding["remedy"] if step["command"]]
         if self.score.check(name + ": the remedy is to replace it", commands[number:] and " member replace " in commands[number], finding):
+            self.last_command = commands[number]
             run = Replacement(self.cluster, line=commands[number])
             run.start(member)
             self.score.check(name + ": the remedy runs as printed", run.ends() == 0, run.said + member.tail())
@@ -77,6 +81,10 @@ class Doctor:
     def is_mended(self, name, subject):
         is_mended = until(lambda: not self.findings(subject), 60)
         self.score.check(name + ": it is mended", is_mended, is_mended or self.run()[1])
+
+    def proves(self, kind, subject=None):
+        """The last command was a remedy of this kind, and no finding about the subject remains."""
+        remedies.proves(self.score, kind, self.last_command, lambda: not self.findings(subject))
 
     def wait_settled(self):
         """Waits until a new cluster has agreed on its version, and every member has applied that."""
@@ -101,18 +109,16 @@ def members(score):
 
     down = next(m for m in cluster.members if m is not leader)
     down.stop()
-    doctor.install("systemctl", 'test "$*" = "start etcd" && touch %s/started' % doctor.machine)
-    finding = doctor.finds("a member is down", "reachability", down.name, "does not reply", "refused")
-    score.check("one more failure is warned of", doctor.findings("quorum"))
-    doctor.follow("a member is down", finding)
-    if os.path.exists(doctor.machine + "/started"):
-        down.start()
+    finding = doctor.finds("a member is down", "reachability", down.name, "does not reply", "refused", "one more failure stops all writes")
+    score.check("it is the only finding", until(lambda: len(doctor.findings()) == 1, 60), doctor.findings())
+    score.check("outside systemd there is no systemctl", not re.search("systemctl|journal", str(finding)), finding)
+    down.start()
     doctor.is_mended("a member is down", None)
 
     for member in cluster.members[1:]:
         member.stop()
     finding = doctor.finds("the quorum is lost", "quorum", "", "1 of 3 members reply, 2 are needed")
-    score.check("the missing are named", "start m1 and m2" in words_of(finding), finding)
+    score.check("the missing are named", "bring back m1 and m2" in words_of(finding), finding)
     for member in cluster.members[1:]:
         member.start(wait=False)
     doctor.is_mended("the quorum is lost", None)
@@ -134,17 +140,68 @@ def members(score):
     cluster.retry("Cluster/MemberAdd", message("MemberAddRequest")(peerURLs=["http://127.0.0.1:2"]))
     added = next(m.ID for m in cluster.members[0].call("Cluster/MemberList", linearizable=True).members if not m.name)
     doctor.follow("a member never started", doctor.finds("a member never started", "reachability", "%x" % added, "has never started"))
-    doctor.is_mended("a member never started", None)
+    doctor.proves("removeUnstarted")
+
+    lost = cluster.add(OURS, learner=True)
+    lost.wait_ready()
+    lost.kill()
+    cluster.members.remove(lost)
+    doctor.follow("a learner is lost", doctor.finds("a learner is lost", "reachability", lost.name, "does not reply"))
+    doctor.proves("removeLearner")
 
     learner = cluster.add(OURS, learner=True)
     learner.wait_ready()
     doctor.follow("a learner is level", doctor.finds("a learner is level", "learner", learner.name, "does not vote yet"))
-    doctor.is_mended("a learner is level", "learner")
+    doctor.proves("promote", "learner")
 
     down.kill()
     shutil.rmtree(down.data)
-    doctor.replace("a member's data is lost", doctor.finds("a member's data is lost", "reachability", down.name, "does not reply"), down, 1)
-    doctor.is_mended("a member's data is lost", None)
+    doctor.replace("a member's data is lost", doctor.finds("a member's data is lost", "reachability", down.name, "does not reply"), down)
+    doctor.proves("replace")
+
+
+def services(score):
+    """Members that run as a systemd unit. The doctor learns its name from the peers of the member that is down."""
+    with mock.patch.dict(os.environ, remedies.as_service(os.environ, "etcd-main")):
+        cluster = Cluster([OURS] * 3, flags=CALM)
+    doctor = Doctor(score, cluster)
+    doctor.wait_settled()
+    leader = cluster.leader()
+    member = next(m for m in cluster.members if m is not leader)
+    member.stop()
+    doctor.install("systemctl", 'test "$*" = "start etcd-main"')
+    doctor.follow("a service is down", doctor.finds("a service is down", "reachability", member.name, "does not reply", "refused"))
+    member.start()
+    doctor.proves("start")
+
+    member.process.send_signal(signal.SIGSTOP)
+    doctor.install("systemctl", 'test "$*" = "restart etcd-main" && kill -KILL %d' % member.process.pid)
+    score.check("a hanging member is one finding", until(lambda: [f["member"] for f in doctor.findings()] == [member.name], 60))
+    doctor.follow("a service hangs", doctor.finds("a service hangs", "reachability", member.name, "does not reply"))
+    member.process.wait(60)
+    member.start()
+    doctor.proves("restart")
+
+
+def compacted_deletion(score):
+    """The note about a deletion records an event, so it stays. The command has worked if the keys are back."""
+    backups = scratch("backups")
+    os.makedirs(backups)
+    cluster = Cluster([OURS], flags=CALM + ["--backup-dir", backups])
+    member, doctor = cluster.members[0], Doctor(score, cluster)
+    restorable = "etcd_backup_last_success_timestamp_seconds"
+    assert until(lambda: member.metric(restorable) > 0, 60), member.tail()
+    put_many(member, 150, keys=150)
+    member.call("KV/DeleteRange", key=b"p/", range_end=b"p0")
+    member.call("KV/Compact", revision=member.call("KV/Put", key=b"a").header.revision, physical=True)
+    compacted = time.time()
+    assert until(lambda: member.metric(restorable) > compacted, 90), member.tail()
+    doctor.follow("a compacted deletion", doctor.finds("a compacted deletion", "deletion", "", "150 keys"))
+    remedies.proves(score, "undeleteFromBackups", doctor.last_command, lambda: member.call("KV/Range", key=b"p/", range_end=b"p0").count == 150)
+
+
+def coverage(score):
+    score.equal("each kind of remedy with a command has a test that runs it", sorted(remedies.proven_kinds()), sorted(remedies.kinds()))
 
 
 def stores(score):
@@ -155,13 +212,14 @@ def stores(score):
     for number in range(60):
         client.attempt("KV/Put", key=b"same", value=os.urandom(250000))
         if number == 54:
-            doctor.finds("the quota is near", "quota", cluster.members[0].name, "of the quota of 17 MB")
+            doctor.follow("the quota is near", doctor.finds("the quota is near", "quota", cluster.members[0].name, "of the quota of 17 MB"))
+            doctor.proves("recoverSpace", "quota")
     while client.attempt("KV/Put", key=b"same", value=os.urandom(250000))[0] == "ok":
         pass
     finding = until(lambda: doctor.findings("alarm"))
     score.check("the quota is reached: it is named", finding and "NOSPACE" in finding[0]["text"], finding)
     doctor.follow("the quota is reached", finding[0])
-    doctor.is_mended("the quota is reached", None)
+    doctor.proves("recoverSpace")
     score.equal("writes go on", client.attempt("KV/Put", key=b"a", value=b"b")[0], "ok")
     cluster.kill()
 
@@ -171,8 +229,8 @@ def stores(score):
     for _ in range(120):
         client.call("KV/Put", key=b"same", value=os.urandom(1000000))
     client.call("KV/Compact", revision=client.call("KV/Range", key=b"a").header.revision, physical=True)
-    doctor.follow("the file is empty", doctor.finds("the file is empty", "fragmentation", "m0", "are empty"))
-    doctor.is_mended("the file is empty", "fragmentation")
+    doctor.follow("the file is empty", doctor.finds("the file is empty", "fragmentation", "m0", "are unused"))
+    doctor.proves("defragment", "fragmentation")
 
 
 def differing(score):
@@ -189,8 +247,9 @@ def differing(score):
     finding = doctor.finds("data differs", "hash", "m1", "holds data that differs from the rest")
     score.check("the comparison can be left out", "holds data that differs" not in doctor.run("--no-hash")[1])
     doctor.replace("data differs", finding, cluster.members[1])
+    doctor.proves("replace", "hash")
     doctor.follow("the alarm CORRUPT", alarm, -1)
-    doctor.is_mended("data differs", None)
+    doctor.proves("disarm")
 
 
 def changes(score):
@@ -211,11 +270,12 @@ def changes(score):
     cluster.lead(writer)
     odd.process.send_signal(signal.SIGSTOP)
     put_many(writer, 6000)
-    faults.set("sync", 8000)
+    faults.set("hang", 1)
     odd.process.send_signal(signal.SIGCONT)
-    doctor.finds("a member is behind", "lag", odd.name, "entries behind")
-    faults.end("sync")
-    doctor.is_mended("a member is behind", "lag")
+    doctor.finds("a member is behind", "disk", odd.name, "cannot serve")
+    score.equal("the lag that its disk causes is no further finding", [f["subject"] for f in doctor.findings() if f["member"] == odd.name], ["disk"])
+    faults.end("hang")
+    doctor.is_mended("a member is behind", None)
 
     for _ in range(7):
         leader = cluster.leader()
@@ -242,8 +302,8 @@ def machines(score):
         doctor.is_mended("a disk is small", None)
 
         odd.stop()
-        odd.env, odd.flags = faults.env, ["--unsafe-no-fsync=false"]
-        faults.set("sync", 150)
+        odd.env, odd.flags = remedies.as_service(faults.env, "etcd"), ["--unsafe-no-fsync=false"]
+        faults.set("sync", 600)
         odd.start()
         client = Client(odd.endpoint)
         for number in range(5):
@@ -253,9 +313,9 @@ def machines(score):
 
         faults.set("clock", 100)
         doctor.install("timedatectl", 'test "$*" = "set-ntp true" && rm %s/clock' % faults.folder)
-        finding = doctor.finds("a clock is wrong", "clock", "m2", "its clock is 100 s ahead of the others'")
+        finding = doctor.finds("a clock is wrong", "clock", "m2", "has a clock that is", "s ahead of the other members")
         doctor.follow("a clock is wrong", finding)
-        doctor.is_mended("a clock is wrong", "clock")
+        doctor.proves("synchronizeClock", "clock")
         odd.stop()
         odd.env, odd.flags = None, []
         odd.start()
@@ -323,7 +383,7 @@ def cut_off(score):
     score.check("a member is cut off: the addresses to reach are named", all(m.peer_url in words_of(finding) for m in cluster.members[:2]), finding)
     score.check("a member is cut off: the others tell why", "x509: " in finding["text"], finding)
     own = until(lambda: [page for page in [odd.get("/diagnosis/cluster")] if str(json.loads(page)["findings"]).count("connections to it fail") == 2], 60)
-    score.check("a member is cut off: it does not take the others for stopped", own and "start m" not in own[0] and "--force" not in own[0], own)
+    score.check("a member is cut off: it does not take the others for stopped", own and not re.search("start m|start the|bring back", own[0]) and "--force" not in own[0], own)
     odd.stop()
     odd.start(wait=False)
     finding = doctor.finds("a restart with a bad certificate", "reachability", "m2", "is running, but", "x509: ")
@@ -370,7 +430,7 @@ def users_without_quorum(score):
     score.check("root is not told to name a user before the member has noticed", "name a user" not in err, err)
     assert until(lambda: cluster.members[0].metric("etcd_server_has_leader") == 0, 60)
     code, out, err = doctor.run()
-    score.check("root learns that the quorum is lost", "no quorum: 1 of 3 members reply" in out and "m1 and m2: does not reply" in out, (out, err))
+    score.check("root learns that the quorum is lost", "no quorum: 1 of 3 members reply" in out and "m1 and m2 do not reply" in out, (out, err))
 
 
 def originals_members(score):
@@ -502,7 +562,7 @@ def screen(score):
     try:
         score.check("the members and the events are shown", shows(b"healthy: 3 members") and shows(b"follower") and shows(b"event "), seen)
         cluster.kill()
-        score.check("an outage is shown", shows(b"m0, m1 and m2: does not reply"), seen)
+        score.check("an outage is shown", shows(b"m0, m1 and m2 do not reply"), seen)
         resize(6, 60)
         process.send_signal(signal.SIGWINCH)
         score.check("a small screen says that there is more", shows(b"Ctrl-C prints all"), seen)
@@ -524,4 +584,4 @@ def alerts(score):
 
 
 Score("doctor").run([watching, screen, alerts, proxies, tokens, members, stores, differing, changes, machines, certificates_end, cut_off, users,
-                     users_without_quorum, originals_members])
+                     users_without_quorum, originals_members, services, compacted_deletion, coverage])

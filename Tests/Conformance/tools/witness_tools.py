@@ -15,6 +15,7 @@ import urllib.error
 
 from support.clusters import STEADY, ClusterMember, put_many
 from support.lib import NEWER, OURCTL, OURS, Score, free_port, need, need_newer, run, scratch, started, until
+from support.remedies import proves
 from support.witnesses import WitnessCluster, facts, log_of
 
 need(OURS, "our etcd")
@@ -182,16 +183,16 @@ def failures():
     finding = found([leader], "relies on the witness")
     score.equal("reliance", (finding["member"], finding["text"]),
                 (leader.name, "relies on the witness w in place of %s: new writes have only one copy" % other.name))
-    found([leader], "one more failure stops all writes: 2 of 3 members reply")
+    found([leader], "one more failure stops all writes")
     score.equal("reliance: the metric", leader.metric("etcd_server_relies_on_witness"), 1)
     code, said = ctl([leader], "member", "replace", "w", "--force")
-    score.check("the witness is not replaced meanwhile", code != 0 and "the quorum would be lost" in said, said)
+    score.check("the witness is not replaced meanwhile", code != 0 and "1 fit voter would remain, and the quorum is 2" in said, said)
 
     leader.kill()
     other.start(wait=False)
     # A member serves no clients until it has known a leader, so only the witness can be asked.
     finding = found([cluster.witness], "no leader: the newest writes are only on %s, so the witness w does not vote for %s" % (leader.name, other.name))
-    lost = re.search(r"stop w, restart m. with --force-new-cluster.* loses up to (\d+) acknowledged writes", finding["remedy"][1]["text"])
+    lost = re.search(r"stop all members, start m. once with --force-new-cluster.* loses up to (\d+) acknowledged writes", finding["remedy"][1]["text"])
     score.check("no leader: what would be lost", lost and 11 <= int(lost[1]) < 20, finding)
     score.equal("no leader: it is said once", [finding["subject"] for finding in json.loads(cluster.witness.get("/diagnosis/cluster"))["findings"]
                                                if finding["subject"] != "disk"], ["witness"])
@@ -208,10 +209,10 @@ def alone():
     at = cluster.members
     score.check("the log names the witness", re.search(r"added member \w+ \[%s\] to cluster \w+ as a witness" % witness.peer_url, log_of(at[0])), at[0].tail())
     code, said = ctl(at, "member", "replace", "m0", "--force")
-    score.check("the only member with data is not replaced", code != 0 and "only voting member beside the witness" in said, said)
+    score.check("the only member with data is not replaced", code != 0 and "only voting member with data" in said, said)
     command = found([witness], "one data member and a witness cannot tolerate a failure")["remedy"][1]["command"]
     score.check("the remedy runs, although the doctor has asked the witness", until(lambda: run(["sh", "-c", command])[0] == 0), command)
-    check_healthy("without the witness", at)
+    proves(score, "removeWitness", command, lambda: not findings(at))
     score.check("without the witness: the list has no further column", "WITNESS" not in ctl(at, "member", "list", "-w", "table")[1])
 
 

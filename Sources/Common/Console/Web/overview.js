@@ -18,6 +18,11 @@ const sign = kind => h(`span.sign.${kind}`, { title: words[kind] }, signs[kind])
 const backupText = backup => !backup ? 'Backups: unknown' : !backup.restorableSeconds ? 'No backup can be restored'
   : `Restorable to ${new Date(backup.restorableSeconds * 1000).toISOString().slice(0, 19)}Z`
 
+const phaseText = ({ phase, transfer }) => !transfer ? phase
+  : `${phase}, ${size(transfer.receivedBytes)}${transfer.totalBytes ? ` of ${size(transfer.totalBytes)}` : ''}`
+
+const releaseNote = ({ release }) => release && h('small', null, `etcd-swift ${release}`)
+
 /** The last hour of each member, by the number of the step. */
 class History {
   members = new Map()
@@ -206,7 +211,8 @@ export class Overview {
         : `${answering.length} of ${plural(members.length, 'member')} reachable`,
         leader && `, ${leader.name || leader.id} leads`,
         answering.length > 0 && `. Revision ${count(Math.max(...answering.map(({ facts }) => facts.revision)))}.`,
-        ` Failure tolerance: ${failureTolerance ?? 'unknown'}.`))
+        ` Failure tolerance: ${failureTolerance ?? 'unknown'}.`,
+        this.proxy && ' You are viewing this cluster through a proxy.'))
   }
 
   drawMembers(members) {
@@ -219,14 +225,17 @@ export class Overview {
 
   memberRow(member, newest) {
     const facts = member.facts
+    const status = facts ?? member.process
     const priority = Number(facts?.leaderPriority ?? 1)
     const name = h('td', null, h(`i.swatch.${this.colors.get(member.id)}`), h('b', null, member.name || 'not started yet'), ' ',
       facts?.leader === member.id && h('span.badge', null, 'leader'), member.isLearner && h('span.badge', null, 'learner'),
       member.isWitness && h('span.badge', { title: 'A witness votes, but stores no keys and never becomes leader' }, 'witness'),
+      status?.phase && [' ', h('span.badge.plain', { title: status.activity ?? 'The phase of this member' }, phaseText(status))],
       facts?.impairment && [' ', h('span.badge.plain', { title: 'This member is unfit to lead' }, facts.impairment.replace('_', ' '))],
       priority !== 1 && [' ', h('span.badge.plain', { title: 'Leadership is transferred to a member with a higher --leader-priority' }, `priority ${priority}`)],
       h('small', null, member.clientURLs?.join(', ') || member.id), facts?.backupTarget && h('small', null, backupText(facts.backup)))
     if (member.hidden) return h('tr', null, name, h('td.quiet', { colspan: 9 }, member.hidden))
+    if (!facts && status) return h('tr', null, name, h('td.long.warning', { colspan: 9 }, withCode(`Not serving: ${status.activity ?? status.phase}`), releaseNote(status)))
     if (!facts) return h('tr', null, name, h('td.problem', { colspan: 9 }, `Unreachable: ${member.error || 'the reason is unknown'}`))
     const behind = newest - Number(facts.appliedIndex)
     const now = history.latestOf(member.id)
@@ -242,7 +251,7 @@ export class Overview {
       figure('Disk', null, disk?.totalBytes ? `${size(disk.freeBytes)} free` : '–',
         disk?.totalBytes > 0 && bar(1 - disk.freeBytes / disk.totalBytes, `${percent(1 - disk.freeBytes / disk.totalBytes)} of ${size(disk.totalBytes)} are used`)),
       figure('Memory', null, facts.residentBytes ? size(facts.residentBytes) : '–'),
-      figure('Version', null, facts.version || '–'),
+      figure('Version', null, facts.version || '–', releaseNote(facts)),
       figure('Uptime', null, facts.uptimeSeconds ? duration(facts.uptimeSeconds) : '–'))
   }
 
@@ -316,8 +325,10 @@ async function publicFacts(reason) {
   const [list, status] = await Promise.all([call('cluster/member/list', {}, patience()), call('maintenance/status', {}, patience())])
   const hex = id => BigInt(id ?? 0).toString(16)
   const own = hex(status.header.member_id)
+  // Go etcd has no such endpoint, and behind a proxy another member may respond.
+  const { phase, release } = await page('status').then(reply => reply.id === own ? reply : {}, () => ({}))
   const facts = {
-    leader: hex(status.leader), committedIndex: status.raftIndex, appliedIndex: status.raftAppliedIndex ?? status.raftIndex,
+    phase, release, leader: hex(status.leader), committedIndex: status.raftIndex, appliedIndex: status.raftAppliedIndex ?? status.raftIndex,
     revision: Number(status.header.revision), version: status.version, store: { sizeBytes: Number(status.dbSize), inUseBytes: Number(status.dbSizeInUse ?? 0) },
   }
   const members = list.members.map(({ ID, name = '', clientURLs, isLearner, isWitness }) => ({
@@ -343,7 +354,7 @@ function withRest(rows, total) {
 const withCode = text => text.split(/`([^`]+)`/).map((part, place) => place % 2 ? h('code', null, part) : part)
 
 function said({ member, text }) {
-  return member ? [h('b', null, member), `: ${text}.`] : `${capital(text)}.`
+  return member ? [h('b', null, member), ...withCode(` ${text}.`)] : withCode(`${capital(text)}.`)
 }
 
 /** A refusal is worth a word. If nobody answers, the state above says so once. */

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
@@ -30,9 +31,8 @@ final class StateSender {
     if let earlier: StateSender = network.stateSender, let other: MemberID = earlier.receiver {
       guard other == request.member else {
         // `busy` extends the caller's patience. Two members without logs, which leave no quorum, would keep each other waiting forever.
-        return refuse(
-          earlier.awaitsBarrier
-            ? Self.withoutQuorum("member \(other.hex) has lost its log too") : StateRequest.busy)
+        guard earlier.awaitsBarrier else { return refuse(StateRequest.busy) }
+        return refuseWithoutQuorum("member \(other.hex) has lost its log too")
       }
       // The member has given that request up.
       earlier.cancel()
@@ -44,7 +44,7 @@ final class StateSender {
     network.member.proposer.proposeOwn(LostLog.barrier) { [weak self] result in
       self?.awaitsBarrier = false
       if case .failed(let status) = result {
-        self?.refuse(Self.withoutQuorum(status.message))
+        self?.refuseWithoutQuorum(status.message)
       } else {
         // Later: the replica is in the middle of its entries.
         self?.network.loop.post { self?.capture(for: request.member) }
@@ -52,9 +52,10 @@ final class StateSender {
     }
   }
 
-  private static func withoutQuorum(_ reason: String) -> String {
-    "the other members commit nothing: \(reason) (if a majority has lost its logs, stop all members, and start the most up-to-date one once "
-      + "with --force-new-cluster)"
+  private func refuseWithoutQuorum(_ reason: String) {
+    let advice = Renderer(usesJoin: network.member.settings.join.isOn, hasQuorum: false).advice(
+      .when(.majorityLostLogs, .forceNewCluster(nil)))
+    refuse("the other members commit nothing: \(reason). \(advice)")
   }
 
   private func refusal(of request: StateRequest) -> String? {

@@ -64,7 +64,7 @@ final class HistoryUpkeep {
     save()
     if let history = keeper.current, history != announced {
       announced = history
-      log(.info, "this member's data belongs to \(HistoryAdvice.text(history))")
+      log(.info, "this member's data belongs to \(Renderer.text(of: history))")
     }
     if !hasExplainedRefusedVote, let reason = advice.refusedVote {
       hasExplainedRefusedVote = true

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdInterfaces
 import EtcdMonitoring
 import EtcdStateMachine
@@ -17,6 +18,8 @@ final class DamageAlarm {
   private let id: MemberID
   /// Names the member and the file.
   private let subject: String
+  private let renderer: Renderer
+  private let advice: String
   private let log: Log
   private var isDue: Bool = false
 
@@ -26,17 +29,18 @@ final class DamageAlarm {
     id = member.status.id
     subject = "the store \(storePath) of member \(member.settings.name) (\(id.hex))"
     log = member.log
-    onFatalDamage = { [subject, log] rule in
+    renderer = Renderer(usesJoin: member.settings.join.isOn)
+    advice = renderer.advice(
+      .inspectDisk(directory: storePath), .restoreBackup,
+      .when(.othersHaveQuorum, .replaceLater(member.settings.name, nil)))
+    onFatalDamage = { [subject, advice, log] rule in
       log(
         .critical,
-        "\(subject) is damaged: \(rule). The member cannot go on, and keeps its files. \(Self.remedy)")
+        "\(subject) is damaged: \(rule). The member cannot go on, and keeps its files. \(advice)")
       LogRelay.shared.flush()
       _exit(1)
     }
   }
-
-  private static let remedy: String =
-    "Distrust this disk. Restore a backup with `etcdutl snapshot restore`, or use `etcdctl member replace` if other members have the data"
 
   func raise(_ rule: String) {
     guard !metrics.scrub.isStoreDamaged else { return }
@@ -46,8 +50,7 @@ final class DamageAlarm {
       .error,
       "\(subject) is damaged: \(rule). No other member can repair it, so it raises the alarm CORRUPT. Intact keys can still be read; "
         + "requests that need a damaged value fail. Copy the data that you need before a restart, which succeeds only if the damage "
-        + "is limited to values. \(Self.remedy). If only values are damaged, you can instead run "
-        + "`etcdctl alarm disarm`, write or delete those keys, and compact")
+        + "is limited to values. \(advice). \(renderer.advice(.overwriteDamagedKeys))")
   }
 
   /// A scrub has found no damage.
@@ -56,7 +59,7 @@ final class DamageAlarm {
     (metrics.scrub.isStoreDamaged, isDue) = (false, false)
     log(
       .notice,
-      "\(subject) matches its checksums again. If the alarm CORRUPT is still active, end it with `etcdctl alarm disarm`"
+      "\(subject) matches its checksums again. The alarm CORRUPT may still be active. \(renderer.advice(.run(.disarm)))"
     )
   }
 

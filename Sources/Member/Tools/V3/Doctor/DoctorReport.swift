@@ -3,12 +3,16 @@ import EtcdDiagnosis
 
 /// What the doctor tells a person: whole, or as much as fits a screen.
 struct DoctorReport {
-  var facts: ClusterFacts
-  var findings: [Finding]
+  let facts: ClusterFacts
+  let symptoms: [Symptom]
+  /// Members with the same condition share one.
+  let findings: [Finding]
 
-  init(_ facts: ClusterFacts) {
+  /// - Parameter symptoms: replaces the results of the checks.
+  init(_ facts: ClusterFacts, symptoms: [Symptom]? = nil) {
     self.facts = facts
-    findings = facts.findings()
+    self.symptoms = symptoms ?? facts.symptoms()
+    findings = facts.merged(self.symptoms)
   }
 
   /// The lines that a small screen keeps longest come first.
@@ -58,9 +62,8 @@ struct DoctorReport {
   // MARK: Lines
 
   private var sum: String {
-    let merged: [Finding] = Finding.merged(findings)
     let counts: [String] = Finding.Severity.allCases.compactMap { severity in
-      let count: Int = merged.count { $0.severity == severity }
+      let count: Int = findings.count { $0.severity == severity }
       return count == 0 ? nil : "\(count) \(severity.rawValue)\(count == 1 ? "" : "s")"
     }
     let result: String =
@@ -69,9 +72,8 @@ struct DoctorReport {
   }
 
   private var findingLines: [Line] {
-    Finding.merged(findings).flatMap { finding -> [Line] in
-      let isMerged: Bool = !findings.contains { $0.member == finding.member }
-      let member: String = finding.member.isEmpty ? "" : finding.member + (isMerged ? ": " : " ")
+    findings.flatMap { finding -> [Line] in
+      let member: String = finding.member.isEmpty ? "" : finding.member + " "
       let parts: (text: Part, remedy: Part) = finding.severity == .note ? (.note, .note) : (.finding, .remedy)
       return [(parts.text, Self.padded(finding.severity.rawValue, to: 9) + member + finding.text)]
         + finding.remedy.map { (parts.remedy, "           " + $0.line) }
@@ -96,6 +98,7 @@ struct DoctorReport {
   }
 
   private func role(of member: ClusterFacts.Member) -> String {
+    if case .phase(let phase)? = facts.standing(of: member).cause { return phase.rawValue }
     if member.facts == nil { return "no reply" }
     if !member.isServing { return "no leader" }
     if case .unfit = facts.standing(of: member) { return "unfit" }

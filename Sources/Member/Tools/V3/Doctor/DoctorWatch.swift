@@ -57,18 +57,19 @@ final class DoctorWatch {
     } catch {
       if error.code == .badArguments { throw error }
       // Nothing tells of the members, as behind a proxy. So they stay as they were last known.
-      var last: DoctorReport = report ?? DoctorReport(ClusterFacts())
-      for index in last.facts.members.indices { last.facts.members[index].facts = nil }
-      last.facts.clock = TimeSpan(nanoseconds: invocation.loop.wallNanoseconds)
-      last.findings = [Finding(.problem, .reachability, error.text.replacing("\n  ", with: "; "))]
-      return last
+      var last: ClusterFacts = report?.facts ?? ClusterFacts()
+      for index in last.members.indices {
+        (last.members[index].facts, last.members[index].process) = (nil, nil)
+      }
+      last.clock = TimeSpan(nanoseconds: invocation.loop.wallNanoseconds)
+      return DoctorReport(last, symptoms: [Symptom(.noEndpoint(error: error.text))])
     }
   }
 
   private var timeText: String { CivilTime(nanoseconds: time.nanoseconds).text(decimals: 0) }
 
   private func print(_ report: DoctorReport) throws(Failure) {
-    let fields: [JSONValue.Member] = report.facts.json(with: report.findings).members ?? []
+    let fields: [JSONValue.Member] = report.facts.json(with: report.symptoms).members ?? []
     let json: JSONValue = .object([JSONValue.Member("timeSeconds", time.json)] + fields)
     try printer.show(json: json.serialized()) { Output.line(timeText + "\n" + report.text()) }
     Output.flush()

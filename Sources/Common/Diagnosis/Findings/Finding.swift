@@ -1,4 +1,4 @@
-/// One thing that is wrong, in words, with its remedy.
+/// A rendered `Symptom`, as reports show it and as members of all releases exchange it in JSON.
 package struct Finding: Hashable, Sendable {
   package enum Severity: String, Hashable, Comparable, Sendable, CaseIterable {
     /// Something fails, or will as soon as one more thing does.
@@ -34,9 +34,13 @@ package struct Finding: Hashable, Sendable {
     package var command = ""
 
     package init() {}
-    package init(_ text: String = "", run command: String = "") {
-      self.text = text
-      self.command = command
+    init(_ text: String) { self.text = text }
+
+    /// For the log, where a command needs delimiters.
+    var sentence: String {
+      let parts: [String] = [text, command.isEmpty ? "" : "run `\(command)`"]
+      let whole = parts.filter { !$0.isEmpty }.joined(separator: ": ")
+      return whole.prefix(1).uppercased() + whole.dropFirst()
     }
 
     /// `on the machine of m3: systemctl start etcd`
@@ -44,14 +48,11 @@ package struct Finding: Hashable, Sendable {
   }
 
   package init() {}
-  /// Steps that are nil are left out.
-  package init(_ severity: Severity, _ subject: Subject, member: String = "", _ text: String, remedy: Step?...)
-  {
+  package init(_ severity: Severity, _ subject: Subject, member: String = "", _ text: String) {
     self.severity = severity
     self.subject = subject
     self.member = member
     self.text = text
-    self.remedy = remedy.compactMap(\.self)
   }
 
   /// `line`, after the name of the member that it is about.
@@ -59,7 +60,7 @@ package struct Finding: Hashable, Sendable {
 
   /// Text and remedy in one line, for the log.
   package var line: String {
-    remedy.isEmpty ? text : text + ": " + remedy.map(\.line).joined(separator: "; ")
+    ([text] + remedy.map(\.sentence)).joined(separator: ". ")
   }
 }
 

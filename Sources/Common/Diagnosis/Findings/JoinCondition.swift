@@ -1,0 +1,65 @@
+import EtcdBase
+
+/// What a process with `--join` is waiting for.
+package enum JoinCondition: Hashable, Sendable {
+  // Conflicts between copies of the data
+  case rival(leader: String)
+  case formerRival(leader: String)
+  case twoLeaders([String])
+  case fork(member: String)
+  case forkedFrom(leader: String)
+  case clone(of: String)
+  case removedByRival(leader: String)
+  case restoredBeside(String)
+
+  // The bootstrap
+  case pledged(coordinator: String)
+  case knownCluster(String, seenBy: String)
+  case backupsExist(target: String)
+  case needsConsent
+  case wrongPeerURL(candidate: String)
+  case sameName([String])
+
+  // The autopilot
+  case lostQuorum(missing: [String])
+  case paused(reason: String)
+  case unconfirmedSize
+  case unsafeChange(Safety.Hazard)
+  case nameInUse(candidateURLs: [String], memberURLs: [String])
+  case candidate
+  case standby(size: Int, canReplaceVoter: Bool)
+  case unreachableLearner(removedIn: TimeSpan)
+  case learner
+  case spareLearner(replaceAfter: TimeSpan)
+  case unreachableVoter(Outlook)
+  case tooManyVoters(Int, size: Int, unfit: String?)
+  case tooFewVoters(Int, size: Int)
+  case dataSetAside(paths: [String])
+
+  package enum Outlook: Hashable, Sendable {
+    case removed(size: Int)
+    case replacedByNamesake
+    case replaced(after: TimeSpan)
+    case stays
+  }
+
+  var classification: (severity: Finding.Severity, subject: Finding.Subject) {
+    switch self {
+    case .rival, .formerRival, .twoLeaders, .fork, .forkedFrom, .clone, .removedByRival, .restoredBeside:
+      (.problem, .history)
+    case .pledged, .knownCluster, .backupsExist, .needsConsent, .wrongPeerURL, .sameName, .lostQuorum:
+      (.problem, .join)
+    case .paused, .unsafeChange, .nameInUse, .tooFewVoters: (.warning, .join)
+    case .standby: (.note, .standby)
+    case .unconfirmedSize, .candidate, .unreachableLearner, .learner, .spareLearner, .unreachableVoter,
+      .tooManyVoters, .dataSetAside:
+      (.note, .join)
+    }
+  }
+}
+
+extension Finding {
+  package init(join condition: JoinCondition, member: String = "", remedies: [Remedy] = []) {
+    self = Renderer(usesJoin: true).finding(Symptom(.join(condition), member: member, remedies: remedies))
+  }
+}

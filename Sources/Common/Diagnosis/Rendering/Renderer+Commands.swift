@@ -1,0 +1,86 @@
+import EtcdBase
+
+extension Renderer {
+  /// Nil if the cluster would refuse the command. The step has only a text where the command does not fit the deployment.
+  func step(running command: RemedyCommand) -> Finding.Step? {
+    typealias Step = Finding.Step
+    guard hasQuorum || !command.needsQuorum else { return nil }
+    switch command {
+    case .start(let member, let deployment): return control("start", member, deployment)
+    case .restart(let member, let deployment): return control("restart", member, deployment)
+    case .synchronizeClock(let member, .systemd):
+      return Step("on the machine of \(member)", run: "timedatectl set-ntp true")
+    case .synchronizeClock(let member, let deployment):
+      return Step(
+        "enable time synchronization (NTP) on the \(deployment == .kubernetes ? "node" : "host") that runs \(member)"
+      )
+    case .replace(let member, let argument, let isServing, let isWitness, let endpoints):
+      // A witness never runs with --join, so it cannot rejoin by itself.
+      if usesJoin, !isWitness { return step(.rejoin(member)) }
+      return Step(
+        "replace \(member)",
+        run: etcdctl(["member", "replace"] + (isServing ? ["--force"] : []) + [argument], at: endpoints))
+    case .removeUnstarted(let id, let endpoints):
+      return Step("or remove it", run: etcdctl("member", "remove", id.hex, at: endpoints))
+    case .removeLearner(let id, let endpoints):
+      return Step(
+        "remove the learner, so that it can be added again",
+        run: etcdctl("member", "remove", id.hex, at: endpoints))
+    case .removeWitness(let id, let endpoints):
+      return Step("or remove the witness", run: etcdctl("member", "remove", id.hex, at: endpoints))
+    case .add(let member, let urls, let endpoints):
+      return Step(
+        "to join the running cluster, start with the settings that this command prints",
+        run: etcdctl("member", "add", member, "--peer-urls=" + urls.joined(separator: ","), at: endpoints))
+    case .promote(let id): return Step("", run: etcdctl("member", "promote", id.hex))
+    case .moveLeader(let member, let id, let url, let isTemporary):
+      return Step(
+        "transfer leadership to \(member)"
+          + (isTemporary ? " (for a minute, unless you lower the leader's --leader-priority)" : ""),
+        run: etcdctl("move-leader", id.hex, at: [url]))
+    case .recoverSpace(let hasRecentDeletions):
+      let caution =
+        hasRecentDeletions ? "first undelete any keys that were deleted by mistake (see below), then " : ""
+      return Step(caution + "remove old revisions", run: etcdctl("space", "recover"))
+    case .defragment(let url): return Step("", run: etcdctl("defrag", at: [url]))
+    case .disarm: return Step("when the data is correct, disarm the alarm", run: etcdctl("alarm", "disarm"))
+    case .undelete(let arguments): return Step("if that was a mistake", run: etcdctl() + " " + arguments)
+    case .undeleteFromBackups(let arguments, let member, let target, let isEncrypted):
+      let needs: [String] =
+        (isEncrypted ? ["--encryption-key-file"] : [])
+        + (target.hasPrefix("s3://") ? ["the member's S3 settings"] : [])
+      return Step(
+        "if that was a mistake, run this where the backups of \(member) can be read"
+          + (needs.isEmpty ? "" : ", adding " + list(needs)),
+        run: etcdctl("undelete", "--from=" + target) + arguments.drop { $0 != " " })
+    case .restoreFromBackups(let member, let flags):
+      return Step(
+        "restore that cluster on \(member) only, and the other members will join it",
+        run: etcdctl(["snapshot", "restore"] + flags))
+    case .initialize: return Step("if this is a new cluster, bootstrap it", run: etcdctl("cluster", "init"))
+    case .forceInitialization: return Step("force the bootstrap", run: etcdctl("cluster", "init", "--force"))
+    }
+  }
+
+  private func control(_ verb: String, _ member: String, _ deployment: Deployment) -> Finding.Step {
+    switch deployment {
+    case .systemd(let unit):
+      Finding.Step("on the machine of \(member)", run: "systemctl \(verb) \(EtcdctlCall.quoted(unit))")
+    case .container: Finding.Step("\(verb) the container of \(member)")
+    case .kubernetes:
+      Finding.Step(
+        "check the status and the events of the pod of \(member). If the pod hangs, delete it but keep its volume"
+      )
+    case .process: Finding.Step("\(verb) the etcd process of \(member) with its usual flags")
+    case .unknown: Finding.Step("\(verb) \(member)")
+    }
+  }
+}
+
+extension Finding.Step {
+  /// Private to this file, so that every command is a `RemedyCommand` and has a test.
+  fileprivate init(_ text: String, run command: String) {
+    self.init(text)
+    self.command = command
+  }
+}
