@@ -1,4 +1,4 @@
-"""Sixteen failures of one night, each on three members with TLS behind a gRPC proxy with a mirror and an HTTP proxy.
+"""Seventeen failures of one night, each on three members with TLS behind a gRPC proxy with a mirror and an HTTP proxy.
 
 The doctor, a log or the console must name the cause (the budget is ten seconds). The remedy is read from that output and followed as printed.
 Then the cluster must be healthy again, also through both proxies.
@@ -62,7 +62,7 @@ def ports_of(pid):
 
 
 class Network(Relay):
-    """The way to a member's peer port. It silently loses everything from and to the member that is cut off."""
+    """The way to a member's peer port. It silently loses everything from and to the member that is cut off, or on the broken link."""
 
     def __init__(self, night, member):
         self.night, self.member, self.sources, self.lost = night, member, {}, {}
@@ -74,7 +74,9 @@ class Network(Relay):
         super().pump(one, other, connection, is_reply)
 
     def swallows(self, piece, connection, is_reply):
-        cut = self.night.cut_off
+        cut, link = self.night.cut_off, self.night.broken_link
+        if self.member in link:
+            return any(self.sources.get(connection) in ports_of(end.process.pid) for end in link)
         if cut and connection not in self.lost:
             self.lost[connection] = cut is self.member or self.sources.get(connection) in ports_of(cut.process.pid)
         return bool(cut) and self.lost[connection]
@@ -153,6 +155,7 @@ class Night:
     def __init__(self, prepare=lambda machine: None, is_whole=True):
         self.folder, self.authority, self.cut_off = scratch("operator"), root("/CN=ca"), None
         os.makedirs(self.folder)
+        self.broken_link = []
         self.ca = self.file("ca.pem")
         write(self.ca, self.authority.pem)
         self.issue(self.file("client.pem"), "/CN=alice")
@@ -498,6 +501,20 @@ def cut_off():
     night.is_mended()
 
 
+def broken_link():
+    night = Night()
+    leader = night.leader()
+    first, second = night.broken_link = [m for m in night.machines if m is not leader]
+
+    def findings():
+        return re.findall(r"(?m)^(?:problem|warning) +(?!.*slowest fsyncs)(.*)", night.doctor())
+    expected = "there is no working connection between %s and %s. The failure tolerance is 0" % (first.name, second.name)
+    is_named = until(lambda: [text.split(":")[0] for text in findings()] == [expected], 90)
+    score.check("one finding names both followers and the failure tolerance", is_named, is_named or findings())
+    night.broken_link = []
+    night.is_mended()
+
+
 def two_lost():
     night = Night()
     survivor, *lost = night.machines
@@ -568,4 +585,4 @@ def power_cut():
 
 
 score.run([full_disk, quota, expired, expired_and_restarted, another_host, clock, another_token, deleted_directory, old_directory, slow_disk, flood,
-           cut_off, two_lost, everything_deleted, wrong_flag, power_cut])
+           cut_off, broken_link, two_lost, everything_deleted, wrong_flag, power_cut])
