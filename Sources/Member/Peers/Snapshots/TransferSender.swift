@@ -142,7 +142,6 @@ final class TransferSender: OutgoingSnapshot {
   private func received(_ reply: PeerFetch.Reply) {
     // The peer URL may lead to another release than the one that last reported its level.
     if reply.status == 404 { network.transport.peers[receiver]?.needsImage = true }
-    network.transport.peers[receiver]?.shortage = nil
     guard reply.status == 204 else {
       let text: String = String(String(utf8: reply.body).split(separator: "\n").first ?? "")
       let reason: String = "unexpected http status \(reply.status): \(text)"
@@ -155,7 +154,11 @@ final class TransferSender: OutgoingSnapshot {
     if failure.take() != nil {
       network.transport.log(.info, "resumed the database snapshot to member \(receiver.hex) at part \(number)")
     }
-    if let sent: Bytes = part.take(), number > 0, StoreStreamWriter.isLast(sent) { return end(nil) }
+    if let sent: Bytes = part.take(), number > 0, StoreStreamWriter.isLast(sent) {
+      // Not earlier: the receiver accepts the first parts of each attempt while it is still checking its space.
+      network.transport.peers[receiver]?.shortage = nil
+      return end(nil)
+    }
     after(yieldTime) { $0.sendNextPart() }
   }
 
