@@ -83,9 +83,7 @@ extension ClusterFacts {
   /// The members promote and replace each other by themselves, with `--join`.
   var usesJoin: Bool {
     let withData = replies.filter { !$0.member.isWitness }
-    // A member that does not serve may have reported only its status.
-    return withData.contains { $0.facts.joinPlan != nil }
-      && withData.allSatisfy { $0.facts.joinPlan != nil || $0.facts.phase != nil && $0.facts.deployment == nil }
+    return !withData.isEmpty && withData.allSatisfy { $0.facts.usesJoin ?? ($0.facts.joinPlan != nil) }
   }
 
   /// Facts of all members that replied.

@@ -269,6 +269,7 @@ extension Bootstrap {
     let own = Set(settings.advertisePeerURLs.map(\.text))
     let clients = found?.members.filter { own.isDisjoint(with: $0.peerURLs) }.flatMap(\.clientURLs) ?? []
     return EtcdPeers.repairAdvice(
-      name: settings.name, isAlone: cluster?.members.count == 1, clientURLs: clients)
+      name: settings.name, isAlone: cluster?.members.count == 1, clientURLs: clients,
+      usesJoin: settings.join.isOn)
   }
 }

@@ -17,6 +17,7 @@ extension Member {
     status.protocolLevel = Int64(ProtocolLevel.current.number)
     status.isStoreDamaged = context.metrics.scrub.isStoreDamaged
     status.isDefragmenting = housekeeping.defragmenter.isBusy
+    status.usesJoin = settings.join.isOn
     status.links = peers.transport.openLinks
     return status
   }

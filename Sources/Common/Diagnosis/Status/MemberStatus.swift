@@ -47,6 +47,8 @@ package struct MemberStatus: Hashable, Sendable {
   package var isWitness: Bool = false
   /// Nil for a witness.
   package var leaderPriority: Int64?
+  /// It runs with `--join`, so the cluster manages its membership.
+  package var usesJoin: Bool?
   package var leader: MemberID = .none
   /// 0 if it is unknown.
   package var term: UInt64 = 0
@@ -104,7 +106,8 @@ extension MemberStatus: JSONRecord {
       JSONField("history", \.history), JSONField("clockSeconds", \.clock), JSONField("isLearner", \.isLearner),
       JSONField("isWitness", \.isWitness), JSONField("leaderPriority", \.leaderPriority),
       JSONField("leader", \.leader),
-      JSONField("term", \.term), JSONField("impairment", \.impairment), JSONField("diskAgeSeconds", \.diskAge),
+      JSONField("usesJoin", \.usesJoin), JSONField("term", \.term), JSONField("impairment", \.impairment),
+      JSONField("diskAgeSeconds", \.diskAge),
       JSONField("isDiskUnverified", \.isDiskUnverified), JSONField("isStoreDamaged", \.isStoreDamaged),
       JSONField("isDefragmenting", \.isDefragmenting), JSONField("committedIndex", \.committedIndex),
       JSONField("appliedIndex", \.appliedIndex), JSONField("lastTerm", \.lastTerm),
