@@ -2,10 +2,12 @@ import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
+import EtcdHTTP
 import EtcdInterfaces
 import EtcdPeers
 import EtcdReplica
 import EtcdStateMachine
+import EtcdTelemetry
 import EtcdTransport
 
 /// Asks the other members for their facts, over the peer port.
@@ -20,8 +22,12 @@ package final class ClusterSurvey: ClusterObserver {
   private let transport: PeerTransport
   private var waiting: [(ClusterFacts) -> Void] = []
   private var found: [MemberID: ClusterFacts.Member] = [:]
-  /// Members that have not replied yet.
+  /// Of members that only another peer reaches.
+  private var relayed: [MemberID: MemberFacts] = [:]
+  /// Requests that have no reply yet.
   private var pending = 0
+  /// Requests that this member is making for others.
+  private var relaying: Int = 0
   /// The members whose certificates have passed a recent handshake, with its time.
   private var handshakes: [MemberID: Instant] = [:]
 
@@ -69,13 +75,47 @@ package final class ClusterSurvey: ClusterObserver {
 
   private func begin() {
     let records = records
-    found = [:]
+    (found, relayed) = ([:], [:])
     handshakes = handshakes.filter { member.loop.now - $0.value < Limits.Peer.probeInterval }
     pending = records.count
     if records.isEmpty { return report() }
+    for record in records { askIndirectly(record.id) }
     for record in records {
       let row = ClusterFacts.Member(record)
       if record.id == member.status.id { addOwn(row) } else { ask(row) }
+    }
+  }
+
+  /// Without this, a member behind a broken link would look down from here and healthy from elsewhere.
+  private func askIndirectly(_ id: MemberID) {
+    guard id != member.status.id, transport.activeSince(id) == nil, transport.url(of: id) != nil,
+      let relay = recentView.members.first(where: {
+        transport.activeSince($0.id) != nil && $0.links?.contains { $0.id == id } == true
+      })
+    else { return }
+    pending += 1
+    fetch("/diagnosis?member=\(id.hex)", relay.id) { [unowned self] result in
+      if case .answered(let facts) = result.read({ MemberFacts(json: $0) }), facts.id == id {
+        relayed[id] = facts
+      }
+      pending -= 1
+      if pending == 0 { report() }
+    }
+  }
+
+  /// `/diagnosis` of the peer port: the facts of this member, or of the peer that the query names.
+  func respondToPeer(_ request: PageRequest) {
+    guard let target = request.query["member"] else { return facts { DiagnosisPages.reply(request, $0.json) } }
+    guard let id = MemberID(json: .string(target)), transport.activeSince(id) != nil,
+      relaying < Limits.Peer.idleConnections
+    else { return PlainText.reply(request.exchange, 503, "this member cannot ask that peer now\n") }
+    relaying += 1
+    fetch("/diagnosis", id) { [unowned self] result in
+      relaying -= 1
+      guard case .answered(let json) = result else {
+        return PlainText.reply(request.exchange, 502, "that peer does not reply\n")
+      }
+      DiagnosisPages.reply(request, json)
     }
   }
 
@@ -162,6 +202,7 @@ package final class ClusterSurvey: ClusterObserver {
 
   private func report() {
     var facts = ClusterFacts()
+    for (id, indirect) in relayed where found[id]?.facts == nil { found[id]?.facts = indirect }
     // Members may have come or gone meanwhile. Only those that are there now are reported.
     facts.members = records.compactMap { found[$0.id] }.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     facts.etcdctl.endpoints =

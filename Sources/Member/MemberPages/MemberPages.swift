@@ -122,7 +122,7 @@ package struct MemberPages {
       pages.downgradeEnabled($0, awaitReadIndex: member.proposer.awaitReadIndex)
     }
     table["/members"] = .get { pages.members($0) }
-    table["/diagnosis"] = .get { request in survey.facts { DiagnosisPages.reply(request, $0.json) } }
+    table["/diagnosis"] = .get(survey.respondToPeer)
     table[MemberStatus.path] = status
     table["/raft/probing"] = .any { pages.probing($0) }
     for (path, route) in more { table[path] = route }
