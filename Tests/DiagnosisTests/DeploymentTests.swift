@@ -48,4 +48,12 @@ import Testing
     #expect(cluster.commands == [])
     #expect(cluster.findings()[0].line.contains("move its data directory aside"))
   }
+
+  @Test func `no remedy touches the learner that is replacing a member`() {
+    var cluster = healthyCluster(members: 4)
+    for index in 0..<4 { cluster.members[index].facts?.usesJoin = true }
+    (cluster.members[3].name, cluster.members[3].isLearner) = ("m3", true)
+    cluster.stop(2, "another member answers there")
+    #expect(cluster.findings().map(\.remedy) == [[]])
+  }
 }

@@ -57,6 +57,10 @@ extension ClusterFacts {
         .startAddedMember(isWitness: member.isWitness),
         .run(.removeUnstarted(member.id, endpoints: reachable)))
     }
+    // Advice for the machine would now apply to the learner that is replacing this member.
+    if usesJoin, members.contains(where: { $0.isLearner && $0.name == member.name && $0.facts != nil }) {
+      return member.symptom(.down(errors: [member.error], isWitness: member.isWitness))
+    }
     let deployment = deployment(of: member)
     // Unless the port is closed, the process may hang.
     return member.symptom(

@@ -11,7 +11,8 @@ extension ClusterFacts {
     guard let witness, dataVoters.count == 1 else { return nil }
     return Symptom(
       .uselessWitness(witness.title, dataMember: dataVoters[0].title),
-      remedies: [.addDataMember, .run(.removeWitness(witness.id, endpoints: reachable))])
+      remedies: members.contains(where: \.isLearner)
+        ? [.awaitLearner] : [.addDataMember, .run(.removeWitness(witness.id, endpoints: reachable))])
   }
 
   func reliance() -> Symptom? {

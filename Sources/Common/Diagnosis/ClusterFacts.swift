@@ -106,7 +106,7 @@ extension ClusterFacts {
   /// Programs written for earlier releases watch for this entry. People read the same fact in the finding about the missing member.
   private func lastFailureEntry(_ symptoms: [Symptom]) -> [Finding] {
     let present = voters.count { $0.facts != nil }
-    guard present < voters.count, present == voters.count / 2 + 1, leader != nil,
+    guard present < voters.count, present == voters.count / 2 + 1, blockedElection() == nil,
       symptoms.contains(where: { renderer.finding($0).severity == .problem })
     else { return [] }
     var entry = Finding(

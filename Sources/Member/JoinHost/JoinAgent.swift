@@ -92,15 +92,13 @@ package final class JoinAgent {
     if let problem = view.rivalry ?? lostQuorum { return [problem] }
     if view.own.leads { return pilot.plan(view) }
     if let leader = view.leader { return leader.plan }
-    let paused = "automatic membership is paused, because "
-    let text =
-      switch view.own.seat(MemberID(replica.node.lead)) {
-      case nil: paused + "there is no leader"
-      case let seat? where view.foreigners[seat.id] != nil:
-        paused + "the leader \(seat.title) does not run with the same --join settings"
-      case let seat?: "waiting for the leader \(seat.title) to report its pending membership changes"
-      }
-    return [Finding(.warning, .join, text)]
+    guard let seat = view.own.seat(MemberID(replica.node.lead)) else {
+      return [Finding(join: .paused(reason: "there is no leader"))]
+    }
+    guard view.foreigners[seat.id] != nil else { return [Finding(join: .unknownPlan(leader: seat.title))] }
+    return [
+      Finding(join: .paused(reason: "the leader \(seat.title) does not run with the same --join settings"))
+    ]
   }
 
   /// Why the cluster has no leader, and what to do, once it has lost its quorum.

@@ -306,12 +306,12 @@ def console():
             text = "return document.body.innerText"
             score.check("the console shows " + pattern, until(lambda: re.search(pattern, browser.execute_script(text)), 60), browser.execute_script(text))
         browser.get(cluster.members[0].url + "/")
-        for pattern in (r"3 of 3 members reachable", r"m0 (leader )?priority 2\n", r"m1 ?(leader)?\n", r"w witness\n", r"no keys"):
+        for pattern in (r"3 of 3 members reachable", r"m0 (leader )?serving priority 2\n", r"m1 (leader )?serving\n", r"w witness serving\n", r"no keys"):
             shows(pattern)
         cluster.members[1].kill()
         until(lambda: facts(cluster.members[0])["reliesOnWitness"], 60)
         browser.refresh()
-        shows("m0: relies on the witness w in place of m1")
+        shows("m0 relies on the witness w in place of m1")
         if os.environ.get("PICTURES"):
             browser.save_screenshot(os.environ["PICTURES"] + "/witness.png")
 

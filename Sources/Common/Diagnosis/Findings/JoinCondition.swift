@@ -23,6 +23,7 @@ package enum JoinCondition: Hashable, Sendable {
   // The autopilot
   case lostQuorum(missing: [String])
   case paused(reason: String)
+  case unknownPlan(leader: String)
   case unconfirmedSize
   case unsafeChange(Safety.Hazard)
   case nameInUse(candidateURLs: [String], memberURLs: [String])
@@ -49,7 +50,7 @@ package enum JoinCondition: Hashable, Sendable {
       (.problem, .history)
     case .pledged, .knownCluster, .backupsExist, .needsConsent, .wrongPeerURL, .sameName, .lostQuorum:
       (.problem, .join)
-    case .paused, .unsafeChange, .nameInUse, .tooFewVoters: (.warning, .join)
+    case .paused, .unknownPlan, .unsafeChange, .nameInUse, .tooFewVoters: (.warning, .join)
     case .standby: (.note, .standby)
     case .unconfirmedSize, .candidate, .unreachableLearner, .learner, .spareLearner, .unreachableVoter,
       .tooManyVoters, .dataSetAside:

@@ -30,6 +30,7 @@ extension Renderer {
     case .lostQuorum(let missing):
       "the cluster has lost its quorum, which is never repaired automatically. The data of \(list(missing)) is missing or unreachable"
     case .paused(let reason): "automatic membership is paused, because \(reason)"
+    case .unknownPlan(let leader): "waiting for the leader \(leader) to report its pending membership changes"
     case .unconfirmedSize: "automatic membership is waiting for a quorum to confirm the cluster size"
     case .unsafeChange(let hazard): "the next membership change waits until it is safe: \(hazard.text)"
     case .nameInUse(let candidate, let member):

@@ -38,7 +38,7 @@ extension Renderer {
     case .tuneElections:
       text =
         "check the network between the members. If it is slow, raise --heartbeat-interval and --election-timeout on all members"
-    case .awaitLearner: text = "wait until it has caught up, then promote it"
+    case .awaitLearner: text = "wait until the learner has caught up, then promote it"
     case .addDataMember:
       text =
         usesJoin
