@@ -1,8 +1,11 @@
 """Two followers that cannot reach each other: every tool and automatic action must see that the cluster depends on its leader."""
 import json
+import os
+import urllib.request
 
-from support import bulk
+from support import bulk, own_releases
 from support.clusters import STEADY
+from support.fronts import proxy
 from support.lib import GO, OURCTL, OURS, Score, need, run, until
 from support.relays import Relay, RelayedCluster
 from support.witnesses import log_of
@@ -60,6 +63,12 @@ def ours(score):
     view = json.loads(leader.get("/status/cluster"))
     score.equal("and the statuses", (view["failureTolerance"], [len(row["facts"]["links"]) for row in view["members"]]), (0, [2, 1, 1]))
     score.check("which name no files", leader.data not in json.dumps(view))
+    relayed = json.load(urllib.request.urlopen("%s/diagnosis?member=%s" % (leader.peer_url, view["members"][2]["id"]), timeout=30))
+    score.equal("the leader relays the facts of a member to those that cannot reach it", relayed["name"], "m2")
+    front = proxy(OURS, [leader.endpoint])
+    for words, advice in ((["can-stop"], "name the member"), (["replace", "m1"], "set --endpoints to a member")):
+        code, _, err = run([OURCTL, "--endpoints", front.endpoint, "member", *words])
+        score.check("%s does not guess at a proxy" % words[0], code and advice in err, err)
     bulk.put_keys(leader, range(100), bytes(50_000))
     leader.call("KV/Compact", revision=leader.call("KV/DeleteRange", key=b"\0", range_end=b"\0").header.revision, physical=True)
     score.check("the leader does not defragment", until(lambda: "the cluster depends on this member" in log_of(leader), 90)
@@ -75,4 +84,12 @@ def go_followers(score):
     cluster.kill()
 
 
-Score("broken_links").run([ours, go_followers])
+def earlier_followers(score):
+    if not os.path.exists(own_releases.EARLIER):
+        return print("SKIPPED: the last release is missing; run versions/upgrades.py build")
+    cluster = FirewalledCluster([OURS, own_releases.EARLIER, own_releases.EARLIER])
+    check_commands(score, cluster)
+    cluster.kill()
+
+
+Score("broken_links").run([ours, go_followers, earlier_followers])

@@ -3,6 +3,7 @@ run as printed. And what members log while others are missing, or certificates e
 
 usage: member_replace.py [case ...]
 """
+from support.faults import Faults
 from support.clusters import *
 from support.pki import make, root
 
@@ -82,6 +83,21 @@ def dead():
     cluster, member = settled([OURS] * 3)
     member.kill()
     replace(cluster, member, "a dead member")
+
+
+def unfit():
+    cluster, faults = Cluster([OURS] * 2), Faults()
+    cluster.add(OURS, learner=True).wait_ready()
+    learner = cluster.members[-1]
+    learner.stop()
+    learner.env = faults.env
+    learner.start()
+    faults.set("hang", 1)
+    assert until(lambda: 'reason="wal_hangs"} 1' in learner.get("/metrics"), 60)
+    run = Replacement(cluster, learner.name)
+    score.check("a learner whose disk hangs is not promoted", run.says("is not promoted yet: its disk"), run.said)
+    faults.end("hang")
+    score.equal("until the disk works", run.ends(), 0)
 
 
 def damaged():
@@ -248,7 +264,8 @@ def expiring():
     score.check("metrics have the end of each", set(ends) == set(wanted) and all(abs(ends[k] - days * day) < day for k, days in wanted.items()), ends)
 
 
-PARTS = {"dead": dead, "damaged": damaged, "secure": secure, "interrupted": interrupted, "refused": refused, "original": original, "forced": forced,
+PARTS = {"dead": dead, "unfit": unfit, "damaged": damaged, "secure": secure, "interrupted": interrupted, "refused": refused, "original": original,
+         "forced": forced,
          "silent": silent, "expiring": expiring}
 
 if __name__ == "__main__":

@@ -30,6 +30,8 @@ def witness(score):
     score.equal("a package upgrade needs no user", can_stop(first, "--wait", "60s")[0], 0)
     first.credentials = ["--user", "other:o"]
     score.equal("any user will do", can_stop(first, "--wait", "60s")[:2], (0, "m0 can be stopped\n"))
+    score.check("root can run the doctor at the witness, which issues no tokens",
+                until(lambda: "could not check" not in (out := ctl(cluster.witness, "doctor", "--user", "root:r")[1]) and "tolerance 1" in out, 60))
     cluster.witness.kill()
     code, _, err = can_stop(first)
     score.check("without the witness a member is needed", code == 1 and "w is unfit" in err, err)

@@ -59,7 +59,8 @@ private func resize(_ invocation: Invocation) throws(Failure) {
   let reply = try request(
     "PUT", "/cluster/size?voters=\(size)", at: member.endpoint, token: member.token, invocation)
   guard case .answered(let json) = reply else { throw Failure(.error, explanation(reply)) }
-  try show(shrinking?.run() ?? json, invocation)
+  // Right after the request, the plan still describes the former size.
+  try show(shrinking?.run() ?? json, invocation, withPlan: shrinking != nil)
 }
 
 /// Only one process gets the consent, so that two groups that cannot reach each other do not both bootstrap.
@@ -98,10 +99,13 @@ private func findMember(_ invocation: Invocation) throws(Failure) -> (
   for endpoint in try invocation.endpoints() {
     var (token, reply) = ("", try request("GET", "/cluster", at: endpoint, invocation))
     if case .refused(status: 401, _) = reply {
-      // A member that is cut off cannot authenticate anybody, but the next one may.
+      // A member that is cut off issues no tokens. If no other one does, it can still check the password.
       do throws(Failure) { token = try invocation.client(for: [endpoint]).token } catch {
-        if endpoint == (try invocation.endpoints().last) { throw error }
-        continue
+        guard endpoint == (try invocation.endpoints().last) else { continue }
+        token = try invocation.unsignedClient(for: [endpoint]).settings.basicAuthorization
+        if case .refused = try request("GET", "/cluster", at: endpoint, token: token, invocation) {
+          throw error
+        }
       }
       reply = try request("GET", "/cluster", at: endpoint, token: token, invocation)
     }
@@ -130,7 +134,7 @@ private func explanation(_ reply: CallOutcome<JSONValue>) -> String {
   }
 }
 
-private func show(_ status: JSONValue, _ invocation: Invocation) throws(Failure) {
+private func show(_ status: JSONValue, _ invocation: Invocation, withPlan: Bool = true) throws(Failure) {
   try invocation.printer().show(json: status.serialized()) {
     Output.line("Size: " + (status["size"]?.int64.map { String($0) } ?? "unknown"))
     for (title, field) in [("Voters", "voters"), ("Learners", "learners"), ("Witness", "witnesses")] {
@@ -138,7 +142,7 @@ private func show(_ status: JSONValue, _ invocation: Invocation) throws(Failure)
         Output.line("\(title): \(names.joined(separator: ", "))")
       }
     }
-    for finding in status["plan"].flatMap({ [Finding](json: $0) }) ?? [] {
+    for finding in status["plan"].flatMap({ [Finding](json: $0) }) ?? [] where withPlan {
       Output.line("- " + finding.sentence)
     }
   }

@@ -61,8 +61,12 @@ final class ShrinkWait {
       return waiting(
         (["the voters are " + ClusterFacts.list(voters)] + plan.map(\.sentence)).joined(separator: "; "))
     }
-    guard let hazard = cluster.view.safety().hazard else { return status }
-    return waiting(hazard.text)
+    let safety = cluster.view.safety()
+    if let hazard = safety.hazard { return waiting(hazard.text) }
+    if let tolerance = safety.failureTolerance, tolerance < (size - 1) / 2 {
+      Output.errorLine("Warning: the failure tolerance is only \(tolerance). `etcdctl doctor` shows why.")
+    }
+    return status
   }
 
   private func status(at endpoints: [String]) throws(Failure) -> JSONValue? {

@@ -62,6 +62,11 @@ private func approval(_ invocation: Invocation, _ visit: ClusterVisit) throws(Fa
   if let (endpoint, reason) = cluster.foreigners.min(by: { $0.key < $1.key }) {
     throw Failure(.badConnection, "cannot tell which cluster is meant: \(endpoint) \(reason)")
   }
+  if invocation.arguments.isEmpty,
+    case .answered? = try visit.fetch("/console/proxy", invocation.endpoints()).first?.value.json
+  {
+    throw Failure(.badConnection, "the endpoint is a proxy, so name the member")
+  }
   let member: ClusterFacts.Member = try target(
     invocation, at: try invocation.endpoints().first.flatMap(visit.member(at:)) ?? responder, in: cluster)
   switch member.isLearner ? .safe : cluster.view.safety(after: [.stop(member.id)]).verdict {

@@ -51,11 +51,33 @@ final class ClusterVisit {
   private func passwordField(for endpoint: String) -> String? {
     guard !signer.settings.password.isEmpty, case .failure(let failure) = statuses[endpoint],
       failure.isPastDeadline,
-      failure.unusable.isEmpty,
-      signer.settings.endpoints.contains(endpoint) || endpoint.hasPrefix("https:")
-        || signer.settings.tls == nil && !signer.settings.endpoints.contains(where: { $0.hasPrefix("https:") })
+      failure.unusable.isEmpty, maySendPassword(to: endpoint)
     else { return nil }
-    return "Basic " + Base64.encode((signer.settings.user + ":" + signer.settings.password).bytes)
+    return signer.settings.basicAuthorization
+  }
+
+  private func maySendPassword(to endpoint: String) -> Bool {
+    signer.settings.endpoints.contains(endpoint) || endpoint.hasPrefix("https:")
+      || signer.settings.tls == nil && !signer.settings.endpoints.contains(where: { $0.hasPrefix("https:") })
+  }
+
+  /// A witness, or a member that is cut off or hangs, issues no tokens. Returns true if another member has issued one.
+  private func signInElsewhere(_ cluster: ClusterFacts) throws(Failure) -> Bool {
+    let others = cluster.members.filter {
+      $0.unchecked[Self.machine] != nil && cluster.standing(of: $0).cause == nil
+    }
+    .flatMap(\.reachableURLs).filter { maySendPassword(to: $0) && !signer.settings.endpoints.contains($0) }
+    guard needsToken, token.isEmpty, !signer.settings.user.isEmpty, signInFailure?.means(.authFailed) != true,
+      !others.isEmpty
+    else { return false }
+    let (client, deadline) = (
+      try invocation.unsignedClient(for: others), invocation.loop.clock + Limits.Etcdctl.doctorTime
+    )
+    let failure: RPCFailure? = invocation.loop.wait {
+      client.signIn(deadline: deadline, requiresLeader: true, $0)
+    }
+    if failure == nil { (signer.token, signInFailure, needsToken) = (client.token, nil, false) }
+    return failure == nil
   }
 
   /// Why the members say less than they could.
@@ -81,6 +103,7 @@ final class ClusterVisit {
     var cluster: ClusterFacts
     repeat {
       cluster = try visitOnce()
+      if try signInElsewhere(cluster) { cluster = try visitOnce() }
     } while cluster.members.contains(where: { $0.facts?.isDiskUnverified == true })
       && invocation.loop.clock < deadline
     for index in cluster.members.indices where cluster.members[index].facts?.isDiskUnverified == true {
@@ -322,6 +345,10 @@ final class ClusterVisit {
         // Behind a proxy another member may answer. `askOthers` fills this one in.
         guard facts.id == members[index].id, !facts.status.isOutsideCluster else { continue }
         members[index].facts = facts
+        if facts.links == nil {
+          let links = try statusFacts(of: members[index], at: place).links
+          members[index].facts?.links = links
+        }
         if facts.leader == .none { members[index].unreachable[place] = nil }
         if facts.impairment?.preventsServing == true { excuseSilence(of: &members[index]) }
         let half = TimeSpan(nanoseconds: (times[place] ?? .zero).nanoseconds / 2)
@@ -561,4 +588,9 @@ extension Result where Failure == RPCFailure {
     }
     return failure.unusable.first?.explanation ?? failure.description
   }
+}
+
+extension ClientSettings {
+  /// The value of an Authorization header. Unlike a token, it works at a member without a leader.
+  var basicAuthorization: String { "Basic " + Base64.encode((user + ":" + password).bytes) }
 }

@@ -38,7 +38,7 @@ private func examine(_ invocation: Invocation) throws(Failure) {
     invocation, comparesData: !invocation.flags.bool("no-hash") && !invocation.flags.bool("watch"))
   if invocation.flags.bool("watch") { return try DoctorWatch(invocation, visit, printer).run() }
   let result: Result<ClusterFacts, Failure> = Result { () throws(Failure) in try visit.facts() }
-  for notice in visit.notices { Output.errorLine(notice) }
+  for notice in visit.notices { Output.errorLine("not checked: " + notice) }
   let facts: ClusterFacts = try result.get()
   let report: DoctorReport = DoctorReport(facts)
   // For scripts, a healthy cluster stays one line.

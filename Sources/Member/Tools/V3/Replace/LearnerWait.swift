@@ -95,13 +95,15 @@ struct LearnerWait {
     return try? invocation.call(EtcdRPC.status, StatusRequest(), on: client, deadline: limit).get()
   }
 
-  /// Another voter can raise the quorum.
+  /// Another voter can raise the quorum, and an unfit one would not restore the failure tolerance.
   private mutating func mayVote() -> Bool {
-    guard let safety = try? visit.factsAgain().view.safety(after: [.promote(MemberID(id))]) else {
-      return false
-    }
-    if case .unknown = safety.verdict, invocation.flags.bool("force") { return true }
-    guard let reason = safety.hazard?.text else { return true }
+    guard let view = try? visit.factsAgain().view else { return false }
+    let safety = view.safety(after: [.promote(MemberID(id))])
+    var hazard = safety.hazard
+    if case .unknown = safety.verdict, invocation.flags.bool("force") { hazard = nil }
+    // A learner that this command cannot reach is left to the leader's judgment.
+    let cause = view[MemberID(id)]?.standing.cause.flatMap { $0 == .unreachable ? nil : $0 }
+    guard let reason = cause?.text ?? hazard?.text else { return true }
     if exchange(&obstacle, with: reason) != reason {
       progress.clear()
       Output.errorLine("\(name) is not promoted yet: \(reason)")

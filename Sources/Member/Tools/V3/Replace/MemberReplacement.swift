@@ -52,6 +52,7 @@ private final class MemberReplacement {
 
   func run() throws(Failure) {
     places = try ClusterPlaces.find(invocation)
+    try ClusterPlaces.refuseProxy(among: places)
     note = ReplacementNote(cluster: places.lazy.compactMap(\.response?.status.header?.clusterID).first ?? 0)
     old = note.read()
     var members = places.map(\.member)

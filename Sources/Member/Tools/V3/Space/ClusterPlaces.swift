@@ -44,6 +44,11 @@ enum ClusterPlaces {
     return places.sorted { $0.member.id < $1.member.id }
   }
 
+  static func refuseProxy(among places: [Place]) throws(Failure) {
+    guard places.contains(where: \.isProxy) else { return }
+    throw Failure(.error, "a gRPC proxy hides the list of members; set --endpoints to a member instead")
+  }
+
   /// Members of Go etcd and of earlier releases do not know the rule, and would add it.
   static func refuseSecondWitness(among places: [Place]) throws(Failure) {
     guard let other: ClusterMember = places.first(where: \.member.isWitness)?.member else { return }

@@ -21,9 +21,7 @@ final class SpaceRecovery {
 
   func run() throws(Failure) {
     let places = try ClusterPlaces.find(invocation).filter { !$0.member.isWitness }
-    if places.contains(where: \.isProxy) {
-      throw Failure(.error, "a gRPC proxy hides the list of members; set --endpoints to a member instead")
-    }
+    try ClusterPlaces.refuseProxy(among: places)
     try compact(at: places.compactMap { $0.response?.status.header?.revision }.max() ?? 0)
     // The leader comes last: while it defragments, it delays the writes of all.
     for place in places.filter({ !$0.isLeader }) + places.filter(\.isLeader) { try defragment(place) }
