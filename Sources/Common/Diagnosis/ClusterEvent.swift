@@ -34,6 +34,8 @@ package struct ClusterEvent: Hashable, Sendable {
     /// A range with all deleted keys. Empty if the end of a lease deleted them, or if the range's keys are very long.
     package var key: Bytes = []
     package var rangeEnd: Bytes = []
+    /// Only in a diagnosis: whether the keys exist again.
+    package var isUndone: Bool?
     package init() {}
 
     /// Nil if the range is not that of a prefix.
@@ -117,7 +119,7 @@ extension ClusterEvent.Deletion: JSONRecord {
   package static var fields: [JSONField<Self>] {
     [
       JSONField("keys", \.keys), JSONField("revision", \.revision), JSONField("key", \.key.base64),
-      JSONField("rangeEnd", \.rangeEnd.base64),
+      JSONField("rangeEnd", \.rangeEnd.base64), JSONField("isUndone", \.isUndone),
     ]
   }
 }

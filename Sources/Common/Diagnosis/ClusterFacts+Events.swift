@@ -15,7 +15,8 @@ extension ClusterFacts {
   /// Nobody knows whether a deletion was meant, so it is only a note.
   func deletions() -> [Symptom] {
     let found: [Symptom] = eventsOfLastHour.reversed().compactMap { event in
-      guard let revision: Int64 = event.deletion?.revision, let arguments: String = event.undeleteArguments
+      guard let revision: Int64 = event.deletion?.revision, let arguments: String = event.undeleteArguments,
+        event.deletion?.isUndone != true
       else { return nil }
       return Symptom(.deletion(event), remedies: [undoing(arguments, revision: revision)])
     }

@@ -43,7 +43,17 @@ final class EventPages {
     }
   }
 
-  var newest: [ClusterEvent] { log.list.events.suffix(Limits.Events.inDiagnosis) }
+  var newest: [ClusterEvent] {
+    log.list.events.suffix(Limits.Events.inDiagnosis).map { event in
+      guard let deletion = event.deletion, !deletion.key.isEmpty,
+        member.stateMachine.store.isRefilled(
+          KeyRange(deletion.key, deletion.rangeEnd), with: deletion.keys, deletedAt: deletion.revision)
+      else { return event }
+      var undone = event
+      undone.deletion?.isUndone = true
+      return undone
+    }
+  }
 
   /// Anybody may ask for a revision's time: `/metrics` tells the newest revision at any moment, too.
   func install(in table: inout PageTable, _ authorizer: Authorizer) {

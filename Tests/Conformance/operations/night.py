@@ -548,8 +548,7 @@ def everything_deleted():
     night.ctl("put", "greeting", "written anew")
     step = night.finding(r"302 keys.* deleted .*by alice at 127\.0\.0\.1")[0]
     night.follow(step)
-    # The note records an event, so it stays.
-    proves(score, "undelete", command_of(step), lambda: night.ctl("get", "/app/", "--prefix")[1] == before)
+    proves(score, "undelete", command_of(step), lambda: night.ctl("get", "/app/", "--prefix")[1] == before and " undelete " not in night.doctor())
     score.check("the newer write stays", "written anew" in night.ctl("get", "greeting")[1])
     night.is_mended()
 

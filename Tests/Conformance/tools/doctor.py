@@ -184,7 +184,6 @@ def services(score):
 
 
 def compacted_deletion(score):
-    """The note about a deletion records an event, so it stays. The command has worked if the keys are back."""
     backups = scratch("backups")
     os.makedirs(backups)
     cluster = Cluster([OURS], flags=CALM + ["--backup-dir", backups])
@@ -197,7 +196,11 @@ def compacted_deletion(score):
     compacted = time.time()
     assert until(lambda: member.metric(restorable) > compacted, 90), member.tail()
     doctor.follow("a compacted deletion", doctor.finds("a compacted deletion", "deletion", "", "150 keys"))
-    remedies.proves(score, "undeleteFromBackups", doctor.last_command, lambda: member.call("KV/Range", key=b"p/", range_end=b"p0").count == 150)
+    doctor.proves("undeleteFromBackups", "deletion")
+    score.equal("the keys are back", member.call("KV/Range", key=b"p/", range_end=b"p0").count, 150)
+    member.call("KV/DeleteRange", key=b"p/", range_end=b"p1")
+    put_many(member, 150, prefix=b"p0/", keys=150)
+    score.equal("other keys in the range do not undo a deletion", len(doctor.findings("deletion")), 2)
 
 
 def coverage(score):

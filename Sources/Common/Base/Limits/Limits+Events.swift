@@ -5,6 +5,8 @@ extension Limits {
     package static var kept: Int { 1_000 }
     /// `/diagnosis/cluster` is asked every few seconds, and shows only the newest.
     package static var inDiagnosis: Int { 20 }
+    /// The keys that a diagnosis looks up to tell whether a deletion was undone. It does so on the event loop.
+    package static var comparedKeys: Int { 1_000 }
     /// A request that deletes more keys is an event. Programs delete a few at a time; accidents take a whole prefix.
     package static var deletedKeys: UInt64 { 100 }
     /// Clients choose the names and keys in a text. A longer text is cut.
