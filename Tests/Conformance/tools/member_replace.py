@@ -100,6 +100,21 @@ def unfit():
     score.equal("until the disk works", run.ends(), 0)
 
 
+def hanging():
+    """With users, a member whose disk hangs answers no call, although its port is open."""
+    cluster, faults = Cluster([OURS] * 3, ["--bcrypt-cost", "4"]), Faults()
+    member, leader, _ = cluster.members
+    member.env = faults.env
+    cluster.restart(member, OURS)
+    cluster.lead(leader)
+    for words in ("user add root:r", "user grant-role root root", "auth enable"):
+        subprocess.run([OURCTL, "--endpoints", member.endpoint, "--command-timeout=30s", *words.split()], check=True, capture_output=True)
+    faults.set("hang", 1)
+    run = Replacement(cluster, member.name, "--force", "--wait=false", ctl=["--user", "root:r", "--dial-timeout=8s"])
+    score.check("a member whose disk hangs is replaced, although it is the first endpoint", run.ends() == 0, run.said)
+    cluster.kill()
+
+
 def damaged():
     """Where it cannot repair itself, the member's own log names the command, with the addresses of the others."""
     cluster, member = settled([OURS] * 3)
@@ -265,7 +280,7 @@ def expiring():
 
 
 PARTS = {"dead": dead, "unfit": unfit, "damaged": damaged, "secure": secure, "interrupted": interrupted, "refused": refused, "original": original,
-         "forced": forced,
+         "forced": forced, "hanging": hanging,
          "silent": silent, "expiring": expiring}
 
 if __name__ == "__main__":

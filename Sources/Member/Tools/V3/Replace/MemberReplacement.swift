@@ -111,6 +111,7 @@ private final class MemberReplacement {
     if let client { return client }
     let staying: [ClusterPlaces.Place] = places.filter {
       $0.member.id != old?.id.rawValue && !$0.member.isLearner && !$0.member.isWitness
+        && $0.response?.status.leader != 0
     }
     let endpoints: [String] = staying.compactMap(\.response?.endpoint)
     let made: Client = try invocation.client(for: endpoints.isEmpty ? invocation.endpoints() : endpoints)

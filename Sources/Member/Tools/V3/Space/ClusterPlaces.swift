@@ -30,7 +30,15 @@ enum ClusterPlaces {
       if known[id] == nil { known[id] = (endpoint, status) }
     }
     var places: [Place] = []
-    for member in try invocation.reply(EtcdRPC.memberList, MemberListRequest()).members {
+    // A request to any other endpoint could wait until its timeout.
+    let serving: [String] = known.values.filter {
+      $0.status.leader != 0 && !$0.status.isLearner && $0.status.dbSize > 0
+    }.map(\.endpoint)
+    let members =
+      serving.isEmpty
+      ? try invocation.reply(EtcdRPC.memberList, MemberListRequest()).members
+      : try LearnerWait.members(invocation, invocation.client(for: serving))
+    for member in members {
       var place = Place(member: member, response: known[member.id])
       if place.response == nil { try findEndpoint(for: &place, invocation) }
       places.append(place)
