@@ -107,7 +107,7 @@ extension ClusterFacts {
   private func lastFailureEntry(_ symptoms: [Symptom]) -> [Finding] {
     let present = voters.count { $0.facts != nil }
     guard present < voters.count, present == voters.count / 2 + 1, blockedElection() == nil,
-      symptoms.contains(where: { renderer.finding($0).severity == .problem })
+      symptoms.contains(where: { $0.condition.classification.severity == .problem })
     else { return [] }
     var entry = Finding(
       .problem, .quorum, "one more failure stops all writes: \(present) of \(voters.count) members reply")

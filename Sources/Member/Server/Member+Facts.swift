@@ -23,6 +23,8 @@ extension Member {
   /// Collects the values of a `/metrics` page.
   var metricsSnapshot: MetricsSnapshot {
     var snapshot = MetricsSnapshot(counters: context.metrics)
+    let status = status
+    (snapshot.status, snapshot.areCommitsStalled) = (status, driver.replica.areCommitsStalled)
     snapshot.isExtensive = settings.metrics == "extensive"
     snapshot.features = settings.featureGates.states(in: settings)
     snapshot.id = driver.id

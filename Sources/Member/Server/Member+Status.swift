@@ -22,12 +22,6 @@ extension Member {
     return status
   }
 
-  var metricsWithStatus: MetricsSnapshot {
-    var snapshot = metricsSnapshot
-    (snapshot.status, snapshot.areCommitsStalled) = (status, driver.replica.areCommitsStalled)
-    return snapshot
-  }
-
   /// Also called with every tick, so that the age of a phase does not depend on when somebody asks.
   func updatePhase() {
     let phases = peers.phases
@@ -50,7 +44,7 @@ extension Member {
     let begin = { [unowned self] in
       guard !ports.clients.isServing else { return }
       var pages = WaitingPages(settings) { [unowned self] in status }
-      pages.memberMetrics = { [unowned self] in MetricFamily.page(of: metricsWithStatus) }
+      pages.memberMetrics = { [unowned self] in MetricFamily.page(of: metricsSnapshot) }
       ports.clients.start(
         standIn: pages.clientStandIn(
           patience: settings.restartPatience - delay, then: join == nil ? .hold : .refuse, loop, log: log))

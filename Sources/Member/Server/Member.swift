@@ -127,7 +127,7 @@ final class Member {
     let pages: MemberPages = MemberPages(
       context, driver.replica, costs, peers.transport, requests.authorizer, hashes, recorder?.events,
       survey,
-      metricsSnapshot: { [unowned self] in metricsWithStatus })
+      metricsSnapshot: { [unowned self] in metricsSnapshot })
     let peerPort: PeerPortHandler = PeerPortHandler(
       peers, changes: members, files: ReceivingFiles(driver.files.snapshots, engine: driver.files.engine),
       pages: pages.peers(

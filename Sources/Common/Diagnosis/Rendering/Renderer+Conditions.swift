@@ -39,7 +39,7 @@ extension Renderer {
     case .readyLearner: return "\(has) caught up as \(form("a learner", "learners")), but \(does) not vote yet"
 
     case .brokenLinks(let pairs):
-      return "there is no working connection " + pairs.map { "between " + list($0) }.joined(separator: ", or ")
+      return "there is no working connection " + Safety.Hazard.text(pairs)
     case .unreachableFromPeer(let error): return "is unreachable from some of its peers: \(error)"
     case .rejectedPeerCertificate(let error):
       return "is cut off as soon as a connection breaks, because its peers cannot open a new one: \(error)"

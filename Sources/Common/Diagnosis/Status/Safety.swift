@@ -66,7 +66,7 @@ extension Safety.Hazard {
       .joined(separator: "; ")
   }
 
-  private static func text(_ links: [[String]]) -> String {
+  static func text(_ links: [[String]]) -> String {
     links.map { "between " + ClusterFacts.list($0) }.joined(separator: ", or ")
   }
 }

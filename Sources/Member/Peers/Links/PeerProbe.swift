@@ -64,7 +64,7 @@ final class PeerProbe {
   func complete(_ report: inout MemberReport) {
     guard let last else { return }
     (report.status, report.age) = (try? last.result.get(), transport.dialer.loop.now - last.at)
-    // A member that only the peer can connect to still replicates.
+    // Replication also works if only the peer can open connections, although the probes then fail.
     report.isUnreachable = failure != nil && !peer.hasStream
   }
 

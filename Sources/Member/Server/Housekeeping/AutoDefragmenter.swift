@@ -74,7 +74,7 @@ final class AutoDefragmenter {
       return wait(because: "member \(other.title) \(other.facts == nil ? "does not reply" : "goes first")")
     }
     var hazard = cluster.view.safety(after: [.stop(member.status.id)]).hazard
-    // A cluster of one or two voters never has a better time than when all are fit.
+    // A cluster of one or two voters always depends on each of them, so it only has to be healthy.
     if case .tooSmall = hazard { hazard = cluster.view.safety().hazard }
     if let hazard { return wait(because: "the cluster depends on this member (\(hazard.text))") }
     askForClaims(

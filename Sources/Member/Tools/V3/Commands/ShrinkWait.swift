@@ -40,7 +40,7 @@ final class ShrinkWait {
     } while invocation.loop.clock < deadline
     throw Failure(
       .error,
-      "the resize has not finished: \(progress)\nDo not stop any member yet. The size is stored, and the same command continues to wait"
+      "the resize has not finished: \(progress)\nDo not stop any member yet. The size is stored, so run the command again to keep waiting"
     )
   }
 
@@ -92,7 +92,7 @@ final class ShrinkWait {
     let later = remaining.filter { name in removed.contains { precedes($0, name) } }
     guard !later.isEmpty else { return }
     Output.errorLine(
-      "Warning: the members with the last names were not the ones removed. Do not scale a StatefulSet down, because the cluster "
+      "Warning: the removed members are not those whose names sort last. Do not scale a StatefulSet down, because the cluster "
         + "still needs \(ClusterFacts.list(later)).")
   }
 }
