@@ -7,6 +7,7 @@ usage: http_proxy.py [golden|start|v2|v3|tls|lending|failures|loops|endings|limi
 """
 import collections, shutil, ssl
 from support.proxies import *
+from support import sizes
 from support.clusters import certificates
 from support.fronts import SMALL_WINDOW
 
@@ -1246,7 +1247,7 @@ def idle_watches(count):
     v2_proxy = Proxy(OURS, "on", [peer_of(go)])
     p.wait_endpoints(1)
     v2_proxy.wait_endpoints(1)
-    before = v2_proxy.rss()
+    before = sizes.anonymous(v2_proxy)
     sockets = []
     for i in range(plain_count):
         s = socket.create_connection(("127.0.0.1", v2_proxy.port), 20)
@@ -1256,7 +1257,7 @@ def idle_watches(count):
         s.settimeout(30)
         read_head(s)
     score.check("%d idle watches of v2" % plain_count, v2_proxy.metric("etcd_proxy_requests_under_way") == plain_count)
-    each = (v2_proxy.rss() - before) * 1024 / plain_count
+    each = (sizes.anonymous(v2_proxy) - before) / 1024 / plain_count
     score.memory("they cost little memory each", each < 64, "%.1f KiB" % each)
     ask(v2_proxy.port, "PUT", "/v2/keys/idle/0", b"value=1", FORM)
     data = b""
@@ -1276,7 +1277,7 @@ def idle_watches(count):
     first = clients[0].stream("Watch/Watch", iter([create]))
     next(first)
     first.cancel()
-    before = p.rss()
+    before = sizes.anonymous(p)
     open_streams = []
     for i in range(streams):
         requests = queue.Queue()
@@ -1285,7 +1286,7 @@ def idle_watches(count):
     for stream, _ in open_streams:
         assert next(stream).created
     score.check("%d idle watch streams of v3" % streams, until(lambda: p.metric("etcd_proxy_requests_under_way") == streams))
-    each = (p.rss() - before) * 1024 / streams
+    each = (sizes.anonymous(p) - before) / 1024 / streams
     score.memory("they cost little memory each", each < 24, "%.1f KiB" % each)
     writer = Client(p.endpoint)
     writer.call("KV/Put", key=b"idle", value=b"1")

@@ -4,6 +4,7 @@ usage: tcp_gateway.py [part ...]
 """
 from support.lib import *
 from support.fronts import *
+from support import sizes
 import threading
 
 need(GO, "Debian's etcd-server")
@@ -180,7 +181,11 @@ def forwarding():
         s.sendall(b"x")
         s.recv(1)
         s.close()
-    before = front.resident()
+    # Resident memory would include the program's code, which a process unmaps after its start and maps again as it runs.
+    before = sizes.anonymous(front)
+
+    def growth():
+        return (sizes.anonymous(front) - before) / sizes.MIB
     slow = socket.create_connection(("127.0.0.1", front.port))
     slow.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
     slow.settimeout(1)
@@ -191,14 +196,14 @@ def forwarding():
     except OSError:
         pass
     score.check("a reader that stands still holds its writer", sent < (64 << 20), sent)
-    score.memory("and costs no memory", front.resident() - before < 4, (before, front.resident()))
+    score.memory("and costs no memory", growth() < 4, growth())
     slow.close()
     idle = [socket.create_connection(("127.0.0.1", front.port)) for _ in range(500)]
     for s in idle:
         s.settimeout(30)
         s.sendall(b"y")
     joined = sum(s.recv(1) == b"y" for s in idle)
-    score.memory("500 idle connections cost less than 4 MiB", front.resident() - before < 4, (before, front.resident()))
+    score.memory("500 idle connections cost less than 4 MiB", growth() < 4, growth())
     score.check("all of them are joined", joined == 500 and ask(front.port) == b"x")
     for s in idle:
         s.close()
