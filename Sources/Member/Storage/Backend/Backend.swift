@@ -121,6 +121,8 @@ package protocol FrozenView: AnyObject, Sendable {
   /// Visits the pairs of the bucket in key order, beginning behind `after` (nil: with the first), until `visit`
   /// returns false. Keys of `.key` are in etcd's format of 17 or 18 bytes.
   func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor)
+  /// As `scan`, for a visitor that uses only the lengths of the values. Pages that hold only a value are not read from the disk.
+  func scanSizes(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor)
   /// The checksums of what was written up to this view. Nil if the view is in memory.
   var checksums: StoreChecksums? { get }
   /// Checks the store's newest commit, as `StoreEngine.verify` does. Reads all of it.
@@ -185,6 +187,10 @@ extension FrozenView {
   package func verify(isPaced: Bool) -> StoreVerdict { .intact }
   package func verify() -> StoreVerdict { verify(isPaced: false) }
   package func note(damage rule: String) {}
+
+  package func scanSizes(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
+    scan(bucket, after: after, visit)
+  }
 
   /// Visits every pair of the bucket in key order until `visit` returns false.
   package func scan(_ bucket: Bucket, _ visit: PairVisitor) { scan(bucket, after: nil, visit) }

@@ -31,6 +31,7 @@ struct LMDBAudit {
   private let meta: LMDBMeta
   /// One bit for each page that is in a tree or free.
   private var claimed: [UInt64]
+  private var readAhead: ReadAhead = ReadAhead()
 
   /// The checksums of a commit whose structure is intact.
   struct Content {
@@ -40,6 +41,11 @@ struct LMDBAudit {
     var stored: StoreChecksums?
     /// Nil in a new file.
     var rows: LMDBTable?
+  }
+
+  private init(_ pages: LMDBPages, _ meta: LMDBMeta) {
+    (self.pages, self.meta) = (pages, meta)
+    claimed = [UInt64](repeating: 0, count: Int(meta.lastPage / 64) + 1)
   }
 
   /// - Parameter head: at least the two meta pages.
@@ -78,8 +84,7 @@ struct LMDBAudit {
   {
     // Free pages at the end may never have been written. The list of free pages needs eight bytes for each.
     guard meta.lastPage >= 1, meta.lastPage < UInt64(pages.bytes.count / 8) else { throw beyondTheEnd }
-    var audit: LMDBAudit = LMDBAudit(
-      pages: pages, meta: meta, claimed: [UInt64](repeating: 0, count: Int(meta.lastPage / 64) + 1))
+    var audit: LMDBAudit = LMDBAudit(pages, meta)
     var content: Content = try audit.checkSmallTables()
     if readsRows, let rows: LMDBTable = content.rows {
       try audit.checkRows(Tree(table: rows), visitRow, &content)
@@ -159,7 +164,11 @@ struct LMDBAudit {
   private mutating func walk(_ tree: Tree, _ visit: Visit) throws(BoltError) {
     var tree: Tree = tree
     let table: LMDBTable = tree.table
-    if table.root != .max { try descend(table.root, level: 1, &tree, visit) }
+    if table.root != .max {
+      // The read-ahead cannot search among numbered keys.
+      readAhead.begin(tree.isNumbered ? nil : RowTree(table, in: pages), after: nil)
+      try descend(table.root, level: 1, &tree, visit)
+    }
     guard tree.pages == (table.branchPages, table.leafPages, table.overflowPages),
       tree.entries == table.entries,
       table.flags & LMDBTable.orderFlags == (tree.isNumbered ? LMDBTable.numberedFlag : 0),
@@ -181,7 +190,9 @@ struct LMDBAudit {
       let element: LMDBNode.Element = try node.element(place)
       usedBytes += node.size(of: element)
       if node.isLeaf {
-        try visit(element.key, try value(of: element, in: node, &tree))
+        let value: Slice = try value(of: element, in: node, &tree)
+        try visit(element.key, value)
+        readAhead.didVisit(element.key, value)
         continue
       }
       if place > 0 {

@@ -248,7 +248,7 @@ final class LMDBBackend: DurableStore {
 
   func frozenView() -> any FrozenView {
     do throws(BackendError) { return try LMDBView(reader.environment) } catch {
-      if case .damaged(_, let rule) = error { damaged(rule) }
+      if case .damaged(_, let rule) = error { reader.environment.stop(damage: rule) }
       broken("no frozen view of the store: \(error)")
     }
   }
@@ -322,7 +322,7 @@ final class LMDBBackend: DurableStore {
       defragmentResult = .failure(error)
     case .outOfSpace(let error): shortage = error
     case .reopened(let environment, let tree): replaceEnvironment(with: environment, tree)
-    case .failed(.damaged(_, let rule)): damaged(rule)
+    case .failed(.damaged(_, let rule)): reader.environment.stop(damage: rule)
     // After a failed commit the state of the file is unknown until it is opened again, so the process stops.
     case .failed(let error):
       // A damaged list of free pages, for example, makes LMDB write far outside the file.

@@ -47,6 +47,7 @@ final class LMDBEnvironment: @unchecked Sendable {
   convenience init(
     path: String, storePath: String? = nil, unsafeNoSync: Bool, mapBytes: Int = Limits.Store.mapBytes
   ) throws(BackendError) {
+    try LMDBLibrary.requireKnownVersion(toOpen: path)
     // Lock first: merely opening a second environment in one process would destroy the first one's table of readers.
     try self.init(
       path, storePath: storePath ?? LMDBFile.storePath(of: path), lock: try lockFile(at: path, creating: true),
@@ -66,6 +67,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       throw error
     }
     do throws(BackendError) {
+      try LMDBLibrary.requireKnownLayout(of: lock, path)
       (tables, longTable, formatTable) = try Self.openTables(handle, path, flags: flags & MDB_RDONLY)
     } catch {
       mdb_env_close(handle)
@@ -76,9 +78,11 @@ final class LMDBEnvironment: @unchecked Sendable {
     self.path = path
     self.storePath = storePath
     randomAccess = RandomAccess(lock)
+    mdb_env_set_userctx(handle, Unmanaged.passUnretained(self).toOpaque())
   }
 
   deinit {
+    mdb_env_set_userctx(handle, nil)
     randomAccess.close()
     if !isLockShared.isRaised,
       let replaced = ReplacedFile(handle, descriptor: lock, mapAddress: mapAddress.load(ordering: .relaxed))
@@ -138,6 +142,12 @@ final class LMDBEnvironment: @unchecked Sendable {
     }
   }
 
+  /// For damage with which the process cannot continue.
+  func stop(damage rule: String) -> Never {
+    unlink(indexPath)
+    damaged(rule)
+  }
+
   func takeDamage() -> String? { damage.withLock { $0.take() } }
 
   // MARK: After a failed write of the meta page
@@ -182,7 +192,7 @@ final class LMDBEnvironment: @unchecked Sendable {
   /// Grows with each commit that the file shows.
   var lastTransaction: Int { info.me_last_txnid }
 
-  private var info: MDB_envinfo {
+  var info: MDB_envinfo {
     var info: MDB_envinfo = MDB_envinfo()
     mdb_env_info(handle, &info)
     return info
@@ -272,7 +282,11 @@ final class LMDBEnvironment: @unchecked Sendable {
       guard let handle = made else { throw .failed(call: "create", path: path, code: ENOMEM) }
       mdb_env_set_maxdbs(handle, UInt32(Bucket.allCases.count + 2))
       mdb_env_set_maxreaders(handle, Limits.Store.readers)
-      mdb_env_set_assert(handle) { _, text in damaged(text.map { String(cString: $0) } ?? "a page is wrong") }
+      mdb_env_set_assert(handle) { handle, text in
+        let rule: String = text.map { String(cString: $0) } ?? "a page is wrong"
+        guard let owner: UnsafeMutableRawPointer = mdb_env_get_userctx(handle) else { damaged(rule) }
+        Unmanaged<LMDBEnvironment>.fromOpaque(owner).takeUnretainedValue().stop(damage: rule)
+      }
       mdb_env_set_mapsize(handle, mapBytes)
       let code = clmdb_open(handle, path, UInt32(MDB_NOSUBDIR | MDB_NOTLS | flags))
       if code == 0 { return handle }
@@ -377,24 +391,7 @@ final class LMDBEnvironment: @unchecked Sendable {
   }
 
   /// The table of rows in the newest commit. Call it while nothing is being committed.
-  func rowTree() throws(BackendError) -> RowTree {
-    let reader: LMDBReader = try LMDBReader(self)
-    var statistics: MDB_stat = MDB_stat()
-    var record: MDB_val = MDB_val()
-    let tableOfTables: MDB_dbi = 1
-    try check(mdb_stat(reader.handle, tableOfTables, &statistics), "stat", path)
-    try check(
-      Bucket.key.name.bytes.withValue { mdb_get(reader.handle, tableOfTables, &$0, &record) }, "read", path)
-    let (pageBytes, pageCount): (Int, Int) = (Int(statistics.ms_psize), info.me_last_pgno &+ 1)
-    guard let table: LMDBTable = LMDBTable(record.bytes), pageCount > 0,
-      pageCount <= info.me_mapsize / pageBytes,
-      let map: UnsafeRawPointer = try? reader.pages(of: pageBytes, fileBytes: pageCount * pageBytes).bytes
-        .baseAddress
-    else { throw .damaged(path: path, rule: "its table of rows cannot be found") }
-    return RowTree(
-      mapAddress: Int(bitPattern: map), pageBytes: pageBytes, pageCount: UInt64(pageCount), root: table.root,
-      depth: Int(table.depth))
-  }
+  func rowTree() throws(BackendError) -> RowTree { try LMDBReader(self).tree(of: .key) }
 }
 
 /// Size of the durable store.

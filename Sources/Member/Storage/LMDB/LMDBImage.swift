@@ -11,6 +11,7 @@ final class LMDBImage: StoreImage {
   private let file: BoltFile
   private let pages: LMDBPages
   private let tables: [Bytes: LMDBTable]
+  private var readAhead: ReadAhead = ReadAhead()
 
   init(_ file: BoltFile) throws(BoltError) {
     self.file = file
@@ -82,6 +83,8 @@ final class LMDBImage: StoreImage {
   private func scanTable(_ name: Bytes, after: Bytes?, _ visit: PairVisitor) throws(BoltError) {
     guard let table = tables[name] else { return }
     var walk = LMDBWalk(pages, table)
+    walk.readAhead = exchange(&readAhead, with: ReadAhead())
+    defer { readAhead = walk.readAhead }
     try walk.run(after: after) { (_, key, value) throws(BoltError) in visit(key, value) }
   }
 

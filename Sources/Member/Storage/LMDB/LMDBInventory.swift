@@ -29,6 +29,8 @@ struct LMDBInventory {
     }
     unlink(indexPath)
     let writer: RowIndexWriter? = pages.bytes.count >= indexedBytes ? RowIndexWriter(creating: indexPath) : nil
+    // Every start reads all of such a small store, which nearly always fits into memory.
+    if writer == nil { pages.preload() }
     var isIntact: Bool = false
     defer { if !isIntact { writer?.discard() } }
     let rows: RowTable = RowTable()

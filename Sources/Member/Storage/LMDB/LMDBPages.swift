@@ -91,7 +91,18 @@ struct LMDBMeta {
   /// The file was written by an LMDB whose format this one cannot read.
   static func isLater(_ bytes: UnsafeRawBufferPointer) -> Bool {
     let start = LMDBPages.headerBytes
-    return bytes.count >= start + 8 && bytes.u32(start) == magic && bytes.u32(start + 4) > version
+    guard bytes.count >= start + 8, bytes.u32(start) == magic else { return false }
+    return bytes.u32(start + 4) > version || hasLargerPages(bytes)
+  }
+
+  /// A damaged page size does not lead to a second meta page that confirms it.
+  private static func hasLargerPages(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    let start: Int = LMDBPages.headerBytes
+    guard bytes.count >= start + Self.bytes, case let size = Int(bytes.u32(start + 24)),
+      size > largestPageBytes,
+      bytes.count >= size + start + Self.bytes
+    else { return false }
+    return bytes.u32(size + start) == magic && bytes.u32(size + start + 24) == size
   }
 
   static func newestFirst(in bytes: UnsafeRawBufferPointer) -> [LMDBMeta] {
@@ -172,9 +183,7 @@ struct LMDBNode {
       guard count <= page.count - element.valueOffset else { throw outside }
       return (UnsafeRawBufferPointer(rebasing: page[element.valueOffset..<element.valueOffset + count]), 0..<0)
     }
-    guard element.valueOffset + 8 <= page.count else { throw outside }
-    let first = page.u64(element.valueOffset)
-    guard first >= 2, first < UInt64(pages.count) else { throw BoltError(page: first, "outside the file") }
+    let first: UInt64 = try firstPage(of: element, pages)
     let start = Int(first) * pages.pageBytes
     let span = Int(pages.bytes.u32(start + 12))
     guard pages.bytes.u64(start) == first, pages.bytes.u16(start + 10) == LMDBPages.overflow,
@@ -182,6 +191,14 @@ struct LMDBNode {
     else { throw BoltError(page: first, "not the pages of a large value") }
     let value = start + LMDBPages.headerBytes
     return (UnsafeRawBufferPointer(rebasing: pages.bytes[value..<value + count]), first..<first + UInt64(span))
+  }
+
+  /// Where a large value begins. That page is not touched.
+  func firstPage(of element: Element, _ pages: LMDBPages) throws(BoltError) -> UInt64 {
+    guard element.valueOffset + 8 <= page.count else { throw outside }
+    let first = page.u64(element.valueOffset)
+    guard first >= 2, first < UInt64(pages.count) else { throw BoltError(page: first, "outside the file") }
+    return first
   }
 
   var outside: BoltError { BoltError(page: number, "an element outside the page") }
@@ -198,6 +215,8 @@ struct LMDBWalk {
   private var leaves: UInt64 = 0
   private var overflows: UInt64 = 0
   private var entries: UInt64 = 0
+  /// A scan in slices passes it from one walk to the next.
+  var readAhead: ReadAhead = ReadAhead()
 
   init(_ pages: LMDBPages, _ table: LMDBTable) {
     self.pages = pages
@@ -213,6 +232,7 @@ struct LMDBWalk {
   /// Visits the pairs behind `after` in order until `visit` returns false.
   mutating func run(after: Bytes?, _ visit: Visit) throws(BoltError) {
     if table.root == .max { return }
+    readAhead.begin(RowTree(table, in: pages), after: after)
     _ = try descend(table.root, level: 1, after: after, visit)
   }
 
@@ -231,6 +251,7 @@ struct LMDBWalk {
         entries += 1
         let (value, own): (UnsafeRawBufferPointer, Range<UInt64>) = try node.value(of: element, pages)
         overflows += UInt64(own.count)
+        readAhead.didVisit(element.key, value)
         if try !visit(element.flags, element.key, value) { return false }
       } else {
         if place + 1 < node.count, isBehind(try node.element(place + 1).key, after) { continue }

@@ -116,6 +116,27 @@ final class LMDBReader {
     return pairs
   }
 
+  /// The table of a bucket in this reader's commit.
+  func tree(of bucket: Bucket) throws(BackendError) -> RowTree {
+    var statistics: MDB_stat = MDB_stat()
+    try check(mdb_stat(handle, Self.tableOfTables, &statistics), "stat", environment.path)
+    let info: MDB_envinfo = environment.info
+    let (pageBytes, pageCount): (Int, Int) = (Int(statistics.ms_psize), info.me_last_pgno &+ 1)
+    guard let table: LMDBTable = table(named: bucket.name), pageCount > 0,
+      pageCount <= info.me_mapsize / pageBytes,
+      let pages: LMDBPages = try? pages(of: pageBytes, fileBytes: pageCount * pageBytes)
+    else { throw .damaged(path: environment.path, rule: "its table \(bucket.name) cannot be found") }
+    return RowTree(table, in: pages)
+  }
+
+  private static var tableOfTables: MDB_dbi { 1 }
+
+  private func table(named name: String) -> LMDBTable? {
+    var record: MDB_val = MDB_val()
+    let code: Int32 = name.bytes.withValue { mdb_get(handle, Self.tableOfTables, &$0, &record) }
+    return code == 0 ? LMDBTable(record.bytes) : nil
+  }
+
   /// The pages of the file, as LMDB has mapped them. A second map would count twice as resident memory.
   func pages(of pageBytes: Int, fileBytes: Int) throws(BoltError) -> LMDBPages {
     // After a failed write the transaction may belong to a standby environment. Any map of the file will do while `environment` is open.
@@ -132,7 +153,12 @@ final class LMDBReader {
     guard "version".bytes.withValue({ mdb_get(handle, environment.formatTable, &$0, &value) }) == 0,
       let version: UnsafeRawPointer = value.bytes.baseAddress
     else { throw BoltError(page: 0, "the store has no version") }
-    let page: UnsafeRawPointer = version - Int(bitPattern: version) % pageBytes
+    // The map is aligned only to the system's pages, and a store from another machine may have larger ones. The table has a single leaf.
+    let step: Int = min(pageBytes, Int(getpagesize()))
+    var page: UnsafeRawPointer = version - Int(bitPattern: version) % step
+    for _ in 1..<pageBytes / step where page.load(as: UInt64.self) != table(named: LMDBSeal.table)?.root {
+      page -= step
+    }
     let number: Int = page.load(as: Int.self)
     guard number >= 2, number < fileBytes / pageBytes else {
       throw BoltError(page: 0, "a page has the number \(number)")
@@ -174,7 +200,7 @@ final class LMDBReader {
   }
 
   private func expect(_ code: Int32) {
-    if code != 0 { damaged("the store cannot be read: \(lmdbText(of: code))") }
+    if code != 0 { environment.stop(damage: "the store cannot be read: \(lmdbText(of: code))") }
   }
 }
 
@@ -192,9 +218,35 @@ final class LMDBView: FrozenView, @unchecked Sendable {
   // `@unchecked` is right here: `FrozenView` is read by one thread at a time, and a transaction of an environment
   // opened with MDB_NOTLS is not bound to a thread.
   private let reader: LMDBReader
-  init(_ environment: LMDBEnvironment) throws(BackendError) { reader = try LMDBReader(environment) }
+  /// The table of the last scan.
+  private var scanned: (bucket: Bucket, tree: RowTree?)?
+  private(set) var readAhead: ReadAhead
 
-  func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) { reader.scan(bucket, after: after, visit) }
+  /// - Parameter readAhead: that of an earlier view of the same environment, whose scan this one continues.
+  init(_ environment: LMDBEnvironment, readAhead: ReadAhead = ReadAhead()) throws(BackendError) {
+    reader = try LMDBReader(environment)
+    self.readAhead = readAhead
+  }
+
+  func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
+    scan(bucket, after: after, readsValues: true, visit)
+  }
+
+  /// LMDB finds the address and the length of a large value in its leaf.
+  func scanSizes(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
+    scan(bucket, after: after, readsValues: false, visit)
+  }
+
+  private func scan(_ bucket: Bucket, after: Bytes?, readsValues: Bool, _ visit: PairVisitor) {
+    if scanned?.bucket != bucket { scanned = (bucket, try? reader.tree(of: bucket)) }
+    var ahead: ReadAhead = readAhead
+    ahead.begin(scanned?.tree, after: after, readsValues: readsValues)
+    reader.scan(bucket, after: after) { key, value in
+      defer { ahead.didVisit(key, value) }
+      return visit(key, value)
+    }
+    readAhead = ahead
+  }
 
   var storedChecksums: StoreChecksums? { reader.checksums }
 

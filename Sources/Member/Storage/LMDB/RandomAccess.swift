@@ -5,8 +5,8 @@ import Synchronization
 
 /// Reads pages of a store's file into the page cache, and nothing beside them. Any thread may use it.
 ///
-/// A fault in LMDB's own map would read the kernel's whole read-ahead window, often a hundred times the page. That map must keep its
-/// read-ahead for the threads that scan the store.
+/// A fault in LMDB's own map would read the kernel's whole read-ahead window, often a hundred times the page. `ReadAhead.swift` explains
+/// why that map keeps its read-ahead.
 final class RandomAccess: Sendable {
   private let descriptor: Int32
   private let systemPageBytes: Int = Int(getpagesize())

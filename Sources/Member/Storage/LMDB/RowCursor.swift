@@ -1,11 +1,11 @@
 import CEtcdLMDB
 import EtcdBase
 
-/// The table of rows in one commit of a mapped store.
+/// A table in one commit of a mapped store, usually that of the rows.
 ///
-/// Its pages stay unchanged without a read transaction: LMDB never overwrites the pages of the last commit while it writes the next one,
+/// The pages of the loop's tree stay unchanged without a read transaction: LMDB never overwrites the pages of the last commit while it writes the next one,
 /// and the loop starts another commit only after it has switched to the tree of the previous one.
-struct RowTree: Sendable {
+struct RowTree: Sendable, Equatable {
   let mapAddress: Int
   let pageBytes: Int
   let pageCount: UInt64
@@ -14,12 +14,24 @@ struct RowTree: Sendable {
   let depth: Int
 
   var map: UnsafeRawPointer { UnsafeRawPointer(bitPattern: mapAddress).unsafelyUnwrapped }
+  var pages: LMDBPages {
+    LMDBPages(
+      bytes: UnsafeRawBufferPointer(start: map, count: Int(pageCount) * pageBytes), pageBytes: pageBytes)
+  }
+}
+
+extension RowTree {
+  init(_ table: LMDBTable, in pages: LMDBPages) {
+    self.init(
+      mapAddress: Int(bitPattern: pages.bytes.baseAddress), pageBytes: pages.pageBytes,
+      pageCount: UInt64(pages.count), root: table.root, depth: Int(table.depth))
+  }
 }
 
 /// Finds rows by walking LMDB's pages directly. LMDB's own cursors cannot be told to stop at a page that is not in memory.
 ///
 /// Every offset is checked before it is followed, and the caller verifies the checksum of the result, so a damaged page yields no row or a
-/// rejected one.
+/// rejected one. `LMDBLibrary` refuses a library with another page layout.
 struct RowCursor {
   typealias Row = (record: UnsafeRawBufferPointer, isTombstone: Bool)
 

@@ -15,6 +15,7 @@ final class StoreCopy: @unchecked Sendable {
   private let loader: StoreLoader
   private let deletions: Mailbox<[Batch.DeletedRow]> = Mailbox()
   private var lastKey: Bytes?
+  private var readAhead: ReadAhead = ReadAhead()
 
   init(of source: LMDBEnvironment, unsafeNoSync: Bool) throws(BackendError) {
     self.source = source
@@ -44,7 +45,7 @@ final class StoreCopy: @unchecked Sendable {
   /// Makes the copy equal to the source, and durable. Nothing may be committed to the source meanwhile.
   func finish() throws(BackendError) {
     while try copySlice() {}
-    let view: LMDBView = try LMDBView(source)
+    let view: LMDBView = try LMDBView(source, readAhead: readAhead)
     try loader.load(view, Bucket.allCases.filter { $0 != .key }, unless: AtomicFlag())
     try loader.finish()
   }
@@ -52,7 +53,8 @@ final class StoreCopy: @unchecked Sendable {
   /// True if there may be more rows. Deletions come first: their rows are gone from any view that is opened afterwards.
   private func copySlice() throws(BackendError) -> Bool {
     for rows in deletions.takeAll() { try loader.delete(rows) }
-    let view: LMDBView = try LMDBView(source)
+    let view: LMDBView = try LMDBView(source, readAhead: readAhead)
+    defer { readAhead = view.readAhead }
     let slice: StoreLoader.Slice = try loader.loadSlice(.key) { view.scan(.key, after: lastKey, $0) }
     lastKey = slice.lastKey ?? lastKey
     return slice.isFull

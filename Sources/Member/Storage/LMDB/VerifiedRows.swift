@@ -101,6 +101,20 @@ final class VerifiedRows {
 
   /// Visits the rows from `from` through `last`, none of which may be in a batch. With a wait, it stops at a row that is not in memory.
   func scan(from: Revision, through last: Revision, _ wait: DiskWait?, _ visit: RowVisitor) -> ScanEnd {
+    guard wait == nil else { return visitRows(from: from, through: last, wait, visit) }
+    var readAhead: ReadAhead = ReadAhead()
+    readAhead.begin(cursor.tree, after: nil)
+    return visitRows(from: from, through: last, nil) { revision, isTombstone, record in
+      RevisionKey.withEncoded(revision, isTombstone: isTombstone) {
+        readAhead.didVisit($0, record)
+      }
+      return visit(revision, isTombstone, record)
+    }
+  }
+
+  private func visitRows(from: Revision, through last: Revision, _ wait: DiskWait?, _ visit: RowVisitor)
+    -> ScanEnd
+  {
     var next: RowTable.Position? = table.first(from: from)
     while let position: RowTable.Position = next, case let revision = table.revision(at: position),
       revision <= last
