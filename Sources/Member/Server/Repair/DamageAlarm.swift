@@ -4,6 +4,7 @@ import EtcdDiagnosis
 import EtcdInterfaces
 import EtcdMonitoring
 import EtcdStateMachine
+import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 import Glibc
@@ -33,7 +34,10 @@ final class DamageAlarm {
     advice = renderer.advice(
       .inspectDisk(directory: storePath), .restoreBackup,
       .when(.othersHaveQuorum, .replaceLater(member.settings.name, nil)))
+    // A member that restarts itself after a crash verifies the whole store anyway.
+    if onDamage == nil { RowIndexGuard.install(storePath: storePath) }
     onFatalDamage = { [subject, advice, log] rule in
+      defaultStoreEngine.requireFullScan(path: storePath)
       log(
         .critical,
         "\(subject) is damaged: \(rule). The member cannot go on, and keeps its files. \(advice)")
