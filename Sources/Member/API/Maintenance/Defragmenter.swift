@@ -31,24 +31,22 @@ package final class Defragmenter {
   package var isRunning: Bool { metrics.defragmentsUnderWay > 0 }
 
   /// A compaction comes first, also on disk, or the copy would have space for what it removes: clients defragment all members right after
-  /// a compaction.
+  /// a compaction. The defragmentation takes place even if its caller gives up meanwhile.
   ///
   /// - Parameter done: gets nil after success. It may be called at once, and is not called once `isCancelled` returns true.
   package func run(
     isCancelled: @escaping () -> Bool = { false }, _ done: @escaping (_ problem: String?) -> Void
   ) {
     if let problem: String = storage.lackOfSpaceForCopy { return done(problem) }
-    callers.removeAll { $0.isCancelled() }
-    callers.append(Caller(isCancelled: isCancelled, done: done))
-    requests.whenCompacted { [unowned self] in storage.whenDurable { [unowned self] in begin() } }
+    let caller: Caller = Caller(isCancelled: isCancelled, done: done)
+    requests.whenCompacted { [unowned self] in storage.whenDurable { [unowned self] in begin(for: caller) } }
   }
 
-  private func begin() {
+  private func begin(for caller: Caller) {
     callers.removeAll { $0.isCancelled() }
+    callers.append(caller)
     let began: Instant = loop.now
-    guard !callers.isEmpty, storage.beginDefragment({ [unowned self] in finish($0, began: began) }) else {
-      return
-    }
+    guard storage.beginDefragment({ [unowned self] in finish($0, began: began) }) else { return }
     metrics.defragmentsUnderWay = 1
     log(.notice, "starting to defragment the storage backend...", zap: ZapLine(.info, "starting defragment"))
   }

@@ -25,8 +25,8 @@ final class Compactions {
   private var automatic: AutoCompactor?
   /// Physical compactions get their reply when the rows below their revision are removed.
   private var waiting: [(revision: Int64, call: ServerCall, reply: CompactionResponse)] = []
-  /// Called once no compaction has rows to remove.
-  private var idleCallbacks: [() -> Void] = []
+  /// Each is called when the rows below its revision are removed.
+  private var callbacks: [(revision: Int64, body: () -> Void)] = []
   /// Pause between two slices. Its end begins a turn, which does the next slice.
   private let pause: Timer
   /// When a compaction began to wait for readers; nil if none waits.
@@ -53,6 +53,8 @@ final class Compactions {
 
   /// Proposes an automatic compaction when one is due. Call it with every tick.
   func tick(now: Instant) {
+    // A leader's snapshot may have replaced the store in the middle of a compaction.
+    if !store.isCompacting { finished(through: store.compactRevision) }
     guard status.isLeader, let revision = automatic?.due(now: now, revision: store.currentRevision) else {
       return
     }
@@ -85,8 +87,7 @@ final class Compactions {
     case .working: waitsSince = nil
     case .finished(let revision):
       logEnd(revision)
-      reply(through: revision)
-      if !store.isCompacting { becameIdle() }
+      finished(through: revision)
     }
     next(hasWaitingCallers: hasWaitingCallers)
   }
@@ -95,7 +96,8 @@ final class Compactions {
     if hasWaitingCallers { pause.once(after: sliceInterval) } else { loop.post {} }
   }
 
-  /// A compaction waits a limited time for large ranges that read its rows. Then it continues, and those ranges fail.
+  /// A compaction waits a limited time for large ranges that read its rows, and for watchers that the disk has delayed. Then it
+  /// continues, and they fail.
   private func waitForReaders() {
     let since = waitsSince ?? loop.now
     waitsSince = since
@@ -135,17 +137,19 @@ final class Compactions {
     }
   }
 
-  /// Calls `body` once no compaction has rows to remove. That is at once if none is under way.
+  /// Calls `body` once the compactions so far have removed their rows, which may be at once. Later ones do not delay it: on a large store,
+  /// the next compaction may always arrive before the previous one has finished.
   func whenIdle(_ body: @escaping () -> Void) {
-    if store.isCompacting { idleCallbacks.append(body) } else { body() }
+    if store.isCompacting { callbacks.append((store.compactRevision, body)) } else { body() }
   }
 
-  private func becameIdle() {
-    for callback in exchange(&idleCallbacks, with: []) { callback() }
+  private func finished(through revision: Int64) {
+    reply(through: revision)
+    while let first = callbacks.first, first.revision <= revision { callbacks.removeFirst().body() }
   }
 
   func stop() {
-    idleCallbacks = []
+    callbacks = []
     for waiter in waiting { waiter.call.fail(.stopped) }
     waiting = []
   }
