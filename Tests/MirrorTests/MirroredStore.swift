@@ -24,6 +24,8 @@ final class MirroredStore {
   private(set) var historyChanges: [String] = []
   /// What new stores do with commits.
   var commits = MemoryStore.Commits.immediately
+  /// Holds the next copy, instead of a new store.
+  var nextBackend: (any Backend)?
   private(set) var usedBytesWhenStopped: Int64?
   private var streams: [UInt64: StreamID] = [:]
 
@@ -114,7 +116,7 @@ final class MirroredStore {
 
   private func carryOut(_ effect: MirrorEffect) {
     switch effect {
-    case .openBackend: mirror.backendReady(MemoryStore(commits: commits), now: now)
+    case .openBackend: mirror.backendReady(nextBackend.take() ?? MemoryStore(commits: commits), now: now)
     case .discard: break
     case .endWatchers(let reason): contradictions.append(reason)
     case .historyChanged(let reason): historyChanges.append(reason)

@@ -131,44 +131,82 @@ import Testing
     #expect(store.keyCount(of: LeaseID(7)) == 0 && backend.blockingReads == 0 && backend.rounds > 0)
   }
 
-  @Test(arguments: [0, 2] as [Int64])
-  func `a watcher gets every previous record in order, from now or from the past`(start: Int64) throws {
-    let hub = WatchHub(revision: store.currentRevision, compactedRevision: -1, seed: 1)
-    let stream = hub.openStream(now: Instant(nanoseconds: 0))
+  /// Watches all keys with their previous records.
+  @discardableResult
+  private func watch(from start: Int64, id: Int64 = 0) throws -> WatchHub {
+    let hub = store.hub ?? WatchHub(revision: store.currentRevision, compactedRevision: -1, seed: 1)
+    (store.hub, hub.slice.rows) = (hub, 100)
     _ = try hub.create(
-      on: stream, key: "k".bytes, rangeEnd: "l".bytes, startRevision: start, options: .previousPair)
-    let first = start == 0 ? store.currentRevision + 1 : start
-    var events: [KVEvent] = []
-    func deliver() throws {
-      let output = exchange(&hub.output, with: WatchOutput())
-      for delivery in output.deliveries {
-        let encoding = WatchEncoding(
-          delivery, of: output, header: ResponseHeader(), previous: store.previousRecord)
-        for message in encoding.messages(limit: .max) {
-          events += try WatchResponse(
-            decoding: Bytes(encoding: message.size) { encoding.encode(message, to: &$0) }
-          ).events
-        }
+      on: hub.openStream(now: Instant(nanoseconds: 0)), key: "k".bytes, rangeEnd: "l".bytes,
+      startRevision: start,
+      options: .previousPair, requestedID: id)
+    return hub
+  }
+
+  private func responses(_ hub: WatchHub, _ store: Store) throws -> [WatchResponse] {
+    let output = exchange(&hub.output, with: WatchOutput())
+    return try output.deliveries.flatMap { delivery in
+      let encoding = WatchEncoding(
+        delivery, of: output, header: ResponseHeader(), previous: store.previousRecord)
+      return try encoding.messages(limit: .max).map { message in
+        try WatchResponse(decoding: Bytes(encoding: message.size) { encoding.encode(message, to: &$0) })
       }
     }
-    for number in 0..<40 {
-      backend.evict { $0.main % 5 < 3 }
-      // A key without a lease, whose put reads no row.
-      store.publish(try put("k\(1_000 + number * 14 % 600)", "new"), to: hub)
-      try deliver()
-    }
+  }
+
+  private func catchUp(_ hub: WatchHub, afterEachStep: () -> Void = {}) throws -> [WatchResponse] {
     try run {
       hub.catchUp(from: store, into: &hub.output)
-      try deliver()
+      afterEachStep()
       return !hub.hasCatchingUp
     }
-    #expect(events.map { $0.kv?.modRevision } == Array(first...store.currentRevision))
-    #expect(events.allSatisfy { ($0.prevKv?.version ?? 0) + 1 == $0.kv?.version })
+    return try responses(hub, store)
+  }
+
+  @Test func `history arrives in the same responses as from memory`() throws {
+    let expected = try catchUp(watch(from: 550))
+    backend.evict { $0.main % 5 < 3 }
+    #expect(try catchUp(watch(from: 550)) == expected)
+    #expect(expected.flatMap(\.events).map { $0.kv?.modRevision } == Array(550...store.currentRevision))
+    #expect(expected.flatMap(\.events).allSatisfy { ($0.prevKv?.version ?? 0) + 1 == $0.kv?.version })
     #expect(backend.blockingReads == 0 && backend.rounds > 0 && backend.rounds < 20)
   }
 
+  @Test(arguments: [false, true])
+  func `a compaction waits for a watcher that waits for the disk, until its pins are overridden`(
+    isOverridden: Bool
+  ) throws {
+    let expected = try catchUp(watch(from: 1_190))
+    backend.evict()
+    let hub = try watch(from: 1_190)
+    hub.catchUp(from: store, into: &hub.output)
+    try store.compact(at: store.currentRevision)
+    hub.compacted(to: store.compactRevision)
+    try watch(from: 1_190, id: 9)
+    #expect(store.compactSlice() == .waitingForReaders)
+    if isOverridden { store.overridePins() }
+    let found = try catchUp(hub) { _ = store.compactSlice() }
+    #expect(found.filter { !$0.canceled } == (isOverridden ? [] : expected))
+    #expect(found.filter(\.canceled).map(\.watchID).sorted() == (isOverridden ? [0, 9] : [9]))
+    try run { store.compactSlice() == .idle }
+  }
+
+  @Test(arguments: [false, true])
+  func `a watcher of recent changes overtakes a long history from the disk`(arrivesLater: Bool) throws {
+    backend.evict()
+    let hub = try watch(from: 2)
+    if arrivesLater { hub.catchUp(from: store, into: &hub.output) }
+    try watch(from: 1_200, id: 9)
+    let found = try catchUp(hub) { if !store.isHistoryWaitingForDisk { backend.evict() } }
+    #expect(try #require(found.firstIndex { $0.watchID == 9 }) <= 4)
+    for (id, first) in [(0, 2), (9, 1_200)] as [(Int64, Int64)] {
+      let events = found.filter { $0.watchID == id }.flatMap(\.events)
+      #expect(events.map { $0.kv?.modRevision } == Array(first...store.currentRevision))
+    }
+  }
+
   @Test(arguments: UInt64(0)..<6)
-  func `an entry whose rows were fetched is applied without a disk read`(seed: UInt64) throws {
+  func `an entry whose rows were fetched is applied and watched without a disk read`(seed: UInt64) throws {
     func machine(_ backend: any Backend) -> StateMachine {
       let tree = V2Store()
       return StateMachine(
@@ -180,11 +218,16 @@ import Testing
     let (warm, cold) = (machine(MemoryBackend()), machine(disk))
     var log = RandomLog(seed: seed)
     let now = Instant(nanoseconds: 0)
+    for hub in [warm.hub, cold.hub] where seed % 2 == 0 {
+      _ = try hub.create(
+        on: hub.openStream(now: now), key: [0], rangeEnd: [0], startRevision: 0, options: .previousPair)
+    }
     for _ in 0..<400 {
       let entry = log.next(after: warm)
       disk.evict()
       for _ in 0..<4 where !cold.hasRows(of: entry, needsReply: { _ in true }, DiskWait()) { disk.reapReads() }
       let results = [warm, cold].map { "\($0.apply(entry, now: now) { _ in true }.result)" }
+      try #require(try responses(warm.hub, warm.store) == responses(cold.hub, cold.store))
       try #require(results[0] == results[1] && disk.blockingReads == 0, "entry \(entry.index)")
     }
     #expect(disk.rounds > 10 && warm.store.counters.ranges == cold.store.counters.ranges)

@@ -71,6 +71,7 @@ package final class StateMachine {
     hub = WatchHub(
       revision: store.currentRevision, compactedRevision: store.compactRevision, seed: options.seed,
       progressInterval: options.watchProgressInterval)
+    store.hub = hub
     readTerm()
   }
 
@@ -151,7 +152,7 @@ package final class StateMachine {
       hub.leaveToHistory(span)
       if changes.isEmpty { hub.follow(to: store.currentRevision) }
     }
-    if !changes.isEmpty { store.publish(changes, to: hub) }
+    if !changes.isEmpty { hub.publish(changes, into: &hub.output) }
   }
 
   private func apply(

@@ -19,12 +19,15 @@ package protocol ChangeHistory {
   func scanInMemory(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool) -> Revision?
   /// False if `previousRecord` would wait for the disk. The record is then fetched.
   func hasPreviousRecordInMemory(of key: UnsafeRawBufferPointer, before main: Int64) -> Bool
+  /// True if no compaction above this revision has begun to remove rows.
+  func hasRows(from revision: Int64) -> Bool
 }
 
 extension ChangeHistory {
   package var isCold: Bool { false }
   package var isHistoryWaitingForDisk: Bool { false }
   package func hasPreviousRecordInMemory(of key: UnsafeRawBufferPointer, before main: Int64) -> Bool { true }
+  package func hasRows(from revision: Int64) -> Bool { false }
 
   package func scanInMemory(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool) -> Revision? {
     scan(from: from, through: through, visit)

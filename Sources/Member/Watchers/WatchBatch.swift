@@ -27,6 +27,13 @@ final class WatchBatch {
   var heldBytes: Int = 0
   /// The member of the first matched cohort that is served next, or -1.
   var cursor: Int32 = -1
+  /// Only watchers whose next revision is above this one join, and only so many more are examined.
+  var selection: (above: Int64, candidates: Int) = (.min, .max)
+  /// The counts of a scan that has stopped at a row which is not in memory.
+  var interrupted: (rows: Int, events: Int, last: Int64, byteBound: Int)?
+  var recentDiskWaits: Int = 0
+  /// A batch waits this often for the disk before it gives way, so that it makes progress however many watchers arrive.
+  static var diskWaitsPerTurn: Int { 4 }
 
   init(goal: Int64, seed: UInt64) {
     self.goal = goal

@@ -11,24 +11,31 @@ extension WatchHub {
   package func catchUp(from history: some ChangeHistory, into output: inout WatchOutput) {
     if !closing.isEmpty { removeClosingWatchers() }
     // Gathering cancels the members that the compaction has overtaken.
-    if let batch, batch.start < compactedRevision { dissolveBatch(enqueue) }
+    if let batch, batch.start < compactedRevision, !(disk.pins > 0 && history.hasRows(from: batch.start)) {
+      dissolveBatch(enqueue)
+    }
     if batch == nil, queue.first >= 0 { batch = WatchBatch(goal: revision, seed: random.next()) }
     if let batch {
-      if batch.stage == .gathering { gather(batch, into: &output) }
+      if batch.stage == .gathering { gather(batch, from: history, into: &output) }
       if batch.memberCount > 0 { serve(batch, from: history, into: &output) }
-      if batch.memberCount == 0 { self.batch = nil }
     }
+    if let batch, batch.memberCount == 0, batch.stage != .gathering { self.batch = nil }
+    if batch == nil, queue.first < 0 { disk.hasDelayedHistory = false }
     settleProgress(into: &output)
   }
 
   /// The store has removed everything below `revision`. Watchers that still need it are cancelled when they are next
   /// served.
-  package func compacted(to revision: Int64) { compactedRevision = max(compactedRevision, revision) }
+  package func compacted(to revision: Int64) {
+    if disk.hasDelayedHistory { pinHistory(through: revision) }
+    compactedRevision = max(compactedRevision, revision)
+  }
 
   /// A leader's snapshot has replaced the store. Every watcher continues where it was, without gap or repetition. As
   /// etcd 3.4: watchableStore.Restore, without its step back in time (fixed in 3.4.25).
   package func restored(revision newRevision: Int64, compactedRevision newCompacted: Int64) {
     dissolveBatch(enqueue)
+    forEachCatchingUp { watcher, _ in unpinHistory(watcher) }
     let seen = revision
     revision = newRevision
     compactedRevision = newCompacted
@@ -41,12 +48,18 @@ extension WatchHub {
 
   // MARK: Members of the batch
 
-  private func gather(_ batch: WatchBatch, into output: inout WatchOutput) {
-    for _ in 0..<slice.watchers where queue.first >= 0 && batch.memberCount < slice.batchSize {
+  private func gather(_ batch: WatchBatch, from history: some ChangeHistory, into output: inout WatchOutput) {
+    var isOpen: Bool {
+      queue.first >= 0 && batch.memberCount < slice.batchSize && batch.selection.candidates > 0
+    }
+    for _ in 0..<slice.watchers where isOpen {
+      batch.selection.candidates -= 1
       let watcher: Int32 = queue.first
       let it: Watcher = watchers[Int(watcher)]
       let isPaused: Bool = streams[Int(it.stream)].isPaused
-      if !isPaused, it.nextRevision < compactedRevision {
+      if !isPaused, it.nextRevision < compactedRevision,
+        !(it.pinsHistory && history.hasRows(from: it.nextRevision))
+      {
         cancel(watcher, as: .compacted(compactedRevision), into: &output)
         continue
       }
@@ -55,11 +68,13 @@ extension WatchHub {
         park(watcher)
       } else if it.nextRevision > revision {
         becomeSynced(watcher)
+      } else if it.nextRevision <= batch.selection.above {
+        enqueue(watcher)
       } else {
         join(batch, watcher)
       }
     }
-    if queue.first >= 0, batch.memberCount < slice.batchSize { return }
+    if isOpen { return }
     (batch.stage, batch.position) = (.scanning, Revision(main: batch.start))
   }
 

@@ -4,11 +4,7 @@ extension WatchHub {
   /// Delivers the changes of one write transaction to synced watchers. Call it once for each, in order.
   ///
   /// The caller must report every revision, even if nobody watches. As etcd 3.4: watchableStore.notify.
-  ///
-  /// - Parameter hasPrevious: tells whether the record before a change is in memory. Nil if all are.
-  package func publish(
-    _ changes: [Change], into output: inout WatchOutput, hasPrevious: ((Change) -> Bool)? = nil
-  ) {
+  package func publish(_ changes: [Change], into output: inout WatchOutput) {
     guard let first = changes.first else { return }
     let main = first.revision.main
     invariant(main > revision, "revision \(main) published after \(revision)")
@@ -25,7 +21,6 @@ extension WatchHub {
         matches.append(Match(watcher: watcher, change: base + Int32(offset)))
       }
     }
-    if let hasPrevious { dropMatches { !hasPrevious(changes[Int($0 - base)]) } }
     func cost() -> Int { matches.reduce(0) { $0 + changes[Int($1.change - base)].cost } }
     let left: Int = slice.bytesPerTurn - output.cost
     let (total, counted): (Int, Int) = (cost(), matches.count)
@@ -81,17 +76,6 @@ extension WatchHub {
       }
     }
     matches = first
-  }
-
-  /// The watchers that need the previous record of one of these changes fall behind, and get it with the history.
-  private func dropMatches(lackingPrevious: (_ change: Int32) -> Bool) {
-    for match in matches {
-      let it: Watcher = watchers[Int(match.watcher)]
-      if it.state == .synced, readsPrevious(it.options), lackingPrevious(match.change) {
-        fallBehind(match.watcher, at: revision)
-      }
-    }
-    matches = matches.filter { watchers[Int($0.watcher)].state == .synced }
   }
 
   func readsPrevious(_ options: WatchOptions) -> Bool {

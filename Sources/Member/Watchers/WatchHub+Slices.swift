@@ -11,6 +11,8 @@ extension WatchHub {
       dissolveBatch(becomeSynced)
     } else if batch.start > batch.goal, queue.first >= 0 {
       dissolveBatch(enqueue)
+    } else {
+      giveWayIfSlow(batch)
     }
   }
 
@@ -21,8 +23,9 @@ extension WatchHub {
     guard batch.position.main <= end, !history.isHistoryWaitingForDisk else { return }
     let from: Revision = batch.position
     let endsWithRevision: Bool = batch.stage == .finishingRevision
-    let byteBound: Int = batch.heldBytes + Limits.Watch.sliceBytes
-    var (rows, events, last): (Int, Int, Int64) = (0, 0, from.main)
+    let begun = batch.interrupted.take() ?? (0, 0, from.main, batch.heldBytes + Limits.Watch.sliceBytes)
+    let byteBound: Int = begun.byteBound
+    var (rows, events, last): (Int, Int, Int64) = (begun.rows, begun.events, begun.last)
     (batch.stage, batch.position) = (.delivering, Revision(main: end + 1))
     var lacksPrevious: Revision?
     let lacksRow: Revision? = history.scanInMemory(from: from, through: end) { change in
@@ -45,8 +48,9 @@ extension WatchHub {
     }
     if let lacksPrevious { fetchPreviousRecords(from: lacksPrevious, through: end, in: history, for: batch) }
     if let next: Revision = lacksRow ?? lacksPrevious {
-      (batch.stage, batch.position) =
-        next.main == last ? (.finishingRevision, next) : (.delivering, Revision(main: next.main))
+      (batch.stage, batch.position) = (endsWithRevision ? .finishingRevision : .scanning, next)
+      (batch.interrupted, disk.hasDelayedHistory) = ((rows, events, last, byteBound), true)
+      batch.recentDiskWaits += 1
     }
     if batch.stage == .delivering { beginCohort(of: batch) }
   }

@@ -36,6 +36,8 @@ package final class WatchHub {
     var options: WatchOptions
     /// Nothing was sent since the last progress interval.
     var isQuiet: Bool = true
+    /// A compaction arrived while the disk delayed this watcher, and waits for it.
+    var pinsHistory: Bool = false
   }
 
   struct List {
@@ -94,6 +96,7 @@ package final class WatchHub {
   var batch: WatchBatch?
   var matches: [Match] = []
   var hits: [Int32] = []
+  var disk: DiskState = DiskState()
   /// Streams whose last watcher caught up while a progress reply is due.
   var settled: [Int] = []
   var random: SeededRandom
@@ -215,6 +218,7 @@ package final class WatchHub {
     streams[stream.index].watchers[id] = watcher
     streams[stream.index].latestStart = max(streams[stream.index].latestStart, startRevision)
     counters.watchers += 1
+    if readsPrevious(options) { disk.previousReaders += 1 }
     if options.contains(.progressNotify) {
       streams[stream.index].progressWatchers += 1
       earliestProgress = min(earliestProgress, streams[stream.index].progressDue)
@@ -257,6 +261,7 @@ package final class WatchHub {
     if old.state != .synced { countCaughtUp(watcher) }
     streams[Int(old.stream)].watchers[old.watchID] = nil
     if old.options.contains(.progressNotify) { streams[Int(old.stream)].progressWatchers -= 1 }
+    if readsPrevious(old.options) { disk.previousReaders -= 1 }
     index.remove(entry: old.entry)
     watchers[Int(watcher)].entry = -1
     watchers[Int(watcher)].state = .synced
@@ -281,6 +286,7 @@ package final class WatchHub {
     let stream = Int(watchers[Int(watcher)].stream)
     streams[stream].behind -= 1
     counters.slowWatchers -= 1
+    unpinHistory(watcher)
     if streams[stream].behind == 0, streams[stream].owesProgress { settled.append(stream) }
   }
 
@@ -291,6 +297,7 @@ package final class WatchHub {
 
   func park(_ watcher: Int32) {
     watchers[Int(watcher)].state = .parked
+    unpinHistory(watcher)
     link(watcher, to: &streams[Int(watchers[Int(watcher)].stream)].parked)
   }
 

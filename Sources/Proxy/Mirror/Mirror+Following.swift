@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdStateMachine
+import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 
@@ -34,6 +35,7 @@ extension Mirror {
   /// A message of the watch stream.
   package func receive(_ reply: WatchResponse, from stream: UInt64, now: Instant) {
     defer { settleReads(now: now) }
+    if reply.canceled || reply.compactRevision != 0 { applyBeforeEnd(of: stream, now: now) }
     guard upstream?.number == stream, let result = upstream?.receive(reply, now: now) else { return }
     switch result {
     case .received:
@@ -53,15 +55,48 @@ extension Mirror {
 
   /// The stream has ended, or could not be opened. Another begins at the next revision.
   package func watchEnded(stream: UInt64, now: Instant) {
+    applyBeforeEnd(of: stream, now: now)
     guard upstream?.number == stream else { return }
     upstream = nil
     doubt()
     retries.failed(now: now)
   }
 
-  private func applyComplete(now: Instant) {
+  /// Continues with the revisions that have waited for the disk. False if there are none, or they still wait.
+  func applyFetched(now: Instant) -> Bool {
+    guard upstream?.fetch?.wait.isPending == false else { return false }
+    applyComplete(now: now)
+    settleReads(now: now)
+    return true
+  }
+
+  /// Revisions that wait for the disk must not be dropped with their stream, because the cluster may never send them again.
+  private func applyBeforeEnd(of stream: UInt64, now: Instant) {
+    guard upstream?.number == stream, upstream?.fetch.take() != nil else { return }
+    applyComplete(mayWait: false, now: now)
+  }
+
+  /// True if watchers need previous records for the next revision that are not in memory. Those of later revisions are fetched with them.
+  private func waitsForPreviousRecords(now: Instant) -> Bool {
+    guard store.isCold || upstream?.fetch != nil else { return false }
+    if upstream?.fetch?.wait.isPending == true { return true }
+    let (wait, rounds, since): (DiskWait, Int, Instant) = upstream?.fetch.take() ?? (DiskWait(), 0, now)
+    guard rounds < Limits.DiskReads.rounds, hub.hasPreviousReaders,
+      !store.hasRows(replacedBy: upstream?.nextEvents ?? [], wait)
+    else { return false }
+    for event in upstream?.upcomingEvents(Limits.DiskReads.aheadRows) ?? []
+    where wait.requestedBytes < Limits.DiskReads.aheadBytes {
+      _ = store.hasRows(replacedBy: [event], wait)
+    }
+    upstream?.fetch = (wait, rounds + 1, since)
+    return true
+  }
+
+  private func applyComplete(mayWait: Bool = true, now: Instant) {
     var changes: [Change] = []
-    while let events = upstream?.removeNext() {
+    while true {
+      if mayWait, waitsForPreviousRecords(now: now) { return }
+      guard let events = upstream?.removeNext() else { break }
       changes.removeAll(keepingCapacity: true)
       let before = store.currentRevision
       guard store.follow(events, into: &changes) else {
@@ -72,7 +107,7 @@ extension Mirror {
       if let last = changes.last {
         lineage.recent.note(last.key, at: store.currentRevision, isDeletion: last.isDelete)
       }
-      store.publish(changes, to: hub)
+      hub.publish(changes, into: &hub.output)
     }
     guard let complete = upstream?.complete, complete > store.currentRevision else { return }
     store.follow(to: complete)
@@ -80,11 +115,14 @@ extension Mirror {
   }
 
   /// The owner must pause the watch stream while this is true, or the changes would collect in memory. `endTurn` updates it.
-  package var isWaitingForDisk: Bool { upkeep.waitsForDiskSince != nil }
+  package var isWaitingForDisk: Bool {
+    upkeep.waitsForDiskSince != nil
+      || upstream?.fetch != nil && upstream?.pendingBytes ?? 0 > Limits.DiskReads.aheadBytes
+  }
 
   /// The disk is full or very slow. The mirror's watchers would get no events, so members must serve them.
   package func isStalled(now: Instant) -> Bool {
-    upkeep.waitsForDiskSince.map { now - $0 >= Limits.Mirror.diskWaitTime } ?? false
+    (upkeep.waitsForDiskSince ?? upstream?.fetch?.since).map { now - $0 >= Limits.Mirror.diskWaitTime } ?? false
   }
 
   /// Asks how far the watchers are, if events or reads wait for ranges without changes.

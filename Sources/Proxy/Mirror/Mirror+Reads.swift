@@ -168,7 +168,9 @@ extension Mirror {
       reads.failed(.passOn)
     } else if let target = reads.target {
       let isReached = target <= store.currentRevision
-      if isReached || !knowsProgress && !isWaitingForDisk { freshSince = reads.requestedAt }
+      if isReached || !knowsProgress && !isWaitingForDisk && upstream?.fetch == nil {
+        freshSince = reads.requestedAt
+      }
       if isReached { reads.reached() } else if !knowsProgress { reads.failed(.passOn) }
     }
     var settled: [WaitingReads.Settled] = []

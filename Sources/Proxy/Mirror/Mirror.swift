@@ -90,6 +90,7 @@ package final class Mirror {
     store = Store(backend: isUsable ? backend ?? MemoryBackend() : MemoryBackend(), leases: NoLeases())
     hub = WatchHub(
       revision: store.currentRevision, compactedRevision: store.compactRevision + 1, seed: options.seed)
+    store.hub = hub
     if isUsable, let kept {
       lineage = Lineage(history: kept.history, recent: RecentChanges(in: store), isDoubted: true)
       lastHeader = kept.header
@@ -144,6 +145,7 @@ package final class Mirror {
   /// once.
   package func endTurn(now: Instant) -> Bool {
     store.backend.reapReads()
+    let hasApplied: Bool = applyFetched(now: now)
     if hub.hasCatchingUp { hub.catchUp(from: store, into: &hub.output) }
     let isCutting = upkeep.run(store, hub, historyTime: options.historyTime, now: now)
     if let copy {
@@ -156,7 +158,7 @@ package final class Mirror {
       discardState(because: "the mirror's file is damaged", now: now)
     }
     store.backend.endTurn()
-    return isCutting || hub.hasCatchingUp && !store.isHistoryWaitingForDisk
+    return hasApplied || isCutting || hub.hasCatchingUp && !store.isHistoryWaitingForDisk
   }
 
   // MARK: States

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdStorage
 import EtcdWire
 
 /// The watch stream toward a member: gathers its replies into whole revisions.
@@ -31,7 +32,9 @@ struct UpstreamWatch {
 
   let number: UInt64
   private var watchers: [Watcher]
-  private var pendingBytes = 0
+  private(set) var pendingBytes = 0
+  /// Set while the next revision waits for previous records that the mirror's watchers need.
+  var fetch: (wait: DiskWait, rounds: Int, since: Instant)?
   /// When the last message came, or the stream was opened.
   var heardAt: Instant
   /// When progress was last requested. Nil after the reply.
@@ -106,6 +109,15 @@ struct UpstreamWatch {
     for event in events { pendingBytes -= (event.kv?.key.count ?? 0) + (event.kv?.value.count ?? 0) }
     return events
   }
+
+  /// The events that `removeNext` would return.
+  var nextEvents: [KVEvent] {
+    guard let next: Int64 = watchers.compactMap(\.nextRevision).min(), next <= complete else { return [] }
+    return watchers.flatMap { $0.events[$0.removed...].prefix { $0.kv?.modRevision == next } }
+  }
+
+  /// The oldest events of each range.
+  func upcomingEvents(_ count: Int) -> [KVEvent] { watchers.flatMap { $0.events[$0.removed...].prefix(count) } }
 }
 
 extension UpstreamWatch.Watcher {
@@ -114,8 +126,9 @@ extension UpstreamWatch.Watcher {
     let start = removed
     while nextRevision == revision { removed += 1 }
     let some = events[start..<removed]
-    if removed == events.count {
-      events = []
+    // Under steady load, some events may always be waiting.
+    if removed == events.count || removed > max(events.count / 2, Limits.DiskReads.aheadRows) {
+      events = removed == events.count ? [] : Array(events[removed...])
       removed = 0
     }
     return some

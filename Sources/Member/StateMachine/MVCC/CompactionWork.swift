@@ -29,6 +29,8 @@ struct CompactionWork {
   /// The lowest rows, which `upcomingRows` has taken from the runs.
   private var upcoming: ArraySlice<Row> = []
   let wait: DiskWait = DiskWait()
+  /// The waiting compaction no longer waits for readers.
+  var ignoresPins: Bool = false
   /// Rows that are found and not removed yet.
   private(set) var pendingRows = 0
   /// True while rows are being removed.

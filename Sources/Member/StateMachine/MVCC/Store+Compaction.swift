@@ -51,8 +51,8 @@ extension Store {
   {
     if isDeleting { return .waitingForBackend }
     if let next = compaction.next {
-      if !ignoresPins, isPinned(below: next) { return .waitingForReaders }
-      ignoresPins = false
+      if !compaction.ignoresPins, isPinned(below: next) { return .waitingForReaders }
+      compaction.ignoresPins = false
       removedBelow = next
     }
     compaction.begin()

@@ -17,24 +17,11 @@ extension Store: ChangeHistory {
   package var isHistoryWaitingForDisk: Bool { reads?.historyWait.isPending ?? false }
 
   package func hasPreviousRecordInMemory(of key: UnsafeRawBufferPointer, before main: Int64) -> Bool {
-    reads.map { hasPreviousRecordInMemory(of: key, before: main, $0.historyWait) } ?? true
+    guard let reads, let state: KeyState = index.state(key, at: main - 1) else { return true }
+    return isInMemory(state.modified, reads.historyWait)
   }
 
-  private func hasPreviousRecordInMemory(of key: UnsafeRawBufferPointer, before main: Int64, _ wait: DiskWait)
-    -> Bool
-  {
-    index.state(key, at: main - 1).map { isInMemory($0.modified, wait) } ?? true
-  }
-
-  /// Passes the changes of a transaction to the watchers. Those that need a previous record which is not in memory fall behind.
-  package func publish(_ changes: [Change], to hub: WatchHub) {
-    guard isCold else { return hub.publish(changes, into: &hub.output) }
-    // Not the wait of the history, which new changes could keep pending forever.
-    let wait: DiskWait = DiskWait()
-    hub.publish(changes, into: &hub.output) { [self] change in
-      change.key.withUnsafeBytes { hasPreviousRecordInMemory(of: $0, before: change.revision.main, wait) }
-    }
-  }
+  package func hasRows(from revision: Int64) -> Bool { removedBelow <= revision }
 
   private func scan(from: Revision, through: Int64, _ wait: DiskWait?, _ visit: (StoredChange) -> Bool)
     -> Revision?

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdStorage
+import EtcdWatchers
 import EtcdWire
 
 // Finds out whether a request can run without waiting for the disk, and has its missing rows fetched. The key index is always in memory, so
@@ -52,7 +53,7 @@ extension Store {
 
   // MARK: Requests that run in one step
 
-  /// True if applying the request now would not wait for the disk.
+  /// True if applying the request now, and sending its events, would not wait for the disk.
   ///
   /// - Parameter needsReply: as in `TxnRules`.
   package func hasRows(of body: InternalRaftRequest.Body, needsReply: Bool = true, _ wait: DiskWait) -> Bool {
@@ -63,6 +64,7 @@ extension Store {
     case .put(let put): return hasRows(of: put, wait)
     case .deleteRange(let delete):
       return hasRows(of: delete, previousRows: needsReply ? Limits.Range.sliceRows : 0, wait)
+    case .leaseRevoke(let revoke): return hasWatchedRows(of: LeaseID(revoke.id), wait)
     case .range(let range): return hasRows(of: range, wait)
     case .txn(let txn):
       return hasRows(
@@ -75,7 +77,10 @@ extension Store {
   /// The lease of a key is only in its row, which is therefore read whenever a key with a lease changes.
   private func hasRows(of put: PutRequest, _ wait: DiskWait) -> Bool {
     let readsRow: Bool = put.prevKv || put.ignoreValue || put.ignoreLease
-    return hasRows(in: KeyRange(put.key, []), limit: 1, wait) { readsRow || $0.isLeased }
+    var work: Int = 0
+    return hasRows(in: KeyRange(put.key, []), limit: 1, wait) {
+      readsRow || $0.isLeased || isWatched($0.key, isDelete: false, &work)
+    }
   }
 
   private func hasRows(of delete: DeleteRangeRequest, previousRows: Int, _ wait: DiskWait) -> Bool {
@@ -84,7 +89,36 @@ extension Store {
     let readsAll: Bool = delete.prevKv && count <= previousRows
     // A deferred deletion fetches the rows of each slice itself.
     guard readsAll || count <= deletionSlice else { return true }
-    return hasRows(in: range, limit: count, wait) { readsAll || $0.isLeased }
+    var work: Int = 0
+    return hasRows(in: range, limit: count, wait) {
+      readsAll || $0.isLeased || isWatched($0.key, isDelete: true, &work)
+    }
+  }
+
+  private func hasWatchedRows(of lease: LeaseID, _ wait: DiskWait) -> Bool {
+    guard hub?.hasPreviousReaders == true, keyCount(of: lease) <= deletionSlice else { return true }
+    var (rows, work): ([Revision], Int) = ([], 0)
+    forEachKey(of: lease) {
+      if let row: Revision = watchedRow(of: $0, isDelete: true, &work) { rows.append(row) }
+    }
+    return areInMemory(rows, wait)
+  }
+
+  /// For a store that follows another one: true if sending these events to its watchers would not wait for the disk.
+  package func hasRows(replacedBy events: [KVEvent], _ wait: DiskWait) -> Bool {
+    var work: Int = 0
+    let rows: [Revision] = events.compactMap { event in
+      event.kv?.key.withUnsafeBytes { watchedRow(of: $0, isDelete: event.type == .delete, &work) }
+    }
+    return areInMemory(rows, wait)
+  }
+
+  private func watchedRow(of key: UnsafeRawBufferPointer, isDelete: Bool, _ work: inout Int) -> Revision? {
+    isWatched(key, isDelete: isDelete, &work) ? index.state(key, at: currentRevision)?.modified : nil
+  }
+
+  private func isWatched(_ key: UnsafeRawBufferPointer, isDelete: Bool, _ work: inout Int) -> Bool {
+    hub?.needsPrevious(of: key, isDelete: isDelete, work: &work) ?? false
   }
 
   private func hasRows(of range: RangeRequest, _ wait: DiskWait) -> Bool {

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdStorage
+import EtcdWatchers
 
 /// The key space with its history: owns the key index and uses the backend's rows.
 ///
@@ -11,6 +12,8 @@ package final class Store {
   package private(set) var backend: any Backend
   private(set) var reads: StoreReads?
   let leases: any KnownLeases
+  /// The watchers of this store. They decide only which rows are fetched, and when a compaction begins.
+  package var hub: WatchHub?
   var index = KeyIndex()
   var leasedKeys: LeaseTable<LeasedKeys> = LeaseTable()
 
@@ -29,8 +32,6 @@ package final class Store {
   var compaction = CompactionWork()
   /// Revisions that current readers still need.
   var pins = Slab<Int64>()
-  /// The waiting compaction no longer waits for readers.
-  var ignoresPins = false
   /// Rows that only readers below this revision need may be gone: the compaction there has started.
   var removedBelow: Int64 = -1
   /// The last compaction that this process ran to its end. A store from elsewhere may have rows that its compaction left behind.
