@@ -7,7 +7,6 @@ Needs root, fuse3, libfuse3-dev, wrk and python3-grpcio.
 import argparse
 import base64
 import contextlib
-import ctypes
 import http.client
 import json
 import os
@@ -17,12 +16,12 @@ import threading
 import time
 from pathlib import Path
 
-from support.bulk import FLAGS, key, put_keys
+from support.bulk import FLAGS, age, key, put_keys
 from support.clusters import Cluster
 from support.lib import Client, message, scratch, until
+from support.page_cache import evict
 
 KEYS, SECONDS = 150_000, 8
-PROCESS_MADVISE, MADV_PAGEOUT = 440, 21
 
 
 def post(connection, path, body):
@@ -36,19 +35,6 @@ def post(connection, path, body):
 
 def connect(member):
     return http.client.HTTPConnection("127.0.0.1", member.client, timeout=60)
-
-
-def evict(member):
-    """The mapped pages of the store, and then the unmapped ones."""
-    path = member.data + "/member/snap/db"
-    handle, size = os.pidfd_open(member.process.pid), os.path.getsize(path)
-    for line in Path(f"/proc/{member.process.pid}/maps").read_text().splitlines():
-        if line.endswith(path):
-            first, end = (int(address, 16) for address in line.split()[0].split("-"))
-            ctypes.CDLL(None).syscall(PROCESS_MADVISE, handle, (ctypes.c_size_t * 2)(first, min(end - first, size // 4096 * 4096)), 1, MADV_PAGEOUT, 0)
-    os.close(handle)
-    with open(path, "rb") as file:
-        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def wrk(member, path, fields=""):
@@ -118,6 +104,7 @@ def measure(name, cluster, workload, is_cold):
 def load(member):
     """In a scattered order, so that neighbouring keys are not neighbours on the disk."""
     put_keys(member, [n * 7919 % KEYS for n in range(KEYS)], os.urandom(4000))
+    age(member, KEYS)
     Client(member.endpoint).call("KV/Put", message("PutRequest")(key=b"loaded"))
 
 

@@ -1,7 +1,7 @@
 """A large store: the time, memory and disk space that it takes to load, list, restart, transfer, defragment, back up and restore.
 
 Each ETCD is etcd-swift or Go etcd, and runs alone as a single member. A gigabyte is 250,000 values of 4,000 bytes. The steps run in the
-order join, list, restart, defrag, backup, restore, after the load. Memory is the peak of RssAnon, sampled every 50 ms.
+order join, list, restart, defrag, backup, restore, after the store was loaded and aged. Memory is the peak of RssAnon, sampled every 50 ms.
 The script keeps at most two copies of the store. A server that needs a third fails its step before the disk is full.
 The steps scrub, repair and continuous run only if they are named, and only with etcd-swift. The last two need space for a third copy.
 Needs python3-grpcio and an otherwise idle machine.
@@ -13,6 +13,7 @@ import math
 import mmap
 import os
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -23,7 +24,7 @@ import traceback
 from pathlib import Path
 
 from support import damage
-from support.bulk import key
+from support.bulk import AGING_ROUNDS, age, key
 from support.clusters import Cluster, ClusterMember, put_many
 from support.lib import ROOT, Client, message, scratch, until
 
@@ -218,6 +219,8 @@ class Benchmark:
             for reply in in_flight:
                 reply.result()
         self.report(f"{self.count:,} keys in {time.monotonic() - began:.2f} s, memory {memory}, db {size(self.db_bytes)}")
+        age(self.member, self.count, self.options.rounds)
+        self.report(f"db {size(self.db_bytes)} after {self.options.rounds} rounds of updates and compactions")
         # Servers delete their old WAL files every 30 seconds. Gigabytes of them would stall the disk during the next step.
         until(lambda: len(list((self.wal or Path(self.member.data, "member/wal")).glob("*.wal"))) <= 16, 35)
         os.sync()
@@ -279,15 +282,19 @@ class Benchmark:
         self.report(f"snapshots sent: {self.snapshots_sent() - sent:.0f}")
 
     def repair(self):
-        """Damages the first value in the store of a learner, and waits until the learner serves it again."""
+        """Damages an early value in the store of a learner, and waits until the learner serves it again."""
         with self.learner() as learner:
             self.measure_join(learner)
             learner.stop(TIMEOUT_SECONDS)
             with open(damage.store_path(learner), "rb") as store:
-                place = store.read(64 << 20).index(value(0))
+                head = store.read(64 << 20)
+            # A record has its key shortly before its value.
+            found = re.search(rb"\n\nk(\d{9})\x10", head)
+            number = int(found[1])
+            place = head.index(value(number), found.end())
             damage.flip(damage.store_path(learner), place)
             with PacedWriter(self.member) as writer:
-                seconds, memory = self.start(learner, key(0), value(0), serializable=True)
+                seconds, memory = self.start(learner, key(number), value(number), serializable=True)
             assert "repaired with the state" in learner.tail(1000), "the learner did not repair itself"
             self.report(f"the damaged value is served after {seconds:.2f} s, memory {memory}, the leader's puts: {writer}")
 
@@ -441,6 +448,7 @@ def steps(text):
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--gigabytes", type=float, default=1, help="the size of all values (default: 1)")
+    parser.add_argument("--rounds", type=int, default=AGING_ROUNDS, help="of updates and compactions that age the store (default: %(default)s)")
     parser.add_argument("--steps", type=steps, default=DEFAULT_STEPS, help="separated by commas; restore implies backup (default: %(default)s)")
     parser.add_argument("--memory-gigabytes", type=float, help="occupy all memory but this much, so that a smaller store does not fit either")
     parser.add_argument("--wal-directory", help="a place for the leader's WAL, such as /dev/shm, to see the waits that are not the disk's")

@@ -1,5 +1,6 @@
 """Millions of keys, leases or watchers, at little cost to the script. Members need `FLAGS`."""
 import contextlib
+import random
 import struct
 import threading
 
@@ -8,6 +9,7 @@ from support.wire import DATA, H2, SETTINGS, WINDOW_UPDATE, frame, message_bytes
 
 FLAGS = ["--max-txn-ops", "1000", "--quota-backend-bytes", str(16 << 30)]
 KEY_BYTES = 10
+AGING_ROUNDS = 40
 
 
 def key(number):
@@ -29,6 +31,22 @@ def put_keys(member, numbers, value=b"", lease=0):
     for first in range(0, len(numbers), each):
         call(b"".join([operation % number for number in numbers[first:first + each]]), timeout=120)
     client.close()
+
+
+def age(member, count, rounds=AGING_ROUNDS):
+    """Scatters the rows of the first `count` keys over the store file, as long use does. Their values stay the same.
+
+    Each round rewrites a random twentieth of the keys and compacts, so that the next one fills the gaps. It needs no flags.
+    """
+    put = message("PutRequest")(key=key(0), ignore_value=True)
+    operation, chance = numbered(message("TxnRequest")(success=[{"request_put": put}]).SerializeToString()), random.Random(1)
+    with contextlib.closing(Client(member.endpoint)) as client:
+        call = client.channel.unary_unary("/etcdserverpb.KV/Txn", response_deserializer=message("TxnResponse").FromString)
+        for _ in range(rounds):
+            numbers = chance.sample(range(count), max(1, count // 20))
+            for first in range(0, len(numbers), 128):
+                reply = call(b"".join([operation % number for number in numbers[first:first + 128]]), timeout=600)
+            client.call("KV/Compact", revision=reply.header.revision, physical=True, timeout=3600)
 
 
 def grant_leases(member, count, seconds):
