@@ -50,7 +50,7 @@ CLIENT_PRODUCTS := $(CACHE)/client/debug
 # With a cached build plan, SwiftPM would miss a file that is added to the library.
 CLIENT_BUILD := swift build --package-path $(CLIENT) --scratch-path "$(CACHE)/client" -debug-info-format none --disable-build-manifest-caching
 
-LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev zlib1g-dev pkg-config binutils
+LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev zlib1g-dev libexpat1-dev pkg-config binutils
 PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils
 # The originals and independent clients that tests compare with.
 PEERS := etcd-server etcd-client golang-etcd-server-dev nghttp2-client nghttp2-proxy python3-grpcio python3-protobuf \

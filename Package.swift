@@ -11,7 +11,8 @@ func prefixed(_ name: String) -> String {
   case "etcd", "etcdctl", "etcdutl": name
   // `EtcdClient` is the public library.
   case "Client", "ClientTests": "EtcdInternal" + name
-  case "CShim", "CLibevent", "COpenSSL", "CLMDB", "CLibyaml", "CCrypt", "CZlib", "CResolver", "CLibcurl":
+  case "CShim", "CLibevent", "COpenSSL", "CLMDB", "CLibyaml", "CCrypt", "CZlib", "CResolver", "CLibcurl",
+    "CExpat":
     "CEtcd" + name.dropFirst()
   default: "Etcd" + name
   }
@@ -107,6 +108,7 @@ let package = Package(
     system("CLibyaml", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
     system("CCrypt", apt: "libcrypt-dev"),
     system("CZlib", apt: "zlib1g-dev"),
+    system("CExpat", apt: "libexpat1-dev"),
     system("CResolver", apt: "libc6-dev"),
     // Loads libcurl at run time, when the first fetch needs it.
     .target(name: prefixed("CLibcurl"), path: "Sources/Common/System/CLibcurl"),
@@ -157,7 +159,7 @@ let package = Package(
       ]),
     module(
       "Backup", "Member/Backup",
-      uses: ["Base", "Platform", "Wire", "Diagnosis", "TLS", "Fetch", "Storage", "V2Tree", "CShim"]),
+      uses: ["Base", "Platform", "Wire", "Diagnosis", "TLS", "Fetch", "Storage", "V2Tree", "CExpat", "CShim"]),
     module(
       "Monitoring", "Member/Monitoring",
       uses: [

@@ -7,6 +7,7 @@ import Testing
   @Test(arguments: [
     "<K>a'&lt;ü</K>", "<K>a&apos;&#60;&#252;</K>", "<K>a&#39;&#x3C;&#x00fC;</K>", "<K>a<![CDATA['<]]>ü</K>",
     "\u{FEFF}<?xml version='1.0' encoding='UTF-8'?>\n<!-- <K> --><K\n a=\"/>\" b = '\"'>a<!-- x -->'&lt;<?p?>ü</K >\n",
+    " \n<?xml version='1.0' encoding='utf8'?><K>a'&lt;ü</K>",
     "  <s3:K xmlns:s3='x'>a&#039;&lt;ü<e/></s3:K>",
   ])
   func `every legal spelling gives the same text`(document: String) throws {
@@ -24,6 +25,8 @@ import Testing
     "", "OK", "<a></b>", "<a/><a/>", "<a>&nbsp;</a>", "<a>&#xD800;</a>", "<a>&#99999999999;</a>",
     "<a>&#+39;</a>",
     "<a>a & b</a>", "<a b></a>", "<!DOCTYPE html><html></html>", "<?xml version='1.0' encoding='UTF-16'?><a/>",
+    "<!DOCTYPE a [<!ENTITY b 'c'>]><a>&b;</a>", "<a b='1' b='2'/>",
+    String(repeating: "<a>", count: 33) + String(repeating: "</a>", count: 33),
     String(repeating: "<a>", count: 100_000),
   ])
   func `malformed documents are refused`(document: String) {

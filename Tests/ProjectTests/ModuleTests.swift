@@ -60,7 +60,7 @@ import Testing
   @Test(arguments: [
     ("CEtcdLibevent", ["Sources/Common/Event/"]),
     ("CEtcdOpenSSL", ["Sources/Common/TLS/", "Sources/Member/Storage/"]),
-    ("CEtcdLibcurl", ["Sources/Common/Fetch/"]),
+    ("CEtcdLibcurl", ["Sources/Common/Fetch/"]), ("CEtcdExpat", ["Sources/Member/Backup/S3/"]),
     ("CEtcdLMDB", ["Sources/Member/Storage/LMDB/"]), ("CEtcdLibyaml", ["Sources/Common/Config/"]),
     ("CEtcdCrypt", ["Sources/Member/API/Auth/"]), ("CEtcdZlib", ["Sources/Common/Compression/"]),
   ])

@@ -95,7 +95,7 @@ def long(score):
     program = str(package / ".build/debug/example")
     linked = run(["readelf", "--dynamic", program])[1]
     score.check("it links none of the server's C libraries",
-                "NEEDED" in linked and not any("[lib" + name in linked for name in ("ssl", "crypt", "event", "lmdb", "yaml", "curl")), linked)
+                "NEEDED" in linked and not any("[lib" + name in linked for name in ("ssl", "crypt", "event", "lmdb", "yaml", "curl", "expat")), linked)
     example(score, program)
 
 
