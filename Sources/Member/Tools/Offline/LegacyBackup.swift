@@ -32,6 +32,7 @@ package enum LegacyBackup {
       let directory = try NewDataDirectory(disk, target)
       try directory.install { try copy(disk, source, directory, withKeys: flags.bool("with-v3")) }
     }
+    for written in [target.snap, target.wal] { try makeDurable(written) }
   }
 
   private static func copy(

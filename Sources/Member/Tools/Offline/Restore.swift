@@ -108,6 +108,7 @@ struct Restore {
         try writeEvent(directory, revision: revision, next: bumped + 1)
       }
     }
+    for written in [target.snap, target.wal] { try makeDurable(written) }
     let continues = bump > 0 ? [("next-revision", "\(bumped + 1)")] : []
     let parent: [(String, String)] = branch.parent.map { [("parent-history", $0.name)] } ?? []
     Self.log("restored snapshot", details + [("v2-keys", "\(v2?.keyCount ?? 0)")] + continues + parent)

@@ -83,6 +83,7 @@ struct StoreMigration {
         try SystemDisk().remove(directory.snap + "/" + name)
       }
     }
+    for written in [directory.snap, directory.wal] { try makeDurable(written) }
   }
 
   /// A cluster of one member has nobody else to agree with.

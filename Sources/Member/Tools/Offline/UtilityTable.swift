@@ -98,5 +98,6 @@ package func defragmentDirectory(_ directory: String) throws(Failure) {
   do { try DataDirectory(directory).keepingOwner { try OfflineStore.defragment(path) } } catch {
     throw Failure(.error, "Failed to defragment etcd data[\(directory)] (\(error))")
   }
+  try makeDurable(parentPath(of: path))
   LogLines.info("backend", "finished defragmenting directory", [("path", path)])
 }

@@ -41,6 +41,7 @@ private func save(_ invocation: Invocation) throws(Failure) {
   log("fetching snapshot", [("endpoint", endpoints[0])])
   try download.fetch(invocation, client, invocation.longDeadline)
   try download.finish()
+  try makeDurable(path)
   let took = GoDuration.text(invocation.loop.now - start)
   log(
     "fetched snapshot",

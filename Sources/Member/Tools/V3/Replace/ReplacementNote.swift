@@ -26,7 +26,7 @@ struct ReplacementNote {
     guard let path else { return false }
     do throws(DiskError) {
       try disk.makeDirectories(parentPath(of: path))
-      try disk.write("[".bytes + member.json + "]\n".bytes, to: path)
+      try disk.writeAtomically("[".bytes + member.json + "]\n".bytes, to: path)
       return true
     } catch { return false }
   }
