@@ -74,13 +74,17 @@ def discovery(score):
     service, metrics = Server(OURS), free_port()
     token = service.url + "/v2/keys/secret-token"
     run(["curl", "-s", "-XPUT", token + "/_config/size", "-d", "value=2"])
-    first = Unlisted(OURS, name="a", flags=["--discovery", token, "--listen-metrics-urls", "http://127.0.0.1:%d" % metrics], wait=False)
+    first = Unlisted(OURS, name="a", wait=False,
+                     flags=["--discovery", token, "--listen-metrics-urls", "http://127.0.0.1:%d" % metrics, "--host-whitelist", "127.0.0.1"])
     for port in (first.client, metrics, first.peer):
         status = status_in("waiting", port, lambda status: "discovery" in status["activity"])
         score.check("the status has no token and no log", "secret-token" not in str(status) and "lastIndex" not in status, status)
     diagnosis = json.loads(get(first.peer, "/diagnosis")[1])
     score.equal("peers get no ID that they could count", (diagnosis["phase"], diagnosis["id"]), ("waiting", "0"))
     check_probes(score, metrics)
+    codes = [run(["curl", "-s", "-w", "%{http_code}", "-H", "Host: other.test", "http://127.0.0.1:%d/status" % port])[1][-3:]
+             for port in (first.client, metrics, first.peer)]
+    score.equal("--host-whitelist applies to the client port only", codes, ["421", "200", "200"])
     score.equal("other requests are disconnected", [get(first.client, "/version")[0], get(first.peer, "/members")[0]], [None, None])
     score.equal("alerts", alerts(first), {"etcdNoLeader", "etcdNoMemberServing", "etcdMemberNotServing"})
 

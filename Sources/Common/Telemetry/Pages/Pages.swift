@@ -10,6 +10,8 @@ package final class Pages: ExchangeHandler {
   private var handlers: [any ExchangeHandler] = []
   /// Nil on ports without access control: those for metrics and for other members.
   private let access: AccessControl?
+  /// For pages that several kinds of port share: true if `access` does not apply to a request.
+  package var isExempt: ((Exchange) -> Bool)?
   private let log: Log
   /// Called for each request.
   private let note: ((Exchange) -> Void)?
@@ -98,7 +100,9 @@ package final class Pages: ExchangeHandler {
   // MARK: Access
 
   /// True if the request is allowed. If not, its reply is sent.
-  package func admits(_ exchange: Exchange) -> Bool { access?.admits(exchange, log) ?? true }
+  package func admits(_ exchange: Exchange) -> Bool {
+    isExempt?(exchange) == true || access?.admits(exchange, log) ?? true
+  }
 
   /// True if the request comes from a web page that may not read the reply.
   package func isForeign(_ exchange: Exchange) -> Bool { access?.isForeign(exchange) ?? false }

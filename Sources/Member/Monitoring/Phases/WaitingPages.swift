@@ -11,6 +11,7 @@ import EtcdTransport
 /// The lobby of `--join`, a member that opens its data and one that catches up all use them.
 package struct WaitingPages {
   private let usesJoin: Bool
+  private let access: AccessControl
   private let status: () -> MemberStatus
   /// All metrics of a member. Nil before it has opened its data.
   package var memberMetrics: (() -> Bytes)?
@@ -21,6 +22,7 @@ package struct WaitingPages {
 
   package init(_ settings: Settings, status: @escaping () -> MemberStatus) {
     (usesJoin, self.status) = (settings.join.isOn, status)
+    access = AccessControl(settings)
   }
 
   private var reason: String { status().activity ?? "the member is starting" }
@@ -34,7 +36,10 @@ package struct WaitingPages {
     -> StandIn
   {
     let (table, deadline) = (clientTable, loop.clock + patience)
-    return StandIn(Pages(table, access: nil, log: log)) { [unowned loop] head in
+    let pages = Pages(table, access: access, log: log)
+    // As at a serving member, the metrics port has no access control.
+    pages.isExempt = { !$0.isOnClientPort }
+    return StandIn(pages) { [unowned loop] head in
       if head.path == MemberStatus.path || head.path == "/livez" { return .answer }
       if loop.clock < deadline { return .hold }
       // A proxy uses a member that responds as unhealthy when no other one is healthy.
@@ -75,8 +80,7 @@ package struct WaitingPages {
     guard usesJoin else { return table }
     table["/cluster"] = .get(cluster)
     table["/cluster/init"] = .command { request in
-      let isClientPort = (request.exchange.connection?.owner as? Connection)?.isOnClientPort == true
-      guard isClientPort else { return PlainText.notFound(request.exchange) }
+      guard request.exchange.isOnClientPort else { return PlainText.notFound(request.exchange) }
       allowBootstrap(request.query["force"] == "true")
       cluster(request)
     }
@@ -105,4 +109,8 @@ package struct WaitingPages {
     text.sample(UInt64(isStandby() ? 1 : 0))
     return text.bytes + common
   }
+}
+
+extension Exchange {
+  fileprivate var isOnClientPort: Bool { (connection?.owner as? Connection)?.isOnClientPort == true }
 }
