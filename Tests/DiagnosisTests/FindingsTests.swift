@@ -30,6 +30,16 @@ import Testing
     #expect(cluster.lines == ["problem m5: does not reply: connection refused. The failure tolerance is 1"])
   }
 
+  @Test func `beside Go etcd, no replacement is advised while another voter is down`() {
+    var cluster = healthyCluster(members: 5)
+    cluster.stop(3)
+    cluster.stop(4)
+    #expect(cluster.commands.contains { $0.contains("member replace") })
+    cluster.members[1].facts?.clock = nil
+    #expect(!cluster.commands.contains { $0.contains("member replace") })
+    #expect(cluster.findings().flatMap(\.remedy).contains { $0.text.contains("first bring back or remove m4") })
+  }
+
   @Test func `a lost quorum comes first, and is not also reported as a missing leader`() {
     var cluster = healthyCluster()
     cluster.stop(0)

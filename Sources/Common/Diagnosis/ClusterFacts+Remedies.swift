@@ -36,7 +36,7 @@ extension ClusterFacts {
     // A running member may have the only copy of one side's writes.
     if member.facts != nil, isSplit || !historyConflicts().isEmpty { return .resolveHistoriesFirst }
     if member.isLearner, !usesJoin { return .run(.removeLearner(member.id, endpoints: reachable)) }
-    switch view.safety(after: [.remove(member.id)]).hazard {
+    switch view.safety(ofReplacing: member.id).hazard {
     case .tooSmall: return .restoreBackup
     case .noQuorum: return nil
     case let hazard?: return .replaceLater(member.title, hazard)

@@ -207,6 +207,49 @@ def original():
         cluster.kill()
 
 
+def beside_go():
+    cluster = Cluster([GO] * 5)
+    leader = cluster.leader()
+    first, second = [m for m in cluster.members if m is not leader][:2]
+    first.kill()
+    second.kill()
+    run = Replacement(cluster, first.name, "--force", "--allow-unchecked", "--wait=false")
+    score.check("no member is removed if Go etcd would add none", run.ends() == 1 and "bring back or remove " + second.name in run.said, run.said)
+    score.equal("nothing was changed", len(leader.call("Cluster/MemberList").members), 5)
+    cluster.kill()
+
+
+def unchecked():
+    """The whitelist hides the metrics, which are the only source for the connections between Go members."""
+    cluster = Cluster([GO] * 3)
+    for member in cluster.members:
+        member.kill()
+    cluster.flags += ["--host-whitelist", "other.test"]
+    for member in cluster.members:
+        member.start(wait=False)
+    leader = cluster.leader()
+    for given, missing in (("--force", "--allow-unchecked"), ("--allow-unchecked", "--force")):
+        run = Replacement(cluster, leader.name, given, "--wait=false")
+        score.check("%s does not imply %s" % (given, missing), run.ends() == 1 and "add " + missing in run.said.lower(), run.said)
+    run = Replacement(cluster, leader.name, "--force", "--allow-unchecked", "--wait=false")
+    score.check("both together", run.ends() == 0, run.said)
+    cluster.kill()
+
+
+def users_without_quorum():
+    cluster = Cluster([OURS] * 3, ["--bcrypt-cost", "4"])
+    leader = cluster.leader()
+    for words in ("user add root:r", "user grant-role root root", "auth enable"):
+        subprocess.run([OURCTL, "--endpoints", leader.endpoint, "--command-timeout=30s", *words.split()], check=True, capture_output=True)
+    lost = [m for m in cluster.members if m is not leader]
+    for member in lost:
+        member.kill()
+    assert until(lambda: leader.metric("etcd_server_has_leader") == 0, 60)
+    run = Replacement(cluster, lost[0].name, ctl=["--user", "root:r"])
+    score.check("the lost quorum is named", run.ends() == 2 and "the quorum is lost" in run.said, run.said)
+    cluster.kill()
+
+
 def forced():
     """The leader, healthy and under load."""
     cluster, _ = settled([OURS] * 3)
@@ -280,7 +323,7 @@ def expiring():
 
 
 PARTS = {"dead": dead, "unfit": unfit, "damaged": damaged, "secure": secure, "interrupted": interrupted, "refused": refused, "original": original,
-         "forced": forced, "hanging": hanging,
+         "forced": forced, "hanging": hanging, "beside_go": beside_go, "unchecked": unchecked, "users_without_quorum": users_without_quorum,
          "silent": silent, "expiring": expiring}
 
 if __name__ == "__main__":

@@ -46,6 +46,22 @@ extension ClusterView {
     return Safety(.unknown(.unchecked(members: unchecked, links: links)), failureTolerance: tolerance)
   }
 
+  /// Judges the removal of a member, and whether its successor can be added afterwards.
+  ///
+  /// Go etcd adds a member only while it is connected to all voters. As etcd 3.4: etcdserver/server.go, mayAddMember.
+  package func safety(ofReplacing id: MemberID) -> Safety {
+    let removal = safety(after: [.remove(id)])
+    if case .unsafe = removal.verdict { return removal }
+    let others = voters.filter { $0.id != id }
+    let strict = others.filter { $0.mayRunGoEtcd && $0.standing.cause == nil }
+    let absent = others.filter { other in
+      [.notStarted, .unreachable, .noLeader].contains(other.standing.cause)
+        || strict.contains { $0.id != other.id && areLinked($0, other) == false }
+    }
+    if strict.isEmpty || absent.isEmpty { return removal }
+    return Safety(.unsafe(.blocksAddition(absent.map(\.name))), failureTolerance: removal.failureTolerance)
+  }
+
   /// A membership change needs a quorum of the present voters too, though only once.
   private func canCommit(counting standings: [Standing]) -> Bool {
     voters.count { standings.contains($0.standing) || $0.standing.cause?.stillReplicates == true } > voters

@@ -12,6 +12,8 @@ package struct ClusterView: Hashable, Sendable {
     package var isBehindWitness: Bool = false
     /// The leader reports that its entries arrive and are acknowledged.
     package var isReplicating: Bool = false
+    /// It replies, and does not report a clock as etcd-swift does.
+    package var mayRunGoEtcd: Bool = false
     package var links: [PeerLink]?
 
     package init(_ id: MemberID, name: String, _ standing: Standing) {
@@ -38,6 +40,7 @@ package struct ClusterView: Hashable, Sendable {
         report.isLearner, report.isWitness, report.currentStatus?.links
       )
       member.isReplicating = leading?.followers?.contains { $0.id == report.id && $0.keepsUp } ?? false
+      member.mayRunGoEtcd = !report.isWitness && report.currentStatus.map { $0.clock == nil } ?? false
       if let witness, report.id != leader {
         member.isBehindWitness = report.currentStatus?.isBehind(witness) ?? true
       }

@@ -18,6 +18,8 @@ package struct Safety: Hashable, Sendable {
     /// Each link is a pair of names.
     case brokenLinks([[String]])
     case behindWitness([String])
+    /// Go etcd would refuse to add a member, because it is not connected to these voters.
+    case blocksAddition([String])
     case unchecked(members: [String], links: [[String]])
   }
 
@@ -53,6 +55,8 @@ extension Safety.Hazard {
       "the remaining voters could not form a quorum, because there is no working connection " + Self.text(links)
     case .behindWitness(let names):
       "the newest writes have not reached \(ClusterFacts.list(names)), so the witness would refuse its vote"
+    case .blocksAddition(let names):
+      "Go etcd adds no member while a voter is unreachable: first bring back or remove \(ClusterFacts.list(names))"
     case .unchecked(let members, _) where !members.isEmpty:
       "the state of \(ClusterFacts.list(members)) could not be checked"
     case .unchecked(_, let links) where !links.isEmpty:

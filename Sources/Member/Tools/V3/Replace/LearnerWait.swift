@@ -99,11 +99,15 @@ struct LearnerWait {
   private mutating func mayVote() -> Bool {
     guard let view = try? visit.factsAgain().view else { return false }
     let safety = view.safety(after: [.promote(MemberID(id))])
-    var hazard = safety.hazard
-    if case .unknown = safety.verdict, invocation.flags.bool("force") { hazard = nil }
+    var hazard = safety.hazard?.text
+    if case .unknown(let unknown) = safety.verdict {
+      hazard =
+        invocation.flags.bool("allow-unchecked")
+        ? nil : "\(unknown.text). Add --allow-unchecked to promote it anyway"
+    }
     // A learner that this command cannot reach is left to the leader's judgment.
     let cause = view[MemberID(id)]?.standing.cause.flatMap { $0 == .unreachable ? nil : $0 }
-    guard let reason = cause?.text ?? hazard?.text else { return true }
+    guard let reason = cause?.text ?? hazard else { return true }
     if exchange(&obstacle, with: reason) != reason {
       progress.clear()
       Output.errorLine("\(name) is not promoted yet: \(reason)")

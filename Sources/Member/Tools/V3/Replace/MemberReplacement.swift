@@ -17,7 +17,8 @@ extension Command {
       + "If interrupted, run the same command again to resume. Flags after -- are added to the printed command.",
     flags: [
       .text("peer-urls", "comma separated peer URLs for the new member (default: those of the old one)"),
-      .bool("force", "replace the member even if it is healthy, or if the other members could not be checked"),
+      .bool("force", "replace the member even if it is healthy"),
+      .bool("allow-unchecked", "continue even if the other members or their connections could not be checked"),
       .bool("witness", "the member is a witness (needed only if no member reports its role)"),
       .bool("wait", "wait for the new member and promote it", default: true),
     ], isOurs: true, run: { invocation throws(Failure) in try MemberReplacement(invocation).run() })
@@ -51,7 +52,7 @@ private final class MemberReplacement {
   }
 
   func run() throws(Failure) {
-    places = try ClusterPlaces.find(invocation)
+    do throws(Failure) { places = try ClusterPlaces.find(invocation) } catch { throw explained(error) }
     try ClusterPlaces.refuseProxy(among: places)
     note = ReplacementNote(cluster: places.lazy.compactMap(\.response?.status.header?.clusterID).first ?? 0)
     old = note.read()
@@ -79,6 +80,23 @@ private final class MemberReplacement {
         old = nil
       }
     }
+  }
+
+  /// Authentication needs a quorum, and merely times out without one. The doctor's checks can still find the cause.
+  private func explained(_ failure: Failure) -> Failure {
+    guard let cause: RPCFailure = visit.signInFailure, cause.isPastDeadline || cause.status.code == .unavailable
+    else { return failure }
+    if let view = try? visit.facts().view {
+      let id = view.members.first { $0.name == wanted }?.id ?? MemberID.none
+      let verdict = view.safety(ofReplacing: id).verdict
+      if case .unsafe(.noQuorum) = verdict, let reason = refusal(verdict) {
+        return Failure(failure.code, "\(wanted) is not replaced: \(reason)")
+      }
+    }
+    return Failure(
+      failure.code,
+      "\(failure.text)\nAuthentication needs a reachable member and a quorum. `etcdctl doctor` shows what to do first"
+    )
   }
 
   /// Says how to start the new member, and waits until it votes.
@@ -152,7 +170,7 @@ private final class MemberReplacement {
     let deadline = invocation.loop.clock + Limits.Diagnosis.settlingTime
     while true {
       let cluster = try visit.factsAgain()
-      let verdict = cluster.view.safety(after: [.remove(id)]).verdict
+      let verdict = cluster.view.safety(ofReplacing: id).verdict
       guard let reason = refusal(verdict) else { return cluster.members.first { $0.id == id } }
       guard invocation.loop.clock < deadline else {
         throw Failure(.error, "\(member.title) is not replaced: \(reason)")
@@ -165,7 +183,8 @@ private final class MemberReplacement {
     switch verdict {
     case .safe: nil
     case .unknown(let hazard):
-      invocation.flags.bool("force") ? nil : "\(hazard.text). Add --force to replace it anyway"
+      invocation.flags.bool("allow-unchecked")
+        ? nil : "\(hazard.text). Add --allow-unchecked to replace it anyway"
     case .unsafe(.tooSmall):
       "it is the only voting member with data, and that data would be lost. If it is lost already, restore a snapshot"
     case .unsafe(let hazard): "\(hazard.text). `etcdctl doctor` shows what to do first"
