@@ -16,6 +16,8 @@ package protocol BackupTarget: AnyObject {
   /// Passes the content on in pieces, as the target has it and not as a cache remembers it.
   func read(_ path: String, _ receive: (UnsafeRawBufferPointer) throws(BackupError) -> Void) throws(BackupError)
   func remove(_ path: String) throws(BackupError)
+  /// Removes what interrupted writes have left in a folder, as far as the target permits. A write that is under way there fails.
+  func discardUnfinished(in folder: String)
 }
 
 extension BackupTarget {

@@ -6,7 +6,7 @@ import Glibc
 package final class DirectoryTarget: BackupTarget {
   package let text: String
   private let disk = SystemDisk()
-  /// A file that is being written. Readers pass over it, and a later write removes it.
+  /// A file that is being written. Readers pass over it.
   private static let partSuffix = ".part"
 
   package init(_ path: String) {
@@ -110,7 +110,17 @@ package final class DirectoryTarget: BackupTarget {
     let path = full(path)
     guard unlink(path) == 0 || errno == ENOENT else { throw Self.failed("remove", path) }
     // Fails while there are other files.
-    rmdir(parentPath(of: path))
+    guard rmdir(parentPath(of: path)) == 0 else { return }
+    // The folder of a former member name would otherwise stay behind.
+    if case let member = parentPath(of: parentPath(of: path)), member.utf8.count > text.utf8.count {
+      rmdir(member)
+    }
+  }
+
+  package func discardUnfinished(in folder: String) {
+    for name in (try? disk.names(in: full(folder))) ?? [] where name.hasSuffix(Self.partSuffix) {
+      unlink(full("\(folder)/\(name)"))
+    }
   }
 
   private static func failed(_ call: String, _ path: String) -> BackupError {

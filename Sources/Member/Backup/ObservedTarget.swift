@@ -33,6 +33,7 @@ final class ObservedTarget: BackupTarget {
 
   func scan(_ folder: String) throws(BackupError) -> [BackupObject] { try observed(target.scan(folder)) }
   func remove(_ path: String) throws(BackupError) { try observed(target.remove(path)) }
+  func discardUnfinished(in folder: String) { try? observed(target.discardUnfinished(in: folder)) }
 
   func write(_ path: String, _ next: () throws(BackupError) -> Bytes?) throws(BackupError) {
     if !observesSnapshots, path.hasSuffix(".db") { return try target.write(path, next) }

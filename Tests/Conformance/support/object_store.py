@@ -127,15 +127,22 @@ class ObjectStore:
 
     def listed(self, query):
         keys = sorted(key for key in self.objects if key.startswith(query["prefix"]) and key > query.get("continuation-token", ""))
-        page = "".join("<Contents><Key>%s</Key><Size>%d</Size></Contents>" % (escape(key), len(self.objects[key])) for key in keys[:NAMES_A_PAGE])
+        spell = urllib.parse.quote if "encoding-type" in query else lambda key: escape(key, {"\x01": "&#x1;"})
+        page = "".join("<Contents><Key>%s</Key><Size>%d</Size></Contents>" % (spell(key), len(self.objects[key])) for key in keys[:NAMES_A_PAGE])
+        if "encoding-type" in query:
+            page += "<EncodingType>url</EncodingType>"
         if len(keys) > NAMES_A_PAGE:
             page += "<IsTruncated>true</IsTruncated><NextContinuationToken>%s</NextContinuationToken>" % escape(keys[NAMES_A_PAGE - 1])
         return ("<ListBucketResult>%s</ListBucketResult>" % page).encode()
 
     def in_parts(self, request, body):
+        if request.method == "GET":
+            rows = ["<Upload><Key>%s</Key><UploadId>%s</UploadId></Upload>" % (escape(upload["key"]), name)
+                    for name, upload in self.uploads.items() if upload["key"].startswith(request.query["prefix"])]
+            return ("<ListMultipartUploadsResult>%s</ListMultipartUploadsResult>" % "".join(rows)).encode(), {}
         if "uploads" in request.query:
             name = "an/upload+%d" % len(self.requests)
-            self.uploads[name] = {}
+            self.uploads[name] = {"key": request.key}
             return b"<InitiateMultipartUploadResult><UploadId>%s</UploadId></InitiateMultipartUploadResult>" % name.encode(), {}
         name = request.query["uploadId"]
         if name not in self.uploads:
@@ -150,6 +157,9 @@ class ObjectStore:
                 raise Refusal(400, "InvalidPart")
             if any(len(part) < SMALLEST_PART for part in parts[:-1]):
                 raise Refusal(400, "EntityTooSmall")
+            # As Cloudflare R2.
+            if len({len(part) for part in parts[:-1]}) > 1 or len(parts[-1]) > len(parts[0]):
+                raise Refusal(400, "InvalidPart", "All non-trailing parts must have the same length.")
             self.replace(request.key, b"".join(parts))
         del self.uploads[name]
         return b"<CompleteMultipartUploadResult/>", {}

@@ -70,8 +70,19 @@ extension Limits {
     package static var eventPeriod: TimeSpan { .seconds(60 * 60) }
     /// Requests to an object store that does not answer, before the whole file is tried again later.
     package static var attempts: Int { 3 }
-    /// The same if it replies that it is overloaded. A snapshot's parts would all be sent again, so it gets more time: six seconds.
+    /// The same if it replies that it is overloaded: six seconds.
     package static var busyAttempts: Int { 6 }
+    /// Attempts for a request within a multipart upload, over about 45 seconds. Giving up discards all parts that were sent.
+    package static var partAttempts: Int { 10 }
+    /// Multipart uploads whose abort has failed and is retried. Any others are aborted at the member's next start.
+    package static var abandonedUploads: Int { 16 }
+    /// The longest delays before a failed snapshot, and a large change file, are uploaded again.
+    package static var snapshotRetryTime: TimeSpan { .seconds(10 * 60) }
+    package static var entriesRetryTime: TimeSpan { .seconds(60) }
+    /// Retention is applied at least this often, because an idle cluster takes no snapshots.
+    package static var cleanupTime: TimeSpan { .seconds(10 * 60) }
+    /// A folder that gets no new file for this long has no running writer, which would have added several checkpoints.
+    package static var inactiveTime: TimeSpan { .seconds(2 * 60) }
     /// The pause before the second attempt. Each later one is twice as long, as AWS's tools do it.
     package static var firstPause: TimeSpan { .milliseconds(200) }
     /// The longest pause that a store may ask for by `Retry-After`: by then the next file of entries waits.

@@ -21,6 +21,7 @@ final class EncryptingTarget: BackupTarget {
   var text: String { stored.text }
   func scan(_ folder: String) throws(BackupError) -> [BackupObject] { try stored.scan(folder) }
   func remove(_ path: String) throws(BackupError) { try stored.remove(path) }
+  func discardUnfinished(in folder: String) { stored.discardUnfinished(in: folder) }
 
   // MARK: Writing
 

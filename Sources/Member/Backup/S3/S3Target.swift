@@ -13,6 +13,8 @@ package final class S3Target: BackupTarget {
   private let stop: AtomicFlag?
   /// Requests name the bucket in the host name.
   private var isVirtual: Bool
+  /// Failed multipart uploads that have not been aborted yet.
+  private var abandoned: [Upload] = []
 
   init(_ location: S3Location, stop: AtomicFlag?) throws(BackupError) {
     isVirtual = location.addressing == .virtual
@@ -39,29 +41,54 @@ package final class S3Target: BackupTarget {
     var listing: S3Listing = S3Listing(root: root, folder: folder)
     while let query: String = listing.query {
       if stop?.isRaised == true { throw .stopped }
-      let page: Bytes = try send("GET", "", query).body
+      let page: Bytes = try listingPage(query)
       do throws(BackupError) { try listing.add(page) } catch { throw BackupError("\(text): \(error)") }
     }
     return listing.objects
   }
 
+  /// Amazon S3 lists a control character in an unrelated key as a reference that XML 1.0 forbids. Such a page is requested again with
+  /// URL-encoded keys. That is not the default, because not every store implements it.
+  private func listingPage(_ query: String) throws(BackupError) -> Bytes {
+    let page: Bytes = try send("GET", "", query).body
+    guard page.contains("&#".utf8), (try? XMLElement(parsing: page)) == nil else { return page }
+    return try send(
+      "GET", "", (query + "&encoding-type=url").split(separator: "&").sorted().joined(separator: "&")
+    ).body
+  }
+
   package func write(_ path: String, _ next: () throws(BackupError) -> Bytes?) throws(BackupError) {
-    var part = Bytes()
-    var upload: Upload?
+    var (pending, isAtEnd): (Bytes, Bool) = ([], false)
+    func readPiece() throws(BackupError) {
+      if !isAtEnd, let piece: Bytes = try next() { pending += piece } else { isAtEnd = true }
+    }
+    // Cloudflare R2 requires that all parts but the last have the same size, whatever the sizes of the pieces.
+    func nextPart() throws(BackupError) -> Bytes {
+      while !isAtEnd, pending.count < Limits.Backup.partBytes { try readPiece() }
+      let rest: Bytes = Bytes(pending.dropFirst(Limits.Backup.partBytes))
+      pending.removeLast(rest.count)
+      return exchange(&pending, with: rest)
+    }
+    var part: Bytes = try nextPart()
+    if isAtEnd {
+      _ = try send("PUT", path, body: part)
+      return abortAbandoned()
+    }
+    var upload: Upload = try begin(path)
+    defer { abortAbandoned() }
     do throws(BackupError) {
-      while let piece = try next() {
-        part += piece
-        if part.count < Limits.Backup.partBytes { continue }
-        if upload == nil { upload = try begin(path) }
-        try add(part, to: &upload)
-        part.removeAll(keepingCapacity: true)
+      while !part.isEmpty {
+        // The caller copies change files between two pieces, so reading ahead keeps those current while a part is retried.
+        let reply = try send(
+          "PUT", path, "partNumber=\(upload.tags.count + 1)&uploadId=\(upload.id)",
+          body: exchange(&part, with: []),
+          attempts: Limits.Backup.partAttempts, beforeRetry: readPiece)
+        upload.tags.append(reply.headers["etag"] ?? "")
+        part = try nextPart()
       }
-      guard upload != nil else { return _ = try send("PUT", path, body: part) }
-      if !part.isEmpty { try add(part, to: &upload) }
       try finish(upload)
     } catch {
-      // The store keeps, and charges for, the parts of an upload that nobody ends.
-      if let upload { _ = try? send("DELETE", path, "uploadId=\(upload.id)") }
+      abandoned = (abandoned + [upload]).suffix(Limits.Backup.abandonedUploads)
       throw error
     }
   }
@@ -72,13 +99,15 @@ package final class S3Target: BackupTarget {
     var failure: BackupError?
     try withoutActuallyEscaping(receive) { receive throws(BackupError) in
       do throws(BackupError) {
-        _ = try send("GET", path) { piece in
-          do throws(BackupError) { try receive(piece) } catch {
-            failure = error
-            return false
-          }
-          return true
-        }
+        _ = try send(
+          "GET", path,
+          receive: { piece in
+            do throws(BackupError) { try receive(piece) } catch {
+              failure = error
+              return false
+            }
+            return true
+          })
       } catch { throw failure ?? error }
     }
   }
@@ -102,28 +131,53 @@ package final class S3Target: BackupTarget {
     return Upload(path: path, id: PercentEncoding.component(id.utf8))
   }
 
-  private func add(_ part: Bytes, to upload: inout Upload?) throws(BackupError) {
-    guard let known = upload else { return }
-    let reply = try send(
-      "PUT", known.path, "partNumber=\(known.tags.count + 1)&uploadId=\(known.id)", body: part)
-    upload?.tags.append(reply.headers["etag"] ?? "")
+  /// Reads one page of the listing, which has up to a thousand uploads.
+  package func discardUnfinished(in folder: String) {
+    let root: String = location.prefix.map { $0 + "/" }.joined()
+    let prefix: String = root + folder + "/"
+    guard
+      let reply = try? send(
+        "GET", "", "prefix=\(PercentEncoding.component(prefix.utf8))&uploads=", attempts: 1),
+      let listing = try? XMLElement(parsing: reply.body)
+    else { return }
+    for upload in listing.children where upload.name == "Upload" {
+      guard let key = upload["Key"]?.content, key.starts(with: prefix.utf8),
+        let id = upload["UploadId"]?.content, !id.isEmpty
+      else { continue }
+      abandoned.append(
+        Upload(path: String(utf8: key.dropFirst(root.utf8.count)), id: PercentEncoding.component(id)))
+    }
+    abortAbandoned()
   }
 
-  private func finish(_ upload: Upload?) throws(BackupError) {
-    guard let upload else { return }
+  /// The store keeps, and charges for, the parts of an upload that is neither completed nor aborted. The outage that ends an upload
+  /// usually prevents its abort too, so that is retried after each later write.
+  private func abortAbandoned() {
+    while let upload: Upload = abandoned.popLast() {
+      if (try? send("DELETE", upload.path, "uploadId=\(upload.id)", attempts: 1)) == nil {
+        return abandoned.insert(upload, at: 0)
+      }
+    }
+  }
+
+  private func finish(_ upload: Upload) throws(BackupError) {
     let parts = upload.tags.enumerated().map { number, tag in
       "<Part><PartNumber>\(number + 1)</PartNumber><ETag>\(XMLElement.escaped(tag))</ETag></Part>"
     }
     let list = "<CompleteMultipartUpload>\(parts.joined())</CompleteMultipartUpload>"
-    _ = try send("POST", upload.path, "uploadId=\(upload.id)", body: list.bytes)
+    _ = try send(
+      "POST", upload.path, "uploadId=\(upload.id)", body: list.bytes, attempts: Limits.Backup.partAttempts)
   }
 
   // MARK: Requests
 
   /// Sends a request, and repeats it if the store does not answer, is overloaded, or wants another address or newer keys. Not after
   /// a part of the reply was received.
+  ///
+  /// - Parameter attempts: nil for the usual limits.
   private func send(
     _ method: String, _ path: String, _ query: String = "", body: Bytes? = nil,
+    attempts: Int? = nil, beforeRetry: () throws(BackupError) -> Void = { () throws(BackupError) in },
     receive: ((UnsafeRawBufferPointer) -> Bool)? = nil
   ) throws(BackupError) -> WebReply {
     var hasReceived = false
@@ -137,9 +191,10 @@ package final class S3Target: BackupTarget {
       if let idle: WebClient = idleClients.popLast() { idle } else { try Self.makeClient() }
     defer { idleClients.append(client) }
     var hasRenewed: Bool = false
-    var attempt: Int = 1
+    var backoff = Backoff(from: Limits.Backup.firstPause, upTo: Limits.Backup.longestPause)
     while true {
-      var wait: TimeSpan = Limits.Backup.firstPause * (1 << (attempt - 1))
+      let attempt: Int = backoff.attempts + 1
+      let wait: TimeSpan
       switch client.send(try signed(method, path, query, body), receive: sink) {
       case .success(let reply):
         guard let refusal: S3Refusal = S3Refusal(reply, method: method) else { return reply }
@@ -151,17 +206,18 @@ package final class S3Target: BackupTarget {
           hasRenewed = true
           continue
         }
-        guard refusal.isTemporary, attempt < Limits.Backup.busyAttempts else {
+        guard refusal.isTemporary, attempt < attempts ?? Limits.Backup.busyAttempts else {
           throw BackupError("\(text): \(refusal.text)")
         }
-        wait = max(wait, refusal.wait)
+        wait = max(backoff.next(), refusal.wait)
       case .failure(.unreachable(let reason)):
-        if hasReceived || attempt >= Limits.Backup.attempts { throw BackupError(reason + hostHint) }
+        if hasReceived || attempt >= attempts ?? Limits.Backup.attempts { throw BackupError(reason + hostHint) }
+        wait = backoff.next()
       case .failure(.cancelled): throw BackupError("the transfer was ended")
       }
       // Up to a quarter more, so that members that were refused together do not return together.
       try pause(wait + TimeSpan(nanoseconds: .random(in: 0...wait.nanoseconds / 4)), stop: stop)
-      attempt += 1
+      try beforeRetry()
     }
   }
 
@@ -236,6 +292,7 @@ struct S3Refusal {
     if isSuccess, error == nil { return nil }
     status = reply.status
     code = error?["Code"]?.word ?? ""
+    if method == "DELETE", code == "NoSuchUpload" { return nil }
     let reasons: [String] = ["Code", "Message"].compactMap { error?[$0]?.word }
     text = reasons.isEmpty ? "status \(status)" : reasons.joined(separator: ": ")
     wait = min(.seconds(reply.headers["retry-after"].flatMap { Int64($0) } ?? 0), Limits.Backup.longestPause)
