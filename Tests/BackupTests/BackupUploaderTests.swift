@@ -49,6 +49,7 @@ final class MemoryTarget: BackupTarget {
     try beforeRemoval()
     files[path] = nil
   }
+  func discardUnfinished(in folder: String) {}
 }
 
 @Suite struct BackupUploaderTests {
@@ -122,6 +123,13 @@ final class MemoryTarget: BackupTarget {
     _ = try save(9, at: 200, uploader)
     let left = BackupChain.chains(of: target.files.keys)
     #expect(left.count == 1 && left[0].entries.isEmpty)
+  }
+
+  @Test func `a snapshot that keeps failing is not uploaded at every request`() throws {
+    let uploader = uploader()
+    target.damages = true
+    for _ in 1...10 { #expect(throws: BackupError.self) { try save(5, at: 11, uploader) } }
+    #expect(target.writes < 10)
   }
 
   @Test func `what the target returns differently is no backup`() throws {

@@ -266,7 +266,7 @@ private func refusal(_ body: () throws -> Any?) -> String {
     try target.add("c/m/timeline", history(11), 1...3, start: 0)
     try target.add("c/m/unknown", nil, 1...3, start: 0)
     let before: [String: Bytes] = target.files
-    try target.add("c/m/own", own, 50...50, start: 1_500)
+    try target.add("c/m/own", own, 50...50, start: 500)
     clean("c/m/own")
     #expect(
       target.files.filter { !$0.key.hasPrefix("c/m/own") }

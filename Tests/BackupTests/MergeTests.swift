@@ -127,7 +127,7 @@ private func at(_ seconds: Int64) -> BackupTime { BackupTime(milliseconds: secon
   }
 
   @Test func `a reader tells a file that was too old from one that is lost`() {
-    add(1...6, snapshots: [0, 4])
+    add(1...6, snapshots: [0, 4, 5])
     let before: [BackupFile] = chain.entries
     clean(keepingSince: at(40))
     #expect(throws: BackupReader.Expired.self) { try read([before[0]]) }

@@ -8,16 +8,33 @@ package struct BackupFacts: Hashable, Sendable {
   package var failure: String?
   /// The ID of the key that encrypts new backups. Nil without encryption.
   package var key: String?
+  /// With encryption: the folders of this cluster that still hold unencrypted backups. Nil if there are none, or none are known.
+  package var unencryptedFolders: [String]?
   package init() {}
 }
 
 extension BackupFacts: JSONRecord {
   package static var fields: [JSONField<Self>] {
-    [JSONField("restorableSeconds", \.restorable), JSONField("failure", \.failure), JSONField("key", \.key)]
+    [
+      JSONField("restorableSeconds", \.restorable), JSONField("failure", \.failure), JSONField("key", \.key),
+      JSONField("unencryptedFolders", \.unencryptedFolders),
+    ]
   }
 }
 
 extension ClusterFacts {
+  func unencryptedBackups(of member: Member) -> Symptom? {
+    guard let target = member.facts?.backupTarget, let folders = member.facts?.backup?.unencryptedFolders,
+      !folders.isEmpty
+    else { return nil }
+    let writers = replies.filter {
+      $0.facts.backupTarget == target && $0.facts.backup?.restorable != nil && $0.facts.backup?.key == nil
+    }
+    return member.symptom(
+      .unencryptedBackups(target: target, folders: folders),
+      writers.isEmpty ? nil : .encryptBackups(writers.map(\.member.title)), .removeUnencryptedBackups)
+  }
+
   func backups(of member: Member) -> Symptom? {
     guard let facts: MemberFacts = member.facts, let target: String = facts.backupTarget else { return nil }
     if let failure = facts.backup?.failure {

@@ -10,7 +10,7 @@ extension ClusterFacts {
     found += foreignEndpoints() + alarms() + hashes()
     for check in [space, diskSpace, diskSpeed] { found += members.compactMap(check) }
     found += members.flatMap(certificates) + clocks()
-    for check in [repair, quarantine, backups] { found += members.compactMap(check) }
+    for check in [repair, quarantine, backups, unencryptedBackups] { found += members.compactMap(check) }
     found += [difference(), versions()].compactMap(\.self) + joinPlan()
     found += settings() + failedChecks() + deletions()
     return Finding.Severity.allCases.flatMap { severity in

@@ -3,13 +3,13 @@ import EtcdPlatform
 import EtcdStorage
 import EtcdWire
 
-/// Removes a member's backups that are too old, and merges its files of entries that are older than a snapshot. Blocks its thread.
+/// Removes backups that are too old, and merges a member's files of entries that are older than a snapshot. Blocks its thread.
 ///
 /// A merged file has the format of its parts. They are removed only after it was read back, so a kill at any step loses nothing, and
 /// the next pass continues there. A target may refuse to remove files: then nothing more is merged, since that would only add files.
 ///
-/// Other chains in the member's folder may belong to another cluster with the same flags, or to another timeline that is still running.
-/// They are removed only if their label shows the member's own timeline.
+/// Other chains in the cluster's folder may belong to another cluster with the same flags, or to another timeline that is still running.
+/// They are removed only if their label shows the member's own timeline, and `FolderRetention` finds that they have expired.
 package final class BackupCleaner {
   private let target: any BackupTarget
   private let disk: any Disk
@@ -20,6 +20,10 @@ package final class BackupCleaner {
   private let stop: AtomicFlag
   /// Files that cannot be read. They stay as they are, and those around them are merged.
   private var damaged: Set<BackupFile> = []
+  /// By folder.
+  private var observations: [String: Observation] = [:]
+  /// The newest snapshot when the member's own folder could not be cleaned. A retry may download a merged file, so it waits for the next.
+  private var failedAt: BackupFile?
   private var nextNotice: BackupTime = BackupTime(milliseconds: .min)
 
   /// - Parameter spool: the directory of a `BackupSpool`.
@@ -41,18 +45,25 @@ package final class BackupCleaner {
   package func clean(_ own: String, keepingSince oldest: BackupTime?, now: BackupTime) {
     defer { try? disk.remove(scratch) }
     var failure: (any Error)?
-    do {
-      let objects: [BackupObject] = try target.scan(parentPath(of: own))
+    func attempt(_ step: () throws -> Void) { do { try step() } catch { failure = error } }
+    attempt {
+      // The member's permissions may be limited to its own folders.
+      let member: String = parentPath(of: own)
+      let objects: [BackupObject] = try (try? target.scan(parentPath(of: member))) ?? target.scan(member)
       let chains: [BackupChain] = BackupChain.chains(of: objects.map(\.path))
-      guard var current: BackupChain = chains.first(where: { $0.path == own }) else { return }
-      for chain in chains where chain.path != own {
-        do { if let oldest { try expire(chain, before: oldest, replacedBy: current) } } catch {
-          failure = error
+      guard let current: BackupChain = chains.first(where: { $0.path == own }) else { return }
+      if current.label != nil {
+        let names = Dictionary(grouping: objects.map(\.path), by: parentPath).mapValues { $0.map(lastPart) }
+        let record = RetentionRecord(
+          member: metadata.nodeID, milliseconds: now.milliseconds - (oldest ?? now).milliseconds)
+        attempt { try write(record, in: own, names[own] ?? []) }
+        attempt {
+          try cleanOthers(
+            chains, names, beside: current, retention: .milliseconds(record.milliseconds), now: now)
         }
       }
-      if let oldest { try expire(current.unneeded(since: oldest), in: &current) }
-      try merge(current, objects)
-    } catch { failure = error }
+      try cleanOwn(current, objects, keepingSince: oldest)
+    }
     guard let failure, !stop.isRaised, now >= nextNotice else { return }
     nextNotice = now + Limits.Backup.cleanupNoticeTime
     log(
@@ -61,22 +72,109 @@ package final class BackupCleaner {
     )
   }
 
-  /// Removes the chain of an earlier data directory once all of it is too old. If the member's newest snapshot is behind that chain, as
-  /// after a rollback of the volume, or if a clone of the member wrote it, its newest state stays.
-  private func expire(_ chain: BackupChain, before oldest: BackupTime, replacedBy current: BackupChain)
-    throws(BackupError)
+  private func cleanOwn(_ chain: BackupChain, _ objects: [BackupObject], keepingSince oldest: BackupTime?)
+    throws
   {
-    guard let label: BackupLabel = current.label, chain.label == label, !chain.isEmpty,
-      chain.files.allSatisfy({ $0.through < oldest }), let newest: BackupFile = current.snapshots.last
-    else { return }
+    guard let newest: BackupFile = chain.snapshots.last, newest != failedAt else { return }
     var chain: BackupChain = chain
-    let isReplaced: Bool =
-      !chain.overlaps(current)
-      && chain.files.allSatisfy { $0.last <= newest.last && $0.revision <= newest.revision }
-    try expire(isReplaced ? chain.files : chain.unneeded(since: oldest), in: &chain)
-    guard chain.isEmpty else { return }
-    for name in chain.checkpoints.map(\.name) + [label.name] { try target.remove("\(chain.path)/\(name)") }
+    failedAt = newest
+    // The entries before the newest snapshot stay even in an idle cluster. They show whether a restarted member continues this log.
+    if let oldest {
+      try expire(chain.unneeded(since: min(oldest, newest.through - .milliseconds(1))), in: &chain)
+    }
+    try merge(chain, objects)
+    failedAt = nil
   }
+
+  /// - Parameter names: of the files in the folder.
+  private func write(_ record: RetentionRecord, in folder: String, _ names: [String]) throws(BackupError) {
+    if !names.contains(record.name) {
+      try target.writeRecord(.string(record.name), as: "retention", to: "\(folder)/\(record.name)", stop: stop)
+    }
+    for old in names.compactMap(RetentionRecord.init) where old != record {
+      try target.remove("\(folder)/\(old.name)")
+    }
+  }
+
+  // MARK: Other folders
+
+  /// A folder that cannot be removed does not prevent the removal of the others.
+  ///
+  /// - Parameter names: of the files in each folder.
+  private func cleanOthers(
+    _ chains: [BackupChain], _ names: [String: [String]], beside own: BackupChain, retention: TimeSpan,
+    now: BackupTime
+  ) throws(BackupError) {
+    guard retention > .zero else { return }
+    observations = observations.filter { names[$0.key] != nil }
+    let folders = chains.filter { $0.label == own.label }.map {
+      observe($0, names[$0.path] ?? [], beside: own, retention: retention, now: now)
+    }
+    let rule = FolderRetention(
+      own: .init(chain: own, records: [], writers: [metadata.nodeID], mayBeInUse: true), folders: folders,
+      retention: retention, now: now)
+    var failure: BackupError?
+    for var folder in folders {
+      do throws(BackupError) {
+        switch rule.verdict(on: folder) {
+        case .keep: break
+        case .keepNewestState: try expire(folder.chain.unneeded(since: now - retention), in: &folder.chain)
+        case .remove: try removeFolder(folder.chain, names[folder.chain.path] ?? [])
+        }
+      } catch { failure = error }
+    }
+    if let failure { throw failure }
+  }
+
+  /// What earlier listings have shown of a folder.
+  private struct Observation {
+    var times: Set<BackupTime> = []
+    var unchangedSince: BackupTime
+    /// For a folder without a `RetentionRecord`.
+    var writer: UInt64?
+  }
+
+  private func observe(
+    _ chain: BackupChain, _ names: [String], beside own: BackupChain, retention: TimeSpan, now: BackupTime
+  )
+    -> FolderRetention.Folder
+  {
+    let records: [RetentionRecord] = names.compactMap(RetentionRecord.init)
+    let times: Set<BackupTime> = Set(chain.checkpoints.map(\.time) + [chain.through].compactMap { $0 })
+    var seen: Observation = observations[chain.path] ?? Observation(unchangedSince: now)
+    if !times.isSubset(of: seen.times) || now < seen.unchangedSince {
+      (seen.times, seen.unchangedSince) = (times, now)
+    }
+    let mayBeInUse: Bool = now < seen.unchangedSince + min(retention, Limits.Backup.inactiveTime)
+    if records.isEmpty, seen.writer == nil, !mayBeInUse, chain.member != own.member {
+      seen.writer = readWriter(of: chain)
+    }
+    observations[chain.path] = seen
+    return FolderRetention.Folder(
+      chain: chain, records: records, writers: Set(records.map(\.member) + [seen.writer].compactMap { $0 }),
+      mayBeInUse: mayBeInUse)
+  }
+
+  /// The member ID at the head of the newest change file.
+  private func readWriter(of chain: BackupChain) -> UInt64? {
+    guard let file: BackupFile = chain.entries.last,
+      (try? target.copy("\(chain.path)/\(file.name)", to: scratch, on: disk)) != nil,
+      let source: any DiskFile = try? disk.open(scratch, .read)
+    else { return nil }
+    defer { source.close() }
+    return AppliedLogHead.read(from: source)?.nodeID
+  }
+
+  /// The label goes last, so that any member can finish a removal that was interrupted.
+  private func removeFolder(_ chain: BackupChain, _ names: [String]) throws(BackupError) {
+    var chain: BackupChain = chain
+    try expire(chain.files, in: &chain)
+    target.discardUnfinished(in: chain.path)
+    let records: [String] = names.filter { $0.hasPrefix(hex16(0) + ".") && BackupLabel(name: $0) == nil }
+    for name in records + chain.labels.map(\.name) { try target.remove("\(chain.path)/\(name)") }
+  }
+
+  // MARK: Removing files
 
   private func expire(_ unneeded: [BackupFile], in chain: inout BackupChain) throws(BackupError) {
     if unneeded.isEmpty { return }

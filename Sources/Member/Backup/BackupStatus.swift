@@ -37,6 +37,7 @@ package struct BackupStatus {
     var facts: BackupFacts = BackupFacts()
     facts.restorable = restorable.map { TimeSpan(nanoseconds: $0.nanoseconds) }
     (facts.failure, facts.key) = (failure?.description, progress.key)
+    facts.unencryptedFolders = progress.unencryptedFolders.isEmpty ? nil : progress.unencryptedFolders
     return facts
   }
 

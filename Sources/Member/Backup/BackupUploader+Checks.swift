@@ -45,6 +45,25 @@ extension BackupUploader {
     }
     try checkLabel(of: found, objects)
     (checks.last, checks.listedObjects) = (now, objects.count)
+    if keys != nil { findUnencrypted(beside: found, now: now) }
+  }
+
+  /// Looks in the folders of all members and timelines of this cluster. The backups do not depend on that, so it may fail.
+  private func findUnencrypted(beside own: BackupChain, now: BackupTime) {
+    if checks.unencrypted?.validity.contains(now) == true { return }
+    let member: String = parentPath(of: own.path)
+    guard let objects: [BackupObject] = (try? scan(parentPath(of: member))) ?? (try? scan(member)) else {
+      return
+    }
+    let folders: [String] = BackupChain.chains(of: objects.map(\.path)).filter {
+      $0.keyID == nil && !$0.isEmpty && ($0.label == nil || $0.label?.system == own.label?.system)
+    }.map(\.path)
+    // The doctor's warning should end soon after the folders are deleted.
+    let pause: TimeSpan = min(
+      interval, folders.isEmpty ? Limits.Backup.longestCheckTime : Limits.Backup.checkTime)
+    checks.unencrypted = (
+      folders, now...(now + pause * Int64(1 + objects.count / Limits.Backup.checkedObjects))
+    )
   }
 
   /// A label can be written again, because the member has all that is in it.
@@ -115,6 +134,7 @@ extension BackupUploader {
     }
     progress.bytes = checks.writtenBytes
     progress.key = chain.keyID
+    progress.unencryptedFolders = checks.unencrypted?.folders ?? []
     // Entries that never reached the spool leave no gap until later ones follow.
     let isShort: Bool =
       progress.last < checks.appliedIndex
@@ -128,6 +148,9 @@ extension BackupUploader {
   struct Checks {
     var audit: BackupAudit?
     var isRunning: Bool = false
+    /// This process has listed the member's folder.
+    var hasListed: Bool = false
+    var unencrypted: (folders: [String], validity: ClosedRange<BackupTime>)?
     /// The time and the size of the last listing that showed no loss.
     var last: BackupTime?
     var listedObjects: Int = 0

@@ -16,6 +16,8 @@ package struct BackupProgress: Equatable, Sendable {
   package var problem: BackupError?
   /// The ID of the key that encrypts the files. Nil without encryption.
   package var key: String?
+  /// With encryption: the folders of this cluster that still hold unencrypted backups.
+  package var unencryptedFolders: [String] = []
   package init() {}
 }
 
@@ -47,6 +49,9 @@ package final class BackupUploader {
   var betweenPieces: () -> Void = {}
   /// The path of the snapshot that is being saved. It does not count as a backup until it has been read back.
   private var unverifiedSnapshot: String?
+  private let backoff: (snapshots: UploadBackoff, entries: UploadBackoff) = (
+    UploadBackoff(upTo: Limits.Backup.snapshotRetryTime), UploadBackoff(upTo: Limits.Backup.entriesRetryTime)
+  )
 
   /// - Parameters:
   ///   - spool: the directory of a `BackupSpool`.
@@ -100,8 +105,14 @@ package final class BackupUploader {
   private func copy(_ file: BackupFile, to folder: String) throws(BackupError) -> WrittenFile {
     let source = try onDisk(disk.open(spool + "/" + file.name, .read))
     defer { source.close() }
+    func upload() throws(BackupError) -> WrittenFile { try write(source, to: "\(folder)/\(file.name)") }
+    // A small file costs little more than any other request that would test the target.
+    return try onDisk(source.size()) > Limits.Backup.pieceBytes ? backoff.entries.attempt(upload) : upload()
+  }
+
+  private func write(_ source: any DiskFile, to path: String) throws(BackupError) -> WrittenFile {
     var offset = 0
-    let written: WrittenFile = try target.writeChecked("\(folder)/\(file.name)", stop: stop) {
+    let written: WrittenFile = try target.writeChecked(path, stop: stop) {
       () throws(BackupError) in
       var piece = Bytes(repeating: 0, count: Limits.Backup.pieceBytes)
       let count = try piece.withUnsafeMutableBufferPointer { buffer throws(BackupError) in
@@ -127,8 +138,9 @@ package final class BackupUploader {
   ) throws(BackupError) -> BackupProgress {
     do throws(BackupError) {
       let folder: String = try knownChain(now: now).path
-      let written: WrittenFile = try write(
-        SnapshotWriter(ExportSource(view, v2: v2, history: history)), to: "\(folder)/\(file.name)")
+      let written: WrittenFile = try backoff.snapshots.attempt { () throws(BackupError) in
+        try write(SnapshotWriter(ExportSource(view, v2: v2, history: history)), to: "\(folder)/\(file.name)")
+      }
       checks.writtenBytes += written.bytes
       // If the backups have moved to another folder meanwhile, that folder still needs a snapshot.
       if try knownChain(now: now).path == folder {
@@ -176,11 +188,17 @@ package final class BackupUploader {
     if let chain { return chain }
     let name: String = try chosenName()
     let existing: BackupChain? = try listed().first { $0.path == "\(folder)/\(name)" }
+    let isFirstListing: Bool = !exchange(&checks.hasListed, with: true)
+    // The last process may have exited during an upload. Later, an unfinished file could be one that the cleaner is merging.
+    if isFirstListing, let existing { target.discardUnfinished(in: existing.path) }
     var found: BackupChain = existing ?? BackupChain(path: "\(folder)/\(name)", [])
     let waiting: [BackupFile] = try onDisk(BackupSpool.closed(disk, in: spool))
     copiedThrough = found.entries.last?.last ?? 0
     if existing == nil, name == lastPart(of: spool) {
       found = try beginChain(name)
+    } else if existing == nil, isFirstListing {
+      // The member has a new name, or its folder expired while it was stopped. The old start time would suggest a clone.
+      found = try beginChain(now.name)
     } else if !Self.continues(found, with: waiting) {
       // The data directory was put back from an older copy, and its log continues differently from here.
       (found, copiedThrough) = (try beginChain(now.name), 0)

@@ -31,7 +31,8 @@ final class UploadLoop {
   /// Tasks that were taken from the mailbox but not started, oldest first.
   private var queue: [Task] = []
   private var isPassDue: Bool = false
-  private var hasCleaned: Bool = false
+  /// In monotonic time. One is due at the start, because the last process may have exited in the middle of a merge.
+  private var nextCleanup: Int64 = 0
   /// The monotonic time before which a snapshot is not interrupted again.
   private var earliestInterruption: Int64 = 0
 
@@ -46,21 +47,23 @@ final class UploadLoop {
   func run() {
     while let arrived: [Task] = queue.isEmpty ? tasks.waitForAll() : [] {
       queue += arrived
-      var hasSnapshot: Bool = false
-      while !queue.isEmpty { if handle(queue.removeFirst()) { hasSnapshot = true } }
+      while !queue.isEmpty { handle(queue.removeFirst()) }
       // One pass copies everything, however many requests there are for it.
       if exchange(&isPassDue, with: false), history != nil { pass() }
-      // Also once after the start: the last process may have exited in the middle of a merge.
-      if hasSnapshot || !hasCleaned, let uploader, let chain: String = uploader.path {
-        cleanups.post(BackupThreads.CleanTask(spool: uploader.spool, chain: chain, removesOld: hasSnapshot))
-        hasCleaned = true
-      }
     }
   }
 
-  /// Returns true if the task has saved a snapshot.
-  @discardableResult
-  private func handle(_ task: Task) -> Bool {
+  /// Old files are removed only after a check has found the newest state intact.
+  private func requestCleanup(after progress: BackupProgress) {
+    let now: Int64 = cshim_monotonic_now()
+    guard now >= nextCleanup, progress.isChecked, progress.problem == nil, let uploader,
+      let chain: String = uploader.path
+    else { return }
+    cleanups.post(BackupThreads.CleanTask(spool: uploader.spool, chain: chain, removesOld: true))
+    nextCleanup = now + min(uploader.interval, Limits.Backup.cleanupTime).nanoseconds
+  }
+
+  private func handle(_ task: Task) {
     switch task {
     case .begin(let spool, let inherited):
       do throws(BackupError) { uploader = try open(spool, inherited) } catch {
@@ -77,15 +80,21 @@ final class UploadLoop {
       isPassDue = true
     case .snapshot(let file, let view, let v2):
       pass()
-      return perform(.snapshot) { uploader throws(BackupError) in
-        .savedSnapshot(file, try uploader.save(file, view, v2: v2, now: .current))
+      perform(.snapshot) { uploader throws(BackupError) in
+        let progress: BackupProgress = try uploader.save(file, view, v2: v2, now: .current)
+        nextCleanup = 0
+        requestCleanup(after: progress)
+        return .savedSnapshot(file, progress)
       }
     }
-    return false
   }
 
   private func pass() {
-    perform(.copying) { uploader throws(BackupError) in .copied(try uploader.pass(now: .current)) }
+    perform(.copying) { uploader throws(BackupError) in
+      let progress: BackupProgress = try uploader.pass(now: .current)
+      if !progress.needsSnapshot { requestCleanup(after: progress) }
+      return .copied(progress)
+    }
   }
 
   /// The snapshot then runs for at least as long as it was interrupted, so that it finishes under any write load.
@@ -107,18 +116,15 @@ final class UploadLoop {
     earliestInterruption = ended + (ended - began)
   }
 
-  /// Reports the result of `body`. Returns true if it has succeeded.
-  @discardableResult
+  /// Reports the result of `body`.
   private func perform(
     _ work: BackupThreads.Work, _ body: (BackupUploader) throws(BackupError) -> BackupThreads.Report?
-  ) -> Bool {
-    guard let uploader, !stop.isRaised else { return false }
+  ) {
+    guard let uploader, !stop.isRaised else { return }
     do throws(BackupError) {
       if let report: BackupThreads.Report = try body(uploader) { reports.post(report) }
-      return true
     } catch {
       reports.post(.failed(error, work))
-      return false
     }
   }
 }

@@ -365,6 +365,80 @@ def rotation(score):
     score.equal("a revision from before encryption", restored_value(place, *given, "--allow-unencrypted", "--revision", str(revisions[0])), "plain")
 
 
+def former_name(score):
+    """A member returns under another name, and then enables encryption. The cluster stays idle."""
+    place, key = new_place(), write(scratch("key"), new_key())
+    server = member(place, *OFTEN)
+    put(server, SECRET)
+    assert until(lambda: files(place, ".retention")), server.tail()
+    server.stop()
+    former = os.path.dirname(files(place, ".db")[0])
+    write(former + "/interrupted.db.part", SECRET.encode())
+    server.name = "recreated"
+    server.start()
+    assert until(lambda: server.metric(RESTORABLE) > 0, 60), server.tail()
+    server.stop()
+    score.equal("the new folder has its own start time", len({path.split("/")[-2] for path in files(place, ".db")}), 2)
+    server.flags += ["--backup-encryption-key-file", key]
+    server.start()
+    warning = "unencrypted backups remain in %s: %s" % (place, os.path.relpath(former, place))
+    score.check("the doctor names the unencrypted folder", until(lambda: warning in doctor(server)[1], 60), doctor(server))
+    server.stop()
+    server.flags += ["--backup-retention", "2s"]
+    server.start()
+    score.check("it expires", until(lambda: not os.path.exists(os.path.dirname(former)), 90), files(place, ""))
+    score.check("the warning ends", until(lambda: doctor(server)[0] == 0 and "unencrypted" not in doctor(server)[1], 60), doctor(server))
+    old, new = os.path.dirname(files(place, ".db")[-1]), new_key()
+    write(key, new + read(key))
+    score.check("a key rotation finishes", until(lambda: not os.path.exists(old), 90), files(place, ""))
+    server.stop()
+    score.equal("the new key is enough", restored_value(place, "--encryption-key-file", write(key, new)), SECRET)
+
+
+def multipart(score):
+    """An encrypted snapshot in three parts. The first upload is cut short by a crash, the second by a refusal, and the third loses requests."""
+    store, key = ObjectStore(), write(scratch("key"), new_key())
+    server, uploads, crashed = Server(OURS, flags=QUICK), [], threading.Event()
+    faults = {(2, "1"): [Refusal(403, "AccessDenied")], (2, "DELETE"): [Refusal(503, "")], (3, "2"): [ConnectionError()] * 4}
+
+    def disturb(request):
+        if not request.key.endswith(".db"):
+            return
+        if "uploads" in request.query:
+            uploads.append(request)
+        elif len(uploads) == 1:
+            crashed.wait(120)
+        elif waiting := faults.get((len(uploads), request.query.get("partNumber", request.method))):
+            raise waiting.pop()
+    store.before = disturb
+    store.env["ETCD_BACKUP_ENCRYPTION_KEY_FILE"] = key
+    fill_and_enable_backups(server, store, megabytes=35)
+    assert until(lambda: any(upload["key"].endswith(".db") for upload in list(store.uploads.values())), 120), server.tail()
+    server.kill()
+    crashed.set()
+    store.uploads["foreign"] = {"key": "another/member.db"}
+    server.start()
+    score.check("the snapshot arrives", until(lambda: server.metric(RESTORABLE) > 0, 180), server.tail())
+    score.check("only the lost part is sent again", len(uploads) == 3 and not any(faults.values()), (uploads, faults))
+    score.check("the member's failed uploads are aborted", until(lambda: list(store.uploads) == ["foreign"]), list(store.uploads))
+    server.kill()
+    store.objects["unrelated\x01"] = b""
+    said = ctl("backup", "list", "s3://backups", env=store.env)[1]
+    score.check("a key that XML cannot represent does not break a listing", "1 snapshots" in said, said)
+
+
+def durable_files(score):
+    """After its last change to a directory, a tool fsyncs that directory."""
+    def check(name, folder, *words):
+        trace = scratch("trace")
+        code, _, err = run(["strace", "-fyz", "-o", trace, "-e", "trace=fsync,/rename,/unlink,/rmdir", OURCTL, *words], timeout=120)
+        calls = [line for line in read(trace).decode().splitlines() if "<%s>" % folder in line or '"%s/' % folder in line]
+        score.check(name, code == 0 and "fsync(" in calls[-1], (err, calls))
+    server, place = Server(OURS, flags=QUICK), os.path.realpath(new_place())
+    check("snapshot save", place, "--endpoints", server.endpoint, "snapshot", "save", place + "/db")
+    check("snapshot restore", place + "/wal", "snapshot", "restore", place + "/db", "--data-dir", place + "/data", "--wal-dir", place + "/wal")
+
+
 def aws_settings(score):
     """The region of ~/.aws/config, and AWS_CA_BUNDLE."""
     authority, home, scopes = pki.root(), new_place(), []
@@ -515,5 +589,6 @@ def real_store(score):
     score.equal("and filled again", restored_value(place, *given, env=store.env), "4")
 
 
-Score("backup_checks").run([never, losses, read_only, slow_at_stop, verify, small_disk, busy, encrypted, rotation, aws_settings],
+Score("backup_checks").run([never, losses, read_only, slow_at_stop, verify, small_disk, busy, encrypted, rotation, former_name, multipart,
+                            durable_files, aws_settings],
                            also={"hanging": hanging, "slow_completion": slow_completion, "long_snapshot": long_snapshot, "real_store": real_store})

@@ -62,6 +62,7 @@ package enum Condition: Hashable, Sendable {
   case unreportedBackups(target: String)
   case failingBackups(error: String, restorable: TimeSpan?)
   case noBackup(target: String)
+  case unencryptedBackups(target: String, folders: [String])
   case lateBackups(target: String, minutes: Int, restorable: TimeSpan, isStale: Bool)
 
   // Configuration
@@ -112,7 +113,7 @@ extension Condition {
     case .lowDiskSpace(_, _, _, let isFull): (isFull ? .problem : .warning, .disk)
     case .slowDisk(_, let isWitness): (isWitness ? .note : .warning, .disk)
     case .slowLeader: (.warning, .disk)
-    case .unreportedBackups, .noBackup: (.warning, .backup)
+    case .unreportedBackups, .noBackup, .unencryptedBackups: (.warning, .backup)
     case .failingBackups: (.problem, .backup)
     case .lateBackups(_, _, _, let isStale): (isStale ? .problem : .warning, .backup)
     case .expiringCertificate(let certificate, let now):
@@ -155,7 +156,7 @@ extension Condition {
     case (.lateBackups(let target, let a, _, _), .lateBackups(let otherTarget, let b, _, _))
     where target == otherTarget: return a > b ? self : other
     case (.impaired, _), (.stuck, _), (.noSpaceAlarm, _), (.unreportedBackups, _), (.noBackup, _),
-      (.readyLearner, _), (.obstructed, _):
+      (.readyLearner, _), (.obstructed, _), (.unencryptedBackups, _):
       return self == other ? self : nil
     default: return nil
     }

@@ -50,6 +50,8 @@ package indirect enum Remedy: Hashable, Sendable {
   case inspectDisk(directory: String)
   case raiseQuota
   case fixBackups, awaitBackup, speedUpBackups, testRestore
+  case encryptBackups([String])
+  case removeUnencryptedBackups
   case findBackupForUndelete(revision: Int64)
 
   // Damaged, lost and conflicting data

@@ -114,6 +114,9 @@ extension Renderer {
         + (restorable.map { "Backups can be restored up to \(timestamp($0))" }
           ?? "No backup is known to be restorable")
     case .noBackup(let target): return "\(has) not found a restorable backup in \(target) yet"
+    case .unencryptedBackups(let target, let folders):
+      return
+        "\(form("encrypts", "encrypt")) new backups, but unencrypted backups remain in \(target): \(ClusterFacts.list(folders))"
     case .lateBackups(let target, let minutes, let restorable, _):
       return
         "\(has) backups in \(target) that lag by \(upTo)\(minutes) minutes. They can be restored up to \(timestamp(restorable))"

@@ -87,6 +87,11 @@ extension Renderer {
     case .awaitBackup:
       text = "wait until the backup location has been checked, or the first snapshot has been written"
     case .speedUpBackups: text = "check the throughput of the backup location, and the member's log"
+    case .encryptBackups(let members):
+      text = "set --backup-encryption-key-file on \(ClusterFacts.list(members)) too"
+    case .removeUnencryptedBackups:
+      text =
+        "delete these folders once you no longer need to restore from them. Those of the current timeline normally expire after --backup-retention"
     case .testRestore: text = "verify the backups yourself, or upgrade to a release that reports on them"
     case .findBackupForUndelete(let revision):
       text =
