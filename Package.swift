@@ -150,7 +150,10 @@ let package = Package(
     module("Recovery", "Member/Recovery", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
     module(
       "Replica", "Member/Replica",
-      uses: ["Base", "Wire", "Diagnosis", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Recovery"]),
+      uses: [
+        "Base", "Wire", "Diagnosis", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Recovery",
+        "Times",
+      ]),
     module(
       "Services", "Member/Services",
       uses: [
@@ -159,13 +162,13 @@ let package = Package(
       ]),
     module(
       "Backup", "Member/Backup",
-      uses: ["Base", "Platform", "Wire", "Diagnosis", "TLS", "Fetch", "Storage", "V2Tree", "CExpat", "CShim"]),
+      uses: ["Base", "Platform", "Wire", "Diagnosis", "TLS", "Fetch", "Storage", "V2Tree", "CExpat", "CShim", "Times"]),
     module(
       "Monitoring", "Member/Monitoring",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Raft",
-        "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "CShim",
+        "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "CShim", "Times",
       ]),
     module(
       "Interfaces", "Member/Interfaces",
@@ -199,6 +202,7 @@ let package = Package(
         "Base", "Wire", "Config", "Event", "TLS", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine",
         "Replica", "Monitoring", "Peers", "Recovery", "Diagnosis", "CShim",
       ]),
+    module("Times", "Member/Times", uses: ["Base"]),
     module("Join", "Member/Join", uses: ["Base", "Diagnosis"]),
     module(
       "JoinHost", "Member/JoinHost",
@@ -214,6 +218,7 @@ let package = Package(
         "Discovery", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Backup",
         "Monitoring",
         "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "Recovery", "JoinHost", "Lifecycle", "CShim",
+        "Times",
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
     module("ProxyHistory", "Proxy/ProxyHistory", uses: ["Base"]),
@@ -284,7 +289,7 @@ let package = Package(
       "OfflineCommands", "Member/Tools/Offline",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "Storage", "V2Tree", "StateMachine",
-        "Backup", "CLI",
+        "Backup", "CLI", "Times",
       ]),
     module(
       "V2Commands", "Member/Tools/V2",
@@ -295,7 +300,7 @@ let package = Package(
       "V3Commands", "Member/Tools/V3",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "Client", "Storage", "StateMachine",
-        "CLI", "OfflineCommands",
+        "CLI", "OfflineCommands", "Times",
       ]),
     program("etcdctl", "Member/etcdctl", uses: ["Platform", "Config", "CLI", "V2Commands", "V3Commands"]),
     program("etcdutl", "Member/etcdutl", uses: ["Config", "CLI", "OfflineCommands"]),
@@ -328,7 +333,7 @@ let package = Package(
     support("KeyIndexCheck", uses: ["Base", "StateMachine"]),
     support("MemoryNetwork", uses: ["Base", "Event", "HTTP"]),
     support("MemoryStore", uses: ["Base", "Storage"]),
-    tests("BackupTests", uses: ["Base", "Platform", "Wire", "Diagnosis", "Storage", "Backup"]),
+    tests("BackupTests", uses: ["Base", "Platform", "Wire", "Diagnosis", "Storage", "Backup", "Times"]),
     tests("JoinTests", uses: ["Base", "Diagnosis", "Join"]),
     tests("RaftTests", uses: ["Base", "Wire", "Raft", "Golden"]),
     tests("StorageTests", uses: ["Base", "Platform", "Wire", "Checksums", "Storage", "MemoryStore"]),

@@ -60,7 +60,7 @@ enum Project {
   /// Bytes and values in, values out.
   static let pure: Set<String> = [
     "Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "V2Tree", "Watchers", "StateMachine", "Replica",
-    "Mirror", "Join",
+    "Mirror", "Join", "Times",
   ]
 
   /// A module's folder may be inside that of another.

@@ -98,9 +98,20 @@ extension Node {
       return
     }
     let context = reads.add(m, index: log.committed, confirmedBy: id)
+    if Self.waitsForHeartbeat(m.entries[0].data) { return }
     // The witness confirms the read with the next heartbeat, should the others not do so first.
     broadcastHeartbeat(context: context, except: reliesOnWitness ? 0 : witness)
   }
+
+  /// The context of a read that no client waits for. Those of clients have eight bytes.
+  ///
+  /// - Parameter waitsForHeartbeat: the leader confirms it with its next regular heartbeats, instead of sending extra ones. Go etcd and
+  ///   earlier releases ignore that.
+  package static func probeContext(_ id: UInt64, waitsForHeartbeat: Bool) -> Bytes {
+    withUnsafeBytes(of: id.bigEndian) { Bytes($0) } + [waitsForHeartbeat ? 1 : 0]
+  }
+
+  private static func waitsForHeartbeat(_ context: Bytes?) -> Bool { context?.count == 9 && context?.last == 1 }
 
   /// Starts the reads that came before an entry of this term was committed.
   mutating func startEarlyReads() {

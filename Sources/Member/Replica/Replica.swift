@@ -39,6 +39,7 @@ package final class Replica {
   package var requestIDs: RequestIDs
   package var proposals = Proposals()
   package var reads: Reads
+  var probes: Probes = Probes()
   var writes = PendingWrites()
   var leadership = Leadership()
   var snapshots: SnapshotProgress
@@ -180,7 +181,10 @@ package final class Replica {
     }
     if let batch = ready.batch { write(ready, batch) }
     send(isLeader ? ready.messages : ProposalBatches.combine(ready.messages))
-    for state in ready.readStates { reads.confirm(state) }
+    for state in ready.readStates {
+      reads.confirm(state)
+      probes.confirm(state)
+    }
     applying.entries = ready.committed[...]
     return true
   }
@@ -227,6 +231,7 @@ package final class Replica {
       leadership.lostLeader = former
       proposals.orphan(until: now + options.electionTimeout) { waiters.held.contains($0) }
     }
+    probes.next = nil
     (leadership.leader, leadership.succession.reignTicks) = (leader, 0)
     leadership.leaderlessSince = leader == 0 ? now : nil
     output.events.append(.leaderChanged)

@@ -1,0 +1,83 @@
+import EtcdBase
+import EtcdRaft
+import EtcdTimes
+import EtcdWire
+
+// Proves that this member is current: that it has applied every entry that was acknowledged before a certain time.
+//
+// Having a leader proves nothing. Heartbeats may come from a deposed leader, may have waited in a socket during a pause, and never name a
+// commit index beyond the follower's own log. There are three proofs, and none depends on a timeout:
+//
+// - A probe is a read index, which Go leaders serve too. Once that index is applied, the member is current as of the time of the request.
+// - The first entry of a leader was not committed before its election. This covers the time in which the cluster was down.
+// - The only voter acknowledges nothing that it has not applied.
+
+struct Probes {
+  struct Probe {
+    let context: Bytes
+    let wall: Int64
+    /// Nil until the leader has responded.
+    var index: UInt64?
+  }
+
+  /// Oldest first.
+  var pending: [Probe] = []
+  /// Nil: the next probe is due at once.
+  var next: Instant?
+  var election: (term: UInt64, wall: Int64)?
+
+  mutating func add(_ probe: Probe) {
+    if pending.count >= Limits.Times.pendingProbes {
+      // A member that lags needs its oldest responses first.
+      pending.remove(at: pending.firstIndex { $0.index == nil } ?? pending.count - 1)
+    }
+    pending.append(probe)
+  }
+
+  mutating func confirm(_ state: ReadState) {
+    if let place: Int = pending.firstIndex(where: { $0.context == state.context }) {
+      pending[place].index = state.index
+    }
+  }
+}
+
+extension Replica {
+  /// Sends a probe if one is due. Returns a time as of which the applied entries have just been proven complete. The owner calls it in
+  /// each turn, and before it applies entries.
+  ///
+  /// - Parameter wall: the present time, in nanoseconds since 1970.
+  package func proveCurrent(now: Instant, wall: @autoclosure () -> Int64) -> Int64? {
+    if now >= probes.next ?? now, node.lead != 0, !isWitness {
+      if !isOnlyVoter {
+        sendProbe(now: now, wall: wall())
+      } else if isLeader, node.log.term(at: node.log.applied) == node.term {
+        (probes.pending, probes.next) = ([], now + Limits.Times.probeInterval)
+        return wall()
+      }
+    }
+    guard let place: Int = probes.pending.lastIndex(where: { $0.index ?? .max <= node.log.applied }) else {
+      return nil
+    }
+    defer { probes.pending.removeFirst(place + 1) }
+    return probes.pending[place].wall
+  }
+
+  private func sendProbe(now: Instant, wall: Int64) {
+    guard isLeader || isLinked(MemberID(node.lead)) else { return }
+    let isOnSchedule: Bool = probes.next.map { now - $0 < Limits.Times.probeInterval } ?? false
+    let mayWait: Bool = isOnSchedule && options.heartbeatInterval <= Limits.Times.sharedHeartbeat
+    let context: Bytes = Node.probeContext(requestIDs.next(), waitsForHeartbeat: mayWait)
+    probes.next = now + Limits.Times.probeInterval
+    probes.add(Probes.Probe(context: context, wall: wall))
+    // The next probe replaces one that is refused or lost.
+    try? node.readIndex(context)
+  }
+
+  /// The owner calls it on `ReplicaEvent.becameLeader`.
+  package func noteElection(wall: Int64) { probes.election = (node.term, wall) }
+
+  /// If this is the first entry that the member has appended as leader: a time as of which the entries before it are complete.
+  package func proveCurrent(before entry: Entry) -> Int64? {
+    probes.election.take().flatMap { $0.term == entry.term ? $0.wall : nil }
+  }
+}
