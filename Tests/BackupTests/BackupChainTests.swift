@@ -124,15 +124,6 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     let both = try plan(50, [first, second])
     #expect(both.path == "c/m2/s" && both.isCovered)
     #expect(try plan(95, [first, second]).path == "c/m1/s")
-    // Where several members know the moment, the others tell which entries belong to it.
-    let shared = try plan(15, [first, second])
-    #expect(shared.witnesses == ["c/m1/s/\(first.entries[0].name)"] && shared.path == "c/m2/s")
-  }
-
-  @Test func `a file that follows a gap is a witness too`() throws {
-    let elected = BackupChain(path: "c/m3/s", [snapshot(10, at: 10), entries(11...22, 19...19)])
-    let found = try plan(15, [first, elected])
-    #expect(found.path == "c/m1/s" && found.witnesses == ["c/m3/s/\(elected.entries[0].name)"])
   }
 
   @Test func `after everything that is known comes the last known state`() throws {

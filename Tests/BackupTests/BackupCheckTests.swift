@@ -18,7 +18,7 @@ private func seconds(_ count: Int64) -> BackupTime { BackupTime(milliseconds: co
 
   init() throws {
     spool = try BackupSpool(
-      SystemDisk(), in: home.path, metadata: WALMetadata(nodeID: 1, clusterID: 2), replayedThrough: 0, now: 0)
+      SystemDisk(), in: home.path, metadata: WALMetadata(nodeID: 1, clusterID: 2), now: 0)
     uploader = restarted()
     _ = try save(1, at: 1)
     for index in UInt64(2)...4 {

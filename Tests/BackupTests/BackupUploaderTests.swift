@@ -60,7 +60,7 @@ final class MemoryTarget: BackupTarget {
 
   init() throws {
     spool = try BackupSpool(
-      disk, in: home.path + "/backup", metadata: WALMetadata(nodeID: 1, clusterID: 2), replayedThrough: 0,
+      disk, in: home.path + "/backup", metadata: WALMetadata(nodeID: 1, clusterID: 2),
       now: 0)
   }
 

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdPlatform
 import EtcdStorage
+import EtcdTimes
 import EtcdWire
 import Testing
 
@@ -204,6 +205,17 @@ private func refusal(_ body: () throws -> Any?) -> String {
     #expect(gaps().isEmpty)
   }
 
+  @Test func `a gap within a folder is covered only if another member has all of it`() throws {
+    try target.add("c/m1/s", history(10), 1...3, start: 0)
+    try target.add("c/m1/s", nil, 7...9, start: 6)
+    for end: Int64 in [5, 7] {
+      try target.add("c/m2/s", end == 5 ? history(10) : nil, 1...end, start: 0)
+      let logs = LogComparison(target.chains, BackupReader(target), scratch: home.path)
+      let gap = try #require(target.chains[0].gaps.first)
+      #expect(target.catalog.timelines[0].covers(gap.entries, of: target.chains[0], logs) == (end == 7))
+    }
+  }
+
   @Test func `an older snapshot replaces a damaged one`() throws {
     try target.add("c/m/s", nil, 1...9, start: 0)
     try target.add("c/m/s", nil, 5...5, start: 4)
@@ -226,7 +238,7 @@ private func refusal(_ body: () throws -> Any?) -> String {
     target.files["c/m/s/" + target.chains[0].entries[3].name] = nil
     #expect(refusal { try planner(.newest) }.contains("--revision 4"))
     #expect(refusal { try planner(.time(at(7).nanoseconds)) }.contains("--revision 4"))
-    #expect(try planner(.time(at(3).nanoseconds + 1)).plan.disagreements.count == 1)
+    #expect(try planner(.time(at(3).nanoseconds + 1)).plan.doubt?.highest?.index == 5)
     try target.add("c/other/s", history(10), 1...6, start: 0)
     #expect(try planner(.newest).plan.end.revision == 9)
   }
@@ -243,7 +255,7 @@ private func refusal(_ body: () throws -> Any?) -> String {
   }
 
   private func spool(_ name: String) throws -> BackupSpool {
-    try BackupSpool(SystemDisk(), in: home.path + "/" + name, metadata: metadata, replayedThrough: 0, now: 0)
+    try BackupSpool(SystemDisk(), in: home.path + "/" + name, metadata: metadata, now: 0)
   }
 
   private func copy(_ spool: BackupSpool, as history: History?, inherited: UInt64 = 0) throws {

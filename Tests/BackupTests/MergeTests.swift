@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdPlatform
 import EtcdStorage
+import EtcdTimes
 import EtcdWire
 import Testing
 
@@ -36,6 +37,11 @@ private func at(_ seconds: Int64) -> BackupTime { BackupTime(milliseconds: secon
   private func clean(_ folder: String = "c/m/s", keepingSince oldest: BackupTime? = nil) {
     BackupCleaner(target, SystemDisk(), spool: home.path, metadata: metadata, log: .silent, stop: AtomicFlag())
       .clean(folder, keepingSince: oldest, now: at(0))
+  }
+
+  private func planner(_ time: BackupTime) throws -> RestorePlanner {
+    let timeline = BackupTimeline(chains: BackupChain.chains(of: target.files.keys))
+    return try RestorePlanner(.time(time.nanoseconds), in: timeline, BackupReader(target), scratch: home.path)
   }
 
   private var chain: BackupChain { BackupChain.chains(of: target.files.keys)[0] }
@@ -141,16 +147,16 @@ private func at(_ seconds: Int64) -> BackupTime { BackupTime(milliseconds: secon
       add(101...240, snapshots: [100, 240], in: name, offset: offset)
       if isMerged { clean(name) }
     }
-    let plan: RestorePlan = try BackupReader(target).plan(.time(at(1_705).nanoseconds), scratch: home.path)
-    #expect(plan.witnessed == 170 && plan.isCovered && (offset >= 0 || plan.path != "c/m3/s"))
-    #expect(plan.disagreements.isEmpty == (offset == 0))
+    let planner: RestorePlanner = try planner(at(1_705))
+    #expect(planner.moment == .entry(170) && planner.plan.doubt == nil)
+    #expect(planner.plan.disagreements.isEmpty == (offset == 0))
   }
 
   @Test func `a member whose first snapshot came late still outvotes a wrong clock`() throws {
     add(101...240, snapshots: [100], in: "c/m1/s")
     add(101...240, snapshots: [150], in: "c/m2/s")
     add(101...240, snapshots: [100], in: "c/m3/s", offset: -1_200)
-    let plan: RestorePlan = try BackupReader(target).plan(.time(at(1_705).nanoseconds), scratch: home.path)
-    #expect(plan.path != "c/m3/s" && plan.isCovered)
+    let planner: RestorePlanner = try planner(at(1_705))
+    #expect(planner.moment == .entry(170) && planner.plan.doubt == nil)
   }
 }

@@ -66,8 +66,11 @@ import Testing
     var clock = RevisionClock()
     clock.note(2, at: 100)
     clock.note(50, at: 200, followsGap: true)
-    #expect(clock.revision(at: 150, current: 60) == nil && clock.second(of: 30) == nil)
-    #expect(clock.revision(at: 200, current: 60)?.revision == 49)
+    #expect(clock.second(of: 30) == nil)
+    for second: Int64 in [150, 200] {
+      let found = clock.revision(at: second, current: 60)
+      #expect(found?.revision == 1 && found?.highest == 49)
+    }
     #expect(clock.revision(at: 201, current: nil) == nil)
   }
 
@@ -87,7 +90,7 @@ import Testing
     for (revision, second) in [(Int64(2), Int64(100)), (3, 9_000), (4, 101)] {
       clock.note(revision, at: second)
     }
-    #expect(clock.marks.map(\.second) == [100, 101])
+    #expect(clock.marks.map(\.second) == [100, 101] && clock.marks[1].followsGap)
   }
 
   @Test func `a torn line is no mark`() {

@@ -6,12 +6,12 @@
 // files there, and `BackupReader` reads them for a restore.
 //
 // A `BackupLabel` names the history of each chain. `BackupCatalog` chooses among the histories in a location, `BackupLineage` finds the
-// timeline of a moment, and `RestorePlanner` its files.
+// timeline of a moment, `TimeLookup` its last entry, and `RestorePlanner` its files.
 //
 // `BackupAudit` checks that the target still has what was written, and `BackupStatus` is what the member reports of that. A
 // `BackupCheckpoint` lets `backup verify` compare a restore with the live store. `EncryptingTarget` encrypts all files.
 //
-// It may import Base, Platform, Wire, Diagnosis, TLS, Storage, V2Tree and Fetch. It never uses the event loop: a member runs it on the three
+// It may import Base, Platform, Wire, Diagnosis, TLS, Storage, V2Tree, Times and Fetch. It never uses the event loop: a member runs it on the three
 // threads of `BackupThreads`, and the tools call it directly.
 
 import EtcdBase

@@ -1,4 +1,5 @@
 import EtcdStorage
+import EtcdTimes
 import EtcdWire
 
 /// Applied entries on their way to the backup.
@@ -8,7 +9,11 @@ package struct BackupBatch: Sendable {
     /// Behind its last entry.
     package var end: Int
     package var mark: AppliedMark
-    package init(end: Int, mark: AppliedMark) {
+    /// The last proof, before these entries, that the member was current.
+    package var proof: CommitTimes.Point?
+
+    package init(end: Int, mark: AppliedMark, proof: CommitTimes.Point?) {
+      self.proof = proof
       self.end = end
       self.mark = mark
     }
@@ -18,8 +23,6 @@ package struct BackupBatch: Sendable {
   package var groups: [Group] = []
   /// Memory that the entries hold.
   package var bytes = 0
-  /// Before these entries, the member did not know the state of the cluster: it was stopped, or without a leader.
-  package var followsGap = false
 
   package init() {}
   package var isEmpty: Bool { entries.isEmpty }

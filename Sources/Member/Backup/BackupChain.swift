@@ -47,6 +47,12 @@ package struct BackupChain: Sendable {
       ?? snapshots.map(\.through).min()
   }
 
+  /// From the first to the last time in any name.
+  var period: ClosedRange<BackupTime>? {
+    let times: [BackupTime] = files.flatMap { [$0.from, $0.through] } + checkpoints.map(\.time)
+    return times.min().map { $0...(times.max() ?? $0) }
+  }
+
   /// Whether each chain was still being written after the other one had begun.
   func overlaps(_ other: BackupChain) -> Bool {
     guard let start, let through, let otherStart = other.start, let otherEnd = other.through else {
@@ -72,8 +78,12 @@ package struct BackupChain: Sendable {
 
   /// The folder of a member: no other member has the same, and no part of it is special in a path or a URL.
   package static func folder(cluster: ClusterID, member: String) -> String {
+    "\(cluster.hex)/\(folder(member: member))"
+  }
+
+  static func folder(member: String) -> String {
     let name = PercentEncoding.component(member.utf8).replacing("%", with: "~")
-    return "\(cluster.hex)/\(name.allSatisfy { $0 == "." } ? name.replacing(".", with: "~2E") : name)"
+    return name.allSatisfy { $0 == "." } ? name.replacing(".", with: "~2E") : name
   }
 
   /// Sorts listed paths into chains. Files that belong to no backup are left out.
@@ -116,19 +126,27 @@ package struct BackupChain: Sendable {
   package var newestState: [BackupFile] { snapshots.last.map { [$0] + continuation(of: $0.last) } ?? [] }
 
   /// Times between which every moment can be restored. What lies between two of them is lost.
-  package var spans: [ClosedRange<BackupTime>] {
-    var found: [ClosedRange<BackupTime>] = []
-    var last: UInt64 = 0
+  package var spans: [ClosedRange<BackupTime>] { stretches.map(\.times) }
+
+  /// What lies between the spans: the last entry and time before each gap, and the first ones after it.
+  package var gaps: [(entries: ClosedRange<UInt64>, times: ClosedRange<BackupTime>)] {
+    let all: [Stretch] = stretches
+    return zip(all, all.dropFirst()).map { ($0.last...$1.first, $0.times.upperBound...$1.times.lowerBound) }
+  }
+
+  private typealias Stretch = (first: UInt64, last: UInt64, times: ClosedRange<BackupTime>)
+
+  private var stretches: [Stretch] {
+    var found: [Stretch] = []
     for snapshot in snapshots {
-      let newest = continuation(of: snapshot.last).last
-      let end = max(snapshot.through, newest?.through ?? snapshot.through)
+      let newest: BackupFile = continuation(of: snapshot.last).last ?? snapshot
+      let end = max(snapshot.through, newest.through)
       // Nothing changed between the last known entry and a snapshot at the same place.
-      if let former = found.last, snapshot.last <= last || former.upperBound >= snapshot.through {
-        found[found.count - 1] = former.lowerBound...max(former.upperBound, end)
+      if let (first, last, times) = found.last, snapshot.last <= last || times.upperBound >= snapshot.through {
+        found[found.count - 1] = (first, max(last, newest.last), times.lowerBound...max(times.upperBound, end))
       } else {
-        found.append(snapshot.through...end)
+        found.append((snapshot.last, newest.last, snapshot.through...end))
       }
-      last = max(last, snapshot.last, newest?.last ?? 0)
     }
     return found
   }

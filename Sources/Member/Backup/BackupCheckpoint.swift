@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdPlatform
+import EtcdTimes
 
 /// A small file in which a member records how far its backups must reach at a point in time:
 ///
@@ -11,6 +12,7 @@ import EtcdPlatform
 package struct BackupCheckpoint: Hashable, Comparable, Sendable {
   package var index: UInt64
   package var revision: Int64
+  /// No later entry was acknowledged before this time.
   package var time: BackupTime
 
   /// HashKV of the member's live store.
@@ -46,6 +48,8 @@ package struct BackupCheckpoint: Hashable, Comparable, Sendable {
   }
 
   package static func < (a: Self, b: Self) -> Bool { (a.index, a.time) < (b.index, b.time) }
+
+  var proof: CommitTimes.Point { CommitTimes.Point(index: index, revision: revision, time: time.nanoseconds) }
 
   package var name: String { "\(hex16(0)).\(hex16(index)).r\(revision).\(time.name).checkpoint" }
 

@@ -13,7 +13,7 @@ package struct BackupFile: Hashable, Sendable {
   package var last: UInt64
   /// Of the key space, as of the last entry.
   package var revision: Int64
-  /// The member knew the state of the cluster from this time to `through`, and everything applied meanwhile is in this file. Of a
+  /// The member was current from this time to `through`, and everything applied meanwhile is in this file. Otherwise both are equal. Of a
   /// snapshot, both are the time at which it was taken.
   package var from: BackupTime
   package var through: BackupTime
@@ -30,6 +30,9 @@ package struct BackupFile: Hashable, Sendable {
       first: indices.lowerBound, last: indices.upperBound, revision: revision, from: from, through: through,
       isSnapshot: false)
   }
+
+  /// The latest time of the entries in a file: its name has that rounded down.
+  var endNanoseconds: Int64 { (through + .milliseconds(1)).nanoseconds }
 
   func covers(_ time: Int64) -> Bool { from.nanoseconds <= time && time <= through.nanoseconds }
 

@@ -65,6 +65,7 @@ package struct BackupLineage: Sendable {
             + "add --revision \(parts[1].lastRevision)")
       }
       return tip
+    case .entry: return tip
     case .revision(let revision):
       if let part: Part = holder(of: revision) { return part }
       try parts.first { $0.has(revision) }?.check(revision)

@@ -1,11 +1,13 @@
 import EtcdBase
 import EtcdStorage
+import EtcdTimes
 import EtcdWire
 
 /// Writes applied entries to files on the member's own disk, from where they are copied to the target. So a target may fail for hours,
 /// and a process may be killed, and nothing is missing.
 ///
-/// The newest closed file stays here after it was copied: the next start continues behind it.
+/// The newest closed file stays here after it was copied: the next start continues behind it. `RecordedTimes` reads the times
+/// in the files.
 package final class BackupSpool {
   /// A file that is being written.
   private struct OpenFile {
@@ -13,23 +15,32 @@ package final class BackupSpool {
     var first: UInt64
     var last: UInt64
     var revision: Int64
-    /// Nil behind a gap: the member may still be catching up, so the file counts as covering nothing but its end.
+    /// Nil after a start or a gap, and if an entry was applied late. The file's name then covers nothing but its end.
     var from: BackupTime?
     var offset = 0
+    /// The time of the last proof in the file.
+    var proven: Int64?
   }
 
   private let disk: any Disk
   /// `DATA/member/backup/START`. The last part names the chain.
   package let directory: String
   private let metadata: WALMetadata
-  /// Entries up to this one were in the log when the member started. They were applied by an earlier process, or right before it ended.
-  private let replayedThrough: UInt64
+  private let log: Log
   private var open: OpenFile?
   private var writer: AppliedLogWriter
   /// Index of the last entry in a file; 0 if there is none.
   package private(set) var last: UInt64 = 0
   /// The last mark, and the end of what the files cover. Times never go back, even if the clock does.
   private var lastWall: Int64 = 0
+  private var isClockBehind: Bool = false
+  private var isFirstFile: Bool = true
+  /// The last proof that the member was current.
+  private var proof: CommitTimes.Point?
+  /// The empty file whose name keeps a proof for the next start. An idle member has no open file to write it to.
+  private var savedProof: BackupCheckpoint?
+  /// The last entry that was logged as missing.
+  private var missingThrough: UInt64 = 0
   /// Why there was no space for another file. It is checked again after a while, since each check looks at every file.
   private var refusal: (reason: BackupError, period: Range<Int64>)?
 
@@ -37,11 +48,11 @@ package final class BackupSpool {
 
   /// Continues the newest chain in `parent`, or begins one. A file that was being written when the process ended is closed.
   package init(
-    _ disk: any Disk, in parent: String, metadata: WALMetadata, replayedThrough: UInt64, now: Int64
+    _ disk: any Disk, in parent: String, metadata: WALMetadata, now: Int64, log: Log = .silent
   ) throws {
     self.disk = disk
     self.metadata = metadata
-    self.replayedThrough = replayedThrough
+    self.log = log
     writer = AppliedLogWriter(metadata: metadata)
     try disk.makeDirectories(parent)
     let chains = try disk.names(in: parent).filter { BackupTime(name: $0) != nil }
@@ -51,6 +62,8 @@ package final class BackupSpool {
       last = newest.last
       lastWall = newest.through.nanoseconds
     }
+    savedProof = try disk.names(in: directory).compactMap { BackupCheckpoint(name: $0) }.max()
+    proof = savedProof?.proof
     try recover()
   }
 
@@ -66,15 +79,22 @@ package final class BackupSpool {
     let file = try disk.open(path, .write)
     let reader = AppliedLogReader(file)
     var found: OpenFile?
+    var lastMark: AppliedMark?
     do throws(WALError) {
       while let record = try reader.next() {
         switch record {
         case .mark(let mark):
-          lastWall = max(lastWall, mark.wall)
-          if found == nil { found = OpenFile(file: file, first: 0, last: 0, revision: 0) }
-          found?.revision = mark.revision
+          // A mark without entries is a proof.
+          if let empty: AppliedMark = exchange(&lastMark, with: mark), empty.wall > proof?.time ?? 0, let found
+          {
+            proof = CommitTimes.Point(index: found.last, revision: empty.revision, time: empty.wall)
+          }
         case .entry(let entry):
-          if found?.first == 0 { found?.first = entry.index }
+          if found == nil { found = OpenFile(file: file, first: entry.index, last: 0, revision: 0) }
+          if let mark: AppliedMark = lastMark.take() {
+            lastWall = max(lastWall, mark.wall)
+            found?.revision = mark.revision
+          }
           found?.last = entry.index
           found?.offset = reader.offset
         }
@@ -102,30 +122,34 @@ package final class BackupSpool {
 
   /// Writes the entries that are new. After an error, those of this batch are missing, and the files tell so.
   package func add(_ batch: BackupBatch) throws {
-    if batch.followsGap { _ = try close() }
     var start = 0
     for group in batch.groups {
       let entries = batch.entries[start..<group.end].drop { $0.index <= last }
       start = group.end
-      // What an earlier process applied counts as of its last moment, not as of this start.
-      let replayed = entries.prefix { $0.index <= replayedThrough }
-      try add(replayed, wall: lastWall == 0 ? group.mark.wall : lastWall, group, followsGap: batch.followsGap)
-      try add(entries[replayed.endIndex...], wall: group.mark.wall, group, followsGap: batch.followsGap)
+      try add(entries, group)
     }
     try flush()
     if let open, open.offset >= Limits.Backup.entriesBytes { _ = try close() }
   }
 
-  private func add(
-    _ entries: ArraySlice<Entry>, wall: Int64, _ group: BackupBatch.Group, followsGap: Bool
-  ) throws {
+  private func add(_ entries: ArraySlice<Entry>, _ group: BackupBatch.Group) throws {
     guard let first = entries.first, let newest = entries.last else { return }
-    if open != nil, first.index != last + 1 { _ = try close() }
+    let wall: Int64 = group.mark.wall
+    proof = group.proof ?? proof
+    let isContiguous: Bool = first.index == last + 1
+    let isTimely: Bool = CommitTimes.isPrecise(earliest: proof?.time, latest: wall)
+    let wasBehind: Bool = exchange(&isClockBehind, with: wall + Limits.Times.precision.nanoseconds < lastWall)
+    let isSetBack: Bool = isClockBehind && !wasBehind
+    if !isContiguous || isSetBack || !isTimely && open?.from != nil { _ = try close() }
     if open == nil {
-      try checkSpace(at: group.mark.wall)
-      try begin(first.index, followsGap: followsGap || lastWall == 0 || first.index != last + 1)
+      try checkSpace(at: wall)
+      noteGap(through: first.index - 1)
+      // After the clock was set back, the name shows a reader which times occur twice.
+      try begin(first.index, from: isSetBack ? wall : isContiguous && isTimely && !isFirstFile ? lastWall : nil)
     }
-    lastWall = max(lastWall, wall)
+    writeProof(after: first.index - 1)
+    // A mark that repeats the last time dates nothing.
+    if !isClockBehind { lastWall = max(lastWall + 1, wall) }
     writer.add(AppliedMark(wall: lastWall, revision: group.mark.revision))
     for entry in entries { writer.add(entry) }
     last = newest.index
@@ -133,11 +157,23 @@ package final class BackupSpool {
     open?.revision = group.mark.revision
   }
 
-  private func begin(_ first: UInt64, followsGap: Bool) throws {
+  /// Logs that the entries after the last one, up to `index`, will not come.
+  package func noteGap(through index: UInt64) {
+    let known: UInt64 = max(last, missingThrough)
+    guard last > 0, index > known else { return }
+    missingThrough = index
+    log(
+      .warning,
+      "this member's backups have a gap: they lack the log entries \(known + 1) to \(index), and continue with a new snapshot. "
+        + "Run `etcdctl backup verify` to check whether another member's backups cover the gap")
+  }
+
+  private func begin(_ first: UInt64, from wall: Int64?) throws {
     let path = directory + "/" + Self.openName
     let file = try disk.open(path, .create)
     try file.truncate(to: 0)
-    let from = followsGap ? nil : BackupTime(roundingDown: lastWall)
+    isFirstFile = false
+    let from = wall.map { BackupTime(roundingDown: $0) }
     open = OpenFile(file: file, first: first, last: first, revision: 0, from: from)
     writer = AppliedLogWriter(metadata: metadata)
   }
@@ -184,6 +220,8 @@ package final class BackupSpool {
   ///
   /// - Parameter wall: the member knew the state of the cluster until then, and had nothing else to apply. Nil: until the last entry.
   package func close(at wall: Int64? = nil) throws -> BackupFile? {
+    // A recovered file is not continued, because the writer does not have its checksum.
+    if open?.proven != nil { writeProof(after: last) }
     try flush()
     guard let open else { return nil }
     if let wall { lastWall = max(lastWall, wall) }
@@ -196,5 +234,29 @@ package final class BackupSpool {
     try disk.rename(directory + "/" + Self.openName, to: directory + "/" + file.name)
     try disk.syncDirectory(directory)
     return file
+  }
+
+  // MARK: Proofs
+
+  /// Takes a proof that no entry has followed. Losing it only widens the period that a restore reports as uncertain.
+  package func noteCurrent(_ point: CommitTimes.Point) {
+    // The checkpoint of a snapshot arrives late.
+    guard (point.index, point.time) >= (proof?.index ?? 0, proof?.time ?? 0) || isClockBehind else { return }
+    proof = point
+    let file = BackupCheckpoint(
+      index: point.index, revision: point.revision, time: BackupTime(roundingDown: point.time))
+    guard file != savedProof, let created = try? disk.open(directory + "/" + file.name, .create) else { return }
+    created.close()
+    if let old: BackupCheckpoint = exchange(&savedProof, with: file) {
+      try? disk.remove(directory + "/" + old.name)
+    }
+  }
+
+  /// Writes the proof as a mark without entries, which earlier releases pass over. A file begins with one, of time 0 if there is no proof.
+  private func writeProof(after index: UInt64) {
+    let valid: CommitTimes.Point? = proof.flatMap { $0.index <= index ? $0 : nil }
+    guard open?.proven == nil || valid != nil && valid?.time != open?.proven else { return }
+    open?.proven = valid?.time ?? 0
+    writer.add(AppliedMark(wall: valid?.time ?? 0, revision: valid?.revision ?? 0))
   }
 }

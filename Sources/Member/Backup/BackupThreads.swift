@@ -2,6 +2,7 @@ import CEtcdShim
 import EtcdBase
 import EtcdPlatform
 import EtcdStorage
+import EtcdTimes
 import EtcdWire
 import Glibc
 import Synchronization
@@ -13,8 +14,8 @@ package final class BackupThreads: Sendable {
 
   private enum WriteTask: Sendable {
     case add(BackupBatch)
-    /// The member knew the state of its cluster until this time. Nil: it has no leader.
-    case close(wall: Int64?)
+    case close(wall: Int64?, proof: CommitTimes.Point?)
+    case skip(through: UInt64)
     /// Closes the file too, which is copied before the snapshot.
     case snapshot(BackupFile, any FrozenView, V2TreeCopy)
     /// Passes through this thread to stay behind the entries before it.
@@ -110,7 +111,12 @@ package final class BackupThreads: Sendable {
     batch.entries.last?.index ?? 0 <= settings.replayedThrough ? 0 : batch.bytes
   }
 
-  package func close(wall: Int64?) { writes.post(.close(wall: wall)) }
+  /// - Parameters:
+  ///   - wall: the present time, if the member is current.
+  ///   - proof: the last one that it was current.
+  package func close(wall: Int64?, proof: CommitTimes.Point?) { writes.post(.close(wall: wall, proof: proof)) }
+  /// The member will never apply the entries up to this one.
+  package func skip(through index: UInt64) { writes.post(.skip(through: index)) }
   package func identify(_ history: History?) { copies.post(.identify(history)) }
   package func copyEntries() { copies.post(.entries) }
   package func save(_ file: BackupFile, _ view: any FrozenView, _ v2: V2TreeCopy) {
@@ -143,11 +149,15 @@ package final class BackupThreads: Sendable {
           case .add(var batch):
             prepare(&batch)
             try spool.add(batch)
-          case .close(let wall):
+          case .skip(let index): spool.noteGap(through: index)
+          case .close(let wall, let proof):
+            if let proof { spool.noteCurrent(proof) }
             _ = try spool.close(at: wall)
             copies.post(.entries)
           case .snapshot: _ = try spool.close()
-          case .checkpoint(let checkpoint): copies.post(.checkpoint(checkpoint))
+          case .checkpoint(let checkpoint):
+            spool.noteCurrent(checkpoint.file.proof)
+            copies.post(.checkpoint(checkpoint))
           }
         } catch { reports.post(.failed(BackupError("entries are missing in the backups: \(error)"), .writing)) }
         // Also if the file could not be closed: a snapshot needs no entries before it.
@@ -159,8 +169,7 @@ package final class BackupThreads: Sendable {
 
   private func opened(_ spool: inout BackupSpool?) throws -> BackupSpool {
     let new = try BackupSpool(
-      SystemDisk(), in: settings.spool, metadata: settings.metadata, replayedThrough: settings.replayedThrough,
-      now: cshim_realtime_now())
+      SystemDisk(), in: settings.spool, metadata: settings.metadata, now: cshim_realtime_now(), log: log)
     spool = new
     copies.post(.begin(new.directory, inherited: new.last))
     return new

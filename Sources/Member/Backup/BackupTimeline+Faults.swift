@@ -11,17 +11,26 @@ extension BackupTimeline {
       guard old.member == new.member, let next: BackupFile = new.snapshots.first,
         var plan: RestorePlan = try? RestorePlan(.newest, in: [old]), plan.end.index < next.last
       else { return nil }
-      let end: UInt64 = plan.end.index
-      let isCovered: Bool = chains.contains { chain in
-        chain.snapshots.last { $0.last <= end }.flatMap { chain.continuation(of: $0.last).last?.last } ?? 0
-          >= next.last
-      }
-      if isCovered { return nil }
+      if covers(plan.end.index...next.last, of: old, logs) { return nil }
       plan.borrow(from: chains, if: logs.isShared)
       guard plan.end.index < next.last, plan.end.revision < next.revision else { return nil }
       return
         "\(old.path): moments are missing between revision \(plan.end.revision) and revision \(next.revision), where \(new.path) begins"
     }
+  }
+
+  /// Whether the state after each of these entries of a folder's log can be restored, from the files of any member.
+  package func covers(_ entries: ClosedRange<UInt64>, of chain: BackupChain, _ logs: LogComparison) -> Bool {
+    let members: [BackupChain] = relatives(of: chain.path, logs)
+    let isShared: RestorePlan.Proof = { $0 == $1 || label != nil && logs.isShared($0, $1, through: $2) }
+    var reached: UInt64 = entries.lowerBound
+    while reached < entries.upperBound {
+      guard let plan = RestorePlanner.longest(before: .entry(reached), in: members, isShared),
+        plan.end.index > reached
+      else { return false }
+      reached = plan.end.index
+    }
+    return true
   }
 
   /// Describes the folders that show that the newest state, restored by `plan`, may not be the state of the cluster.

@@ -1,11 +1,23 @@
+import EtcdTimes
+
 /// The moment to restore.
 package enum RestoreMoment: Hashable, Sendable {
-  /// Everything that was applied by then. Nanoseconds since 1970.
+  /// Everything that is known to have been committed by then. Nanoseconds since 1970.
   case time(Int64)
   /// The state right after this revision.
   case revision(Int64)
+  /// The state right after this log entry.
+  case entry(UInt64)
   /// The newest state that there is.
   case newest
+
+  /// All members have the same state there, whatever their clocks say.
+  fileprivate var isPosition: Bool {
+    switch self {
+    case .revision, .entry: true
+    case .time, .newest: false
+    }
+  }
 }
 
 /// The files that a moment is made from: a snapshot and the entries behind it.
@@ -15,15 +27,12 @@ package struct RestorePlan: Sendable {
   package var entries: [BackupFile]
   /// Files of other members that continue the log behind `entries`.
   package private(set) var borrowed: [(folder: String, file: BackupFile)] = []
-  /// The member was part of the cluster at this moment, so nothing can be missing. Otherwise it is the last state before it.
-  package var isCovered: Bool = true
+  /// The name of a file covers the time.
+  private(set) var isCovered: Bool = true
   /// The last time up to the moment at which the member was part of the cluster.
   package var known: BackupTime
-  /// Files of other members that may hold the moment. A follower applies entries a little later than the leader, so these may show that more
-  /// entries belong to it.
-  package private(set) var witnesses: [String] = []
-  /// The newest entry that one of them had applied by the moment; 0 without one. `BackupReader.plan` sets it.
-  package internal(set) var witnessed: UInt64 = 0
+  /// Set if a time was requested, and the plan may end before the state of that time.
+  package internal(set) var doubt: CommitTimes.Estimate?
   /// Other folders whose clock or log index contradicts the choice, in words.
   package internal(set) var disagreements: [String] = []
   /// Other forks of the timeline that may have been meant instead, in words. Known only after the replay.
@@ -32,6 +41,7 @@ package struct RestorePlan: Sendable {
   private var began: BackupTime
 
   /// Chooses the chain that knows the moment best. Revisions and log indexes decide before clocks, which may have been wrong.
+  /// For a time, this only tells `TimeLookup` which log to examine.
   package init(_ moment: RestoreMoment, in chains: [BackupChain]) throws(BackupError) {
     if chains.allSatisfy(\.isEmpty) { throw BackupError("there are no backups") }
     let clusters = Set(chains.filter { $0.label == nil }.map(\.cluster).filter { !$0.isEmpty })
@@ -48,11 +58,6 @@ package struct RestorePlan: Sendable {
     }
     self = best
     disagreements = plans.compactMap { best.disagreement(with: $0, at: moment) }
-    guard case .time(let time) = moment else { return }
-    // A file behind a gap counts too. It covers no moment, but its marks show what the member had applied.
-    witnesses = plans.filter { $0.path != best.path }.compactMap { other in
-      other.entries.first { time <= $0.through.nanoseconds }.map { "\(other.path)/\($0.name)" }
-    }
   }
 
   /// Nil if this chain cannot restore it.
@@ -61,6 +66,7 @@ package struct RestorePlan: Sendable {
     switch moment {
     case .time(let time): base = chain.snapshots.last { $0.through.nanoseconds <= time }
     case .revision(let revision): base = chain.snapshots.last { $0.revision <= revision }
+    case .entry(let index): base = chain.snapshots.last { $0.last <= index }
     case .newest: base = chain.snapshots.last
     }
     guard let base else { return nil }
@@ -82,6 +88,10 @@ package struct RestorePlan: Sendable {
       // The revision in a snapshot's name may be a little ahead of its content, so the next file is read in any case.
       let count = following.prefix { $0.revision < revision }.count
       entries = Array(following.prefix(count + 1))
+      known = entries.last?.through ?? base.through
+    case .entry(let index):
+      guard index <= (following.last ?? base).last else { return nil }
+      entries = index == base.last ? [] : following.filter { $0.first <= index }
       known = entries.last?.through ?? base.through
     case .newest:
       entries = following
@@ -126,12 +136,12 @@ package struct RestorePlan: Sendable {
 
   private func rank(_ moment: RestoreMoment) -> (Int64, UInt64, BackupTime, String) {
     // Each chain that has a revision has all of it.
-    if case .revision = moment { return (0, 0, known, path) }
+    if moment.isPosition { return (0, 0, known, path) }
     return isCovered ? (end.revision, end.index, known, path) : (-1, 0, known, path)
   }
 
   private func disagreement(with other: RestorePlan, at moment: RestoreMoment) -> String? {
-    if case .revision = moment { return nil }
+    if moment.isPosition { return nil }
     guard contradicts(other, at: moment) || other.contradicts(self, at: moment) else { return nil }
     return
       "\(other.position(moment)), but \(position(moment)). A clock was wrong, or the cluster was set back, "
@@ -158,6 +168,7 @@ package struct RestorePlan: Sendable {
       return BackupError(
         "revision \(revision) cannot be restored: the backups have \(known.min() ?? 0) to \(known.max() ?? 0), and "
           + "`etcdctl backup list` shows what is missing between")
+    case .entry(let index): return BackupError("no snapshot in the backups leads to the log entry \(index)")
     case .newest: return BackupError("the backups have no snapshot yet")
     }
   }

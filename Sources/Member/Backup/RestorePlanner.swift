@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdStorage
+import EtcdTimes
 
 /// Plans the restore of one moment within one timeline, and plans again when a file turns out to be unusable.
 ///
@@ -7,9 +8,10 @@ import EtcdStorage
 /// continue one member's files with those of another if `LogComparison` proves that they are the same log. It never moves to a folder
 /// that is known to be another fork.
 package struct RestorePlanner {
-  private let moment: RestoreMoment
-  private let reader: BackupReader
-  private let scratch: String
+  /// Where the replay ends. A time has been resolved to an entry.
+  package private(set) var moment: RestoreMoment
+  /// Files whose times could not be read, in words.
+  package private(set) var warnings: [String] = []
   /// Without the unusable files, and those of other forks.
   private var chains: [BackupChain]
   private let timeline: BackupTimeline
@@ -24,7 +26,8 @@ package struct RestorePlanner {
   package init(_ moment: RestoreMoment, in timeline: BackupTimeline, _ reader: BackupReader, scratch: String)
     throws
   {
-    (self.moment, self.reader, self.scratch) = (moment, reader, scratch)
+    self.moment = moment
+    var usable: [BackupChain] = timeline.chains
     let logs: LogComparison = LogComparison(timeline.chains, reader, scratch: scratch)
     // Chains without an identity may belong to different histories, so one cannot continue another.
     let isShared: RestorePlan.Proof = {
@@ -39,14 +42,13 @@ package struct RestorePlanner {
       let related: [BackupChain] = timeline.chains.filter { timeline.label != nil || $0.path == first.path }
       try Self.complete(&first, related, logs)
     case .time(let time):
-      first = try reader.plan(moment, in: timeline.chains, scratch: scratch)
-      let related: [BackupChain] = logs.withoutForks(timeline.chains, of: first.path)
-      if first.witnesses.contains(where: { logs.fork(first.path, parentPath(of: $0)) != nil }) {
-        first.witnessed = try reader.plan(moment, in: related, scratch: scratch).witnessed
-      }
-      try Self.bridge(&first, to: time, related, isShared)
+      let lookup = try TimeLookup(time, in: timeline, logs, reader, scratch: scratch)
+      first = try Self.plan(time, lookup, isShared)
+      self.moment = .entry(min(lookup.estimate.lowest.index, first.end.index))
+      (usable, warnings) = (lookup.chains, lookup.faults)
+    case .entry: first = try RestorePlan(moment, in: timeline.chains)
     }
-    chains = logs.withoutForks(timeline.chains, of: first.lastFolder)
+    chains = logs.withoutForks(usable, of: first.lastFolder)
     (wanted, plan) = (first, first)
   }
 
@@ -88,37 +90,29 @@ package struct RestorePlanner {
         + "To restore that older state, add --revision \(plan.end.revision)")
   }
 
-  /// If entries are missing where the plan ends, takes them from other members. Throws if some that were applied before the time remain
-  /// missing, and warns if that cannot be told.
-  private static func bridge(
-    _ plan: inout RestorePlan, to time: Int64, _ chains: [BackupChain], _ isShared: RestorePlan.Proof
-  )
+  /// Leads to the last entry of a time, with other members' files if necessary. A time within a gap gets the state before the gap, as an
+  /// uncertain one. Throws if the time lies after a gap.
+  private static func plan(_ time: Int64, _ lookup: TimeLookup, _ isShared: RestorePlan.Proof)
     throws(BackupError)
+    -> RestorePlan
   {
-    let end: (revision: Int64, index: UInt64) = plan.end
-    // After a change of the key, the member's next folder has the entries from before its first snapshot.
-    if !plan.isCovered,
-      let next: BackupChain = chains.first(where: { chain in
-        parentPath(of: chain.path) == parentPath(of: plan.path)
-          && chain.keyID != BackupKey.id(ofFolder: plan.path)
-          && chain.continuation(of: end.index).contains { $0.covers(time) }
-          && isShared(plan.path, chain.path, end.index)
-      })
-    {
-      plan.borrow(from: [next], if: isShared)
-      return plan.isCovered = true
-    }
-    guard !plan.isCovered, let own: BackupChain = chains.first(where: { $0.path == plan.path }),
-      let next: BackupFile = own.entries.first(where: { $0.last > end.index }), next.first - 1 > end.index
-    else { return }
-    plan.borrow(from: chains, if: isShared)
-    if plan.end.index >= next.last { return plan.isCovered = true }
-    let gap: String = "entries are missing in \(own.path) after revision \(plan.end.revision)"
-    guard next.from.nanoseconds > time else {
+    let index: UInt64 = lookup.estimate.lowest.index
+    guard
+      var plan: RestorePlan = (try? RestorePlan(.entry(index), in: lookup.chains))
+        ?? longest(before: .entry(index), in: lookup.chains, isShared)
+    else { throw BackupError("the backups have no snapshot that is known to precede that time") }
+    plan.disagreements = lookup.disagreements
+    if !lookup.estimate.isCertain || plan.end.index < index { plan.doubt = lookup.estimate }
+    if plan.end.index >= index { return plan }
+    plan.doubt?.knownUntil = min(time, plan.known.nanoseconds)
+    if lookup.chains.flatMap(\.entries).contains(where: {
+      $0.first > plan.end.index && $0.from.nanoseconds <= time
+    }) {
       throw BackupError(
-        "\(gap). To restore that older state, give --revision \(plan.end.revision) instead of --at")
+        "entries are missing in \(plan.lastFolder) after revision \(plan.end.revision). "
+          + "To restore that older state, give --revision \(plan.end.revision) instead of --at")
     }
-    plan.disagreements.append("\(gap), and may have been applied before that time")
+    return plan
   }
 
   /// Replaces `plan` by one that does not need this file. Returns a warning if the new plan lacks entries that changed no v3 key.
@@ -132,8 +126,9 @@ package struct RestorePlanner {
     chains = chains.map(withoutUnproven)
     guard faults.count < Limits.Backup.damagedFiles else { throw failure("too many files cannot be used") }
     let (own, spliced): (RestorePlan?, RestorePlan?) = (
-      try? reader.plan(moment, in: chains, scratch: scratch), splice()
+      try? RestorePlan(moment, in: chains), Self.longest(before: moment, in: chains, isShared)
     )
+    defer { plan.doubt = wanted.doubt }
     let candidates: [RestorePlan] = [own, spliced].compactMap { $0 }
     if let whole: RestorePlan = candidates.first(where: isWhole) {
       plan = whole
@@ -168,12 +163,12 @@ package struct RestorePlanner {
 
   private func isWhole(_ other: RestorePlan) -> Bool {
     if case .revision(let revision) = moment { return other.end.revision >= revision }
-    if case .time = moment, other.isCovered, other.end.index >= wanted.witnessed { return true }
+    if case .entry(let index) = moment { return other.end.index >= index }
     return other.end.revision >= wanted.end.revision && other.end.index >= wanted.end.index
   }
 
   /// The longest log that begins with a snapshot before the moment.
-  private static func longest(
+  static func longest(
     before moment: RestoreMoment, in chains: [BackupChain], _ isShared: RestorePlan.Proof
   )
     -> RestorePlan?
@@ -183,6 +178,7 @@ package struct RestorePlanner {
         switch moment {
         case .newest: true
         case .revision(let revision): !file.isSnapshot || file.revision <= revision
+        case .entry(let index): !file.isSnapshot || file.last <= index
         case .time(let time): !file.isSnapshot || file.through.nanoseconds <= time
         }
       }
@@ -195,15 +191,6 @@ package struct RestorePlanner {
       plans[place].disagreements = []
     }
     return plans.max { $0.end < $1.end }
-  }
-
-  private func splice() -> RestorePlan? {
-    guard var plan: RestorePlan = Self.longest(before: moment, in: chains, isShared) else {
-      return nil
-    }
-    (plan.witnessed, plan.isCovered, plan.known) = (wanted.witnessed, false, wanted.known)
-    if plan.end.index >= wanted.end.index { plan.isCovered = wanted.isCovered }
-    return plan
   }
 
   private func failure(_ reason: String) -> BackupError {

@@ -12,7 +12,7 @@ import EtcdTransport
 
 /// `/diagnosis/events` and `/diagnosis/revision`, and the pages of the peer port by which members complete each other's journals.
 final class EventPages {
-  private typealias Moment = (revision: Int64, second: Int64, nanoseconds: Int64)
+  private typealias Moment = RevisionDating.Moment
 
   private let log: EventLog
   private let member: MemberContext
@@ -141,19 +141,16 @@ final class EventPages {
   private func answer(_ question: Question) -> Moment? {
     switch question {
     case .revisionAt(let second, let fraction):
-      log.revision(at: second).map { whole in
-        guard fraction > 0, whole.second == second,
-          let exact = log.revision(atNanoseconds: second * 1_000_000_000 + fraction)
-        else { return (whole.revision, whole.second, 0) }
-        return (exact, second, fraction)
+      let time: Int64 = (TimeSpan.seconds(second) + TimeSpan(nanoseconds: fraction)).nanoseconds
+      let now: Int64 = member.loop.wallNanoseconds
+      return log.dating.revision(at: time <= now ? time : now - now % 1_000_000_000)
+    case .timeOf(let revision):
+      return log.dating.second(of: revision).map {
+        Moment(revision: revision, time: TimeSpan.seconds($0).nanoseconds)
       }
-    case .timeOf(let revision) where revision > member.stateMachine.store.currentRevision: nil
-    case .timeOf(let revision): log.clock.second(of: revision).map { (revision, $0, 0) }
     }
   }
 
-  /// A member may have been away, or its clock may be wrong. The revision of a moment decides what `undelete` writes. So it is the median of
-  /// all members' answers. Of two answers, the higher revision counts. A member that lags answers too low, and a higher one undoes less.
   private func lookUp(_ request: PageRequest) {
     guard let question: Question = Question(request) else {
       return PlainText.reply(request.exchange, 400, "give ?at=SECONDS since 1970, or ?revision=NUMBER\n")
@@ -163,7 +160,7 @@ final class EventPages {
     switch question {
     case .timeOf where !answers.isEmpty: return Self.reply(request, answers.first)
     case .timeOf(let revision): query = "revision=\(revision)"
-    case .revisionAt(let second, let fraction): query = "at=\(second)&nanoseconds=\(fraction)"
+    case .revisionAt(let second, let fraction): query = "at=\(second)&nanoseconds=\(fraction)&uncertain=true"
     }
     guard lookups < Limits.Events.waitingLookups else {
       return PlainText.reply(request.exchange, 503, "too many requests\n")
@@ -174,20 +171,26 @@ final class EventPages {
     } each: { _, json in
       guard let revision: Int64 = json["revision"]?.int64, let second: Int64 = json["timeSeconds"]?.int64
       else { return }
-      answers.append((revision, second, json["nanoseconds"]?.int64 ?? 0))
+      let time: TimeSpan = .seconds(second) + TimeSpan(nanoseconds: json["nanoseconds"]?.int64 ?? 0)
+      answers.append(
+        Moment(revision: revision, time: time.nanoseconds, highestRevision: json["highestRevision"]?.int64))
     } done: { [self] in
       lookups -= 1
-      Self.reply(request, answers.isEmpty ? nil : answers.sorted(by: <)[answers.count / 2])
+      Self.reply(request, Moment.combining(answers))
     }
   }
 
   private static func reply(_ request: PageRequest, _ moment: Moment?) {
-    guard let moment else { return PlainText.reply(request.exchange, 404, "no member has seen that moment\n") }
+    // A caller that does not expect an uncertain answer would take it for an exact one.
+    guard let moment, moment.highestRevision == nil || request.query["uncertain"] == "true" else {
+      return PlainText.reply(request.exchange, 404, "no member has seen that moment\n")
+    }
+    let (second, fraction) = moment.time.quotientAndRemainder(dividingBy: 1_000_000_000)
     DiagnosisPages.reply(
       request,
       JSONValue([
-        "revision": moment.revision.json, "timeSeconds": moment.second.json,
-        "nanoseconds": moment.nanoseconds == 0 ? nil : moment.nanoseconds.json,
+        "revision": moment.revision.json, "timeSeconds": second.json,
+        "nanoseconds": fraction == 0 ? nil : fraction.json, "highestRevision": moment.highestRevision?.json,
       ]))
   }
 }

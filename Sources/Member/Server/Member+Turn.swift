@@ -11,6 +11,7 @@ import EtcdReplica
 import EtcdServices
 import EtcdStateMachine
 import EtcdStorage
+import EtcdTimes
 import EtcdTransport
 import EtcdV2Tree
 import EtcdWatchers
@@ -35,6 +36,7 @@ extension Member {
     if exit == nil {
       services.sendRenewals()
       driver.run(apply: applyCommitted, handle)
+      proveCurrent(now: loop.now)
       settleGracefulExit()
       requests.responder.scheduler.step()
       catchWatchersUp()
@@ -82,6 +84,7 @@ extension Member {
     ports.peers.flush()
     stateMachine.v2.unixNow = loop.wallNanoseconds
     var began: Instant = loop.clock
+    proveCurrent(now: began)
     while let entry = driver.replica.applyNext(now: now) {
       applied(entry)
       entry.caller?.applied(entry.applied.result)
@@ -97,6 +100,9 @@ extension Member {
   }
 
   private func applied(_ entry: AppliedEntry) {
+    if entry.isFirstOfTerm, let time: Int64 = driver.replica.proveCurrent(before: entry.entry) {
+      noteCurrent(through: entry.entry.index - 1, asOf: time)
+    }
     backups?.applied(entry.entry)
     if entry.entry.isCompaction { checks.applied(compaction: entry) }
     if let verdict = entry.applied.change, verdict.isAccepted { changed(verdict.change) }
@@ -107,6 +113,17 @@ extension Member {
       if status == .unreadableEntry { log(.error, "an entry of the log is no request and was passed over") }
     }
     if entry.isFirstOfTerm, driver.isLeader { housekeeping.becameLeader() }
+  }
+
+  private func proveCurrent(now: Instant) {
+    guard let time: Int64 = driver.replica.proveCurrent(now: now, wall: loop.wallNanoseconds) else { return }
+    noteCurrent(through: driver.appliedIndex, asOf: time)
+  }
+
+  private func noteCurrent(through index: UInt64, asOf time: Int64) {
+    backups?.noteCurrent(
+      CommitTimes.Point(index: index, revision: stateMachine.store.currentRevision, time: time))
+    recorder?.events.noteCurrent(asOf: time)
   }
 
   /// Follows an applied change of members: updates the links, and ends this member if it was removed.
@@ -127,15 +144,16 @@ extension Member {
     switch event {
     case .send(let messages): peers.send(messages)
     case .becameLeader:
+      driver.replica.noteElection(wall: loop.wallNanoseconds)
       peers.input.appendStats.becameLeader(driver.id, wall: loop.wallNanoseconds, clock: loop.clock)
     case .leaderChanged:
       peers.leaderChanged()
-      backups?.leaderChanged()
       if driver.leaderID != 0 { context.metrics.leaderChanges += 1 }
     case .snapshotInstalled:
       peers.linkPeers()
       changeLog.installed()
       recorder?.installed()
+      backups?.installed()
       hashes.ofCompactions.noticeSnapshot()
     case .logSpace(let space): housekeeping.space.logSpaceChanged(space)
     case .diskFailed: stop(.failure)

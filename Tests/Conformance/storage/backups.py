@@ -13,7 +13,8 @@ from support import logfiles, pki
 
 need(OURS, "our etcd")
 V3 = {"ETCDCTL_API": "3"}
-# The last moments before a kill may be known less exactly: entries are written to the backup this often, unless that thread stalls.
+# From shortly before a kill until the restart, the state may be uncertain (see restore_times.py):
+# entries are written to the backup this often, unless that thread stalls.
 UNSURE_BEFORE_KILL = 0.3 if IS_BENCHMARK else 3.3
 # `Limits.Backup.entriesTime`, and some time to copy the file.
 SECONDS_A_FILE = 10
@@ -144,7 +145,7 @@ def judge_moments(score, place, history, since, until_, count, killed=(), env={}
     rng = random.Random(11)
     for number in range(count):
         moment = rng.randrange(since, until_)
-        while any(kill - UNSURE_BEFORE_KILL * 10**9 < moment < kill for kill in killed):
+        while any(kill - UNSURE_BEFORE_KILL * 10**9 < moment < restart for kill, restart in killed):
             moment = rng.randrange(since, until_)
         with restored(place, "--at", stamp(moment), env=env) as server:
             wrong = history.differences(moment, state(server))
@@ -159,8 +160,9 @@ def make_history(place, seconds, flags=(), env=None):
     history = History(server)
     time.sleep(seconds * 0.7)
     server.kill()
-    kills.append(time.time_ns())
+    killed = time.time_ns()
     server.start()
+    kills.append((killed, time.time_ns()))
     time.sleep(seconds * 0.3)
     until(lambda: history.count() > 50 * seconds, 60)
     history.end()
@@ -526,15 +528,18 @@ def split(name, content):
     head, groups = [], []
     for kind, data in logfiles.records(content):
         if kind == MARK:
-            groups.append([])
+            # A mark without entries proves that the member was current. Each file begins with the last one.
+            proof = groups.pop()[1] if groups and len(groups[-1]) == 2 else groups[-1][0] if groups else None
+            groups.append([proof])
         (groups[-1] if groups else head).append((kind, data))
+    tail = groups.pop()[1:] if len(groups[-1]) == 2 else []
     files, (_, _, begin, end, _) = {}, name.split(".")
     for group in groups:
-        wall, revision = struct.unpack("<qq", group[0][1])
-        first, last = (message("Entry").FromString(group[place][1]).Index for place in (1, -1))
+        wall, revision = struct.unpack("<qq", group[1][1])
+        first, last = (message("Entry").FromString(group[place][1]).Index for place in (2, -1))
         through = end if group is groups[-1] else max(begin, re.sub("[-:.]", "", stamp(wall))[:18] + "Z")
         crc, frames = 0, []
-        for kind, data in head + group:
+        for kind, data in head + group + (tail if group is groups[-1] else []):
             crc = logfiles.crc32c(crc, data or b"")
             frames.append(logfiles.frame(kind, crc, data))
         files["%016x-%016x.r%d.%s.%s.log" % (first, last, revision, begin, through)] = b"".join(frames)

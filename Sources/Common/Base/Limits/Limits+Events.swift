@@ -36,10 +36,6 @@ extension Limits {
     /// The newest revisions are dated this exactly, for at least this many steps with writes: almost three minutes under constant load.
     package static var recentResolution: TimeSpan { .milliseconds(10) }
     package static var recentMarks: Int { 16_384 }
-    /// A member whose timer of one second takes longer has stood still, and has not seen when the others wrote.
-    package static var standstill: TimeSpan { .seconds(3) }
-    /// After a standstill or a time without a leader, a member dates no revisions for this long, while it catches up.
-    package static var catchUpTime: TimeSpan { .milliseconds(900) }
     /// Requests for the revision of a moment that wait for other members. Anybody may ask.
     package static var waitingLookups: Int { 16 }
   }

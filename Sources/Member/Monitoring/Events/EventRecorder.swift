@@ -34,9 +34,9 @@ package final class EventRecorder {
   package init(_ journal: Journal, _ replica: Replica, name: String, loop: EventLoop, log: Log) {
     self.replica = replica
     state = replica.stateMachine
-    events = EventLog(journal, state.store, loop: loop)
     self.name = name
     run = RunMark(journal)
+    events = EventLog(journal, state.store, wasOrderly: run.lastRun?.ending == .orderly, loop: loop)
     self.loop = loop
     self.log = log
     knownThrough = state.backend.consistentIndex > 0 ? state.backend.consistentIndex : .max
@@ -52,7 +52,9 @@ package final class EventRecorder {
   private func event(_ kind: ClusterEvent.Kind, _ id: String, index: UInt64, _ text: String) -> ClusterEvent {
     var event: ClusterEvent = ClusterEvent(
       kind, id, index: index, time: TimeSpan(nanoseconds: loop.wallNanoseconds), text)
-    event.rank = !isCaughtUp ? 0 : replica.node.lead == replica.id.rawValue ? 2 : 1
+    // A member that applies an entry late gives it too late a time, so the report of another member wins.
+    let isCurrent: Bool = isCaughtUp && events.dating.isCurrent(at: event.time.nanoseconds)
+    event.rank = !isCurrent ? 0 : replica.node.lead == replica.id.rawValue ? 2 : 1
     return event
   }
 
@@ -105,7 +107,6 @@ package final class EventRecorder {
   /// The member serves clients.
   package func caughtUp() {
     (isCaughtUp, knownThrough) = (true, 0)
-    events.caughtUp()
   }
 
   /// A member that was down learns later what happened meanwhile. Its start comes after that.
@@ -145,12 +146,11 @@ package final class EventRecorder {
       nextQuotaEvent = now + Limits.Events.quotaInterval
       events.record(own(.quota, "holds \(sizeText(state.sizeBytes)) of its quota of \(sizeText(quota))"))
     }
-    if isCaughtUp { events.tick(hasLeader: replica.node.lead != 0) }
     events.save()
   }
 
   package func stopped(isOrderly: Bool) {
-    events.save()
+    events.stop()
     if isOrderly { run.end() }
   }
 
@@ -159,7 +159,7 @@ package final class EventRecorder {
   /// A snapshot of the leader was installed. The peers know what happened meanwhile.
   package func installed() {
     readState()
-    if isCaughtUp { events.caughtUp() }
+    events.finishedApplying()
     events.onRecord()
   }
 

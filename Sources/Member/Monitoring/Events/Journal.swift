@@ -110,6 +110,10 @@ final class JournalFile<Line: JournalLine> {
     journal.post(failures: failures) { try $0.writeAtomically(Self.text(current), to: path) }
   }
 
+  func sync() {
+    journal.post { [path = journal.path(name)] in try Self.append([], to: path, on: $0, syncs: true) }
+  }
+
   private static func append(_ lines: [Line], to path: String, on disk: any Disk, syncs: Bool) throws {
     let file: any DiskFile = try disk.open(path, .create)
     defer { file.close() }

@@ -2,7 +2,7 @@ import EtcdBase
 
 /// When revisions were written, by this member's clock. The store knows no times.
 package struct RevisionClock {
-  /// The first write in a span of seconds.
+  /// The next revision as of the start of a span of seconds.
   struct Mark: Equatable {
     var second: Int64
     /// The last second with a write that was merged into this mark.
@@ -25,8 +25,10 @@ package struct RevisionClock {
   }
 
   mutating func add(_ mark: Mark) {
+    var mark: Mark = mark
     // The clock was set back, or the member lost its newest revisions.
     while let last: Mark = marks.last, last.lastSecond > mark.second || last.revision > mark.revision {
+      if last.followsGap || last.revision < mark.revision { mark.followsGap = true }
       marks.removeLast()
     }
     marks.append(mark)
@@ -39,7 +41,7 @@ package struct RevisionClock {
     for mark in marks {
       let age: Int64 = now - mark.lastSecond
       let span: Int64 = age > Limits.Events.minuteSeconds ? 3_600 : age > Limits.Events.exactSeconds ? 60 : 1
-      if kept.last.map({ $0.second / span }) == mark.lastSecond / span {
+      if kept.last.map({ $0.second / span }) == mark.lastSecond / span, span > 1 || !mark.followsGap {
         kept[kept.count - 1].lastSecond = mark.lastSecond
       } else {
         kept.append(mark)
@@ -51,19 +53,25 @@ package struct RevisionClock {
   /// The revision that was current when `second` began. If that is no longer known, the same of an earlier second.
   ///
   /// - Parameter current: the newest revision; nil while the member may be behind.
-  package func revision(at second: Int64, current: Int64?) -> (revision: Int64, second: Int64)? {
+  /// - Returns: `highest` only within a gap, where it is the last revision that may have been written by then.
+  package func revision(at second: Int64, current: Int64?) -> (revision: Int64, second: Int64, highest: Int64?)?
+  {
     guard let first: Mark = marks.first, first.second <= second else { return nil }
-    guard let next: Mark = marks.first(where: { $0.lastSecond >= second }) else {
-      return current.map { ($0, second) }
+    guard let place: Int = marks.firstIndex(where: { $0.lastSecond >= second }) else {
+      return current.map { ($0, second, nil) }
     }
-    return next.followsGap && second < next.second ? nil : (next.revision - 1, min(second, next.second))
+    let next: Mark = marks[place]
+    guard next.followsGap, second <= next.second else {
+      return (next.revision - 1, min(second, next.second), nil)
+    }
+    return marks[..<place].last.map { ($0.revision - 1, $0.second, next.revision - 1) }
   }
 
   /// The second in which a revision was written, or the start of its minute or hour.
   package func second(of revision: Int64) -> Int64? {
     guard let place: Int = marks.lastIndex(where: { $0.revision <= revision }) else { return nil }
     let mayLieInGap: Bool = place + 1 < marks.count && marks[place + 1].followsGap
-    return mayLieInGap && marks[place].revision < revision ? nil : marks[place].second
+    return mayLieInGap ? nil : marks[place].second
   }
 }
 

@@ -13,7 +13,7 @@ final class BackupCheckpoints {
   private var hashingSince: Instant?
   private var nextHash: Instant?
   private var next: Instant?
-  private var captured: (revision: Int64, compacted: Int64)?
+  private var captured: (revision: Int64, compacted: Int64, time: BackupTime)?
 
   /// - Parameter interval: between two snapshots. Checkpoints are at least as frequent.
   init(_ store: Store, _ hashes: HashQueue, interval: TimeSpan) {
@@ -23,12 +23,14 @@ final class BackupCheckpoints {
   }
 
   /// Call it before a snapshot is captured, so that the snapshot has this revision whenever the capture takes place.
-  func willCapture() { captured = (store.currentRevision, store.compactRevision) }
+  func willCapture(currentAsOf wall: Int64) {
+    captured = (store.currentRevision, store.compactRevision, BackupTime(roundingDown: wall))
+  }
 
   /// A restore from a new snapshot cannot use an older hash. So the snapshot gets a checkpoint at its own index, which need not wait for
   /// the next file of entries. If a compaction has come between, the next regular checkpoint gets a new hash instead.
   func saved(_ snapshot: BackupFile, now: Instant, _ write: @escaping (BackupThreads.Checkpoint) -> Void) {
-    guard let (revision, compacted) = captured.take() else { return }
+    guard let (revision, compacted, time) = captured.take() else { return }
     next = now + period
     hashes.add(at: revision) { [weak self] result in
       guard let self else { return }
@@ -36,7 +38,7 @@ final class BackupCheckpoints {
         let known: BackupCheckpoint.KeysHash = Self.recorded(found, index: snapshot.last)
       else { return (next, nextHash) = (nil, nil) }
       if known.revision >= hash?.revision ?? 0 { hash = known }
-      write((BackupCheckpoint(index: snapshot.last, revision: revision, time: snapshot.through), known))
+      write((BackupCheckpoint(index: snapshot.last, revision: revision, time: time), known))
     }
   }
 

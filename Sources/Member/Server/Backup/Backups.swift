@@ -10,6 +10,7 @@ import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
 import EtcdStorage
+import EtcdTimes
 import EtcdWire
 
 /// The backups that this member makes by itself, with `--backup-dir`. Gathers applied entries on the loop, requests snapshots when
@@ -27,7 +28,8 @@ final class Backups {
 
   /// Entries that were applied since the last batch.
   private var batch = BackupBatch()
-  private var isBehindGap = true
+  /// The last proof that the member was current.
+  private var proof: CommitTimes.Point?
   /// When the present file got its first entries.
   private var openSince: Instant?
 
@@ -77,7 +79,7 @@ final class Backups {
   func start() {
     writer = threads.start()
     // Opens the files of earlier runs, and looks what the target has.
-    threads.close(wall: nil)
+    threads.close(wall: nil, proof: nil)
     timer = Timer(loop, every: Limits.Backup.batchTime) { [unowned self] in step() }
   }
 
@@ -86,7 +88,7 @@ final class Backups {
     timer = nil
     identify()
     pass()
-    threads.close(wall: currentWall)
+    threads.close(wall: currentWall, proof: proof)
     if isIntact, isSettled {
       checkpoints.hashAtOnce(storeBytes: driver.store.sizeInUseBytes, applied: driver.appliedIndex)
       addCheckpoint()
@@ -109,27 +111,34 @@ final class Backups {
 
   /// The entries since the last call were applied together: no client has seen one without the others.
   func finishedApplying() {
+    guard batch.entries.count > batch.groups.last?.end ?? 0 else { return }
     let revision = driver.replica.stateMachine.store.currentRevision
     batch.groups.append(
-      .init(end: batch.entries.count, mark: AppliedMark(wall: loop.wallNanoseconds, revision: revision)))
+      .init(
+        end: batch.entries.count, mark: AppliedMark(wall: loop.wallNanoseconds, revision: revision),
+        proof: proof))
     if batch.bytes >= Limits.Backup.batchBytes { pass() }
   }
 
-  func leaderChanged() {
-    guard driver.leaderID == 0 else { return }
-    pass()
-    isBehindGap = true
+  func noteCurrent(_ point: CommitTimes.Point) {
+    finishedApplying()
+    proof = point
   }
 
-  /// While there is no leader, others may go on without this member.
-  private var currentWall: Int64? { driver.leaderID == 0 ? nil : loop.wallNanoseconds }
+  /// The member has skipped entries by installing the leader's store.
+  func installed() {
+    pass()
+    threads.skip(through: driver.replica.stateMachine.backend.consistentIndex)
+  }
+
+  /// Nil if the cluster may have gone on without this member.
+  private var currentWall: Int64? {
+    let wall: Int64 = loop.wallNanoseconds
+    return CommitTimes.isPrecise(earliest: proof?.time, latest: wall) ? wall : nil
+  }
 
   private func pass() {
-    guard !batch.isEmpty else { return }
-    var full: BackupBatch = exchange(&batch, with: BackupBatch())
-    full.followsGap = isBehindGap
-    guard threads.add(full) else { return isBehindGap = true }
-    if driver.leaderID != 0 { isBehindGap = false }
+    guard !batch.isEmpty, threads.add(exchange(&batch, with: BackupBatch())) else { return }
     if openSince == nil { openSince = loop.now }
   }
 
@@ -140,7 +149,7 @@ final class Backups {
     identify()
     if let since = openSince, now - since >= Limits.Backup.entriesTime {
       openSince = nil
-      threads.close(wall: currentWall)
+      threads.close(wall: currentWall, proof: proof)
     }
     if let time = retryAt, now >= time { (retryAt, nextCheck) = (nil, now) }
     if now >= nextCheck { check() }
@@ -173,15 +182,16 @@ final class Backups {
   }
 
   private func addCheckpoint() {
-    threads.add(checkpoints.take(applied: driver.appliedIndex, wall: loop.wallNanoseconds, now: loop.now))
+    guard let proof else { return }
+    threads.add(checkpoints.take(applied: driver.appliedIndex, wall: proof.time, now: loop.now))
   }
 
   // MARK: Snapshots
 
   private func capture() {
-    guard !isCapturing, driver.leaderID != 0, driver.appliedIndex > 0 else { return }
+    guard !isCapturing, driver.leaderID != 0, let proof else { return }
     isCapturing = true
-    checkpoints.willCapture()
+    checkpoints.willCapture(currentAsOf: proof.time)
     driver.captureState { [unowned self] captured in
       // Files of clients' snapshots have no v2 bucket without v2 keys. Here it also holds the members, which the entries need.
       let v2 = V2TreeCopy(keyCount: captured.v2KeyCount ?? 0, tree: captured.snapshot.data ?? [])

@@ -6,9 +6,10 @@ import EtcdWire
 // The records are those of the write-ahead log, with the same chained checksum, and marks between them. A file begins with a
 // checksum and the metadata, so it can be read by itself.
 
-/// Stands before the entries that a member applied together.
+/// Stands before the entries that a member applied together. A mark that no entry follows is a proof instead: no later entry was
+/// acknowledged before its time.
 package struct AppliedMark: Hashable, Sendable {
-  /// Nanoseconds since 1970, by the clock of the member. Never less than in the mark before.
+  /// Nanoseconds since 1970, by the clock of the member. Never less than that of earlier entries, except in a proof.
   package var wall: Int64
   /// Revision of the key space after these entries.
   package var revision: Int64

@@ -15,6 +15,7 @@ extension Command {
         use: "list <directory or s3://bucket/prefix>", short: "Lists the points in time that can be restored",
         long: """
           Shows the backups of each member: from when to when every moment can be restored, and what is missing between.
+          Also shows the periods for which no member has recorded exactly when changes were made.
 
           A member that got a new data directory, or began a new timeline, begins a new row. The history is shown as SYSTEM/TIMELINE.
           """, flags: backupFlags, run: list),
@@ -98,12 +99,18 @@ private func list(_ invocation: Invocation) throws(Failure) {
   guard ["simple", "table", "json"].contains(format) else {
     throw Failure(.badFeature, "unsupported output format")
   }
-  let (_, objects) = try invocation.listedTarget("list")
+  let (target, objects) = try invocation.listedTarget("list")
   let sizes = Dictionary(objects.map { ($0.path, $0.bytes) }, uniquingKeysWith: { first, _ in first })
-  let rows = BackupChain.chains(of: objects.map(\.path)).map { BackupRow($0, sizes) }
+  var rows = BackupChain.chains(of: objects.map(\.path)).map { BackupRow($0, sizes) }
+  do { try BackupRow.compare(&rows, in: target) } catch {
+    Output.errorLine(
+      "Warning: uncertain periods are not listed, because a temporary file cannot be used: \(error)")
+  }
   switch format {
   case "json": Output.line(JSONValue.array(rows.map(\.json)).serialized())
-  case "table": Output.write(Table.text(BackupRow.header, rows.flatMap(\.cells)))
+  case "table":
+    Output.write(Table.text(BackupRow.header, rows.flatMap(\.cells)))
+    for note in rows.flatMap(\.footnotes) { Output.errorLine(note) }
   default:
     for row in rows { Output.line(row.text) }
     if rows.isEmpty { Output.errorLine("there are no backups yet") }

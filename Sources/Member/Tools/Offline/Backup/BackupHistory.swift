@@ -5,6 +5,7 @@ import EtcdConfig
 import EtcdEvent
 import EtcdStateMachine
 import EtcdStorage
+import EtcdTimes
 import EtcdWire
 
 /// Past states of the keys, from what `--from` names: the backups of members, or a snapshot file. One state is open at a time.
@@ -119,8 +120,14 @@ package final class BackupHistory {
       throw otherCluster(
         "at that time it has revision \(revision), and this cluster left its timeline at \(part.lastRevision)")
     }
-    if !plan.isCovered, revision < cluster?.revision ?? 0 {
-      Output.errorLine("Warning: the backups lack that moment. The last one before it is \(plan.known.text)")
+    if let doubt: CommitTimes.Estimate = plan.doubt,
+      case let highest = doubt.highest?.revision ?? cluster?.revision,
+      revision < min(highest ?? .max, part.lastRevision)
+    {
+      let known: String = BackupTime(roundingDown: doubt.knownUntil).text
+      Output.errorLine("Warning: the backups lack that moment. The last one before it is \(known)")
+      Output.errorLine(
+        "Warning: \(RevisionDoubt(used: revision, highest: highest.map { min($0, part.lastRevision) }))")
     }
     return revision
   }

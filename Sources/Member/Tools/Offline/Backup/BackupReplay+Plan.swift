@@ -28,6 +28,7 @@ extension BackupReplay {
     var planner: RestorePlanner = try RestorePlanner(
       moment, in: timeline, BackupReader(target), scratch: scratch)
     for text in planner.plan.disagreements { Output.errorLine("Warning: the backups disagree: \(text)") }
+    for text in planner.warnings { Output.errorLine("Warning: \(text)") }
     let directory: String = scratch + "/replay"
     while true {
       try SystemDisk().removeTree(directory)
@@ -35,7 +36,7 @@ extension BackupReplay {
       do {
         let reader: BackupReader = BackupReader(target)
         let replay: BackupReplay = try open(
-          planner.plan, timeline.label, until: moment, reader, in: directory, report)
+          planner.plan, timeline.label, until: planner.moment, reader, in: directory, report)
         replay.search = searched.map { ChangeScan($0, in: replay.store) }
         if let onState {
           replay.onEntry = { [folder = planner.plan.path] in onState(folder, $0, $1) }
@@ -81,7 +82,7 @@ extension BackupReplay {
     }
     // The replay has its own copy of the store.
     defer { try? SystemDisk().remove(local) }
-    return try BackupReplay(file, v2, in: directory, until: moment, through: plan.witnessed)
+    return try BackupReplay(file, v2, in: directory, until: moment)
   }
 
   /// Fetches the files one by one. Closes the store after an error.

@@ -8,9 +8,6 @@ import EtcdWire
 /// Applies the entries of a backup to its snapshot, through the state machine of the members.
 final class BackupReplay {
   private let moment: RestoreMoment
-  /// Entries up to this one belong to the moment, although this member applied them later.
-  private let through: UInt64
-  private var isPastMoment = false
   private let directory: String
   private let backend: any DurableStore
   private let state: StateMachine
@@ -33,12 +30,11 @@ final class BackupReplay {
   ///   - file: its digest was checked.
   ///   - v2: that of the file, which also has the members of the cluster.
   ///   - directory: for the store.
-  ///   - through: an entry that another member had applied by the moment; 0 if none is known.
+  ///   - moment: `RestorePlanner.moment`, so not a time.
   init(
-    _ file: SnapshotFile, _ v2: V2TreeCopy, in directory: String, until moment: RestoreMoment, through: UInt64
+    _ file: SnapshotFile, _ v2: V2TreeCopy, in directory: String, until moment: RestoreMoment
   ) throws {
     self.moment = moment
-    self.through = through
     self.directory = directory
     history = file.history
     let store: any StagedStore = try defaultStoreEngine.stage(
@@ -71,9 +67,6 @@ final class BackupReplay {
     while let record = try reader.next() {
       switch record {
       case .mark(let mark):
-        if case .time(let time) = moment, mark.wall > time { isPastMoment = true }
-        if isPastMoment, last >= through { return isFinished = true }
-        lastTime = mark.wall
         state.v2.unixNow = mark.wall
       case .entry(let entry):
         newest = entry.index
@@ -87,7 +80,7 @@ final class BackupReplay {
   private func apply(_ entry: Entry) throws {
     // A file may begin before the snapshot.
     if entry.index <= last { return }
-    if isPastMoment, entry.index > through { return isFinished = true }
+    if case .entry(let index) = moment, entry.index > index { return isFinished = true }
     if case .revision(let revision) = moment, state.store.currentRevision >= revision {
       return isFinished = true
     }
@@ -96,6 +89,8 @@ final class BackupReplay {
     }
     _ = state.apply(entry, now: Instant(nanoseconds: 0)) { _ in false }
     last = entry.index
+    lastTime = state.v2.unixNow
+    isFinished = moment == .entry(last)
     appliedCount += 1
     if store.isCompacting {
       search?.advance(in: store)

@@ -6,25 +6,55 @@ import EtcdCLI
 struct BackupRow {
   private let chain: BackupChain
   private let bytes: Int64
+  private var uncertain: [BackupTimeline.UncertainPeriod] = []
+  /// The gaps of the folder that can be restored from other folders.
+  private var covered: [ClosedRange<UInt64>] = []
 
   init(_ chain: BackupChain, _ sizes: [String: Int64]) {
     self.chain = chain
     bytes = chain.files.reduce(0) { $0 + (sizes["\(chain.path)/\($1.name)"] ?? 0) }
   }
 
+  /// Adds what depends on the other members of the timeline.
+  static func compare(_ rows: inout [BackupRow], in target: any BackupTarget) throws {
+    let directory: ScratchDirectory = try ScratchDirectory()
+    defer { withExtendedLifetime(directory) {} }
+    let reader = BackupReader(target)
+    for timeline in BackupCatalog(rows.map(\.chain), in: target).timelines {
+      let logs = LogComparison(timeline.chains, reader, scratch: directory.path)
+      for place in rows.indices where rows[place].chain.label == timeline.label {
+        let chain: BackupChain = rows[place].chain
+        rows[place].covered = chain.gaps.map(\.entries).filter { timeline.covers($0, of: chain, logs) }
+        rows[place].uncertain = try timeline.uncertainPeriods(of: chain, logs, reader, scratch: directory.path)
+      }
+    }
+  }
+
   private var revision: Int64 { chain.files.map(\.revision).max() ?? 0 }
   private var history: String { chain.label?.text ?? BackupTimeline.unknownName }
 
-  /// `between A and B`, for each pair of spans.
-  static func gaps(_ chain: BackupChain) -> [String] {
-    zip(chain.spans, chain.spans.dropFirst()).map { "between \($0.upperBound.text) and \($1.lowerBound.text)" }
+  static func between(_ times: ClosedRange<BackupTime>) -> String {
+    "between \(times.lowerBound.text) and \(times.upperBound.text)"
   }
+
+  private var doubts: [String] {
+    uncertain.map {
+      "the state is uncertain \(Self.between($0.times)): its revision is between \($0.lowestRevision) and \($0.highestRevision)"
+    }
+  }
+
+  /// What the table has no column for.
+  var footnotes: [String] { doubts.map { "\(chain.path): \($0)" } }
 
   var text: String {
     let spans = chain.spans.map { "\($0.lowerBound.text) to \($0.upperBound.text)" }
     let restorable =
       spans.isEmpty ? "no snapshot yet, so nothing can be restored" : spans.joined(separator: ", ")
-    let gaps = Self.gaps(chain).map { "\n  moments are missing \($0)" }.joined()
+    let missing: [String] = chain.gaps.map {
+      "moments are missing \(Self.between($0.times))"
+        + (covered.contains($0.entries) ? ", but other folders cover them" : "")
+    }
+    let gaps = (missing + doubts).map { "\n  " + $0 }.joined()
     return
       "\(chain.path): \(restorable); revision \(revision), \(chain.snapshots.count) snapshots, \(sizeText(bytes)), history \(history)\(gaps)"
   }
@@ -42,9 +72,16 @@ struct BackupRow {
     let moments: [JSONValue] = chain.spans.map {
       JSONValue(["from": .string($0.lowerBound.text), "to": .string($0.upperBound.text)])
     }
+    let periods: [JSONValue] = uncertain.map {
+      JSONValue([
+        "from": .string($0.times.lowerBound.text), "to": .string($0.times.upperBound.text),
+        "lowestRevision": .integer($0.lowestRevision), "highestRevision": .integer($0.highestRevision),
+      ])
+    }
     return JSONValue([
       "path": .string(chain.path), "moments": .array(moments), "revision": .integer(revision),
       "snapshots": .integer(chain.snapshots.count), "bytes": .integer(bytes), "history": .string(history),
+      "uncertain": .array(periods),
     ])
   }
 }

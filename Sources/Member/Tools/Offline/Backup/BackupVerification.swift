@@ -45,7 +45,7 @@ final class BackupVerification {
     for chain in chains { readCheckpoint(of: chain) }
     for chain in chains { try readFiles(of: chain) }
     let catalog: BackupCatalog = BackupCatalog(chains, in: target)
-    for timeline in catalog.timelines { try compareLogs(of: timeline, timeline.gaps).forEach(report) }
+    for timeline in catalog.timelines { try compareLogs(of: timeline) { checkGaps(of: timeline, $0) } }
     for history in histories(in: catalog) {
       do { try restore(catalog.lineage(named: history)) } catch  where !isLocalDiskFault(error) {
         report("the newest state\(history.isEmpty ? "" : " of " + history) cannot be restored: \(error)")
@@ -102,8 +102,9 @@ final class BackupVerification {
         report(error, of: label.name, in: chain)
       }
     }
-    for gap in BackupRow.gaps(chain) { report("\(chain.path): moments are missing \(gap)") }
-    checkEnd(of: chain)
+    if chain.snapshots.isEmpty, !chain.isEmpty || checkpoints[chain.path] != nil {
+      report("\(chain.path): there is no snapshot, so nothing can be restored from this folder")
+    }
     progress.clear()
     Output.line("\(chain.path): \(files.count) files read")
   }
@@ -120,21 +121,33 @@ final class BackupVerification {
     try file.checkLog(source)
   }
 
-  /// Another member's files may make up for these losses in a restore, but they are losses all the same.
-  private func checkEnd(of chain: BackupChain) {
-    let checkpoint: BackupCheckpoint? = checkpoints[chain.path]?.file
-    guard let end: BackupFile = chain.newestState.last else {
-      if chain.isEmpty, checkpoint == nil { return }
-      return report("\(chain.path): there is no snapshot, so nothing can be restored from this folder")
+  /// A gap is a problem only if no other member covers it. A member that receives the leader's store skips entries by design.
+  private func checkGaps(of timeline: BackupTimeline, _ logs: LogComparison) {
+    for chain in timeline.chains {
+      for (entries, text) in gaps(in: chain) {
+        guard timeline.covers(entries, of: chain, logs) else {
+          report("\(chain.path): \(text)")
+          continue
+        }
+        Output.line(
+          "\(chain.path): other folders cover its gap from entry \(entries.lowerBound + 1) to \(entries.upperBound)"
+        )
+      }
     }
-    let reached: UInt64 = max(chain.entries.last?.last ?? 0, checkpoint?.index ?? 0)
-    guard reached > end.last else { return }
-    report(
-      "\(chain.path): entries are missing after revision \(end.revision): the member had written up to entry \(reached), "
-        + "but a restore reaches only entry \(end.last)")
+    timeline.gaps(logs).forEach(report)
   }
 
-  private func compareLogs(of timeline: BackupTimeline, _ find: (LogComparison) -> [String]) throws -> [String]
+  private func gaps(in chain: BackupChain) -> [(ClosedRange<UInt64>, String)] {
+    let inner = chain.gaps.map { ($0.entries, "moments are missing " + BackupRow.between($0.times)) }
+    let reached: UInt64 = max(chain.entries.last?.last ?? 0, checkpoints[chain.path]?.file.index ?? 0)
+    guard let end: BackupFile = chain.newestState.last, reached > end.last else { return inner }
+    let text: String =
+      "entries are missing after revision \(end.revision): the member had written up to entry \(reached), "
+      + "but a restore reaches only entry \(end.last)"
+    return inner + [(end.last...reached, text)]
+  }
+
+  private func compareLogs<Value>(of timeline: BackupTimeline, _ find: (LogComparison) -> Value) throws -> Value
   {
     let directory: ScratchDirectory = try ScratchDirectory()
     defer { withExtendedLifetime(directory) {} }

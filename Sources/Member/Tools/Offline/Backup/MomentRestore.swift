@@ -5,6 +5,7 @@ import EtcdConfig
 import EtcdEvent
 import EtcdStateMachine
 import EtcdStorage
+import EtcdTimes
 import EtcdV2Tree
 
 /// `snapshot restore --from`: makes a snapshot of the wanted moment, and restores that.
@@ -97,10 +98,12 @@ struct MomentRestore {
         ("from", "\(target.text)/\(plan.path)"), ("snapshot", plan.snapshot.name),
         ("files", "\(plan.entries.count + plan.borrowed.count)"), ("history", timeline.name),
       ])
-    if !plan.isCovered, case .time = moment {
+    if let doubt: CommitTimes.Estimate = plan.doubt {
+      let revisions = RevisionDoubt(used: replay.store.currentRevision, highest: doubt.highest?.revision)
+      Output.errorLine("Warning: \(revisions). To choose a state yourself, give --revision instead of --at")
       Restore.log(
         "no member was running at that moment: this is the last state before it",
-        [("known-until", plan.known.text)])
+        [("known-until", BackupTime(roundingDown: doubt.knownUntil).text)])
     }
     return replay
   }

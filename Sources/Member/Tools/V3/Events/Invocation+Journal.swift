@@ -28,17 +28,19 @@ extension Invocation {
   }
 
   /// The revision that was current at a time, or at the earlier time that is returned. Nil if no member knows it.
-  func revision(atNanoseconds time: Int64) throws(Failure) -> (revision: Int64, time: Int64)? {
+  /// `highest` is set if no member was current then: the revision may have been as high as that.
+  func revision(atNanoseconds time: Int64) throws(Failure) -> (revision: Int64, time: Int64, highest: Int64?)? {
     let (second, fraction): (Int64, Int64) = time.quotientAndRemainder(dividingBy: 1_000_000_000)
     return
-      switch try page("/diagnosis/revision?at=\(second)" + (fraction == 0 ? "" : "&nanoseconds=\(fraction)"))
+      switch try page(
+        "/diagnosis/revision?at=\(second)&uncertain=true" + (fraction == 0 ? "" : "&nanoseconds=\(fraction)"))
     {
     case .answered(let json):
       json["revision"]?.int64.map {
         (
           $0,
           TimeSpan.seconds(json["timeSeconds"]?.int64 ?? second).nanoseconds
-            &+ (json["nanoseconds"]?.int64 ?? 0)
+            &+ (json["nanoseconds"]?.int64 ?? 0), json["highestRevision"]?.int64
         )
       }
     case .refused, .notUnderstood: nil

@@ -5,6 +5,7 @@ import EtcdEvent
 import EtcdInternalClient
 import EtcdOfflineCommands
 import EtcdStateMachine
+import EtcdTimes
 import EtcdWire
 
 /// Chooses the old state, and compares it with the present one. Writes nothing.
@@ -74,10 +75,10 @@ final class UndeletePlanner {
   // MARK: The old state
 
   private func plan(atTime time: Int64) throws -> UndeletePlan {
-    let known: (revision: Int64, time: Int64)? =
+    let known: (revision: Int64, time: Int64, highest: Int64?)? =
       options.isOtherCluster ? nil : try invocation.revision(atNanoseconds: time)
     // Backups know the time of each change.
-    if let backup, backup.hasTimes, known?.time != time {
+    if let backup, backup.hasTimes, known?.time != time || known?.highest != nil {
       return try plan(at: backup.open(time: time), isInBackup: true)
     }
     guard let known else {
@@ -86,11 +87,16 @@ final class UndeletePlanner {
         "the revision of that time is not known: members of Go etcd and snapshot files record no times, and members of ours only "
           + "while they run. Give --rev, or --from with a directory or bucket of --backup-dir")
     }
+    if let highest: Int64 = known.highest {
+      Output.errorLine(
+        "Warning: \(RevisionDoubt(used: known.revision, highest: highest)). To choose a state yourself, give --rev instead of --at"
+      )
+    }
     let plan: UndeletePlan = try plan(at: known.revision, isInBackup: false)
     let shown: String = CivilTime(nanoseconds: known.time).text(
       decimals: known.time % 1_000_000_000 == 0 ? 0 : 3)
     plan.notes = ["Revision \(known.revision) was the newest at \(shown)."]
-    if known.time < time {
+    if known.time < time, known.highest == nil {
       plan.notes.append("The members do not know the requested time more exactly; backups (--from) do.")
     }
     return plan
