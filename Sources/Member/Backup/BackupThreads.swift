@@ -25,8 +25,6 @@ package final class BackupThreads: Sendable {
   struct CleanTask: Sendable {
     var spool: String
     var chain: String
-    /// Old backups are removed only behind a new snapshot.
-    var removesOld: Bool
   }
 
   package enum Report: Sendable {
@@ -204,7 +202,7 @@ package final class BackupThreads: Sendable {
           target, SystemDisk(), spool: task.spool, metadata: settings.metadata, log: log, stop: stopFlag)
       }
       let now: BackupTime = .current
-      let oldest: BackupTime? = task.removesOld && settings.retention > .zero ? now - settings.retention : nil
+      let oldest: BackupTime? = settings.retention > .zero ? now - settings.retention : nil
       cleaner?.clean(task.chain, keepingSince: oldest, now: now)
     }
   }

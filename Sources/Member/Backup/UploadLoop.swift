@@ -59,7 +59,7 @@ final class UploadLoop {
     guard now >= nextCleanup, progress.isChecked, progress.problem == nil, let uploader,
       let chain: String = uploader.path
     else { return }
-    cleanups.post(BackupThreads.CleanTask(spool: uploader.spool, chain: chain, removesOld: true))
+    cleanups.post(BackupThreads.CleanTask(spool: uploader.spool, chain: chain))
     nextCleanup = now + min(uploader.interval, Limits.Backup.cleanupTime).nanoseconds
   }
 

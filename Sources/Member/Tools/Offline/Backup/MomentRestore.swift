@@ -52,6 +52,8 @@ struct MomentRestore {
       try makeSnapshot(image, for: &restore)
     }
     try restore.run()
+    try? disk.removeTree(scratch)
+    try makeDurable(parentPath(of: scratch))
   }
 
   private func makeSnapshot(_ path: String, for restore: inout Restore) throws {
