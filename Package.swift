@@ -162,7 +162,10 @@ let package = Package(
       ]),
     module(
       "Backup", "Member/Backup",
-      uses: ["Base", "Platform", "Wire", "Diagnosis", "TLS", "Fetch", "Storage", "V2Tree", "CExpat", "CShim", "Times"]),
+      uses: [
+        "Base", "Platform", "Wire", "Diagnosis", "TLS", "Fetch", "Storage", "V2Tree", "CExpat", "CShim",
+        "Times",
+      ]),
     module(
       "Monitoring", "Member/Monitoring",
       uses: [
@@ -184,10 +187,17 @@ let package = Package(
         "Recovery", "CCrypt",
       ]),
     module(
+      "Transfer", "Member/Transfer",
+      uses: [
+        "Base", "Platform", "Wire", "Event", "HTTP", "Telemetry", "Transport", "Checksums", "Storage", "V2Tree",
+        "StateMachine", "Replica", "Monitoring", "Interfaces", "CShim",
+      ]),
+    module(
       "Peers", "Member/Peers",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
-        "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Monitoring", "Interfaces", "Recovery", "CShim",
+        "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Monitoring", "Interfaces", "Recovery",
+        "Transfer",
       ]),
     module(
       "MemberPages", "Member/MemberPages",
@@ -200,7 +210,7 @@ let package = Package(
       "Bootstrap", "Member/Bootstrap",
       uses: [
         "Base", "Wire", "Config", "Event", "TLS", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine",
-        "Replica", "Monitoring", "Peers", "Recovery", "Diagnosis", "CShim",
+        "Replica", "Monitoring", "Peers", "Transfer", "Recovery", "Diagnosis", "CShim",
       ]),
     module("Times", "Member/Times", uses: ["Base"]),
     module("Join", "Member/Join", uses: ["Base", "Diagnosis"]),
@@ -217,8 +227,8 @@ let package = Package(
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Discovery", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Backup",
         "Monitoring",
-        "Interfaces", "API", "Peers", "MemberPages", "Bootstrap", "Recovery", "JoinHost", "Lifecycle", "CShim",
-        "Times",
+        "Interfaces", "API", "Peers", "Transfer", "MemberPages", "Bootstrap", "Recovery", "JoinHost",
+        "Lifecycle", "CShim", "Times",
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
     module("ProxyHistory", "Proxy/ProxyHistory", uses: ["Base"]),
@@ -381,8 +391,11 @@ let package = Package(
       uses: [
         "Base", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport", "Raft", "Storage",
         "V2Tree", "StateMachine", "Replica", "Monitoring", "Interfaces", "Peers", "MemoryNetwork",
-        "MemoryMember", "Recovery",
+        "MemoryMember", "Recovery", "Transfer",
       ]),
+    tests(
+      "TransferTests",
+      uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine", "Monitoring", "Transfer", "MemoryStore"]),
     tests(
       "MemberPagesTests",
       uses: [

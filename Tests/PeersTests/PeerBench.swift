@@ -9,6 +9,7 @@ import EtcdReplica
 import EtcdStateMachine
 import EtcdStorage
 import EtcdTelemetry
+import EtcdTransfer
 import EtcdTransport
 import EtcdWire
 
@@ -48,8 +49,9 @@ final class PeerBench {
       }
       handler = PeerPortHandler(
         network, changes: state,
-        files: ReceivingFiles(
-          SnapStore(SystemDisk(), directory: "/dev/null", log: .silent), engine: defaultStoreEngine),
+        destination: Destination(
+          SystemDisk(), SnapStore(SystemDisk(), directory: "/dev/null"), engine: defaultStoreEngine,
+          phases: network.phases, log: .silent),
         pages: Pages(table, access: nil, log: .silent)
       ) { [store = state.stateMachine.store] revision, done in
         do throws(RPCStatus) {

@@ -88,6 +88,13 @@ package final class Socket {
   /// Sent bytes that a link still holds for the other end.
   package var carriedBytes: Int { link?.unsentBytes ?? 0 }
 
+  /// Sent bytes that the other host has acknowledged. On a slow link, `sentBytes` is megabytes ahead of this. Costs a system call.
+  package var deliveredBytes: UInt64 {
+    var queued = Int32(clamping: carriedBytes)
+    if link == nil, isOpen { _ = ioctl(descriptor, UInt(TIOCOUTQ), &queued) }
+    return sentBytes - min(sentBytes, UInt64(clamping: queued))
+  }
+
   /// The address of this end.
   package var local: SocketAddress {
     link?.local ?? SocketAddress.reading { getsockname(descriptor, $0, $1) }.address

@@ -131,6 +131,8 @@ package final class OutgoingConnection {
   package var roundTrip: TimeSpan? { socket?.roundTrip }
   /// Bytes sent so far. The same number before and after says that nothing has left.
   package var sentBytes: UInt64 { socket?.sentBytes ?? 0 }
+  /// Bytes that have crossed the network in either direction.
+  var movedBytes: UInt64 { socket.map { $0.deliveredBytes &+ $0.receivedBytes } ?? 0 }
   /// The server has not taken all bytes yet.
   package var hasOutput: Bool { http?.output.isEmpty == false || session?.output.isEmpty == false }
 

@@ -95,6 +95,9 @@ package final class PeerCall {
   /// The validity of the other member's certificate; nil without TLS.
   package var certificate: CertificateValidity? { connection?.certificate }
 
+  /// Changes as long as bytes cross the network in either direction.
+  package var movedBytes: UInt64 { connection?.movedBytes ?? 0 }
+
   /// True if more of a streamed request may be sent. If false, `peerCallDrained` follows.
   package var canSend: Bool { call?.canSend ?? false }
 
@@ -201,4 +204,13 @@ extension PeerCall: CallHandler {
   }
 
   package func callDrained(_ call: EtcdHTTP.Call) { owner?.peerCallDrained(self) }
+}
+
+extension Request {
+  package init(
+    _ method: String, _ path: String, at url: EndpointURL, headers: HeaderList = HeaderList(),
+    body: Body = .none
+  ) {
+    self.init(method, path, authority: url.authority, scheme: url.scheme.rawValue, headers: headers, body: body)
+  }
 }

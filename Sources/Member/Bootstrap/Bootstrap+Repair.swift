@@ -9,6 +9,7 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
 import EtcdStorage
+import EtcdTransfer
 import EtcdWire
 import Glibc
 
@@ -122,7 +123,7 @@ extension Bootstrap {
         }
         step = machine.surveyed(members, Dictionary(replies) { first, _ in first }, now: clock)
       case .fetch(let source, let demand):
-        switch try fetch(StateRequest(of: cluster.own, demand), for: machine.own, from: member(source)) {
+        switch fetch(StateRequest(of: cluster.own, demand), for: machine.own, from: member(source)) {
         case .success(let snapshot):
           download = snapshot
           let reply = remoteCluster.statement(of: member(source), timeout: settings.peerDialTimeout)
@@ -135,7 +136,7 @@ extension Bootstrap {
         try adopt(download, from: member(source), damage, cluster, record, keepsLog: keepsLog)
         return nil
       case .giveUp(let obstacles):
-        if try disk.exists(downloadPath) { try disk.remove(downloadPath) }
+        _ = try? snapshots.removeLeftovers()
         let texts = obstacles.map { source, obstacle in
           guard case .needsTerm(let voter) = obstacle else { return "\(member(source).shownName): \(obstacle)" }
           return "\(member(source).shownName): a lost log needs the term of every voter, "
@@ -149,7 +150,6 @@ extension Bootstrap {
   private var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
   private var snapshots: SnapStore { SnapStore(disk, directory: directory.snap, log: log.named("snap")) }
   private var logRepair: LogRepair { LogRepair(disk, wal: directory.wal, snapshots, options: walOptions) }
-  private var downloadPath: String { snapshots.databasePartPath(index: 0) }
 
   /// As the others know them, or else as this member knew them.
   private func presentMembers(of cluster: RepairFiles.Cluster) -> [MemberRecord] {
@@ -159,46 +159,32 @@ extension Bootstrap {
     return found.flatMap { $0.clusterID == cluster.id ? $0.members : nil } ?? cluster.members
   }
 
-  /// Fetches a member's raft snapshot, and its store to `downloadPath`. Changes nothing else.
-  private func fetch(_ request: StateRequest, for own: CopyStatement, from source: MemberRecord) throws
+  /// Fetches a member's raft snapshot, and its store to a temporary file. Changes nothing else.
+  private func fetch(_ request: StateRequest, for own: CopyStatement, from source: MemberRecord)
     -> Result<RaftSnapshot, RepairObstacle>
   {
     var obstacle: RepairObstacle = .failed("its peer URL cannot be read")
     phases.enter(.repairing, "this member is fetching the store of \(source.shownName)")
-    defer { phases.endTransfer() }
+    var destination = Destination(disk, snapshots, engine: engine, phases: phases, log: log)
+    destination.keepsStore = !settings.isWitness
+    // An earlier download would take the space that this one needs.
+    _ = try? snapshots.removeLeftovers()
     for url in source.peerEndpoints {
-      let download: StateDownload = StateDownload(
-        to: downloadPath, disk, ReceivingFiles(snapshots, engine: engine), keepsStore: !settings.isWitness)
-      phases.beginTransfer(totalBytes: nil)
-      download.onProgress = phases.received
-      switch remoteCluster.state(
-        request, for: own, from: url, into: download, dialTimeout: settings.peerDialTimeout)
-      {
-      case .refused(404, _), .notUnderstood: obstacle = .earlierRelease
-      case .refused(_, let reason), .noAnswer(let reason):
-        obstacle = reason == StateRequest.busy ? .busy : .failed(reason)
-      case .answered(let snapshot):
-        guard let fault: String = fault(of: snapshot, isStoreVerified: download.isStream) else {
-          return .success(snapshot)
-        }
-        obstacle = .failed(fault)
+      do throws(TransferFailure) {
+        let snapshot = try remoteCluster.state(
+          request, for: own, from: url, to: destination, dialTimeout: settings.peerDialTimeout)
+        if snapshot.metadata.isValid { return .success(snapshot) }
+        obstacle = .failed("its snapshot names no members that can decide anything")
+      } catch {
+        obstacle =
+          switch error.kind {
+          case .notUnderstood: .earlierRelease
+          case .noSpace: .failed("this member has no disk space for its store: \(error)")
+          default: error.description == StateRequest.busy ? .busy : .failed(error.description)
+          }
       }
-      download.close()
-      if try disk.exists(downloadPath) { try disk.remove(downloadPath) }
     }
     return .failure(obstacle)
-  }
-
-  private func fault(of snapshot: RaftSnapshot, isStoreVerified: Bool) -> String? {
-    guard snapshot.metadata.isValid else { return "its snapshot names no members that can decide anything" }
-    do {
-      try isStoreVerified
-        ? SnapshotValidator.check(snapshot)
-        : SnapshotValidator.check(snapshot, BoltReader(BoltFile(path: downloadPath)))
-    } catch {
-      return "its state cannot be used: \(error)"
-    }
-    return nil
   }
 
   /// Leaves the directory as a member does that has just received a leader's snapshot. After a crash the repair begins anew.
@@ -216,9 +202,9 @@ extension Bootstrap {
     var snapshot: RaftSnapshot = snapshot
     if settings.isWitness {
       snapshot.data = try ClusterMembership.treeForWitness(snapshot.data ?? [])
-      try disk.remove(downloadPath)
     } else {
-      try disk.rename(downloadPath, to: snapshots.databasePath(index: snapshot.metadata.index))
+      let index = snapshot.metadata.index
+      try disk.rename(snapshots.databasePartPath(index: index), to: snapshots.databasePath(index: index))
       engine.removeRemains(of: storePath)
       try disk.syncDirectory(directory.snap)
     }

@@ -286,7 +286,9 @@ package struct Bootstrap {
   /// As etcd 3.4: etcdserver/backend.go, recoverSnapshotBackend.
   private func installReceivedStore(_ snapshots: SnapStore, _ position: SnapshotMetadata) throws {
     let received = snapshots.databasePath(index: position.index)
-    guard position.index > 0, !settings.isWitness, try disk.exists(received) else { return }
+    guard position.index > 0, !settings.isWitness, try disk.exists(received) else {
+      return try snapshots.supersessionNote(index: position.index).remove()
+    }
     let own: any DurableStore = try engine.open(path: storePath, unsafeNoSync: settings.skipsSync, log: log) {}
     let index = own.consistentIndex
     own.close()
@@ -295,8 +297,13 @@ package struct Bootstrap {
         .info,
         "the store of the snapshot at index \(position.index) takes the place of ours, which ends at \(index)")
       let imported = try engine.stage(image: received, path: storePath, unsafeNoSync: settings.skipsSync)
-      // The process that knew where the snapshot came from has ended.
-      if index > 0, quarantine.hasRoom(for: .unverified) {
+      // A copied store must not count as an independent one when members compare their data.
+      if var record = try recordFiles.read().flatMap({ CopyRecord(json: $0) }), record.isIndependent {
+        record.isIndependent = false
+        try recordFiles.write(record)
+      }
+      let isSuperseded = snapshots.supersessionNote(index: position.index).read() != nil
+      if index > 0, !isSuperseded, quarantine.hasRoom(for: .unverified) {
         try quarantine.keepUnverifiedStore(
           history: recordFiles.original.history, unixSeconds: EventLoop().wallSeconds, log: log)
       }

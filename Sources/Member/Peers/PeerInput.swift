@@ -51,7 +51,7 @@ package final class PeerInput {
 
   /// Handles a message from a stream. Its sender is certain: this member opened the stream, to that member's address.
   func peerReceived(_ message: RaftMessage, from peer: MemberID) {
-    // Snapshots come with a store, see `SnapshotReceiver`.
+    // Snapshots come with a store, see `PushReceiver`.
     if message.type != .snap { receive(message, from: peer, isStreamed: true) }
   }
 

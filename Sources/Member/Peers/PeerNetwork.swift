@@ -7,6 +7,7 @@ import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
 import EtcdTLS
+import EtcdTransfer
 import EtcdTransport
 import EtcdWire
 
@@ -21,12 +22,10 @@ package final class PeerNetwork {
   private var heartbeats: HeartbeatMonitor
   private var holders: [MemberID: [String]] = [:]
   private var outage: QuorumOutage
-  /// Only one snapshot at a time is received.
-  var snapshotReceiver: (any IncomingSnapshot)?
-  /// It is kept after its end, in case its sender repeats the last part.
-  var lastTransfer: TransferReceiver?
-  /// Only one state at a time is sent to a member that repairs itself. Its exchange owns it.
-  weak var stateSender: StateSender?
+  /// Set by the handler of the peer port.
+  var pushReceiver: PushReceiver?
+  /// Only one state at a time is sent to a member that repairs itself.
+  var stateSender: StateSender?
 
   /// Opens no link yet: `linkPeers` does.
   package init(
@@ -63,7 +62,8 @@ package final class PeerNetwork {
 
   package func stop() {
     leader.abandon()
-    lastTransfer?.cancel()
+    pushReceiver?.stop()
+    stateSender.take()?.cancel()
     transport.stop()
   }
 

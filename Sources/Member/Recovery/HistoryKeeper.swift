@@ -201,10 +201,12 @@ package final class HistoryKeeper {
   // MARK: Snapshots
 
   /// Whether the snapshot that is being installed is known to contain all that this copy has.
-  package var isSupersededBySnapshot: Bool {
-    guard let source = heard[offer.sender]?.record else { return isBlank }
+  package var isSupersededBySnapshot: Bool { isSuperseded(by: offer.place, from: offer.sender) }
+
+  package func isSuperseded(by snapshot: LogPoint, from sender: MemberID) -> Bool {
+    guard let source = heard[sender]?.record else { return isBlank }
     return isBlank
-      || record.sharesHistory(with: source) && source.lineage.contains(record.lineage, upTo: offer.place)
+      || record.sharesHistory(with: source) && source.lineage.contains(record.lineage, upTo: snapshot)
   }
 
   package func installed(_ place: SnapshotMetadata) {

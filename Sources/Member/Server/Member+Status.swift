@@ -31,6 +31,8 @@ extension Member {
       phases.enter(.receiving, "this member is receiving the leader's store")
     } else if ports.clients.isServing {
       phases.enter(.serving, nil)
+    } else if let shortage = peers.transferShortage {
+      phases.enter(.waiting, "this member has no disk space for the leader's store: \(shortage)")
     } else if driver.leaderID == 0 {
       phases.enter(.waiting, join?.outageText ?? "this member has data, and waits for a leader")
     } else {

@@ -17,6 +17,7 @@ import EtcdStateMachine
 import EtcdStorage
 import EtcdTLS
 import EtcdTelemetry
+import EtcdTransfer
 import EtcdTransport
 import EtcdWire
 
@@ -128,8 +129,11 @@ final class Member {
       context, driver.replica, costs, peers.transport, requests.authorizer, hashes, recorder?.events,
       survey,
       metricsSnapshot: { [unowned self] in metricsSnapshot })
+    var destination = Destination(
+      driver.files.disk, driver.files.snapshots, engine: driver.files.engine, phases: peers.phases, log: log)
+    (destination.keepsStore, destination.skipsSync) = (!settings.isWitness, settings.skipsSync)
     let peerPort: PeerPortHandler = PeerPortHandler(
-      peers, changes: members, files: ReceivingFiles(driver.files.snapshots, engine: driver.files.engine),
+      peers, changes: members, destination: destination,
       pages: pages.peers(
         with: checks.pages.merging(housekeeping.defragmenter.pages) { $1 }.merging(join?.peerPages ?? [:]) {
           $1

@@ -220,7 +220,7 @@ def transfers(score):
         valves[member].opened.clear()
         member.start(wait=False)
         transfer = status_in("receiving", member.client, has_progress)["transfer"]
-        score.equal("only a direct transfer announces its size", "totalBytes" in transfer, not is_image)
+        score.check("the size is known in both encodings", transfer.get("totalBytes", 0) > 5_000_000, transfer)
         valves[member].opened.set()
         score.check("the transfer ends", "transfer" not in status_in("serving", member.client))
 

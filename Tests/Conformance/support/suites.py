@@ -11,7 +11,7 @@ SPLIT = [
     "grpc_upstream", "http_transport", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics", "backup_checks",
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
-    "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases"]
+    "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -25,7 +25,7 @@ WHOLE = [
 # Scripts and cases of the lists above that `make test` leaves to `make proof`, because they take long or repeat a feature in another setting.
 DEFERRED = [
     "large_stores", "release_files row_index", "pipeline backpressure", "pipeline limits", "pipeline namespace", "member_flags",
-    "proxy_operation", "proxy_saved_state", "config_examples", "credential_files", "phases",
+    "proxy_operation", "proxy_saved_state", "config_examples", "credential_files", "phases", "transfers", "aged_stores", "restore_times",
     "console", "etcdutl", "etcdctl_v2",
     "etcdctl_cluster", "witness_tools", "member_replace", "followers", "peer_links", "large_deletions", "guides", "proxy_certificates",
     "extreme_inputs", "range_streams", "certificates", "backup_checks", "backup_histories", "proxy_history", "log_lines", "hidden_faults",
@@ -64,7 +64,8 @@ LONG = [
     "http_transport readers large_reads", "live_fuzzing --seconds 2", "random_workloads 300 12", "doctor changes", "grpc_services @3.5",
     "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
-    "backup_checks long_snapshot", "slow_disks", "broken_links", "shrinking"] + MATRIX
+    "backup_checks long_snapshot", "slow_disks", "broken_links", "shrinking", "restore_times earlier_release",
+    "transfers earlier_release"] + MATRIX
 
 # `make proof` runs one of these per core. They measure memory, flood a port, or run several clusters.
 HEAVY = [

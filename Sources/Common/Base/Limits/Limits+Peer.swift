@@ -53,10 +53,6 @@ extension Limits {
     /// Snapshots sent to other members at one time. Each pins pages of the store. As etcd 3.4: etcdserver/raft.go,
     /// maxInFlightMsgSnap.
     package static var snapshots: Int { 16 }
-    /// The receiver of a snapshot gets the time to save it at this rate, besides an election timeout.
-    package static var snapshotBytesPerSecond: Int { 5_000_000 }
-    /// That timeout doubles with each snapshot that gets no answer, at most this often. So a slow disk gets its snapshot too.
-    package static var snapshotDoublings: Int { 10 }
     /// The message before a received store: the v2 tree as JSON.
     package static var snapshotMessageBytes: UInt64 { 512 * 1024 * 1024 }
     /// The log is not shortened for this long after a snapshot was sent, so that its receiver can go on from there. As

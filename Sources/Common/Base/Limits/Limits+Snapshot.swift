@@ -17,17 +17,5 @@ extension Limits {
     package static var pieceBytes: Int { 256 * 1024 }
     /// Pieces or parts that a thread prepares before they are sent, or that wait at the receiver until they are written.
     package static var bufferedParts: Int { 2 }
-    /// Size of a part of a store stream. Each part takes one round trip, so a link with 40 ms carries at most 100 MB/s.
-    package static var partBytes: Int { 4 * 1024 * 1024 }
-    /// A transfer whose connection is broken can be resumed for this long. Meanwhile the leader keeps its log and a view of its store.
-    package static var resumeTime: TimeSpan { .seconds(60) }
-    /// Pause before a part is sent again.
-    package static var resumeInterval: TimeSpan { .milliseconds(250) }
-    /// Pause before a member whose disk has no room is offered the store again. Each attempt is logged on both sides.
-    package static var noSpacePause: TimeSpan { .seconds(5) }
-    /// An fsync of the leader's WAL that takes longer than this counts as a sign that a transfer is in the way.
-    package static var tolerableSyncTime: TimeSpan { .milliseconds(20) }
-    /// A transfer then pauses for as long as that fsync took, but at most this long per part, so that it still ends on a slow disk.
-    package static var longestPause: TimeSpan { .milliseconds(100) }
   }
 }

@@ -72,12 +72,3 @@ extension PeerTransport {
   /// The address that a member's links use. Nil behind an obstacle: the replies of another cluster's member must not count.
   package func url(of id: MemberID) -> EndpointURL? { peers[id].flatMap { $0.obstacle == nil ? $0.url : nil } }
 }
-
-extension Request {
-  init(
-    _ method: String, _ path: String, at url: EndpointURL, headers: HeaderList = HeaderList(),
-    body: Body = .none
-  ) {
-    self.init(method, path, authority: url.authority, scheme: url.scheme.rawValue, headers: headers, body: body)
-  }
-}

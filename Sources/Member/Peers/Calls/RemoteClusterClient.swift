@@ -5,6 +5,7 @@ import EtcdRecovery
 import EtcdStateMachine
 import EtcdStorage
 import EtcdTLS
+import EtcdTransfer
 import EtcdTransport
 import EtcdWire
 
@@ -78,41 +79,41 @@ package struct RemoteClusterClient {
     return outcome
   }
 
-  /// A member's raft snapshot. Its store is written by `download`.
+  /// Fetches a member's store to `destination`, and returns its raft snapshot.
   package func state(
-    _ request: StateRequest, for own: CopyStatement, from url: EndpointURL, into download: StateDownload,
+    _ request: StateRequest, for own: CopyStatement, from url: EndpointURL, to destination: Destination,
     dialTimeout: TimeSpan
-  ) -> CallOutcome<RaftSnapshot> {
-    let post: Request = Request(
+  ) throws(TransferFailure) -> RaftSnapshot {
+    let post = Request(
       "POST", StateRequest.path, at: url,
-      headers: [
-        "x-etcd-cluster-id": own.cluster.hex, CopyStatement.header: own.text, "accept": download.acceptedType,
-      ],
+      headers: ["x-etcd-cluster-id": own.cluster.hex, CopyStatement.header: own.text],
       body: .bytes(request.json))
-    return wait(dialTimeout, for: { download.outcome }) {
-      PeerCall($0, url, post, timeout: nil, readTimeout: Limits.Repair.sourceSilence, owner: download)
+    return try withDialer(timeout: dialTimeout) { (dialer) throws(TransferFailure) in
+      try StorePull(post, at: url, dialer, destination).run()
     }
   }
 
   private func fetch(_ page: PeerPage, at url: EndpointURL) -> PeerTransport.Reply {
-    var reply: PeerTransport.Reply?
-    return wait(page.timeout, for: { reply }) { dialer in
-      PeerFetch(dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit) { reply = $0 }
+    withDialer(timeout: page.timeout) { dialer in
+      var reply: PeerTransport.Reply?
+      let fetch = PeerFetch(dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit) {
+        reply = $0
+      }
+      defer { withExtendedLifetime(fetch) {} }
+      while true {
+        if let reply { return reply }
+        dialer.loop.turn(waits: true)
+      }
     }
   }
 
-  /// Runs a loop for the call that `begin` makes, until it has a result.
-  private func wait<Result>(
-    _ dialTimeout: TimeSpan, for result: () -> Result?, _ begin: (PeerCall.Dialer) -> AnyObject
-  ) -> Result {
-    let loop: EventLoop = EventLoop()
-    let dialer: PeerCall.Dialer = PeerCall.Dialer(
-      loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: dialTimeout)
-    return withExtendedLifetime((begin(dialer), dialer.resolver)) {
-      while true {
-        if let found: Result = result() { return found }
-        loop.turn(waits: true)
-      }
-    }
+  /// `work` must run the dialer's loop.
+  private func withDialer<Value, Failure>(timeout: TimeSpan, _ work: (PeerCall.Dialer) throws(Failure) -> Value)
+    throws(Failure) -> Value
+  {
+    let loop = EventLoop()
+    let dialer = PeerCall.Dialer(loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: timeout)
+    defer { withExtendedLifetime(loop) { dialer.idle.close() } }
+    return try work(dialer)
   }
 }

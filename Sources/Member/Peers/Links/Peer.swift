@@ -5,6 +5,7 @@ import EtcdHTTP
 import EtcdMonitoring
 import EtcdRecovery
 import EtcdReplica
+import EtcdTransfer
 import EtcdTransport
 import EtcdWire
 
@@ -36,12 +37,9 @@ final class Peer {
   private var refusals = 0
   /// Consecutive attempts that reached the other member and failed in TLS.
   private var rejections = 0
-  /// Snapshots that got no answer in time, since the last one that arrived.
-  var silentSnapshots: Int = 0
+  var transferRetries: RetrySchedule = RetrySchedule()
   /// It has refused a direct state transfer as unknown, so the next snapshot goes as a bbolt image.
   var needsImage: Bool = false
-  /// Set if it has refused the last state transfer for lack of disk space.
-  var shortage: (reason: String, time: Instant)?
 
   init(_ id: MemberID, urls: [EndpointURL], _ transport: PeerTransport) {
     self.id = id
@@ -129,6 +127,7 @@ final class Peer {
     guard activeSince == nil else { return }
     (activeSince, heardAt) = (transport.dialer.loop.now, transport.dialer.loop.now)
     probe.linkOpened()
+    transferRetries.reconnected()
     transport.expectNewStatuses()
     transport.log(
       .info, "peer \(id.hex) became active",
@@ -183,9 +182,7 @@ final class Peer {
           LogField("error", reason)))
       transport.metrics[id, default: PeerMetrics()].disconnects += 1
       // Their connections are most likely broken too, and their time limits may be long.
-      for sender in transport.snapshotSenders where sender.message.to == id.rawValue {
-        sender.linkWasLost()
-      }
+      for push in transport.pushes where push.receiver == id { push.linkWasLost() }
     } else if !loggedFailures.contains(reason), loggedFailures.count < Limits.Peer.loggedFailures {
       // Log each reason once: attempts come ten times a second.
       loggedFailures.append(reason)

@@ -3,6 +3,7 @@ import EtcdEvent
 import EtcdHTTP
 import EtcdMonitoring
 import EtcdReplica
+import EtcdTransfer
 import EtcdTransport
 import EtcdWire
 
@@ -21,7 +22,7 @@ package final class PeerTransport {
   private var remotes: [MemberID: (pipeline: PeerPipeline, urls: [EndpointURL])] = [:]
   var warnings: LinkWarnings
   private var heartbeat: Timer?
-  var snapshotSenders: [any OutgoingSnapshot] = []
+  var pushes: [StorePush] = []
   /// The requests of `fetch` that wait for their reply. Their callers bound them.
   var fetches: [UInt64: PeerFetch] = [:]
   var lastFetch: UInt64 = 0
@@ -108,8 +109,7 @@ package final class PeerTransport {
       logPeer("stopped", peer.id)
     }
     for remote in remotes.values { remote.pipeline.stop() }
-    for sender in snapshotSenders { sender.stop() }
-    snapshotSenders = []
+    pushes = []
     dialer.idle.close()
     peers = [:]
     remotes = [:]

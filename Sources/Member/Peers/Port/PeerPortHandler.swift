@@ -6,6 +6,7 @@ import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
 import EtcdStorage
+import EtcdTransfer
 import EtcdWire
 
 /// Handles HTTP requests of other members on the peer port: streams, messages, snapshots and forwarded requests.
@@ -15,7 +16,7 @@ package final class PeerPortHandler: ExchangeHandler {
   private unowned let changes: any ClusterChanges
   private let hash: Hashing
   private let leases: PeerLeaseHandler
-  private let files: ReceivingFiles
+  private let pushReceiver: PushReceiver
   /// All other paths.
   private let pages: any ExchangeHandler
 
@@ -23,7 +24,7 @@ package final class PeerPortHandler: ExchangeHandler {
   package typealias Hashing = (_ revision: Int64, _ done: @escaping (Result<KVHash, RPCStatus>) -> Void) -> Void
 
   package init(
-    _ network: PeerNetwork, changes: any ClusterChanges, files: ReceivingFiles, pages: any ExchangeHandler,
+    _ network: PeerNetwork, changes: any ClusterChanges, destination: Destination, pages: any ExchangeHandler,
     hash: @escaping Hashing
   ) {
     let member: MemberContext = network.member
@@ -31,7 +32,8 @@ package final class PeerPortHandler: ExchangeHandler {
     self.changes = changes
     self.hash = hash
     leases = PeerLeaseHandler(proposer: member.proposer, state: member.stateMachine, loop: member.loop)
-    self.files = files
+    pushReceiver = PushReceiver(network, member, destination)
+    network.pushReceiver = pushReceiver
     self.pages = pages
   }
 
@@ -75,18 +77,12 @@ package final class PeerPortHandler: ExchangeHandler {
     } else if path == "/raft" {
       guard isCompatiblePost(exchange) else { return }
       collectBody(exchange, limit: Limits.Peer.postBytes) { [unowned self] in receiveMessage($0, $1) }
-    } else if path == "/raft/snapshot" {
+    } else if path == TransferProtocol.imagePath || path == TransferProtocol.partPath {
       guard isCompatiblePost(exchange) else { return transport.snapshotReceiveFailed(from: nil) }
+      let request = PushRequest(exchange, pushReceiver)
       exchange.connection?.isLink = true
-      exchange.userData = SnapshotReceiver(exchange, network, files.snapshots)
-    } else if path == TransferRequest.path {
-      guard isCompatiblePost(exchange) else { return transport.snapshotReceiveFailed(from: nil) }
-      exchange.connection?.isLink = true
-      collectBody(exchange, limit: Int(Limits.Peer.snapshotMessageBytes)) { [unowned self] in
-        TransferReceiver.receive($1, $0, network, files)
-      }
-      let length: Int = exchange.headers["content-length"].flatMap { Int($0) } ?? 0
-      (exchange.userData as? Request)?.body.reserveCapacity(max(0, min(length, 2 * Limits.Snapshot.partBytes)))
+      exchange.userData = request
+      request.begin()
     } else if path == "/members/hashkv" {
       guard allows(exchange, .get, "GET") else { return }
       if network.replica.isWitness { return refuse(exchange, 400, RPCStatus.notSupportedForWitness.message) }
@@ -129,7 +125,7 @@ package final class PeerPortHandler: ExchangeHandler {
         return PlainText.reply(exchange, 413, "request is longer than \(request.limit) bytes\n")
       }
       request.body.append(contentsOf: bytes)
-    case let receiving as SnapshotReceiver: receiving.receive(bytes)
+    case let receiving as PushRequest: receiving.receive(bytes)
     case is IgnoredBody: exchange.consumed(bytes.count)
     default: pages.requestBody(exchange, bytes)
     }
@@ -138,7 +134,7 @@ package final class PeerPortHandler: ExchangeHandler {
   package func requestEnded(_ exchange: Exchange) {
     switch exchange.userData {
     case let request as Request: request.handle(exchange, Swift.exchange(&request.body, with: []))
-    case let receiving as SnapshotReceiver: receiving.end()
+    case let receiving as PushRequest: receiving.end()
     case is IgnoredBody: break
     default: pages.requestEnded(exchange)
     }
@@ -146,8 +142,8 @@ package final class PeerPortHandler: ExchangeHandler {
 
   package func requestCancelled(_ exchange: Exchange) {
     switch exchange.userData {
-    case let receiving as SnapshotReceiver: receiving.cancel()
-    case let sending as StateSender: sending.cancel()
+    case let receiving as PushRequest: receiving.cancel()
+    case let sending as StateSender: sending.lost(exchange)
     case is Request: if exchange.path == "/raft" { transport.receiveFailed(from: exchange.claimedSender) }
     case is IgnoredBody: for peer in transport.peers.values { peer.detach(exchange) }
     default: pages.requestCancelled(exchange)
@@ -155,20 +151,21 @@ package final class PeerPortHandler: ExchangeHandler {
   }
 
   package func exchangeDrained(_ exchange: Exchange) {
-    (exchange.userData as? StateSender)?.resume()
+    (exchange.userData as? StateSender)?.offer?.advance()
     if exchange.userData == nil { pages.exchangeDrained(exchange) }
   }
 
   package func awaitsBody(_ exchange: Exchange) -> Bool {
     switch exchange.userData {
-    case is Request, is SnapshotReceiver: true
+    case is Request: true
+    case let receiving as PushRequest: receiving.hasMinimumRate
     case is IgnoredBody, is StateSender: false
     default: pages.awaitsBody(exchange)
     }
   }
 
   package func requestStalled(_ exchange: Exchange) {
-    (exchange.userData as? SnapshotReceiver)?.cancel()
+    (exchange.userData as? PushRequest)?.cancel()
     exchange.respond(408)
   }
 
@@ -322,10 +319,8 @@ package final class PeerPortHandler: ExchangeHandler {
     else {
       return refuse(exchange, 412, LinkObstacle.otherHistoryText)
     }
-    let sender: StateSender = StateSender(exchange, network)
-    exchange.userData = sender
     exchange.connection?.isLink = true
-    sender.begin(request)
+    StateSender.answer(request, exchange, network)
   }
 
   private func hashKV(_ exchange: Exchange, _ body: Bytes) {

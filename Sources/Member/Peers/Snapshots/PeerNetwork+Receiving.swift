@@ -4,16 +4,18 @@ import EtcdHTTP
 import EtcdInterfaces
 import EtcdMonitoring
 import EtcdRaft
+import EtcdRecovery
 import EtcdReplica
+import EtcdStateMachine
 import EtcdStorage
 import EtcdTelemetry
+import EtcdTransfer
 import EtcdWire
 
-// What receiving a bbolt image and receiving a direct state transfer have in common.
+// The follower's side of a snapshot: admits its message, and passes it to Raft once `Transfer` has saved the store. `ReplicaDriver` installs it.
 
-extension PeerNetwork {
-  /// Nil if this member accepts the message of a snapshot.
-  func refusal(ofSnapshot message: RaftMessage) -> (status: Int, reason: String)? {
+extension PeerNetwork: PushHost {
+  package func refusal(ofSnapshot message: RaftMessage) -> (status: Int, reason: String)? {
     guard message.type == .snap else { return (400, "wrong raft message type") }
     guard message.to == member.status.id.rawValue, message.isValid else {
       return (400, "a snapshot that no member sends")
@@ -21,34 +23,37 @@ extension PeerNetwork {
     return replica.stall.map { (500, $0.message) }
   }
 
-  /// Nil if no other snapshot is being received. The sender of this one tries again later.
-  func makeWay(for message: RaftMessage) -> (status: Int, reason: String)? {
-    guard let earlier: any IncomingSnapshot = snapshotReceiver else { return nil }
-    // A leader sends one at a time, so it has given the earlier one up. The end of that connection may never arrive.
-    if message.from == member.status.leaderID { earlier.cancel() }
-    return (500, "another snapshot is being received")
+  package var replyHeaders: HeaderList { transport.identity.clusterHeader }
+
+  /// Why this member keeps refusing the leader's store for lack of disk space; nil if it does not.
+  package var transferShortage: String? { pushReceiver?.shortage }
+
+  package func retriesAtOnce(_ sender: MemberID) -> Bool {
+    replica.releases.told[sender]?.level == ProtocolLevel.none
   }
 
-  func refuseSnapshot(_ exchange: Exchange, _ status: Int, _ reason: String) {
+  package var unappliedIndexes: Range<UInt64> { replica.node.log.applied + 1..<replica.node.log.committed + 1 }
+
+  package func isSuperseded(by message: RaftMessage) -> Bool {
+    let place = message.snapshot.metadata
+    return replica.history.isSuperseded(
+      by: LogPoint(index: place.index, term: place.term), from: MemberID(message.from))
+  }
+
+  package func refuseSnapshot(_ exchange: Exchange, _ status: Int, _ reason: String) {
     log(.warning, "refused a snapshot: \(reason)")
     PlainText.reply(exchange, status, reason + "\n", transport.identity.clusterHeader)
     transport.snapshotReceiveFailed(from: exchange.claimedSender)
   }
 
-  func beganReceiving(_ message: RaftMessage, totalBytes: Int64? = nil) {
-    phases.beginTransfer(totalBytes: totalBytes)
+  package func beganReceiving(_ message: RaftMessage) {
     let from: MemberID = MemberID(message.from)
     log(.info, "receiving database snapshot [index: \(message.snapshot.metadata.index), from \(from.hex)] ...")
     transport.metrics[from, default: PeerMetrics()].snapshotsReceived.underWay += 1
   }
 
-  /// - Parameter problem: nil if the store is durable under its name.
-  func endedReceiving(_ message: RaftMessage, began: Instant, problem: String?) {
-    snapshotReceiver = nil
-    phases.endTransfer()
-    let (index, from, took): (UInt64, MemberID, TimeSpan) = (
-      message.snapshot.metadata.index, MemberID(message.from), loop.now - began
-    )
+  package func endedReceiving(_ message: RaftMessage, failure problem: TransferFailure?, took: TimeSpan) {
+    let (index, from) = (message.snapshot.metadata.index, MemberID(message.from))
     transport.metrics[from]?.snapshotsReceived.ended(hasFailed: problem != nil, took: took)
     if let problem {
       transport.receiveFailed(from: from)
@@ -61,13 +66,25 @@ extension PeerNetwork {
         .info, "received and saved database snapshot", LogField("remote-snapshot-sender-id", from.hex),
         LogField("incoming-snapshot-index", index), LogField("download-took", took)))
   }
-}
 
-extension SnapStore {
-  /// Why a further store of this size would take the space that the WAL needs. Nil if it fits, or if the free space is unknown.
-  func shortage(forStoreOf bytes: Int64) -> String? {
-    let needed: Int64 = min(bytes, .max / 2) + Limits.Store.diskReserveBytes
-    guard let free: Int64 = try? SystemDisk().freeBytes(at: directory), free < needed else { return nil }
-    return "installing it takes \(needed) bytes, and \(free) are free in \(directory)"
+  package func deliver(_ message: RaftMessage, with snapshot: RaftSnapshot) {
+    var complete = message
+    complete.snapshot = snapshot
+    let from = MemberID(message.from)
+    if !message.snapshot.hasTree || replica.releases.dropsV2Data(from) { keepV2Data(in: &complete) }
+    input.receive(complete, from: from)
+  }
+
+  /// A snapshot that cannot carry v2 data does not mean that the data was deleted, and this member may have the only copy.
+  private func keepV2Data(in message: inout RaftMessage) {
+    guard let tree = replica.stateMachine.membership.addingClientData(to: message.snapshot.data ?? []) else {
+      return
+    }
+    message.snapshot.data = tree
+    log(
+      .warning,
+      "the snapshot of member \(MemberID(message.from).hex) has no v2 data, because Go etcd 3.7 and later store none. This "
+        + "member keeps its own v2 keys, users and roles, which lack any v2 writes that it missed before index "
+        + "\(message.snapshot.metadata.index). Move that data to the v3 API")
   }
 }

@@ -1,76 +1,92 @@
 import EtcdBase
 import EtcdDiagnosis
 import EtcdEvent
+import EtcdHTTP
 import EtcdInterfaces
 import EtcdMonitoring
+import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
+import EtcdTransfer
 import EtcdWire
 
-// Snapshots between members: the whole state at one index, for a member that is too far behind. `ReplicaDriver` installs
-// received ones. As etcd 3.4: etcdserver/snapshot_merge.go.
+// The leader's side of a snapshot: chooses the encoding and the time, and reports the result to Raft. `Transfer` moves the store.
+// As etcd 3.4: etcdserver/snapshot_merge.go.
 
-extension PeerNetwork {
+extension PeerNetwork: PushOwner {
   /// Sends the snapshot that Raft's message requests. The replica gets a report in any case.
   func sendSnapshot(_ message: RaftMessage) {
     let receiver = MemberID(message.to)
-    guard transport.snapshotSenders.count < Limits.Peer.snapshots, let peer = transport.peers[receiver] else {
+    guard transport.pushes.count < Limits.Peer.snapshots,
+      let retries = transport.peers[receiver]?.transferRetries
+    else {
       return reportSnapshot(receiver, hasBegun: false, problem: "too many snapshots are on their way")
     }
-    let url = peer.url
-    let patience: TimeSpan = Backoff(
-      from: replica.options.electionTimeout, doublings: Limits.Peer.snapshotDoublings
-    )
-    .delay(after: peer.silentSnapshots)
+    // Raft asks again with its next heartbeat.
+    guard retries.remainingDelay(now: loop.now) == .zero else {
+      return replica.reportSnapshot(receiver, isSent: false, hasBegun: false, now: loop.now)
+    }
+    let patience = Backoff(from: replica.options.electionTimeout, doublings: Limits.Transfer.stallDoublings)
     transport.metrics[receiver, default: PeerMetrics()].snapshotsSent.underWay += 1
     replica.sendingSnapshot()
     replica.captureState(for: receiver) { [unowned self] captured in
       var merged = message
       merged.snapshot = captured.snapshot
-      let index = merged.snapshot.metadata.index
-      let began = loop.now
-      var sender: (any OutgoingSnapshot)?
-      let done: (String?) -> Void = { [unowned self] problem in
-        transport.snapshotSenders.removeAll { $0 === sender }
-        sender = nil
-        transport.metrics[receiver]?.snapshotsSent.ended(hasFailed: problem != nil, took: loop.now - began)
-        if problem == SnapshotSender.silent { transport.peers[receiver]?.silentSnapshots += 1 }
-        if problem == nil {
-          transport.peers[receiver]?.silentSnapshots = 0
-          transport.peers[receiver]?.needsImage = false
-          log(
-            .info,
-            "database snapshot [index: \(index), to: \(receiver.hex)] sent out successfully, took \((loop.now - began).seconds)s",
-            zap: ZapLine(
-              .info, "sent database snapshot", LogField("snapshot-index", index),
-              LogField("remote-peer-id", receiver.hex),
-              LogField("took", loop.now - began)))
-        }
-        reportSnapshot(receiver, problem: problem)
-      }
-      sender =
-        receivesStreams(receiver)
-        ? TransferSender(merged, captured.view, self, patience: patience, done: done)
-        : SnapshotSender(
-          merged, captured.view, transport, member.completions, to: url, patience: patience, done: done)
-      if let sender { transport.snapshotSenders.append(sender) }
+      transport.pushes.append(
+        StorePush(
+          merged, encode(captured, for: receiver), owner: self, transport.dialer,
+          patience: patience.delay(after: retries.stalls), log: transport.log))
     }
   }
 
-  /// A refusal counts only while the leader keeps repeating the transfer.
-  package var refusedTransfers: [RefusedTransfer] {
-    transport.peers.sorted { $0.key.rawValue < $1.key.rawValue }.compactMap { id, peer in
-      guard replica.isLeader, let (reason, time) = peer.shortage,
-        loop.now - time < Limits.Snapshot.noSpacePause * 2
-      else { return nil }
-      return RefusedTransfer(by: id, reason)
-    }
-  }
-
-  private func receivesStreams(_ receiver: MemberID) -> Bool {
-    replica.releases.told[receiver]?.level ?? .none >= .fourth
-      && replica.releases.role(of: receiver) != .witness
+  private func encode(_ state: CapturedState, for receiver: MemberID) -> OutgoingStore {
+    let level = replica.releases.told[receiver]?.level
+    let receivesStreams =
+      level ?? .none >= .fourth && replica.releases.role(of: receiver) != .witness
       && transport.peers[receiver]?.needsImage == false
+    return OutgoingStore(
+      state, receivesStreams ? .stream : .image, isStamped: level ?? .current >= .third, member)
+  }
+
+  /// The transfers from and to this member that fail for lack of disk space.
+  package var refusedTransfers: [RefusedTransfer] {
+    guard replica.isLeader else { return transferShortage.map { [RefusedTransfer(by: replica.id, $0)] } ?? [] }
+    return transport.peers.sorted { $0.key < $1.key }.compactMap { id, peer in
+      peer.transferRetries.shortage(now: loop.now).map { RefusedTransfer(by: id, $0) }
+    }
+  }
+
+  package func destination(of message: RaftMessage) throws(TransferFailure) -> EndpointURL {
+    guard replica.isLeader, replica.node.term == message.term else {
+      throw TransferFailure(.other, "this member is no longer the leader")
+    }
+    guard let peer = transport.peers[MemberID(message.to)] else {
+      throw TransferFailure(.other, "the member was removed")
+    }
+    return peer.url
+  }
+
+  package var pushHeaders: HeaderList { transport.linkHeaders }
+
+  package func pushed(bytes: Int, to receiver: MemberID) { transport.sent(bytes, to: receiver) }
+
+  package func pushEnded(_ push: StorePush, failure: TransferFailure?) {
+    let (receiver, index, took) = (push.receiver, push.message.snapshot.metadata.index, loop.now - push.began)
+    transport.pushes.removeAll { $0 === push }
+    transport.metrics[receiver]?.snapshotsSent.ended(hasFailed: failure != nil, took: took)
+    transport.peers[receiver]?.transferRetries.ended(failure, took: took, now: loop.now)
+    // The peer URL may lead to another release than the one that last reported its level.
+    if failure?.kind == .notUnderstood { transport.peers[receiver]?.needsImage = true }
+    if failure == nil {
+      transport.peers[receiver]?.needsImage = false
+      log(
+        .info,
+        "database snapshot [index: \(index), to: \(receiver.hex)] sent out successfully, took \(took.seconds)s",
+        zap: ZapLine(
+          .info, "sent database snapshot", LogField("snapshot-index", index),
+          LogField("remote-peer-id", receiver.hex), LogField("took", took)))
+    }
+    reportSnapshot(receiver, problem: failure?.description)
   }
 
   private func reportSnapshot(_ receiver: MemberID, hasBegun: Bool = true, problem: String?) {

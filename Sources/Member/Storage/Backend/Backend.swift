@@ -135,7 +135,7 @@ package protocol FrozenView: AnyObject, Sendable {
 
 extension FrozenView {
   /// The checksums of what the view contains, whatever was written. Reads all of it.
-  func computeChecksums() -> StoreChecksums {
+  package func computeChecksums() -> StoreChecksums {
     var sums: StoreChecksums = StoreChecksums()
     for bucket in Bucket.allCases {
       scan(bucket) { key, value in

@@ -17,12 +17,11 @@ package protocol StoreEngine: Sendable {
   func open(path: String, unsafeNoSync: Bool, log: Log, onCommitted: @escaping @Sendable () -> Void)
     throws(BackendError) -> any DurableStore
   /// Converts a bbolt image whose pairs are known to be readable to a durable store beside `path`. One at a time for
-  /// each path. It takes about a second for a million rows, so the loop leaves it to another thread. The file of an
-  /// `IncomingStore` needs no conversion, and is moved when it is installed.
+  /// each path. It takes about a second for a million rows, so the loop leaves it to another thread. The file of a
+  /// `NewStore` needs no conversion, and is moved when it is installed.
   func stage(image: String, path: String, unsafeNoSync: Bool) throws(BackendError) -> any StagedStore
-  /// Begins to write a store stream to `path`. The caller renames the complete file to `finalPath`.
-  func receive(at path: String, finalPath: String, sentWith snapshot: RaftSnapshot, unsafeNoSync: Bool)
-    throws(BackendError) -> any IncomingStore
+  /// Begins a copy of another member's store at `path`. The caller renames the complete file to `finalPath`.
+  func create(at path: String, finalPath: String, unsafeNoSync: Bool) throws(BackendError) -> any NewStore
 
   // For stores that nobody has open.
 
@@ -60,8 +59,8 @@ extension StoreEngine {
   package func verify(path: String) throws(BackendError) {}
   package func verifyForStart(path: String, log: Log) throws(BackendError) { try verify(path: path) }
   package func requireFullScan(path: String) {}
-  package func receive(at path: String, finalPath: String, sentWith snapshot: RaftSnapshot, unsafeNoSync: Bool)
-    throws(BackendError) -> any IncomingStore
+  package func create(at path: String, finalPath: String, unsafeNoSync: Bool) throws(BackendError)
+    -> any NewStore
   { throw .foreign(path: path) }
   package func lastApplied(path: String) -> WALSnapshot { WALSnapshot() }
   package func salvage(path: String) throws(BackendError) -> Salvage { throw .foreign(path: path) }

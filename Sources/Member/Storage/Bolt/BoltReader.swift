@@ -41,6 +41,11 @@ package final class BoltReader: Sendable {
   package var bucketNames: [Bytes] { buckets.map(\.name) }
   /// Size of the image, including free pages. `snapshot status` calls this the total size.
   package var sizeBytes: Int64 { Int64(meta.highWater) * Int64(meta.pageBytes) }
+  /// The size of the image that begins with `head`. Nil unless `head` contains a valid meta page.
+  package static func sizeBytes(ofImageBeginningWith head: Bytes) -> Int64? {
+    head.withUnsafeBytes(newestMeta).map { Int64(min($0.highWater, 1 << 40)) * Int64($0.pageBytes) }
+  }
+
   func root(of bucket: Int) -> Root { buckets[bucket].root }
 
   /// Visits the pairs of the bucket at this index of `bucketNames` in order, beginning behind `after`, until `visit`

@@ -9,12 +9,18 @@ package protocol BoltSource: AnyObject {
   /// Visits the pairs of the bucket at this index of `bucketNames` in order, beginning behind `after`, until `visit`
   /// returns false.
   func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError)
+  /// Like `scan`, for a visitor that uses only the sizes of the values, which therefore need not be read from the disk.
+  func scanSizes(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError)
   /// The history to record in the image. Only files that leave the cluster have one: see `HistoryStamp`.
   var history: History? { get }
 }
 
 extension BoltSource {
   package var history: History? { nil }
+
+  package func scanSizes(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError) {
+    try scan(bucket, after: after, visit)
+  }
 }
 
 extension BoltReader: BoltSource {}

@@ -38,7 +38,7 @@ struct BoltTree {
     flags: UInt32, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, _ pages: inout BoltOutput
   ) {
     if !leaf.hasRoom(key.count + value.count) { flushLeaf(&pages) }
-    leaf.add(flags: flags, key, value)
+    leaf.add(flags: flags, key, value, keepsValue: pages.writes)
   }
 
   /// The tree as one leaf inside the bucket's value, if it is small. As bbolt 1.3.6: bucket.go, inlineable.
@@ -88,10 +88,13 @@ private struct BoltLeaf {
     return isEmpty || bytes + BoltPage.elementBytes + count <= pages * BoltWriter.pageBytes
   }
 
-  mutating func add(flags: UInt32, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) {
+  /// - Parameter keepsValue: false in the pass that only counts, so that it does not touch the value's pages.
+  mutating func add(
+    flags: UInt32, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, keepsValue: Bool
+  ) {
     elements.append((flags, key.count, value.count))
     body.append(contentsOf: key)
-    body.append(contentsOf: value)
+    if keepsValue { body.append(contentsOf: value) }
     bytes += BoltPage.elementBytes + key.count + value.count
   }
 
@@ -108,7 +111,8 @@ private struct BoltLeaf {
     var image = Bytes()
     appendHeader(to: &image, 0, BoltPage.leaf, count: elements.count, overflow: 0)
     append(to: &image)
-    return image
+    // Values that were not kept still count.
+    return image + repeatElement(0, count: bytes - image.count)
   }
 
   private func append(to page: inout Bytes) {

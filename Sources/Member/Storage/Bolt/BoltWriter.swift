@@ -45,10 +45,11 @@ package final class BoltWriter {
     _ = try count()
     if !writing.isBegun { writing.pages.output = metaPages() }
     isWritten = try writing.advance(source, pairs: .max, bytes: bytes)
-    if isWritten {
-      invariant(
-        writing.pages.next == counting.pages.next && writing.root == counting.root,
-        "an image of \(counting.pages.next) pages came out with \(writing.pages.next)")
+    // The counting pass verifies no checksums, so it may have met a read error that has passed since.
+    if writing.pages.next > counting.pages.next
+      || isWritten && (writing.pages.next != counting.pages.next || writing.root != counting.root)
+    {
+      throw BoltError(content: "the store is damaged: two passes over it gave different sizes")
     }
     return exchange(&writing.pages.output, with: [])
   }
@@ -94,7 +95,7 @@ private struct BoltPass {
     let names = source.bucketNames
     while bucket < names.count {
       var isFull = false
-      try source.scan(bucket, after: lastKey) { key, value in
+      func visit(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
         tree.add(flags: 0, key, value, &pages)
         if var crc: CRC32C = content {
           TransferStamp.add(key, value, to: &crc)
@@ -104,6 +105,11 @@ private struct BoltPass {
         isFull = left <= 0 || pages.output.count >= bytes
         if isFull { lastKey = Bytes(key) }
         return !isFull
+      }
+      if pages.writes || content != nil {
+        try source.scan(bucket, after: lastKey, visit)
+      } else {
+        try source.scanSizes(bucket, after: lastKey, visit)
       }
       if isFull { return false }
       finishBucket(names[bucket])

@@ -5,7 +5,7 @@ import EtcdWire
 ///
 /// Go etcd's transfer has no checksum, and no place for one. The stamp is therefore in the unused part of both meta pages of the bbolt
 /// image, which Go etcd and earlier releases ignore. bbolt writes a whole meta page with each commit, so a changed file has no stamp.
-struct TransferStamp: Equatable {
+package struct TransferStamp: Equatable {
   var content: UInt32
   var snapshot: UInt32
 
@@ -13,7 +13,7 @@ struct TransferStamp: Equatable {
   static let offset: Int = 128
   private static let magic: Bytes = "transfer-crc32c/1".bytes
 
-  static func checksum(of snapshot: RaftSnapshot) -> UInt32 {
+  package static func checksum(of snapshot: RaftSnapshot) -> UInt32 {
     var crc: CRC32C = CRC32C()
     crc.update(snapshot.data ?? [])
     crc.update(snapshot.metadata.encoded())

@@ -89,4 +89,9 @@ package final class ExportSource: BoltSource {
     if bucket < Bucket.allCases.count { return try store.scan(Bucket.allCases[bucket], after: after, visit) }
     v2?.visit(after: after, visit)
   }
+
+  package func scanSizes(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) throws(BoltError) {
+    guard bucket < Bucket.allCases.count else { return try scan(bucket, after: after, visit) }
+    try store.scanSizes(Bucket.allCases[bucket], after: after, visit)
+  }
 }

@@ -49,10 +49,8 @@ struct LMDBEngine: StoreEngine {
     return found
   }
 
-  func receive(at path: String, finalPath: String, sentWith snapshot: RaftSnapshot, unsafeNoSync: Bool)
-    throws(BackendError) -> any IncomingStore
-  {
-    try StreamedStore(path: path, finalPath: finalPath, snapshot: snapshot, unsafeNoSync: unsafeNoSync)
+  func create(at path: String, finalPath: String, unsafeNoSync: Bool) throws(BackendError) -> any NewStore {
+    try LMDBNewStore(path: path, finalPath: finalPath, unsafeNoSync: unsafeNoSync)
   }
 
   func stage(image: String, path: String, unsafeNoSync: Bool) throws(BackendError) -> any StagedStore {

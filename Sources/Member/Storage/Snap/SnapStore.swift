@@ -141,6 +141,12 @@ package struct SnapStore {
   /// Path for such a store while it is being received. Sync it, then call `adoptDatabase`.
   package func databasePartPath(index: UInt64) -> String { path("\(temporaryPrefix).\(hex16(index)).db") }
 
+  /// Exists if the received store at `index` is known to contain everything in the member's own. It lets a start that finishes an
+  /// interrupted install decide as the running member would have.
+  package func supersessionNote(index: UInt64) -> RecordFile {
+    RecordFile(disk, in: directory, "\(hex16(index)).snap.db.supersedes")
+  }
+
   /// Renames a completely received and synced store, durable when it returns. An existing one is kept.
   package func adoptDatabase(index: UInt64) throws(SnapError) {
     try onDisk { () throws(DiskError) in
@@ -152,14 +158,17 @@ package struct SnapStore {
   }
 
   /// Removes received stores older than `index`. As etcd 3.4: snap/snapshotter.go, ReleaseSnapDBs.
-  package func releaseDatabases(before index: UInt64) throws(SnapError) {
+  package func releaseDatabases(before index: UInt64) throws(SnapError) { try releaseDatabases { $0 < index } }
+
+  /// Removes the received stores whose index satisfies `isUnused`.
+  package func releaseDatabases(where isUnused: (UInt64) -> Bool) throws(SnapError) {
     try onDisk { () throws(DiskError) in
       // The engine's files beside a store begin with its name.
       for name in try disk.names(in: directory) where name.dropFirst(16).hasPrefix(".snap.db") {
-        guard let found: UInt64 = number(hex16: name.utf8.prefix(16)), found < index else { continue }
+        guard let found: UInt64 = number(hex16: name.utf8.prefix(16)), isUnused(found) else { continue }
         if name.hasSuffix(".snap.db") {
           log(.warning, "found orphaned .snap.db file; deleting: \(name)")
-        } else if !name.hasSuffix(".index"), !name.hasSuffix("-lock") {
+        } else if ![".index", "-lock", ".supersedes"].contains(where: name.hasSuffix) {
           continue
         }
         try disk.remove(path(name))

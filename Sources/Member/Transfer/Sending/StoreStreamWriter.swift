@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdChecksums
+import EtcdStorage
 import EtcdWire
 
 // The form in which one member sends its store to another of protocol level 4 or later. Unlike a bbolt image, it needs no counting pass at
@@ -11,41 +12,43 @@ import EtcdWire
 // network and both memories.
 
 /// Turns a frozen view into the parts of a store stream. Used by one thread at a time.
-package final class StoreStreamWriter {
+final class StoreStreamWriter {
   private var scan: VerifiedScan
   private let view: any FrozenView
-  private let snapshotChecksum: UInt32
-  private let partBytes: Int
+  private let snapshot: RaftSnapshot
   private var buckets: ArraySlice<Bucket> = Bucket.allCases[...]
   private var lastKey: Bytes?
   private var isFinished: Bool = false
 
   static let endMark: UInt8 = 255
 
-  package init(
-    _ view: any FrozenView, sentWith snapshot: RaftSnapshot, partBytes: Int = Limits.Snapshot.partBytes
+  init(
+    _ view: any FrozenView, sentWith snapshot: RaftSnapshot
   ) {
-    (self.view, self.partBytes) = (view, partBytes)
+    self.view = view
     scan = VerifiedScan(view)
-    snapshotChecksum = TransferStamp.checksum(of: snapshot)
+    self.snapshot = snapshot
   }
 
-  package static func isLast(_ part: Bytes) -> Bool { part.first == endMark }
+  static func isLast(_ part: Bytes) -> Bool { part.first == endMark }
+
+  static func headOfLastPart(for snapshot: RaftSnapshot) -> Bytes {
+    [endMark] + withUnsafeBytes(of: TransferStamp.checksum(of: snapshot).littleEndian) { Bytes($0) }
+  }
 
   /// Nil after the last part. Throws if the store is damaged.
-  package func nextPart() throws(BoltError) -> Bytes? {
+  func nextPart(bytes: Int) throws(BoltError) -> Bytes? {
     while let bucket: Bucket = buckets.first {
-      let part: Bytes = try nextPart(of: bucket)
+      let part: Bytes = try nextPart(of: bucket, partBytes: bytes)
       if lastKey == nil { buckets.removeFirst() }
       if part.count > 1 { return part }
     }
     guard !exchange(&isFinished, with: true) else { return nil }
-    var end: Bytes = [Self.endMark]
-    end.append(u32: snapshotChecksum)
-    return end + CommitChecksums(transaction: 0, sums: view.checksums ?? view.computeChecksums()).bytes
+    return Self.headOfLastPart(for: snapshot)
+      + CommitChecksums(transaction: 0, sums: view.checksums ?? view.computeChecksums()).bytes
   }
 
-  private func nextPart(of bucket: Bucket) throws(BoltError) -> Bytes {
+  private func nextPart(of bucket: Bucket, partBytes: Int) throws(BoltError) -> Bytes {
     var part: ByteWriter = ByteWriter()
     if bucket == .key { part.reserve(partBytes + partBytes / 8) }
     part.append(bucket.rawValue)
@@ -59,11 +62,4 @@ package final class StoreStreamWriter {
     }
     return part.bytes
   }
-}
-
-/// A store that is being written from a store stream. If it is dropped before its last part, its files are removed.
-package protocol IncomingStore: AnyObject {
-  /// Writes the next part. Returns true after the last one: the file is then verified, durable and closed, and `StoreEngine.stage` accepts
-  /// it under its final name. Throws if the part cannot be written, or is not what a member sends.
-  func add(_ part: Bytes) throws(BackendError) -> Bool
 }
