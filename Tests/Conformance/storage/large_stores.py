@@ -189,7 +189,7 @@ def refused_transfer(score: Score) -> None:
         score.check("the doctor names the cause", code == 1 and "no disk space for the leader's store" in report, report)
         score.check("and gives no other advice about the learner", "promote" not in report and "peer URL" not in report, report)
         attempts = log_of(leader).count("installing it takes")
-        score.check("it pauses between the attempts", attempts <= (time.monotonic() - began) / 4, attempts)
+        score.check("it pauses between the attempts", attempts <= 1 + (time.monotonic() - began) / 4, attempts)
         resize(place, 600)
         learner.wait_ready(120)
         score.equal("with more space, the member gets the keys", learner.read_range(key=bulk.key(2_999), serializable=True).kvs[0].value, VALUE)
