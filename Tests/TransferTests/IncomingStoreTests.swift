@@ -84,8 +84,10 @@ private let encodings = [StoreEncoding.image, .stream]
 
   @Test(arguments: encodings) func `an incomplete store leaves no file`(encoding: StoreEncoding) throws {
     let all = try pieces(encoding)
-    for broken in [all.dropLast(), all.dropFirst(), all.prefix(2) + all.dropFirst(), [], [[]], [[77]], [[255]]]
-    {
+    let variants: [ArraySlice<Bytes>] = [
+      all.dropLast(), all.dropFirst(), all.prefix(2) + all.dropFirst(), [], [[]], [[77]], [[255]],
+    ]
+    for broken in variants {
       expectRefusal(of: Array(broken), encoding)
     }
     snapshot.metadata.term += 1

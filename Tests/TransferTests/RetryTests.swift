@@ -40,7 +40,7 @@ import Testing
     position.advance()
     #expect(!retries(.noSpace, at: 0))
     #expect([0, 59, 60].map { retries(.stalled, at: $0) } == [true, true, false])
-    #expect(position.stallTime == .seconds(60))
+    #expect(position.stallTime == .seconds(30))
     position.advance()
     #expect(retries(.interrupted, at: 61))
   }

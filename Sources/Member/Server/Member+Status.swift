@@ -32,7 +32,10 @@ extension Member {
     } else if ports.clients.isServing {
       phases.enter(.serving, nil)
     } else if let shortage = peers.transferShortage {
-      phases.enter(.waiting, "this member has no disk space for the leader's store: \(shortage)")
+      phases.enter(
+        .waiting,
+        "this member has no disk space for the leader's store: \(shortage). Free some space or enlarge the disk"
+      )
     } else if driver.leaderID == 0 {
       phases.enter(.waiting, join?.outageText ?? "this member has data, and waits for a leader")
     } else {

@@ -11,8 +11,9 @@ struct Resumption {
 
   init(of subject: String, log: Log) { (self.subject, self.log) = (subject, log) }
 
+  /// It doubles only once, so that the last attempt does not run far beyond the time for resuming.
   var stallTime: TimeSpan {
-    Backoff(from: Limits.Transfer.stallTime, doublings: Limits.Transfer.stallDoublings).delay(after: stalls)
+    Backoff(from: Limits.Transfer.stallTime, doublings: 1).delay(after: stalls)
   }
 
   /// The current part has arrived.

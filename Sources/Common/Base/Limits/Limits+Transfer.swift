@@ -7,7 +7,7 @@ extension Limits {
     package static var partTime: TimeSpan { .seconds(2) }
     /// Once a store is flowing, a request is given up when no byte has moved for this long.
     package static var stallTime: TimeSpan { .seconds(15) }
-    /// That timeout doubles after each stall, at most this often, so that a member with a slow disk gets its store too.
+    /// A leader's patience doubles after each stalled transfer, at most this often, so that a member with a slow disk gets its store too.
     package static var stallDoublings: Int { 10 }
     package static var progressCheckInterval: TimeSpan { .milliseconds(250) }
     /// After the last byte of a bbolt image, its receiver gets the time to fsync or convert it at this rate.

@@ -40,6 +40,9 @@ final class IncomingStore {
     (self.snapshot, self.destination) = (snapshot, destination)
     let (snapshots, index) = (destination.snapshots, snapshot.metadata.index)
     let path = snapshots.databasePartPath(index: index)
+    // Even an empty store needs space: the engine maps its files, and cannot report a full disk for such a write.
+    if let sizeBytes { try destination.checkSpace(for: sizeBytes) }
+    try destination.checkSpace(beforeWriting: 0)
     do {
       let store =
         try destination.keepsStore

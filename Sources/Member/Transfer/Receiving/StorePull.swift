@@ -32,6 +32,9 @@ package final class StorePull {
       let limit =
         failure.kind == .connectionRefused ? Limits.Transfer.refusedResumeTime : Limits.Transfer.resumeTime
       guard expectsParts, position.retries(after: failure, within: limit, now: dialer.loop.clock) else {
+        if incoming != nil {
+          destination.log(.warning, "gave up the transfer of the store from \(url.text): \(failure)")
+        }
         throw failure
       }
       usleep(UInt32(Limits.Transfer.resumeInterval.milliseconds) * 1_000)
