@@ -134,6 +134,16 @@ package struct BackupChain: Sendable {
     return zip(all, all.dropFirst()).map { ($0.last...$1.first, $0.times.upperBound...$1.times.lowerBound) }
   }
 
+  /// Entries that are missing after the newest snapshot, with a description. Nothing after them can be restored from this folder.
+  package func finalGap(checkpoint: BackupCheckpoint?) -> (entries: ClosedRange<UInt64>, text: String)? {
+    let reached = max(entries.last?.last ?? 0, checkpoint?.index ?? 0)
+    guard let end = newestState.last, reached > end.last else { return nil }
+    let text =
+      "entries are missing after revision \(end.revision): the member had written up to entry \(reached), "
+      + "but a restore reaches only entry \(end.last)"
+    return (end.last...reached, text)
+  }
+
   private typealias Stretch = (first: UInt64, last: UInt64, times: ClosedRange<BackupTime>)
 
   private var stretches: [Stretch] {

@@ -33,6 +33,8 @@ package struct RestorePlan: Sendable {
   package var known: BackupTime
   /// Set if a time was requested, and the plan may end before the state of that time.
   package internal(set) var doubt: CommitTimes.Estimate?
+  /// Some of the revisions in doubt cannot be restored, because the files with their entries are missing.
+  package internal(set) var lacksDoubtedEntries: Bool = false
   /// Other folders whose clock or log index contradicts the choice, in words.
   package internal(set) var disagreements: [String] = []
   /// Other forks of the timeline that may have been meant instead, in words. Known only after the replay.

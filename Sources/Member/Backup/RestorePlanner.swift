@@ -103,6 +103,11 @@ package struct RestorePlanner {
     else { throw BackupError("the backups have no snapshot that is known to precede that time") }
     plan.disagreements = lookup.disagreements
     if !lookup.estimate.isCertain || plan.end.index < index { plan.doubt = lookup.estimate }
+    if let highest = plan.doubt?.highest,
+      let reach = longest(before: .entry(index), in: lookup.chains, isShared)
+    {
+      plan.lacksDoubtedEntries = reach.end.revision < highest.revision
+    }
     if plan.end.index >= index { return plan }
     plan.doubt?.knownUntil = min(time, plan.known.nanoseconds)
     if lookup.chains.flatMap(\.entries).contains(where: {
@@ -128,7 +133,7 @@ package struct RestorePlanner {
     let (own, spliced): (RestorePlan?, RestorePlan?) = (
       try? RestorePlan(moment, in: chains), Self.longest(before: moment, in: chains, isShared)
     )
-    defer { plan.doubt = wanted.doubt }
+    defer { (plan.doubt, plan.lacksDoubtedEntries) = (wanted.doubt, wanted.lacksDoubtedEntries) }
     let candidates: [RestorePlan] = [own, spliced].compactMap { $0 }
     if let whole: RestorePlan = candidates.first(where: isWhole) {
       plan = whole

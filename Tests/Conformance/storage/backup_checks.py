@@ -236,6 +236,7 @@ def verify(score):
         write(path, b"".join(frames))
 
     without_end = spoiled(place, lambda copy: os.remove(files(copy, ".log")[-1]))
+    score.check("the list shows a gap that no snapshot follows", "entries are missing after revision 3" in ctl("backup", "list", without_end)[1])
     for name, words, text in (
             ("an empty place", [new_place()], "no backups"),
             ("a mistyped place", [place + "x"], "does not exist"),

@@ -125,7 +125,7 @@ package final class BackupHistory {
       revision < min(highest ?? .max, part.lastRevision)
     {
       let known: String = BackupTime(roundingDown: doubt.knownUntil).text
-      Output.errorLine("Warning: the backups lack that moment. The last one before it is \(known)")
+      Output.errorLine("Warning: the backups lack that moment. They are known to be complete until \(known)")
       Output.errorLine(
         "Warning: \(RevisionDoubt(used: revision, highest: highest.map { min($0, part.lastRevision) }))")
     }
@@ -286,8 +286,14 @@ package final class BackupHistory {
     guard let target else { broken("a replay of a snapshot file") }
     close()
     let directory: ScratchDirectory = try ScratchDirectory()
-    let (run, plan): (BackupReplay, RestorePlan) = try BackupReplay.run(
-      moment, of: part.timeline, from: target, in: directory.path, searched: searched, report: report)
+    let (run, plan): (BackupReplay, RestorePlan)
+    do {
+      (run, plan) = try BackupReplay.run(
+        moment, of: part.timeline, from: target, in: directory.path, searched: searched, report: report)
+    } catch let error as BackupError {
+      // The planner's advice names the flag of `snapshot restore`.
+      throw BackupError(error.description.replacing("--revision ", with: "--rev "), kind: error.kind)
+    }
     replay = (run, directory)
     // Both forks have the cluster's identity, and keys from before the fork match in both.
     if let rival: String = plan.rivals.first {

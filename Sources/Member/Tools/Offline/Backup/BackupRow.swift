@@ -24,7 +24,7 @@ struct BackupRow {
       let logs = LogComparison(timeline.chains, reader, scratch: directory.path)
       for place in rows.indices where rows[place].chain.label == timeline.label {
         let chain: BackupChain = rows[place].chain
-        rows[place].covered = chain.gaps.map(\.entries).filter { timeline.covers($0, of: chain, logs) }
+        rows[place].covered = rows[place].gaps.map(\.entries).filter { timeline.covers($0, of: chain, logs) }
         rows[place].uncertain = try timeline.uncertainPeriods(of: chain, logs, reader, scratch: directory.path)
       }
     }
@@ -37,26 +37,45 @@ struct BackupRow {
     "between \(times.lowerBound.text) and \(times.upperBound.text)"
   }
 
+  private var finalGap: [(entries: ClosedRange<UInt64>, text: String)] {
+    chain.finalGap(checkpoint: chain.checkpoints.last).map { [$0] } ?? []
+  }
+
+  private var gaps: [(entries: ClosedRange<UInt64>, text: String)] {
+    chain.gaps.map { ($0.entries, "moments are missing \(Self.between($0.times))") } + finalGap
+  }
+
+  private func line(for gap: (entries: ClosedRange<UInt64>, text: String)) -> String {
+    gap.text + (covered.contains(gap.entries) ? ", but other folders cover them" : "")
+  }
+
+  /// An idle member writes only checkpoints, which show that its newest state is still current.
+  private var idleNote: String {
+    guard finalGap.isEmpty, let end = chain.spans.last?.upperBound, let time = chain.checkpoints.last?.time,
+      time > end
+    else { return "" }
+    return " (unchanged until \(time.text))"
+  }
+
   private var doubts: [String] {
     uncertain.map {
-      "the state is uncertain \(Self.between($0.times)): its revision is between \($0.lowestRevision) and \($0.highestRevision)"
+      "the state is uncertain \(Self.between($0.times)): "
+        + ($0.lowestRevision == $0.highestRevision
+          ? "its revision is \($0.lowestRevision), but leases, users or v2 keys may have changed"
+          : "its revision is between \($0.lowestRevision) and \($0.highestRevision)")
     }
   }
 
   /// What the table has no column for.
-  var footnotes: [String] { doubts.map { "\(chain.path): \($0)" } }
+  var footnotes: [String] { (finalGap.map(line) + doubts).map { "\(chain.path): \($0)" } }
 
   var text: String {
     let spans = chain.spans.map { "\($0.lowerBound.text) to \($0.upperBound.text)" }
     let restorable =
-      spans.isEmpty ? "no snapshot yet, so nothing can be restored" : spans.joined(separator: ", ")
-    let missing: [String] = chain.gaps.map {
-      "moments are missing \(Self.between($0.times))"
-        + (covered.contains($0.entries) ? ", but other folders cover them" : "")
-    }
-    let gaps = (missing + doubts).map { "\n  " + $0 }.joined()
+      spans.isEmpty ? "no snapshot yet, so nothing can be restored" : spans.joined(separator: ", ") + idleNote
+    let notes = (gaps.map(line) + doubts).map { "\n  " + $0 }.joined()
     return
-      "\(chain.path): \(restorable); revision \(revision), \(chain.snapshots.count) snapshots, \(sizeText(bytes)), history \(history)\(gaps)"
+      "\(chain.path): \(restorable); revision \(revision), \(chain.snapshots.count) snapshots, \(sizeText(bytes)), history \(history)\(notes)"
   }
 
   static let header = ["member", "from", "to", "revision", "snapshots", "size", "history"]

@@ -19,6 +19,7 @@ final class BackupVerification {
   private var problems: Int = 0
   /// The faults about keys that have been shown, each with its folder. They tend to apply to all files there.
   private var keyFaults: Set<String> = []
+  private var repeatedKeyFaults: Int = 0
 
   init(_ invocation: Invocation, _ target: any BackupTarget, _ objects: [BackupObject]) {
     self.invocation = invocation
@@ -51,6 +52,9 @@ final class BackupVerification {
         report("the newest state\(history.isEmpty ? "" : " of " + history) cannot be restored: \(error)")
       }
     }
+    if repeatedKeyFaults > 0 {
+      Output.line("further files that cannot be decrypted for the same reason: \(repeatedKeyFaults)")
+    }
     guard problems > 0 else { return }
     throw Failure(.error, problems == 1 ? "1 problem was found" : "\(problems) problems were found")
   }
@@ -65,7 +69,7 @@ final class BackupVerification {
     if let error = error as? BackupError, error.kind == .key,
       !keyFaults.insert("\(chain.path) \(error)").inserted
     {
-      return problems += 1
+      return (problems, repeatedKeyFaults) = (problems + 1, repeatedKeyFaults + 1)
     }
     report("\(chain.path)/\(name): \((error as? WALError)?.fault ?? "\(error)")")
   }
@@ -139,12 +143,7 @@ final class BackupVerification {
 
   private func gaps(in chain: BackupChain) -> [(ClosedRange<UInt64>, String)] {
     let inner = chain.gaps.map { ($0.entries, "moments are missing " + BackupRow.between($0.times)) }
-    let reached: UInt64 = max(chain.entries.last?.last ?? 0, checkpoints[chain.path]?.file.index ?? 0)
-    guard let end: BackupFile = chain.newestState.last, reached > end.last else { return inner }
-    let text: String =
-      "entries are missing after revision \(end.revision): the member had written up to entry \(reached), "
-      + "but a restore reaches only entry \(end.last)"
-    return inner + [(end.last...reached, text)]
+    return inner + (chain.finalGap(checkpoint: checkpoints[chain.path]?.file).map { [$0] } ?? [])
   }
 
   private func compareLogs<Value>(of timeline: BackupTimeline, _ find: (LogComparison) -> Value) throws -> Value

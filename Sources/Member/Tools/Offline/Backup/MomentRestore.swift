@@ -102,7 +102,11 @@ struct MomentRestore {
       ])
     if let doubt: CommitTimes.Estimate = plan.doubt {
       let revisions = RevisionDoubt(used: replay.store.currentRevision, highest: doubt.highest?.revision)
-      Output.errorLine("Warning: \(revisions). To choose a state yourself, give --revision instead of --at")
+      let advice =
+        plan.lacksDoubtedEntries
+        ? "The backups have a gap there, which `etcdctl backup list` shows"
+        : "To choose a state yourself, give --revision instead of --at"
+      Output.errorLine("Warning: \(revisions). \(advice)")
       Restore.log(
         "no member was running at that moment: this is the last state before it",
         [("known-until", BackupTime(roundingDown: doubt.knownUntil).text)])
