@@ -18,7 +18,7 @@ package final class StorePull {
   /// The source sends one part for each request, and the last one has not come yet.
   private var expectsParts: Bool = false
 
-  /// - Parameter request: says who asks, and for which state.
+  /// - Parameter request: names this member and the state that it needs.
   package init(_ request: Request, at url: EndpointURL, _ dialer: PeerCall.Dialer, _ destination: Destination) {
     (self.request, self.url, self.dialer, self.destination) = (request, url, dialer, destination)
     position = Resumption(of: "the transfer of the store from \(url.text)", log: destination.log)
