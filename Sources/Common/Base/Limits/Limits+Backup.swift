@@ -10,7 +10,8 @@ extension Limits {
     /// A file of entries is closed and copied to the target after this time: what a disaster may cost.
     package static var entriesTime: TimeSpan { .seconds(10) }
     /// Or at this size, so that it can be sent and checked in one piece.
-    package static var entriesBytes: Int { 16 * 1024 * 1024 }
+    /// With its last batch, such a file still fits into one request to an object store, and needs no multipart upload.
+    package static var entriesBytes: Int { partBytes / 2 }
     /// While the target is away, entries gather on the member's own disk, up to this size. Then a new snapshot is needed.
     package static var spoolBytes: Int64 { 1024 * 1024 * 1024 }
     /// And only while this much is free: the member needs its disk more than the backup does.
