@@ -31,6 +31,14 @@ import Testing
     #expect(schedule.shortage(now: now) == nil && schedule.remainingDelay(now: now) == .zero)
   }
 
+  @Test(arguments: [TransferFailure.Kind.noSpace, .stalled])
+  func `a new link ends the backoff, but not the pause after a shortage`(kind: TransferFailure.Kind) {
+    var schedule = RetrySchedule()
+    for _ in 0..<5 { schedule.ended(TransferFailure(kind, ""), took: .seconds(60), now: now) }
+    schedule.reconnected(now: now)
+    #expect(schedule.remainingDelay(now: now) == (kind == .noSpace ? .seconds(5) : .zero))
+  }
+
   @Test func `only an accepted transfer resumes, after a fault of the network, for a limited time`() {
     var position = Resumption(of: "a test", log: .silent)
     func retries(_ kind: TransferFailure.Kind, at second: Int64) -> Bool {

@@ -25,8 +25,13 @@ package struct RetrySchedule {
     if failure.kind == .stalled { stalls += 1 }
   }
 
-  /// The other member has connected again, so the cause of the failures may be gone.
-  package mutating func reconnected() { (failures, last) = (0, nil) }
+  /// The other member has connected again, so the cause of the failures may be gone. That is no sign of more disk space, so a
+  /// shortage keeps its shortest delay.
+  package mutating func reconnected(now: Instant) {
+    failures = 0
+    guard let (failure, retryAt) = last.take(), failure.kind == .noSpace else { return }
+    last = (failure, min(retryAt, now + Limits.Transfer.retryDelay.upperBound))
+  }
 
   package func remainingDelay(now: Instant) -> TimeSpan { last.map { max(.zero, $0.retryAt - now) } ?? .zero }
 

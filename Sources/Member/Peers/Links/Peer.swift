@@ -127,7 +127,7 @@ final class Peer {
     guard activeSince == nil else { return }
     (activeSince, heardAt) = (transport.dialer.loop.now, transport.dialer.loop.now)
     probe.linkOpened()
-    transferRetries.reconnected()
+    transferRetries.reconnected(now: heardAt)
     transport.expectNewStatuses()
     transport.log(
       .info, "peer \(id.hex) became active",
