@@ -115,7 +115,9 @@ def never(score):
     score.check("the recovery is an event too", until(lambda: "makes backups again" in events(server)), server.tail())
     until(lambda: server.metric(RESTORABLE) > 0 and doctor(server)[0] == 0)
     code, said = doctor(server)
-    score.check("the doctor shows what can be restored", code == 0 and "backups restorable to 20" in said and "failing" not in said, said)
+    # Beside any finding, such as a slow disk, the doctor lists the recent events, which include the earlier failure.
+    is_failing = any("failing" in line for line in said.splitlines() if not line.startswith("event "))
+    score.check("the doctor shows what can be restored", code == 0 and "backups restorable to 20" in said and not is_failing, said)
 
 
 def losses(score):

@@ -97,11 +97,10 @@ LATEST_GO += ["acceptance %s --at %s" % (release, kind) for release in ("@3.6", 
 
 # `make client` runs each case of these scripts as a scenario. They need the build of Tests/ClientLibrary.
 CLIENT = ["swift_client", "swift_package"]
-# `make proof` runs each kind of endpoint once, about half of them with TLS and users. They start far apart: each waits for an election and
-# then runs 45 tests at once, so the load at its start says nothing about the load to come.
-SHORT_CLIENT = ["swift_client " + case for case in ("http_proxy", "gateway", "namespace", "leasing", "leader_kills")]
-SHORT_CLIENT += ["swift_package example programs"]
-# With TLS, those 45 tests need half a minute of CPU time in one burst, during which a session of 12 seconds must be renewed.
+SHORT_CLIENT = ["swift_client leader_kills", "swift_package example programs"]
+# `make proof` runs each kind of endpoint once, about half of them with TLS and users. Each case runs 45 tests at once, which need up to half
+# a minute of CPU time in one burst. Meanwhile, a session of 12 seconds must be renewed, and contended updates must finish in 30 seconds.
+HEAVY += ["swift_client " + kind for kind in ("http_proxy", "gateway", "namespace", "leasing")]
 HEAVY += ["swift_client %s_secure" % kind for kind in ("go_35", "members", "grpc_proxy", "mirror")]
 
 # `make budgets` runs the cases that call `Score.budget`, or that have tighter deadlines under `IS_BENCHMARK`. These mostly wait for timeouts,
