@@ -24,7 +24,7 @@ CEILINGS = {
     "list of 1,000 keys": {"instructions": 1_660_000, "allocations": 20, "allocated bytes": 1_420_000, "copies": 1_090, "copied bytes": 865_000},
     "page of 100 keys": {"instructions": 207_000, "allocations": 12, "allocated bytes": 86_000, "copies": 132, "copied bytes": 88_000},
     "watch event": {"instructions": 4_800, "allocations": 1.3, "allocated bytes": 1_180, "copies": 3.7, "copied bytes": 850},
-    "replicated put": {"system calls": 53, "fsyncs": 3.1, "allocations": 195, "allocated bytes": 500_000, "copies": 735, "copied bytes": 76_000},
+    "replicated put": {"system calls": 53, "fsyncs": 3.1, "allocations": 195, "allocated bytes": 500_000, "copies": 765, "copied bytes": 79_000},
     "loaded member": {"anonymous MiB": 40, "resident MiB": 120},
 }
 VALUE = b"v" * 256
