@@ -33,7 +33,7 @@ struct BackupRow {
   private var revision: Int64 { chain.files.map(\.revision).max() ?? 0 }
   private var history: String { chain.label?.text ?? BackupTimeline.unknownName }
 
-  static func between(_ times: ClosedRange<BackupTime>) -> String {
+  private static func between(_ times: ClosedRange<BackupTime>) -> String {
     "between \(times.lowerBound.text) and \(times.upperBound.text)"
   }
 
@@ -42,7 +42,15 @@ struct BackupRow {
   }
 
   private var gaps: [(entries: ClosedRange<UInt64>, text: String)] {
-    chain.gaps.map { ($0.entries, "moments are missing \(Self.between($0.times))") } + finalGap
+    Self.gaps(in: chain, checkpoint: chain.checkpoints.last)
+  }
+
+  /// Every gap of a folder, as `backup list` and `backup verify` describe it.
+  static func gaps(in chain: BackupChain, checkpoint: BackupCheckpoint?) -> [(
+    entries: ClosedRange<UInt64>, text: String
+  )] {
+    let inner = chain.gaps.map { (entries: $0.entries, text: "moments are missing " + between($0.times)) }
+    return inner + (chain.finalGap(checkpoint: checkpoint).map { [$0] } ?? [])
   }
 
   private func line(for gap: (entries: ClosedRange<UInt64>, text: String)) -> String {

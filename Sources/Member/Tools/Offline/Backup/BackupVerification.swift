@@ -128,7 +128,7 @@ final class BackupVerification {
   /// A gap is a problem only if no other member covers it. A member that receives the leader's store skips entries by design.
   private func checkGaps(of timeline: BackupTimeline, _ logs: LogComparison) {
     for chain in timeline.chains {
-      for (entries, text) in gaps(in: chain) {
+      for (entries, text) in BackupRow.gaps(in: chain, checkpoint: checkpoints[chain.path]?.file) {
         guard timeline.covers(entries, of: chain, logs) else {
           report("\(chain.path): \(text)")
           continue
@@ -139,11 +139,6 @@ final class BackupVerification {
       }
     }
     timeline.gaps(logs).forEach(report)
-  }
-
-  private func gaps(in chain: BackupChain) -> [(ClosedRange<UInt64>, String)] {
-    let inner = chain.gaps.map { ($0.entries, "moments are missing " + BackupRow.between($0.times)) }
-    return inner + (chain.finalGap(checkpoint: checkpoints[chain.path]?.file).map { [$0] } ?? [])
   }
 
   private func compareLogs<Value>(of timeline: BackupTimeline, _ find: (LogComparison) -> Value) throws -> Value
