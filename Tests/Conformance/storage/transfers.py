@@ -6,8 +6,9 @@ import json
 import os
 import time
 
-from support import bulk, faults, own_releases
+from support import bulk, own_releases
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, put_many
+from support.faults import library
 from support.lib import GO, OURCTL, OURS, Score, need, run, until
 from support.mounts import may_mount, mounted, resize
 from support.relays import Relay, RelayedCluster
@@ -23,7 +24,7 @@ def log_of(member):
 
 
 def with_faults(**variables):
-    return dict(os.environ, LD_PRELOAD=faults.library("transfer_faults"), **variables)
+    return dict(os.environ, LD_PRELOAD=library("transfer_faults"), **variables)
 
 
 def extra_stores(member):

@@ -63,6 +63,7 @@ package struct Destination {
   private static func origin(ofKeptStore name: String) -> String? {
     if name.hasPrefix("db.bbolt-") { return "the original from a migration or restore, which can be deleted" }
     if name.hasPrefix("db.damaged-") { return "the original of a salvaged store" }
-    return name.hasPrefix("db.") && name.hasSuffix(".broken") ? "a quarantined store" : nil
+    return name.hasPrefix("db.") && name.hasSuffix(".broken")
+      ? "a quarantined store, which may hold data that no other member has" : nil
   }
 }

@@ -48,7 +48,7 @@ final class ReceivingThread: Sendable {
   private func run(_ job: Job, _ destination: Destination, _ wrote: (Int) -> Void) throws -> (
     snapshot: RaftSnapshot, syncTime: TimeSpan
   ) {
-    // They would take the space that this store needs. If one stays, the check of the space says so.
+    // Unused stores from earlier transfers would take the space that this one needs. The space check follows in any case.
     try? destination.snapshots.releaseDatabases { !job.awaitedIndexes.contains($0) }
     let store = try IncomingStore(job.snapshot, job.encoding, sizeBytes: job.sizeBytes, destination)
     while let waiting = pieces.waitForAll() {
