@@ -530,6 +530,10 @@ experimental-warning-unary-request-duration: 300000000
 # lost.
 force-new-cluster: false
 
+# With --force-new-cluster: add this amount to the revision and compact all earlier revisions, so
+# that resuming watchers are canceled. As in OpenShift's etcd.
+force-new-cluster-bump-amount: 0
+
 # Disable fsync. Acknowledged writes can be lost if the machine crashes.
 unsafe-no-fsync: false
 

@@ -124,6 +124,7 @@ package struct Settings: ClientPortOwner {
   package var v2Deprecation = ""
   package var v2v3Prefix = ""
   package var forceNewCluster = false
+  package var forceNewClusterBump: Int64 = 0
   package var joinsNextVersion = false
   package var autoCompactionMode = ""
   package var autoCompactionRetention = ""

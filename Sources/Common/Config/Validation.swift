@@ -34,6 +34,7 @@ extension ConfigReader {
         "unknown auto-compaction-mode \(goQuoted(settings.autoCompactionMode))" + choiceHint(modes))
     }
     try checkLeases()
+    try checkBump()
     let features = settings.proxyFeatures
     if let fault = features.preference.faultOfNames ?? features.fault(flagPrefix: "proxy-") ?? settings.drain
       .fault(flagPrefix: "proxy-")
@@ -192,6 +193,18 @@ extension ConfigReader {
     if settings.leaseCheckpointPersist, !settings.leaseCheckpoint {
       throw .verifying(
         "setting experimental-enable-lease-checkpoint-persist requires experimental-enable-lease-checkpoint")
+    }
+  }
+
+  private mutating func checkBump() throws(ConfigFailure) {
+    let amount = settings.forceNewClusterBump
+    guard (0...Limits.History.revisionBump).contains(amount) else {
+      throw .verifying(
+        "--force-new-cluster-bump-amount must be between 0 and \(Limits.History.revisionBump) (set to \(amount))"
+      )
+    }
+    if amount > 0, !settings.forceNewCluster {
+      note(.warning, "etcdmain", "--force-new-cluster-bump-amount is ignored without --force-new-cluster")
     }
   }
 

@@ -157,6 +157,9 @@ package final class BackupSpool {
     open?.revision = group.mark.revision
   }
 
+  /// The entries up to `index` precede the member's timeline, so its backups do not need them.
+  func beginTimeline(after index: UInt64) { missingThrough = max(missingThrough, index) }
+
   /// Logs that the entries after the last one, up to `index`, will not come.
   package func noteGap(through index: UInt64) {
     let known: UInt64 = max(last, missingThrough)

@@ -16,6 +16,7 @@ package final class BackupThreads: Sendable {
     case add(BackupBatch)
     case close(wall: Int64?, proof: CommitTimes.Point?)
     case skip(through: UInt64)
+    case beginTimeline(after: UInt64)
     /// Closes the file too, which is copied before the snapshot.
     case snapshot(BackupFile, any FrozenView, V2TreeCopy)
     /// Passes through this thread to stay behind the entries before it.
@@ -115,6 +116,7 @@ package final class BackupThreads: Sendable {
   package func close(wall: Int64?, proof: CommitTimes.Point?) { writes.post(.close(wall: wall, proof: proof)) }
   /// The member will never apply the entries up to this one.
   package func skip(through index: UInt64) { writes.post(.skip(through: index)) }
+  package func beginTimeline(after index: UInt64) { writes.post(.beginTimeline(after: index)) }
   package func identify(_ history: History?) { copies.post(.identify(history)) }
   package func copyEntries() { copies.post(.entries) }
   package func save(_ file: BackupFile, _ view: any FrozenView, _ v2: V2TreeCopy) {
@@ -148,6 +150,7 @@ package final class BackupThreads: Sendable {
             prepare(&batch)
             try spool.add(batch)
           case .skip(let index): spool.noteGap(through: index)
+          case .beginTimeline(let index): spool.beginTimeline(after: index)
           case .close(let wall, let proof):
             if let proof { spool.noteCurrent(proof) }
             _ = try spool.close(at: wall)

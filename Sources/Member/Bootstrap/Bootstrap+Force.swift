@@ -21,20 +21,24 @@ struct OpenedLog {
 
 extension Bootstrap {
   /// Makes a one-member cluster from this member's data: once until a start without the flag, and only if no other member of the
-  /// cluster replies.
+  /// cluster replies. Returns the bump that the caller must `finish`.
   func force(
     _ log: OpenedLog, _ entries: inout [Entry], _ state: inout HardState, _ backend: any DurableStore,
-    _ copy: inout CopyRecord
-  ) throws {
+    _ stateMachine: StateMachine, _ copy: inout CopyRecord
+  ) throws -> RevisionBump? {
     let membership = try ForcedCluster.membership(of: log.clusterID, log.snapshot, entries)
     let others = membership.members.filter { $0.id != log.id }
-    if try disk.exists(mark) { return warnOfIgnoredFlag(others) }
+    guard isForced else {
+      warnOfIgnoredFlag(others)
+      return nil
+    }
     if membership.isRemoved(log.id) {
       throw BootstrapError.refused(
         "--force-new-cluster: member \(log.id.hex) was removed from its cluster. "
           + renderer.advice(.forceFromCopy))
     }
     try refuseWhileOthersReply(others, log.clusterID)
+    let bump = try beginBump(stateMachine, entries)
     let confState = log.snapshot?.metadata.confState ?? ConfState()
     let urls = settings.advertisePeerURLs.map(\.text)
     let end: UInt64 = entries.last?.index ?? log.snapshot?.metadata.index ?? 0
@@ -44,6 +48,8 @@ extension Bootstrap {
       backend.renumber(consistentIndex: end)
       state.commit = max(state.commit, end)
     }
+    // The snapshot after a bump needs a term, and must be committed. A single member would commit its last entries only once it runs.
+    if bump != nil { (state.term, state.commit) = (max(state.term, entries.last?.term ?? 1), end) }
     let forced = ForcedCluster(of: log.id, confState, entries, state, peerURLs: urls)
     self.log(
       .warning,
@@ -57,34 +63,37 @@ extension Bootstrap {
     try recordFiles.write(copy)
     try repairFiles.write(cluster: nil)
     try repairFiles.write(damage: nil)
-    try noteForced()
-  }
-
-  /// Marks the directory, also a new one: the flag has no effect there, and must have none at later starts.
-  func noteForced() throws(DiskError) {
-    try disk.open(mark, .create).close()
-    try disk.syncDirectory(directory.member)
+    if settings.forceNewCluster { try forceMarker.set() }
+    return bump
   }
 
   /// A start without the flag shows that the flag was taken out of the settings, so its next use is deliberate. Call it with the
   /// directory locked: a second process that is refused must not re-arm the flag for the member that runs.
   func clearForceMarker() throws(DiskError) {
-    guard !settings.forceNewCluster, try disk.exists(mark) else { return }
-    try disk.remove(mark)
-    try disk.syncDirectory(directory.member)
+    if !settings.forceNewCluster { try forceMarker.clear() }
   }
 
   /// This start makes a one-member cluster, so this copy is the truth, whatever its damage.
-  package var isForced: Bool { settings.forceNewCluster && (try? disk.exists(mark)) == false }
+  package var isForced: Bool { isForceDecided || settings.forceNewCluster && !forceMarker.isSet }
 
-  /// This file exists from a start with the flag until the next start without it. Backups and restored snapshots do not have it.
-  private var mark: String { directory.member + "/forced-new-cluster" }
+  /// `etcdctl cluster recover` or an interrupted start has already checked the other members.
+  private var isForceDecided: Bool { recoveryBump != nil || forceMarker.hasUnfinishedStart }
+
+  var forceMarker: ForceMarker { ForceMarker(disk, directory) }
+
+  func checkRecovery(isUsed: Bool) throws(BootstrapError) {
+    guard recoveryBump != nil else { return }
+    guard isUsed, !settings.isWitness else {
+      throw .refused("cannot recover the cluster from \(directory.path), which holds no keys")
+    }
+    try checkBump(after: 0)
+  }
 
   func warnOfIgnoredFlag(_ others: [MemberRecord]) {
     let advice =
       others.isEmpty
       ? renderer.advice(.dropForceFlag)
-      : renderer.advice(.dropForceFlag, .when(.othersAreLost, .rearmForceFlag(marker: mark)))
+      : renderer.advice(.dropForceFlag, .when(.othersAreLost, .rearmForceFlag(marker: forceMarker.path)))
     log(
       .warning,
       "--force-new-cluster is ignored: the previous start of this data directory had it too. \(advice)")
@@ -93,7 +102,8 @@ extension Bootstrap {
   /// Refuses while another member of this cluster replies. A backup has a cluster id of its own, so the cluster that it was
   /// made from may keep running.
   func refuseWhileOthersReply(_ others: [MemberRecord], _ clusterID: ClusterID) throws {
-    for other in others {
+    if isForceDecided { return }
+    for other in locate(others) where !other.peerURLs.isEmpty {
       let urls = other.peerEndpoints
       guard let found = remoteCluster.members(from: urls, timeout: settings.peerDialTimeout),
         found.clusterID == clusterID

@@ -33,7 +33,7 @@ package struct MemberStart {
   package let copy: CopyRecord
   /// This start has replaced the data by that of another member.
   package var isRepaired: Bool = false
-  /// The store was salvaged, or has entries that the log has lost.
+  /// The store was salvaged or bumped, or has entries that the log has lost.
   package var storeDiffersFromLog: Bool = false
 }
 
@@ -65,6 +65,10 @@ package struct Bootstrap {
   package var hashPassword: @Sendable (String) -> Bytes? = { _ in nil }
   /// With `--join`: the membership of an empty directory.
   package var assignment: Membership?
+  /// Forces this start, with this revision bump, whatever the flags say. The caller has checked that no quorum exists.
+  package var recoveryBump: Int64?
+  /// With `--join`: gives members their current peer URLs, or none.
+  package var locate: ([MemberRecord]) -> [MemberRecord] = { $0 }
   var walOptions: WALOptions = WALOptions()
   /// Called on any thread when the store has committed.
   package var onCommitted: @Sendable () -> Void = {}
@@ -92,6 +96,7 @@ package struct Bootstrap {
   func open() throws -> MemberStart {
     try checkUse(directory.use(disk, log: log.named("etcdmain")))
     let isUsed = WAL.exists(disk, in: directory.wal)
+    try checkRecovery(isUsed: isUsed)
     let membership = isUsed ? nil : try membership()
     try directory.prepare(disk, log: log.named("pkg/fileutil"))
     let files: DataFiles = DataFiles(
@@ -135,7 +140,9 @@ package struct Bootstrap {
   private func createMember(_ files: DataFiles, _ membership: Membership) throws -> MemberStart {
     let id = membership.own.id
     try refuseStoreWithoutLog()
-    if settings.forceNewCluster { try noteForced() }
+    // The flag has no effect on a new directory, and must have none at later starts.
+    if settings.forceNewCluster { try forceMarker.set() }
+    try bumpFile.remove()
     let copy = try createRecord(membership)
     let metadata = WALMetadata(nodeID: id.rawValue, clusterID: membership.clusterID.rawValue)
     let wal = try WAL.create(disk, in: directory.wal, metadata: metadata.encoded(), options: walOptions)
@@ -158,6 +165,15 @@ package struct Bootstrap {
   private func restart(_ files: DataFiles) throws -> MemberStart {
     if settings.usesToken { warnOfIgnoredToken(directory.wal) }
     try refuseLaterCluster()
+    let mayForce = try bumpFile.exists() || isForced || settings.forceNewCluster
+    guard let start = try load(files, mayForce: mayForce) ?? load(files, mayForce: false) else {
+      broken("a start that is not forced has bumped the revision")
+    }
+    return start
+  }
+
+  /// Nil after a revision bump, which leaves the files closed.
+  private func load(_ files: DataFiles, mayForce: Bool) throws -> MemberStart? {
     let snapshot: RaftSnapshot? = try startingSnapshot(files.snapshots)
     let position = snapshot?.metadata ?? SnapshotMetadata()
     let (wal, contents) = try openLog(at: position)
@@ -173,7 +189,8 @@ package struct Bootstrap {
         .info, "restarting local member", LogField("cluster-id", clusterID.hex),
         LogField("local-member-id", id.hex), LogField("commit-index", contents.state.commit)))
     try check(contents, behind: snapshot?.metadata)
-    let isSalvaged: Bool = try isForced && salvageStore(of: id, in: clusterID, snapshot, contents.entries)
+    let isSalvaged: Bool =
+      try mayForce && isForced && salvageStore(of: id, in: clusterID, snapshot, contents.entries)
     try installReceivedStore(files.snapshots, position)
     let (store, stateMachine) = try openStateMachine(clusterID: clusterID, snapshot: snapshot)
     let stored = store.consistentIndex
@@ -190,9 +207,12 @@ package struct Bootstrap {
     // the restart, with or without the others.
     if stored <= entries.last?.index ?? 0 { state.commit = max(state.commit, stored) }
     var copy = try openRecord(lastTerm: entries.last?.term ?? position.term, snapshot: snapshot, stateMachine)
-    if settings.forceNewCluster {
+    if mayForce {
       let log = OpenedLog(wal: wal, id: id, clusterID: clusterID, snapshot: snapshot)
-      try force(log, &entries, &state, store, &copy)
+      if let bump = try force(log, &entries, &state, store, stateMachine, &copy) {
+        try finish(bump, log, entries, stateMachine, store, &copy, files.snapshots)
+        return nil
+      }
     }
     try renumberIfAlone(
       store, OpenedLog(wal: wal, id: id, clusterID: clusterID, snapshot: snapshot), entries, &state)
@@ -209,7 +229,7 @@ package struct Bootstrap {
     return MemberStart(
       node: node, raftLog: raftLog, stateMachine: stateMachine, store: store, confState: position.confState,
       snapshotIndex: position.index, wal: wal, files: files, copy: copy,
-      storeDiffersFromLog: isSalvaged || store.consistentIndex < stored)
+      storeDiffersFromLog: isSalvaged || store.consistentIndex < stored || snapshot == nil && copy.isBumped)
   }
 
   /// The snapshot that this start begins with. One that had to be rebuilt from Go etcd's store is saved first, because it can

@@ -90,6 +90,21 @@ package struct CopyRecord: Equatable, Sendable {
     (lineage, participants, hasServed, isIndependent) = (LogLineage(), [:], false, true)
     restoredContent = nil
   }
+
+  /// Records the revision bump of a forced start. If a restore or an earlier bump began the branch, its branch point stays.
+  package mutating func bump(from branchPoint: Int64, to revision: Int64) {
+    guard var branch else { broken("a revision bump outside a forced start") }
+    if branch.awaitsRevisions { branch.revision = branchPoint }
+    branch.firstRevision = revision
+    claim = .branching(branch)
+  }
+
+  /// The timeline began above its branch point, so the log alone does not lead to its revisions.
+  package var isBumped: Bool {
+    if let branch { return branch.firstRevision > branch.revision }
+    guard let history, let parent = history.ancestors.first else { return false }
+    return history.firstRevision > parent.revision
+  }
 }
 
 extension CopyRecord {

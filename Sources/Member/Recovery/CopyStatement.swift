@@ -87,6 +87,9 @@ package enum HistoryConflict: Equatable, Sendable {
 }
 
 extension Branch {
+  /// A forced start has not replayed its log yet.
+  var awaitsRevisions: Bool { origin == .forced && firstRevision == 0 }
+
   /// The history that begins here.
   ///
   /// - Parameter system: used only if the parent is unknown.

@@ -66,6 +66,24 @@ package struct ForcedCluster {
     return membership
   }
 
+  /// Applies a log without a running replica. Returns its end, with the members that Raft would have there.
+  package static func apply(_ entries: [Entry], after start: SnapshotMetadata, to state: StateMachine)
+    -> SnapshotMetadata
+  {
+    guard let last = entries.last else { return start }
+    var voters = Set(start.confState.voters)
+    var learners = Set(start.confState.learners)
+    for entry in entries {
+      let applied = state.apply(entry, now: Instant(nanoseconds: 0)) { _ in false }
+      if let verdict = applied.change, verdict.isAccepted { follow(verdict.change, &voters, &learners) }
+    }
+    let end = SnapshotMetadata(
+      confState: ConfState(voters: voters.sorted(), learners: learners.sorted()), index: last.index,
+      term: last.term)
+    state.store(end)
+    return end
+  }
+
   private static func changes(in entries: [Entry]) -> [ConfChange] {
     entries.compactMap { $0.type == .confChange ? try? ConfChange(decoding: $0.data ?? []) : nil }
   }

@@ -166,7 +166,7 @@ package final class HistoryKeeper {
       return History(bootstrappedAt: unixSeconds, draw: draw)
     case .branching(var branch):
       guard leaderClaim == nil || leaderClaim == .unknown else { return nil }
-      if branch.origin == .forced { (branch.revision, branch.firstRevision) = (revision, revision) }
+      if branch.awaitsRevisions { (branch.revision, branch.firstRevision) = (revision, revision) }
       return branch.history(drawn: RandomID(draw()), system: RandomID(draw()), at: unixSeconds)
     case .unknown:
       guard leaderClaim == nil, record.hasServed, isUnknownToAll(isLinked) else { return nil }

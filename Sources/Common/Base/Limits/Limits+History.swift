@@ -3,6 +3,8 @@ extension Limits {
   package enum History {
     /// Earlier timelines that a history lists. It travels in a header, and older ancestors only improve messages.
     package static var ancestors: Int { 8 }
+    /// The largest revision bump of a forced start. The store's own revision gets the other half of the range.
+    package static var revisionBump: Int64 { Int64(Limits.Raft.index / 2) }
     /// Terms whose first entries a member remembers. A log that forked before the oldest of them cannot be recognized.
     package static var termMarks: Int { 32 }
     /// The largest statement of a peer that is parsed. A real one has at most 3 kB.

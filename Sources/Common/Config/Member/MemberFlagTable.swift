@@ -464,6 +464,10 @@ extension MemberFlag {
       "force-new-cluster", .bool(\.forceNewCluster), "false", .unsafe,
       "Disaster recovery only: restart as a one-member cluster. Writes held only by other members are lost."),
     MemberFlag(
+      "force-new-cluster-bump-amount", .int64(\.forceNewClusterBump), "0", .unsafe,
+      "With --force-new-cluster: add this amount to the revision and compact all earlier revisions, so that resuming watchers are canceled. As in OpenShift's etcd."
+    ),
+    MemberFlag(
       "unsafe-no-fsync", .bool(\.skipsSync), "false", .unsafe,
       "Disable fsync. Acknowledged writes can be lost if the machine crashes."),
   ]

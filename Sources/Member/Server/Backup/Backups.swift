@@ -78,6 +78,7 @@ final class Backups {
 
   func start() {
     writer = threads.start()
+    if history.isPending, history.record.isBumped { threads.beginTimeline(after: driver.replica.snapshotIndex) }
     // Opens the files of earlier runs, and looks what the target has.
     threads.close(wall: nil, proof: nil)
     timer = Timer(loop, every: Limits.Backup.batchTime) { [unowned self] in step() }

@@ -1,0 +1,40 @@
+import EtcdBase
+import EtcdStorage
+
+/// The revision bump of a forced start that is not complete yet.
+package struct RevisionBump {
+  package let amount: Int64
+  /// The revision at the end of the log. Nil until the log is applied.
+  package var branchPoint: Int64?
+
+  package init(amount: Int64) { self.amount = amount }
+
+  package static func file(_ disk: any Disk, _ directory: DataDirectory) -> RecordFile {
+    RecordFile(disk, in: directory.member, "pending-bump")
+  }
+
+  /// Whether a store at this revision still has room for writes after the bump.
+  package func fits(after revision: Int64) -> Bool {
+    (0...Limits.History.revisionBump).contains(amount) && revision <= Int64(Limits.Raft.index) - amount
+  }
+
+  /// Writes the same rows as `snapshot restore --bump-revision --mark-compacted`. They take effect when the store is opened again.
+  package static func raise(_ backend: any Backend, to revision: Int64) {
+    let place = Revision(main: revision)
+    backend.appendRow(place, isTombstone: false, record: [])
+    backend.put(.meta, MetaKey.scheduledCompaction.bytes, RevisionKey.encode(place, isTombstone: false))
+  }
+}
+
+extension RevisionBump {
+  package init?(json: JSONValue) {
+    guard let amount = json["amount"]?.int64 else { return nil }
+    self.init(amount: amount)
+    branchPoint = json["branchPoint"]?.int64
+    guard amount > 0, fits(after: branchPoint ?? 0) else { return nil }
+  }
+
+  package var json: JSONValue {
+    JSONValue(["amount": .integer(amount), "branchPoint": branchPoint.map { .integer($0) }])
+  }
+}
