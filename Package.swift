@@ -404,7 +404,10 @@ let package = Package(
       ]),
     tests(
       "BootstrapTests",
-      uses: ["Base", "Wire", "Config", "Raft", "Storage", "V2Tree", "StateMachine", "Bootstrap", "MemoryStore"]),
+      uses: [
+        "Base", "Wire", "Config", "Raft", "Storage", "V2Tree", "StateMachine", "Recovery", "Bootstrap",
+        "MemoryStore",
+      ]),
     tests(
       "ServerTests",
       uses: [

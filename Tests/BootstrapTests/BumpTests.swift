@@ -1,0 +1,114 @@
+import EtcdBase
+import EtcdConfig
+import EtcdMemoryStore
+import EtcdRaft
+import EtcdRecovery
+import EtcdStateMachine
+import EtcdStorage
+import EtcdWire
+import Testing
+
+@testable import EtcdBootstrap
+
+/// A member whose log ends with an uncommitted put, and a transaction that depends on the revision of that put.
+private final class Survivor {
+  var disk: MemoryDisk = MemoryDisk()
+  let engine: MemoryEngine = MemoryEngine()
+  var located: [MemberRecord] = []
+  var marker: ForceMarker { ForceMarker(disk, DataDirectory("/data")) }
+
+  init(isAlone: Bool = false) throws {
+    let start = try open()
+    let other = MemberRecord(id: MemberID(7), peerURLs: ["http://127.0.0.1:1"])
+    let members = start.stateMachine.membership.members + (isAlone ? [] : [other])
+    var entries: [Entry] = []
+    for member in members {
+      let change = ConfChange(type: .addNode, nodeID: member.id.rawValue, context: member.json)
+      entries.append(
+        Entry(type: .confChange, term: 1, index: UInt64(entries.count + 1), data: change.encoded()))
+    }
+    let guarded = TxnRequest(
+      compare: [Compare(result: .equal, target: .mod, key: "a".bytes, targetUnion: .modRevision(2))],
+      success: [RequestOp(request: .requestPut(PutRequest(key: "b".bytes)))])
+    for body: InternalRaftRequest.Body in [.put(PutRequest(key: "a".bytes)), .txn(guarded)] {
+      entries.append(
+        Entry(term: 2, index: UInt64(entries.count + 1), data: InternalRaftRequest(body: body).encoded()))
+    }
+    try start.wal.add(entries, state: HardState(term: 2, commit: UInt64(members.count)))
+    try start.wal.close()
+  }
+
+  /// Kills the previous process first.
+  func open(flag: Int64? = nil, recovery: Int64? = nil, crashAfter changes: Int? = nil) throws -> MemberStart {
+    disk = disk.afterKill()
+    disk.changesLeft = changes
+    var settings = Settings.defaults
+    (settings.name, settings.dataDirectory) = ("a", "/data")
+    settings.advertisePeerURLs = [try EndpointURL(parsing: "http://127.0.0.1:2380")]
+    settings.initialCluster = "a=http://127.0.0.1:2380"
+    (settings.forceNewCluster, settings.forceNewClusterBump) = (flag != nil, flag ?? 0)
+    var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
+    bootstrap.walOptions.segmentBytes = 8192
+    bootstrap.recoveryBump = recovery
+    bootstrap.locate = { [self] members in
+      located += members
+      return members.map { MemberRecord(id: $0.id, peerURLs: []) }
+    }
+    return try bootstrap.openOrRepair()
+  }
+}
+
+@Suite struct BumpTests {
+  private func expectBump(_ start: MemberStart, to revision: Int64, _ comment: Comment? = nil) {
+    let store = start.stateMachine.store
+    #expect([store.currentRevision, store.compactRevision] == [revision, revision], comment)
+    #expect(start.copy.branch.map { [$0.revision, $0.firstRevision] } == [3, revision], comment)
+    #expect(
+      start.snapshotIndex == start.raftLog.lastIndex && start.confState.voters == [start.node.id], comment)
+  }
+
+  @Test(arguments: [false, true], [false, true])
+  func `after a power cut at any step, a start has bumped once or has forced nothing`(
+    isAlone: Bool, keepsFlags: Bool
+  ) throws {
+    for step in 0..<500 {
+      let survivor = try Survivor(isAlone: isAlone)
+      let isComplete = (try? survivor.open(flag: 100, crashAfter: step)) != nil
+      var random = SeededRandom(seed: UInt64(step))
+      survivor.disk = survivor.disk.afterPowerCut(&random)
+      let start = try survivor.open(flag: keepsFlags ? 100 : nil)
+      if keepsFlags || isComplete || start.copy.branch != nil {
+        expectBump(start, to: 103, "step \(step)")
+      } else {
+        #expect(
+          start.raftLog.lastIndex == (isAlone ? 3 : 4) && start.store.consistentIndex == 0, "step \(step)")
+      }
+      #expect(!survivor.marker.hasUnfinishedStart)
+      if isComplete { return }
+    }
+    Issue.record("the start never completes")
+  }
+
+  @Test func `a recovery asks nobody, ignores the marker, and sets it only with the flag`() throws {
+    let survivor = try Survivor()
+    expectBump(try survivor.open(recovery: 100), to: 103)
+    #expect(!survivor.marker.isSet && survivor.located.isEmpty)
+    expectBump(try survivor.open(flag: 1, recovery: 100), to: 203)
+    #expect(survivor.marker.isSet)
+    expectBump(try survivor.open(flag: 1, recovery: 100), to: 303)
+  }
+
+  @Test func `the flag locates the other members before it asks them`() throws {
+    let survivor = try Survivor()
+    _ = try survivor.open(flag: 0)
+    #expect(survivor.located.map(\.id) == [MemberID(7)])
+  }
+
+  @Test(arguments: [-1, Limits.History.revisionBump, .max])
+  func `a bump that does not fit changes nothing`(amount: Int64) throws {
+    let survivor = try Survivor()
+    _ = try survivor.open(recovery: Limits.History.revisionBump)
+    #expect(throws: BootstrapError.self) { try survivor.open(recovery: amount) }
+    expectBump(try survivor.open(), to: Limits.History.revisionBump + 3)
+  }
+}
