@@ -94,6 +94,21 @@ private let encodings = [StoreEncoding.image, .stream]
     expectRefusal(of: all, encoding)
   }
 
+  @Test func `the fsync time leaves out the conversion of an image`() async throws {
+    let (slow, thread) = (SlowSpaceDisk(), ReceivingThread())
+    for piece in try pieces(.image) { thread.post(.bytes(piece)) }
+    thread.post(.end(supersedesOwnStore: false))
+    let destination = Destination(
+      slow, SnapStore(slow, directory: folder), engine: defaultStoreEngine, phases: phases, log: .silent)
+    let job = ReceivingThread.Job(snapshot: snapshot, encoding: .image, awaitedIndexes: 0..<0)
+    let (outcome, end): (ReceivingThread.Outcome, Instant) = await withCheckedContinuation { continuation in
+      thread.start(
+        job, destination, wrote: { _ in }, ended: { continuation.resume(returning: ($0, IncomingStore.clock)) })
+    }
+    let syncTime = try outcome.get().syncTime
+    #expect(syncTime > .zero && syncTime <= end - slow.lastCheck)
+  }
+
   @Test func `a changed byte in any part of a stream is detected`() throws {
     let parts = try pieces(.stream)
     var random = SeededRandom(seed: 1)
@@ -149,4 +164,27 @@ private let encodings = [StoreEncoding.image, .stream]
     let later = try #require(throws: TransferFailure.self) { try store.add(all[1]) }
     #expect(later.kind == .noSpace)
   }
+}
+
+/// Slows a conversion down, which checks the free space before each bucket.
+private final class SlowSpaceDisk: Disk {
+  private let disk: SystemDisk = SystemDisk()
+  private(set) var lastCheck: Instant = IncomingStore.clock
+
+  func freeBytes(at path: String) -> Int64 {
+    usleep(10_000)
+    lastCheck = IncomingStore.clock
+    return 1 << 40
+  }
+
+  func open(_ path: String, _ access: DiskAccess) throws(DiskError) -> any DiskFile {
+    try disk.open(path, access)
+  }
+  func status(of path: String) throws(DiskError) -> DiskStatus? { try disk.status(of: path) }
+  func names(in directory: String) throws(DiskError) -> [String] { try disk.names(in: directory) }
+  func rename(_ path: String, to newPath: String) throws(DiskError) { try disk.rename(path, to: newPath) }
+  func remove(_ path: String) throws(DiskError) { try disk.remove(path) }
+  func makeDirectory(_ path: String) throws(DiskError) { try disk.makeDirectory(path) }
+  func syncDirectory(_ path: String) throws(DiskError) { try disk.syncDirectory(path) }
+  func lockDirectory(_ path: String) throws(DiskError) -> any DiskLock { try disk.lockDirectory(path) }
 }

@@ -28,6 +28,8 @@ final class IncomingStore {
   private var isAdmitted: Bool = false
   private var receivedBytes: Int64 = 0
   private var reportedAt: Instant = IncomingStore.clock
+  /// How long `finish` took to make the store durable, without its conversion and verification.
+  private(set) var syncTime: TimeSpan = .zero
 
   static var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
 
@@ -76,7 +78,9 @@ final class IncomingStore {
       let tree = V2Store()
       try tree.recover(snapshot.data ?? [])
       try ClusterMembership(clusterID: ClusterID(0), tree: tree, backend: nil).recover()
+      let began = Self.clock
       try store?.finish()
+      syncTime = Self.clock - began
       return snapshot
     } catch { throw destination.failure(for: error) }
   }

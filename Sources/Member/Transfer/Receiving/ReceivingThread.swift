@@ -19,7 +19,7 @@ final class ReceivingThread: Sendable {
     var awaitedIndexes: Range<UInt64>
   }
 
-  /// With the time that it took to make the store durable after its last piece.
+  /// With `IncomingStore.syncTime`.
   typealias Outcome = Result<(snapshot: RaftSnapshot, syncTime: TimeSpan), TransferFailure>
 
   private let pieces: Mailbox<Piece> = Mailbox()
@@ -58,10 +58,9 @@ final class ReceivingThread: Sendable {
           try store.add(bytes)
           wrote(bytes.count)
         case .end(let supersedes):
-          let began = IncomingStore.clock
           let snapshot = try store.finish()
           if destination.keepsStore { try adopt(snapshot.metadata.index, supersedes: supersedes, destination) }
-          return (snapshot, IncomingStore.clock - began)
+          return (snapshot, store.syncTime)
         }
       }
     }
