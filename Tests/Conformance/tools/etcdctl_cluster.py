@@ -2,11 +2,12 @@
 ends, a store that is full, TLS, and directories that nobody serves. Debian's etcdctl is the truth; our own commands
 (`space`, `--bump-revision`) are held to what they promise.
 
-usage: etcdctl_cluster.py [cluster|restart|full|tls|causes|offline] ...
+usage: etcdctl_cluster.py [cluster|restart|full|tls|causes|offline|slow_defrag] ...
 """
 import concurrent.futures, re
 from etcdctl import CLEAN, NO_FSYNC, V3, Place, Terminal, perform, without_second_term
 from support.clusters import STEADY
+from support.faults import Faults
 from support.lib import *
 
 need(GO, "Debian's etcd-server")
@@ -418,5 +419,18 @@ def offline(score):
             restored.kill()
 
 
+def slow_defrag(score):
+    faults = Faults()
+    server = Server(OURS, env=faults.env)
+    faults.set("hang", 1)
+    code, _, err = ctl(OURCTL, "--endpoints", server.endpoint, "--command-timeout", "4s", "defrag")
+    score.check("a timed-out defrag says that it continues", code == 1 and "defragmentation continues" in err, err)
+    faults.end("hang")
+    score.check("and it does", until(lambda: "finished defragmenting" in server.tail(100)), server.tail())
+    server.kill()
+    code, _, err = ctl(OURCTL, "--endpoints", server.endpoint, "--command-timeout", "1s", "defrag")
+    score.check("but not without a connection", code == 1 and "continues" not in err, err)
+
+
 if __name__ == "__main__":
-    Score("etcdctl_cluster").run([cluster, restart, full, tls, causes, offline])
+    Score("etcdctl_cluster").run([cluster, restart, full, tls, causes, offline, slow_defrag])

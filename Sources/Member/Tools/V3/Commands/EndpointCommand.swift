@@ -59,7 +59,7 @@ private func targets(_ invocation: Invocation) throws(Failure) -> [String] {
 /// Calls the endpoints one after another. For each that fails, prints what `failed` says of it, and the reason. Returns the last failure.
 private func callEach<Query, Reply>(
   _ invocation: Invocation, _ unary: Unary<Query, Reply>, _ query: Query,
-  failed: (_ endpoint: String) -> String,
+  failed: (_ endpoint: String) -> String, advice: (RPCFailure) -> String = { _ in "" },
   replied: (_ endpoint: String, Reply) -> Void
 ) throws(Failure) -> RPCFailure? {
   var last: RPCFailure?
@@ -69,7 +69,7 @@ private func callEach<Query, Reply>(
     case .success(let reply): replied(endpoint, reply)
     case .failure(let failure):
       last = failure
-      Output.errorLine("\(failed(endpoint)) (\(failure.description))\(failure.causes)")
+      Output.errorLine("\(failed(endpoint)) (\(failure.description))\(failure.causes)\(advice(failure))")
     }
   }
   return last
@@ -105,8 +105,19 @@ private func runDefrag(_ invocation: Invocation) throws(Failure) {
   }
   let failure: RPCFailure? = try callEach(
     invocation, EtcdRPC.defragment, DefragmentRequest(), failed: { "Failed to defragment etcd member[\($0)]" },
+    advice: \.defragmentAdvice,
     replied: { endpoint, _ in Output.line("Finished defragmenting etcd member[\(endpoint)]") })
   if failure != nil { throw .reported }
+}
+
+extension RPCFailure {
+  /// A further line for a defragmentation that timed out on a connected endpoint; otherwise empty.
+  var defragmentAdvice: String {
+    guard isPastDeadline || status.code == .deadlineExceeded, unusable.isEmpty else { return "" }
+    return
+      "\n  If the member received the request, the defragmentation continues, and the member logs its result. "
+      + "To wait longer, raise --command-timeout"
+  }
 }
 
 private func runMoveLeader(_ invocation: Invocation) throws(Failure) {

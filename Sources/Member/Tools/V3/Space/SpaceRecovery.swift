@@ -59,7 +59,7 @@ final class SpaceRecovery {
     let result = try invocation.call(
       EtcdRPC.defragment, DefragmentRequest(), on: client, deadline: invocation.longDeadline)
     if case .failure(let failure) = result {
-      return fail("Failed to defragment etcd member[\(endpoint)] (\(failure))")
+      return fail("Failed to defragment etcd member[\(endpoint)] (\(failure))\(failure.defragmentAdvice)")
     }
     guard case .success(let after) = try ClusterPlaces.status(invocation, endpoint) else {
       return fail("etcd member[\(endpoint)] was defragmented and does not answer since")
