@@ -1,3 +1,4 @@
+import CEtcdShim
 import EtcdBase
 import EtcdEvent
 import EtcdPlatform
@@ -33,10 +34,15 @@ package final class ProgramSignals {
 
   /// Call it first thing, before any thread starts.
   package static func prepareProcess() {
+    cshim_stop_at_once()
+    InstalledProgram.noteRelease(isEarlier: false)
     PipedFiles.adopt()
     Upgrade.takeEnvironment()
     _ = BridgeChannel.toParent
   }
+
+  /// Ends the process by SIGTERM or SIGINT.
+  package static func exit(by signal: Int32) -> Never { cshim_stop_exit(signal) }
 
   package init(
     _ loop: EventLoop, _ configuration: LiveConfiguration, _ log: Log, reopenLogs: @escaping () -> Void = {},
@@ -47,13 +53,16 @@ package final class ProgramSignals {
     )
     upgrade = Upgrade(loop, configuration, log: log)
     upgrade.onDrain = { [unowned self] in handOver($0 ? .urgentHandover : .handover) }
-    watches = [
-      SignalWatch(loop, SIGTERM) { [unowned self] in terminate(SIGTERM, "terminated") },
-      SignalWatch(loop, SIGINT) { [unowned self] in terminate(SIGINT, "interrupt") },
-      SignalWatch(loop, SIGHUP) { [unowned self] in reload() },
-      // `systemctl kill` and `pkill` signal a bridge too.
-      SignalWatch(loop, SIGUSR2) { [unowned self] in if !isBridge, !isTerminating { upgrade.request() } },
-    ]
+    HeldSignals.withStopSignals {
+      watches = [
+        SignalWatch(loop, SIGTERM) { [unowned self] in terminate(SIGTERM, "terminated") },
+        SignalWatch(loop, SIGINT) { [unowned self] in terminate(SIGINT, "interrupt") },
+        SignalWatch(loop, SIGHUP) { [unowned self] in reload() },
+        // `systemctl kill` and `pkill` signal a bridge too.
+        SignalWatch(loop, SIGUSR2) { [unowned self] in if !isBridge, !isTerminating { upgrade.request() } },
+      ]
+      cshim_stop_through_loop()
+    }
     if isBridge {
       watches.append(SignalWatch(loop, SIGUSR1) { [unowned self] in terminate(SIGUSR1, "upgrade") })
     }

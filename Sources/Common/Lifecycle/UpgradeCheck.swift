@@ -46,7 +46,9 @@ final class UpgradeCheck {
       return finish(
         .refused("\(InstalledProgram.name) is not etcd-swift, so it cannot take over the listening sockets"))
     }
-    guard ["0.1.", "0.2.", "0.3."].contains(where: release.hasPrefix) else {
+    let isEarlier = ["0.1.", "0.2.", "0.3."].contains(where: release.hasPrefix)
+    InstalledProgram.noteRelease(isEarlier: isEarlier)
+    guard isEarlier else {
       return run(Self.arguments(adding: "--check-config")) { [self] _ in finish(.passed) }
     }
     if case .invalid(let reason) = ownVerdict { return finish(.refused(reason)) }

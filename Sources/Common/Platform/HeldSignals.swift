@@ -6,11 +6,19 @@ package enum HeldSignals {
   package static func hold() { change(SIG_BLOCK) }
   package static func release() { change(SIG_UNBLOCK) }
 
-  private static func change(_ how: Int32) {
-    var signals = sigset_t()
+  /// Runs `body` with these signals blocked, and SIGTERM and SIGINT too. A thread that it starts keeps all four blocked.
+  package static func withStopSignals<Result>(_ body: () -> Result) -> Result {
+    var former = change(SIG_BLOCK, also: [SIGTERM, SIGINT])
+    defer { pthread_sigmask(SIG_SETMASK, &former, nil) }
+    return body()
+  }
+
+  /// Returns the former mask.
+  @discardableResult private static func change(_ how: Int32, also others: [Int32] = []) -> sigset_t {
+    var (signals, former) = (sigset_t(), sigset_t())
     sigemptyset(&signals)
-    sigaddset(&signals, SIGHUP)
-    sigaddset(&signals, SIGUSR2)
-    pthread_sigmask(how, &signals, nil)
+    for number in [SIGHUP, SIGUSR2] + others { sigaddset(&signals, number) }
+    pthread_sigmask(how, &signals, &former)
+    return former
   }
 }

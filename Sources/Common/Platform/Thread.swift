@@ -16,19 +16,20 @@ package final class Thread: @unchecked Sendable {
   /// - Parameter givesWay: where processors are short, other threads go first. This one still gets a fifth of the time.
   package init(name: String, givesWay: Bool = false, _ run: @escaping @Sendable () -> Void) {
     let body: Body = Body {
-      HeldSignals.hold()
       cshim_name_thread(name)
       // On Linux this is the calling thread alone.
       if givesWay { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, Thread.politeness) }
       run()
     }
-    let result = pthread_create(
-      &handle, nil,
-      { pointer in
-        // The thread itself releases the body.
-        if let pointer { Unmanaged<Body>.fromOpaque(pointer).takeRetainedValue().run() }
-        return nil
-      }, Unmanaged.passRetained(body).toOpaque())
+    let result = HeldSignals.withStopSignals {
+      pthread_create(
+        &handle, nil,
+        { pointer in
+          // The thread itself releases the body.
+          if let pointer { Unmanaged<Body>.fromOpaque(pointer).takeRetainedValue().run() }
+          return nil
+        }, Unmanaged.passRetained(body).toOpaque())
+    }
     invariant(result == 0, "thread \(name) could not be started: error \(result)")
   }
 

@@ -117,7 +117,6 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
   let signals = ProgramSignals(
     loop, configuration, main, reopenLogs: { accessLog?.reopen() }, stop: { member.exitGracefully(signal: $1) })
   signals.started()
-  Restart.unlessStopped()
   member.run(wake)
   accessLog?.close()
   if settings.logFormat == .zap {

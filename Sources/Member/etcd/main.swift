@@ -25,11 +25,7 @@ func end(_ end: ProgramEnd) -> Never {
     let error = InstalledProgram.execute()
     complain("cannot start the program again: \(InstalledProgram.name): \(systemText(error))")
   }
-  if case .signal(let number) = end {
-    signal(number, SIG_DFL)
-    kill(getpid(), number)
-    pause()
-  }
+  if case .signal(let number) = end { ProgramSignals.exit(by: number) }
   guard case .code(let code) = end else { exit(1) }
   // Not `exit`: its handlers make OpenSSL free memory that other threads may still use.
   _exit(code)

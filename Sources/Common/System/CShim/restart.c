@@ -21,29 +21,11 @@ static const char *program_path;
 static char *const *next_arguments, *const *crash_environment;
 static char *crash_digits;
 static atomic_flag is_restarting = ATOMIC_FLAG_INIT;
-static volatile sig_atomic_t stop_signal;
-static void (*loop_handler)(int);
 
 // As if there were no handler.
 static void end_by(int number) {
   signal(number, SIG_DFL);
   kill(getpid(), number);
-}
-
-// The loop learns of a signal only in its next turn, which a restart would take from it.
-static void on_stop(int number) {
-  stop_signal = number;
-  loop_handler(number);
-}
-
-void cshim_restart_unless_stopped(void) {
-  struct sigaction action;
-  sigaction(SIGTERM, NULL, &action);
-  if (action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN) return;
-  loop_handler = action.sa_handler;
-  action.sa_handler = on_stop;
-  sigaction(SIGTERM, &action, NULL);
-  sigaction(SIGINT, &action, NULL);
 }
 
 void cshim_restart_keep(int descriptor) {
@@ -97,11 +79,16 @@ static void execute(char *const *environment) {
   sigemptyset(&held);
   sigaddset(&held, SIGHUP);
   sigaddset(&held, SIGUSR2);
+  // See stop.c.
+  if (getpid() == 1) {
+    sigaddset(&held, SIGTERM);
+    sigaddset(&held, SIGINT);
+  }
   sigprocmask(SIG_SETMASK, &held, NULL);
   if (is_program_at_its_path()) execve(program_path, next_arguments, environment);
   syscall(SYS_execveat, program, "", next_arguments, environment, AT_EMPTY_PATH);
   // A seccomp filter may forbid execveat. Another version of the program is then better than none.
-  if (program_path != NULL) execve(program_path, next_arguments, environment);
+  if (program_path != NULL && cshim_stop_prepare_exec(0) == 0) execve(program_path, next_arguments, environment);
 }
 
 static void restart(char *const *environment, int crash_signal) {
@@ -111,9 +98,11 @@ static void restart(char *const *environment, int crash_signal) {
     crash_digits[0] = '0' + crash_signal / 10;
     crash_digits[1] = '0' + crash_signal % 10;
   }
-  signal(SIGTERM, SIG_DFL);
-  signal(SIGINT, SIG_DFL);
-  if (stop_signal != 0) end_by(stop_signal); else execute(environment);
+  int stop_signal = cshim_stop_prepare_exec(1);
+  if (stop_signal == 0) execute(environment);
+  // PID 1 would report success after a crash.
+  else if (crash_signal == 0 || getpid() != 1) cshim_stop_exit(stop_signal);
+  cshim_stop_at_once();
   atomic_flag_clear(&is_restarting);
 }
 

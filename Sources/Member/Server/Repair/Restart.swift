@@ -86,10 +86,8 @@ enum Restart {
     cshim_restart_after_crash(list, list[0]?.advanced(by: crashName.utf8.count + 1))
   }
 
-  /// A member that was told to stop does not start again: its next start finds the damage. Call it once the loop handles signals.
-  static func unlessStopped() { cshim_restart_unless_stopped() }
-
-  /// Returns only if the program cannot be started, was too often, or is to stop.
+  /// Returns only if the program cannot be started, or was too often. A member that was told to stop exits instead: its next start finds
+  /// the damage.
   static func now(because reason: String) {
     LogRelay.shared.flush()
     if isPossible { cshim_restart(execList((["\(damageName)=\(reason)"] + environment).map(\.bytes))) }

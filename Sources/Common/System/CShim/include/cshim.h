@@ -63,15 +63,23 @@ int cshim_stack_take(int slot, struct cshim_stack *stack);
 struct cshim_place { const char *module; uint64_t offset; const char *symbol; };
 int cshim_find_place(uint64_t address, struct cshim_place *place);
 
+/// From now on SIGTERM and SIGINT end the process at once, also one that is pending. Call it at the start, and after a failed exec.
+void cshim_stop_at_once(void);
+/// Leaves these signals to the event loop until it removes its handler. Block them before it installs that handler; this unblocks them.
+void cshim_stop_through_loop(void);
+/// Call it before exec. Returns the signal that forbids the exec, or 0. `next_unblocks`: the next program calls `cshim_stop_at_once`.
+int cshim_stop_prepare_exec(int next_unblocks);
+/// Ends the process by SIGTERM or SIGINT. PID 1 cannot, and exits with code 0.
+_Noreturn void cshim_stop_exit(int number);
+
 /// Records the program that a restart executes: the open file `descriptor`, or the running program if that is -1. `path` may be null. The
 /// pointers must stay valid. Returns the program's descriptor, which the next program inherits, or -1.
 int cshim_restart_prepare(int descriptor, const char *path, char *const *arguments);
 /// The next program inherits this descriptor, unless it is closed before. Call it from one thread at a time.
 void cshim_restart_keep(int descriptor);
 /// Replaces this process with the program, and closes all descriptors above 2 that are not kept. Returns only if that fails.
+/// After SIGTERM or SIGINT, the process ends instead.
 void cshim_restart(char *const *environment);
-/// After SIGTERM or SIGINT, the process ends by that signal instead. Call it once the event loop handles these two.
-void cshim_restart_unless_stopped(void);
 /// Restarts after an abort, SIGSEGV or SIGBUS; the last two leave a core file first. The signal's number is written to `digits`, which are
 /// two characters inside `environment`. The pointers must stay valid.
 void cshim_restart_after_crash(char *const *environment, char *digits);
