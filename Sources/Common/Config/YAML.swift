@@ -2,8 +2,8 @@ import CEtcdLibyaml
 import EtcdBase
 
 /// A syntax error, worded as in the Go library, which uses libyaml's texts.
-struct YAMLFailure: Error {
-  let text: String
+package struct YAMLFailure: Error {
+  package let text: String
 }
 
 /// Parses the first document of a YAML text from libyaml's events, and reduces it to JSON's types. Numbers get their
@@ -13,9 +13,16 @@ struct YAMLReader {
   private var anchors: [String: JSONValue] = [:]
   /// Anchors of lists and maps that are not complete yet; empty for one without an anchor.
   private var open: [String] = []
+  /// The keys and indices that lead to the value being read.
+  private var path: [String] = []
+  /// The line on which the last value began.
+  private var line: Int = 1
+  private var document: YAMLDocument = YAMLDocument()
   private static let tags = "tag:yaml.org,2002:"
 
-  static func read(_ bytes: Bytes) throws(YAMLFailure) -> JSONValue {
+  static func read(_ bytes: Bytes) throws(YAMLFailure) -> JSONValue { try readDocument(bytes).root }
+
+  static func readDocument(_ bytes: Bytes) throws(YAMLFailure) -> YAMLDocument {
     guard bytes.count <= Limits.Input.configFileBytes else {
       throw YAMLFailure(text: "yaml: file is larger than \(Limits.Input.configFileBytes) bytes")
     }
@@ -29,7 +36,9 @@ struct YAMLReader {
     input.initialize(from: bytes, count: bytes.count)
     yaml_parser_set_input_string(parser, input, bytes.count)
     var reader = YAMLReader(parser: parser)
-    return try reader.next() ?? .null
+    let root = try reader.next() ?? .null
+    reader.document.root = root
+    return reader.document
   }
 
   /// The next value. Nil at the end of a list, a map or the document.
@@ -37,6 +46,7 @@ struct YAMLReader {
     var event = yaml_event_t()
     guard yaml_parser_parse(parser, &event) == 1 else { throw failure() }
     defer { yaml_event_delete(&event) }
+    defer { line = Int(event.start_mark.line) + 1 }
     switch event.type {
     case YAML_STREAM_START_EVENT, YAML_DOCUMENT_START_EVENT: return try next()
     case YAML_SCALAR_EVENT:
@@ -75,14 +85,26 @@ struct YAMLReader {
 
   private mutating func list() throws(YAMLFailure) -> [JSONValue] {
     var values: [JSONValue] = []
-    while let value = try next() { values.append(value) }
+    while let value = try next(under: String(values.count)) {
+      document.lines[path + [String(values.count)]] = line
+      values.append(value)
+    }
     return values
+  }
+
+  private mutating func next(under name: String) throws(YAMLFailure) -> JSONValue? {
+    path.append(name)
+    defer { path.removeLast() }
+    return try next()
   }
 
   private mutating func map() throws(YAMLFailure) -> [JSONValue.Member] {
     var pairs: [JSONValue.Member] = []
     while let key = try next() {
-      guard let value = try next() else { break }
+      if let name = key.string, document.lines.updateValue(line, forKey: path + [name]) != nil {
+        document.repeatedKey = document.repeatedKey ?? (name, line)
+      }
+      guard let value = try next(under: key.string ?? "") else { break }
       switch key {
       case .string("<<"):
         guard case .object(let merged) = value else {

@@ -90,3 +90,11 @@ final class KeyPair {
 extension PEMBlock {
   fileprivate var isPrivateKey: Bool { label == "PRIVATE KEY" || label.hasSuffix(" PRIVATE KEY") }
 }
+
+extension TLSSettings {
+  /// The common name in `certFile`; nil if the key pair cannot be read.
+  package var commonName: String? {
+    guard let pair = try? KeyPair(certFile: certFile, keyFile: keyFile) else { return nil }
+    return withExtendedLifetime(pair) { PeerCertificate(pair.chain[0].pointer).commonName }
+  }
+}

@@ -43,6 +43,10 @@ extension Limits {
     package static var learnerAbsences: Int { 10 }
     /// A learner that lacks no more entries than this is level: it gets them with the next messages.
     package static var levelEntries: UInt64 { 1_000 }
+    /// Plans that `auth apply` makes before it gives up. It needs two, and more only while another client changes users.
+    package static var authApplyRounds: Int { 8 }
+    /// The pause between attempts of `auth apply --wait`. An election takes about this long.
+    package static var authApplyInterval: TimeSpan { .seconds(1) }
     /// Size of an empty store. No compaction frees that.
     package static var emptyStoreBytes: Int64 { 36 * 1024 }
   }

@@ -16,7 +16,7 @@ extension ProxyCommand {
     guard let pairs = root.members else {
       throw .bare("\(path) contains no settings; expected lines such as \"endpoints: 10.0.0.1:2379\"")
     }
-    guard !Self.hasSecondDocument(bytes) else {
+    guard !YAMLDocument.hasSecondDocument(bytes) else {
       throw .bare("\(path) contains more than one YAML document; remove the separator")
     }
     var seen: Set<String> = []
@@ -38,13 +38,6 @@ extension ProxyCommand {
       }
       origins[flag.name] = origins[flag.name] ?? .file(key: pair.name)
     }
-  }
-
-  /// `YAMLReader` ignores all documents but the first, as Go etcd does.
-  private static func hasSecondDocument(_ bytes: Bytes) -> Bool {
-    let lines = String(utf8: bytes).trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline)
-    let content = lines.filter { line in line.first { !$0.isWhitespace }.map { !"#%".contains($0) } ?? false }
-    return content.split { $0.hasPrefix("---") || $0.hasPrefix("...") }.count > 1
   }
 
   /// The value in the form that the command line accepts.

@@ -13,6 +13,7 @@ extension Command {
       Command(use: "enable", short: "Enables authentication", run: enable),
       Command(use: "disable", short: "Disables authentication", run: disable),
       Command(use: "status", short: "Returns authentication status", run: status),
+      .authApply,
     ])
 
   static let user: Command = Command(
