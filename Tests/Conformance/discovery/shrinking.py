@@ -19,8 +19,12 @@ def with_an_unreachable_member(score):
     first, *others = Fleet().form()
     first.kill(signal.SIGTERM)
     assert until(lambda: others[0].ctl("put", "a", "b")[0] == 0)
+    code, text = others[0].ctl("cluster", "resize", "1", "--require-order")
+    score.check("--require-order refuses beforehand", code == 1 and "m0 must stay" in text and others[0].status()["size"] == 3, text)
     text = others[0].must("cluster", "resize", "1")
     score.check("it warns that the first member has not stayed", "Do not scale a StatefulSet down" in text, text)
+    code, text = others[0].ctl("cluster", "resize", "1", "--require-order")
+    score.check("--require-order fails afterwards too", code == 1 and "still needs m1" in text, text)
 
 
 if __name__ == "__main__":

@@ -30,7 +30,9 @@ extension Command {
           """,
         flags: [
           .duration(
-            "wait", "How long to wait for the cluster to shrink; with 0s, only store the size", default: "5m0s")
+            "wait", "How long to wait for the cluster to shrink; with 0s, only store the size", default: "5m0s"),
+          .bool(
+            "require-order", "For a StatefulSet: fail unless the remaining voters have ordinals below SIZE"),
         ],
         run: resize),
       Command(
@@ -54,13 +56,20 @@ private func resize(_ invocation: Invocation) throws(Failure) {
     throw .badArguments(usage)
   }
   try invocation.printer().require(.simple, .json)
+  let order = invocation.flags.bool("require-order") ? StatefulSetOrder(size: size) : nil
+  guard order == nil || invocation.flags.duration("wait") > .zero else {
+    throw .badArguments("--require-order checks the result of the resize, so it cannot be used with --wait=0s")
+  }
   let member = try findMember(invocation)
-  let shrinking = try ShrinkWait(invocation, from: member.status, to: size)
+  try order?.checkNames(member.status["voters"]?.strings ?? [])
+  let shrinking = try ShrinkWait(invocation, from: member.status, to: size, order: order)
   let reply = try request(
     "PUT", "/cluster/size?voters=\(size)", at: member.endpoint, token: member.token, invocation)
   guard case .answered(let json) = reply else { throw Failure(.error, explanation(reply)) }
+  let status = try shrinking?.run() ?? json
+  try order?.checkResult(status["voters"]?.strings ?? [])
   // Right after the request, the plan still describes the former size.
-  try show(shrinking?.run() ?? json, invocation, withPlan: shrinking != nil)
+  try show(status, invocation, withPlan: shrinking != nil)
 }
 
 /// Only one process gets the consent, so that two groups that cannot reach each other do not both bootstrap.

@@ -14,8 +14,12 @@ final class ShrinkWait {
 
   /// Call it before the resize. Nil if there is nothing to wait for.
   ///
-  /// - Parameter status: the JSON of `/cluster`.
-  init?(_ invocation: Invocation, from status: JSONValue, to size: Int) throws(Failure) {
+  /// - Parameters:
+  ///   - status: the JSON of `/cluster`.
+  ///   - order: throws if the resize would violate it.
+  init?(_ invocation: Invocation, from status: JSONValue, to size: Int, order: StatefulSetOrder?)
+    throws(Failure)
+  {
     formerVoters = status["voters"]?.strings ?? []
     // The leader may promote a learner before it learns of the new size.
     let learners = status["size"]?.int64 ?? 0 > size ? status["learners"]?.strings ?? [] : []
@@ -25,7 +29,11 @@ final class ShrinkWait {
     (self.invocation, self.size) = (invocation, size)
     visit = try ClusterVisit(invocation, comparesData: false)
     // The endpoint may be one of the members that leave, so the addresses of the others are needed.
-    _ = try? visit.facts()
+    if let order {
+      try order.checkShrink(StatefulSetOrder.voters(of: visit.facts()))
+    } else {
+      _ = try? visit.facts()
+    }
   }
 
   /// Returns the final JSON of `/cluster`.
