@@ -49,11 +49,13 @@ extension Authorizer {
     .get { [self] request in requireRoot(request) { page(request) } }
   }
 
-  /// Runs `serve` if a page may be served: while authentication is on, only for root, with basic authentication or with a token.
+  /// Runs `serve` if a page may be served: while authentication is on, only for root, with basic authentication, a token or
+  /// a client certificate.
   package func requireRoot(_ request: PageRequest, _ serve: @escaping () -> Void) {
     guard isEnabled else { return serve() }
     let exchange = request.exchange
     let field = exchange.headers["authorization"]
+    if field == nil, hasRootCertificate(exchange) { return serve() }
     if let field, let user = credential(ofToken: field, for: exchange) {
       do throws(RPCStatus) { try stateMachine.auth.checkAdmin(user) } catch {
         // Another user can open the page, another password cannot.
@@ -71,5 +73,19 @@ extension Authorizer {
       case .busy: PlainText.reply(exchange, 503, "too many requests\n")
       }
     }
+  }
+
+  /// A certificate counts only if its holder has made the request. A proxy presents its own certificate for every client, and a browser
+  /// presents the user's for every web page, not always with an `Origin` header.
+  private func hasRootCertificate(_ exchange: Exchange) -> Bool {
+    let headers = exchange.headers
+    let isForwarded =
+      headers.contains("grpcgateway-accept") || headers.contains("via") || headers.contains("x-forwarded-for")
+      || headers.contains("forwarded")
+    guard acceptsCertificateUsers, !isForwarded, !AccessControl.isBrowser(exchange),
+      let name = exchange.connection?.certificateName
+    else { return false }
+    let auth = stateMachine.auth
+    return (try? auth.checkAdmin(Credential(user: name, revision: auth.revision))) != nil
   }
 }

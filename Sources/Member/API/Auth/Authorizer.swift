@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
@@ -11,6 +12,8 @@ package final class Authorizer: RightsChecks {
   let stateMachine: StateMachine
   let tokens: TokenProvider
   let passwords: PasswordPool
+  /// `--client-cert-auth`.
+  let acceptsCertificateUsers: Bool
   private let loop: EventLoop
   /// Nil unless tokens are signed.
   private var signedTokens: TokenVerifier?
@@ -19,6 +22,7 @@ package final class Authorizer: RightsChecks {
     stateMachine = member.stateMachine
     self.tokens = tokens
     passwords = PasswordPool(keys: tokens.signingKeys, member.completions)
+    acceptsCertificateUsers = member.settings.clientTLS.requiresClientCertificate
     loop = member.loop
     signedTokens = tokens.key.map { TokenVerifier($0) }
   }
