@@ -21,6 +21,13 @@ package final class TLSSession {
     SSL_get1_peer_certificate(ssl).flatMap { try? ParsedCertificate(adopting: $0) }
       .map { CertificateValidity($0, file: "") }
   }
+  /// The peer's certificate is valid for `TLSSettings.sharedName`.
+  package var hasSharedName: Bool {
+    !context.settings.sharedName.isEmpty && peer?.isGood(for: context.settings.sharedName) == true
+  }
+  /// Servers: why the certificate does not cover the client's address, if the client was let in nevertheless. It is kept here because
+  /// the session accompanies a connection from one server to the next.
+  package var addressMismatch: TLSError?
   /// The protocol that ALPN selected; empty without one.
   package private(set) var alpn = ""
   /// Servers: the host name that the client sent (SNI).

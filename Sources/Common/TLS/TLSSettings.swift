@@ -18,6 +18,7 @@ package struct TLSSettings: Equatable, Sendable {
   /// Clients only: a second name that is accepted if the host was dialled by name.
   package var alternativeName = ""
   /// Client: a name that all servers share. Unlike `alternativeName`, it is also accepted from a server that is dialed by its address.
+  /// Server: a client with this name may read the member list from any address.
   package var sharedName: String = ""
   /// Names as in `--cipher-suites`; empty for OpenSSL's own choice. TLS 1.3 chooses for itself.
   package var cipherSuites: [String] = []

@@ -30,6 +30,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     if case .unix = socket.peer.kind { "" } else { socket.peer.host }
   let port: Port
   private var client: ConnectionClient
+  private var access: PeerAccess
   /// The common name of the client's certificate; empty without one.
   var certificateName: String { server.certificateName ?? "" }
   /// Of sent bytes, while output waits.
@@ -47,9 +48,10 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     acceptedAt = socket.loop.now
     server = ServerConnection(context, now: socket.loop.now)
     client = owner.ports.client(at: socket.peer, certificateName: tls?.peer?.commonName ?? "", on: port)
+    access = PeerAccess(tls)
     server.owner = self
     server.turn.isLimited = true
-    server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits
+    server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits || access.isLimited
     server.isSecure = tls != nil
     server.certificateName = tls?.peer?.commonName
     socket.delegate = self
@@ -66,7 +68,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     if !client.hasLimits {
       client = owner.ports.client(at: socket.peer, certificateName: certificateName, on: port)
     }
-    server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits
+    server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits || access.isLimited
   }
 
   // MARK: Input
@@ -105,7 +107,9 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     owner.goAways.sent(to: socket.peer, code, reason: reason, at: socket.loop.now)
   }
 
-  package func admits(_ exchange: Exchange) -> Bool { client.admits(exchange, at: socket.loop.now) }
+  package func admits(_ exchange: Exchange) -> Bool {
+    access.admits(exchange) && client.admits(exchange, at: socket.loop.now)
+  }
 
   package func exchangeEnded(_ exchange: Exchange) {
     client.ended(exchange, at: socket.loop.now)
@@ -174,6 +178,10 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   }
 
   private func send() -> Socket.Sent {
+    if case .rejected(let error) = access {
+      owner.log.rejected(socket.peer, isPeerPort: port.isPeerPort, tls, error)
+      return .failed(errno: 0)
+    }
     guard let tls else { return socket.send(server.output) }
     // Limit the ciphertext too: otherwise producers would never stop for a slow client.
     if !server.output.isEmpty, tls.output.count < Limits.Connection.outputHighWaterBytes {

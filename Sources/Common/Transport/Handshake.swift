@@ -123,7 +123,11 @@ final class Handshake: SocketDelegate, Listed {
     let explanation: String =
       "\(checker) wants a certificate that is valid for the caller's address"
       + (port.isPeerPort ? "" : "; with --trusted-ca-file alone it accepts any of that authority")
-    reject(TLSError(reason, explanation: explanation), session)
+    let error = TLSError(reason, explanation: explanation)
+    guard port.isPeerPort, session.hasSharedName else { return reject(error, session) }
+    // Proxies share the certificate for the name in `--join`, which lists only members. `Connection` limits what they can request.
+    session.addressMismatch = error
+    finish(session)
   }
 
   // MARK: End

@@ -44,6 +44,7 @@ package func makePeerTLS(_ settings: Settings, _ log: Log) throws -> PeerTLS {
   let mayMeetSecure = settings.usesToken && !settings.peerTLS.isEmpty
   guard !own.isEmpty || others.contains(where: \.scheme.isSecure) || mayMeetSecure else { return PeerTLS() }
   var tls = try pair(of: settings.peerTLS, "peer", own, settings)
+  tls.sharedName = settings.join.target?.dnsName ?? ""
   var result = PeerTLS()
   result.server = try context(.server, tls, log)
   if !settings.peerTLS.outgoingCertificateFile.isEmpty {
@@ -55,7 +56,6 @@ package func makePeerTLS(_ settings: Settings, _ log: Log) throws -> PeerTLS {
   // With DNS discovery and without a CA file, the certificates of members must contain the domain. As etcd 3.4: embed/config.go,
   // PeerURLsMapAndToken; etcd does this only at the first start.
   if !settings.discoveryDomain.isEmpty, tls.trustedCAFile.isEmpty { tls.serverName = settings.discoveryDomain }
-  tls.sharedName = settings.join.target?.dnsName ?? ""
   result.client = try context(.client, tls, log)
   return result
 }
