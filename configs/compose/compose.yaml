@@ -1,11 +1,14 @@
-# A three-member cluster behind a proxy on 127.0.0.1:2379, without TLS or authentication. See docs/join.md.
+# A three-member cluster behind a proxy on 127.0.0.1:2379, without TLS. See docs/join.md.
+# You can enable authentication (docs/users.md) without changing this file.
 #
 #   openssl rand -hex 32 > join.secret
 #   docker compose up --scale etcd=3
 services:
   etcd:
     image: etcd:3.7.1
-    command: [etcd, "--join=etcd:2380", --cluster-size=3, --join-secret-file=/run/secrets/join]
+    command: [etcd, "--join=etcd:2380", --cluster-size=3]
+    # As a variable, the path also reaches the recovery commands of etcdctl in the container.
+    environment: {ETCD_JOIN_SECRET_FILE: /run/secrets/join}
     deploy: {replicas: 3}
     restart: unless-stopped
     secrets: [join]

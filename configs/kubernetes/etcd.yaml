@@ -3,7 +3,8 @@
 #
 #   kubectl create secret generic etcd-join --from-literal=secret="$(openssl rand -hex 32)"
 #
-# This example uses neither TLS nor authentication. The network policy limits the peer port to these pods.
+# This example does not use TLS. The network policy limits the peer port to these pods. You can enable authentication
+# (docs/users.md) without changing this file.
 apiVersion: v1
 kind: Service
 metadata:
@@ -30,7 +31,7 @@ kind: StatefulSet
 metadata:
   name: etcd
 spec:
-  # Run `etcdctl cluster resize` before you change this. Scale down only if it has succeeded without a warning.
+  # Run `etcdctl cluster resize N --require-order` before you change this. Scale down only if it has succeeded.
   replicas: 3
   serviceName: etcd-peers
   # With the default policy, the second pod would wait for the first to become ready.
@@ -60,9 +61,11 @@ spec:
             - etcd
             - --join=etcd-peers:2380
             - --cluster-size=3
-            - --join-secret-file=/run/secrets/etcd-join/secret
             - --data-dir=/var/lib/etcd/data
             - --listen-metrics-urls=http://0.0.0.0:2381
+          env:
+            # As a variable, the path also reaches the recovery commands of etcdctl in this container.
+            - {name: ETCD_JOIN_SECRET_FILE, value: /run/secrets/etcd-join/secret}
           ports:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}

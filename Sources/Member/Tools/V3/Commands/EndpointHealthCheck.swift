@@ -29,6 +29,8 @@ struct EndpointHealthCheck {
   }
 
   /// Calls all endpoints at once. A reply of "permission denied" counts as healthy, because it too needs a quorum.
+  ///
+  /// A container's health check has no credentials. Unlike in Go etcd, it is then left to `/health` or the alarm list to prove the quorum.
   private func read(at endpoints: [String], _ clients: [Client]) -> ([EndpointHealth], causes: String) {
     let (loop, deadline): (EventLoop, Instant) = (invocation.loop, invocation.deadline)
     var list: [EndpointHealth] = []
@@ -37,7 +39,9 @@ struct EndpointHealthCheck {
       let start: Instant = loop.now
       client.call(EtcdRPC.range, RangeRequest(key: "health".bytes), deadline: deadline) { result in
         var health = EndpointHealth(endpoint: endpoint, took: GoDuration.text(loop.now - start))
-        if case .failure(let failure) = result, !failure.means(.permissionDenied) {
+        if case .failure(let failure) = result, !failure.means(.permissionDenied),
+          !(failure.means(.userEmpty) && client.settings.user.isEmpty)
+        {
           health.error = failure.description
           failures.append((failure, client))
         }
