@@ -40,7 +40,10 @@ package struct JoinLookup: Sendable {
         result.timeToLive = Limits.Join.registrationInterval
         result.endpoints = try registered(at: DiscoveryURL(parsing: url)).compactMap(Self.endpoint)
       }
-    } catch { result.partialFailure = "--join cannot be resolved: \(error)" }
+    } catch {
+      result.partialFailure = "--join cannot be resolved: \(error)"
+      result.isAbsent = (error as? Resolver.Failure)?.isTemporary == false
+    }
     return result
   }
 

@@ -29,6 +29,8 @@ package struct SRVEndpoints: Hashable, Sendable {
   package var timeToLive: TimeSpan
   /// Why the lookup of one of the two services failed. Its endpoints are missing here. Nil: both succeeded.
   package var partialFailure: String?
+  /// For `--join`: the failure is a name server's answer that the name has no addresses.
+  package var isAbsent: Bool = false
 }
 
 extension SRVEndpoints {

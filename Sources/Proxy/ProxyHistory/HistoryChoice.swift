@@ -64,6 +64,8 @@ package struct HistoryChoice<Site: Hashable> {
   package var configured: Set<Site>?
   /// Where sites may outlive the answer that listed them: the clusters that the name still leads to. Nil sets no such limit.
   package var vouchedFor: Set<ClusterIdentity>?
+  /// Why the configuration leaves the proxy without endpoints, if it does. It becomes the `problem` unless there is another.
+  package var vacancy: String?
   private var lists: [List: Set<Site>] = [:]
   /// A site without an entry has not been tried yet.
   private var reports: [Site: Report] = [:]
@@ -120,7 +122,7 @@ package struct HistoryChoice<Site: Hashable> {
 
   /// Call it after events and at `deadline`, until it returns nil.
   package mutating func decide(at now: Instant) -> Change? {
-    problem = nil
+    problem = followed == nil ? nil : vacancy
     guard let followed else { return chooseFirst(at: now) }
     if doubt != nil, isConfigured(followed) { doubt = nil }
     if isDisowned { return leave(followed, at: now) }

@@ -30,6 +30,7 @@ final class GatewayEndpoints {
   private var identities: [String: ClusterIdentity] = [:]
   /// Former endpoints, which may still have connections. The limit is far above the size of a cluster, and only bounds memory.
   private var removed: [String] = []
+  private var removalTimer: Timer?
   private static let removedLimit: Int = 256
   private lazy var historyTimer: Timer = Timer(loop) { [unowned self] in reviewHistory() }
   /// Called with the name of an endpoint whose open connections must end: they lead to another history, or to an unfit member.
@@ -77,6 +78,15 @@ final class GatewayEndpoints {
     log(.info, "endpoints changed", LogField("endpoints", .texts(choice.endpoints.map(\.name))))
   }
 
+  /// Installs the list for `--join`. A dropped address may have led to a copy of the cluster, so its connections end after a grace period.
+  func follow(_ endpoints: [Endpoint], vacancy: String?) {
+    history.vacancy = vacancy
+    replace(endpoints)
+    removalTimer = Timer(loop, after: Limits.GRPCProxy.removedEndpointTime) { [unowned self] in
+      for name in exchange(&removed, with: []) { onAbandon(name) }
+    }
+  }
+
   /// Installs the list from a reloaded file. If it has no endpoint in common with the old one, and the old cluster was never identified,
   /// the open connections may lead to another cluster, so they are closed.
   func reload(_ endpoints: [Endpoint]) {
@@ -87,7 +97,7 @@ final class GatewayEndpoints {
 
   func stop() {
     retryTimer = nil
-    outageTimer = nil
+    (outageTimer, removalTimer) = (nil, nil)
     (roleDialer, roleProbes) = (nil, [:])
   }
 

@@ -65,7 +65,9 @@ private final class GatewayProgram: ProxyProgram {
     let endpoints = GatewayEndpoints(
       loop, plan.endpoints, retryDelay: settings.retryDelay, prefersNearest: settings.preference.prefersNearest,
       seed: seed, log: log)
-    joined?.onChange = { endpoints.replace($0.compactMap(EndpointChoice.Endpoint.init)) }
+    joined?.onChange = { [weak joined] in
+      endpoints.follow($0.compactMap(EndpointChoice.Endpoint.init), vacancy: joined?.vacancy)
+    }
     joined?.onVouch = endpoints.vouch
     discovery?.onVouch = endpoints.vouch
     endpoints.probeRoles(tls: try Self.probeTLS(settings), sendsProxyProtocol: settings.sendsProxyProtocol)

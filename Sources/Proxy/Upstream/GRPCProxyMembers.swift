@@ -96,7 +96,10 @@ package final class GRPCProxyMembers {
       connectionLimit: connectionLimit, log: log, saved: savedState, logsAsHTTPProxy: settings.forwardsPages)
     members.configure(endpoints)
     discovery?.onChange = { [unowned self] in members.configure($0.compactMap { endpoint($0.url) }) }
-    joined?.onChange = { [unowned self] in members.configure($0.compactMap { endpoint($0.text) }) }
+    joined?.onChange = { [unowned self] in
+      members.history.choice.vacancy = joined?.vacancy
+      members.configure($0.compactMap { endpoint($0.text) })
+    }
     discovery?.onVouch = members.history.vouch
     joined?.onVouch = members.history.vouch
     scheduleSync(members)
@@ -124,7 +127,8 @@ package final class GRPCProxyMembers {
 
   private func scheduleSync(_ members: UpstreamMembers) {
     syncTimer = nil
-    guard settings.endpointSyncInterval > .zero else { return }
+    // `--join` follows the member list already, without the addresses that members have lost.
+    guard settings.endpointSyncInterval > .zero, joined == nil else { return }
     let client: Client = syncClient ?? Client(OwnCalls(members, ClientSettings(endpoints: [])))
     syncClient = client
     syncTimer = Timer(members.loop, after: settings.endpointSyncInterval) { [unowned self] in

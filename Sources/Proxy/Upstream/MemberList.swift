@@ -23,6 +23,8 @@ package struct MemberList: Equatable, Sendable {
   package var roles: [EndpointURL: EndpointRole] = [:]
   /// The peer URLs of learners and witnesses.
   package var nonVoterPeers: Set<EndpointURL> = []
+  /// The peer URLs of the members that advertise each client URL.
+  var peersByClient: [EndpointURL: Set<EndpointURL>] = [:]
 
   /// - Parameter clusterHeader: the value of `X-Etcd-Cluster-ID`.
   package init(body: Bytes, clusterHeader: String?) throws(ProxyFailure) {
@@ -44,6 +46,7 @@ package struct MemberList: Equatable, Sendable {
       if role != .voter { nonVoterPeers.formUnion(Self.urls([member], "peerURLs")) }
       for url in Self.urls([member], "clientURLs") {
         names[url] = member["name"]?.string
+        peersByClient[url, default: []].formUnion(Self.urls([member], "peerURLs"))
         // Members may share a URL, such as that of a load balancer.
         roles[url] = min(role, roles[url] ?? role)
       }

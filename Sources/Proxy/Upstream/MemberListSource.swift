@@ -20,6 +20,8 @@ final class MemberListSource {
   private var lastDialer: PeerCall.Dialer?
   /// nil without `--discovery-srv`, `--join`, or a token that has yet to be read.
   private var discovery: PeerDiscovery?
+  /// Nil without `--join`.
+  private(set) var scope: JoinScope?
   private var startTimer: Timer?
   private var onReady: (() -> Void)?
   private var lastWarning: String?
@@ -29,6 +31,7 @@ final class MemberListSource {
     log: Log
   ) {
     remembered = (shared, [])
+    scope = settings.join.target.map { JoinScope(isDNSName: $0.dnsName != nil) }
     self.loop = loop
     self.settings = settings
     self.resolver = resolver
@@ -54,7 +57,11 @@ final class MemberListSource {
         loop: loop, resolver: resolver, tls: context, dialTimeout: settings.proxyDialTimeout)
     lastDialer = dialer
     survey = PeerSurvey(
-      peers, dialer, tls, loop: loop, reusesConnections: settings.join.isOn, isUsable: isUsable, done)
+      peers, dialer, tls, loop: loop, reusesConnections: settings.join.isOn, isUsable: isUsable
+    ) { [unowned self] results in
+      scope?.named = discovery?.named
+      done(scope?.screen(results) ?? results)
+    }
   }
 
   /// After a successful survey, warns once if the configured peers do not confirm the cluster that the proxy serves.

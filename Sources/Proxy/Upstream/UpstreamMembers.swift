@@ -196,7 +196,9 @@ package final class UpstreamMembers {
     for pool in pools + leaving { pool.tick(at: now) }
     // Calls to a former member end after a while, and clients open them elsewhere.
     for pool in leaving
-    where dialer.standing != nil && now - (pool.retiredAt ?? now) >= Limits.GRPCProxy.removedEndpointTime {
+    where (dialer.standing != nil || source.scope != nil)
+      && now - (pool.retiredAt ?? now) >= Limits.GRPCProxy.removedEndpointTime
+    {
       pool.close()
     }
     leaving.removeAll { $0.connectionCount == 0 }
@@ -315,6 +317,10 @@ package final class UpstreamMembers {
     let choice: HistoryChoice<EndpointURL> = history.choice
     let configured: Set<EndpointURL> = choice.configured ?? []
     if choice.doubt == .replaced { return configured.sorted() }
+    // `JoinScope` compares the replies of the named peers with those of the others.
+    if source.scope != nil {
+      return configured.union(peers + director.peers).union(choice.sites(in: .peers)).sorted()
+    }
     guard peers == director.peers else { return peers }
     let asksConfigured: Bool = choice.doubt != nil || onFirstAttempt != nil
     return peers + choice.sites(in: .peers).union(asksConfigured ? configured : []).subtracting(peers).sorted()
@@ -335,8 +341,20 @@ package final class UpstreamMembers {
         install(list)
       case .failure(let failure): perform(director.fetchFailed(failure.description, at: now))
       }
+      dropEndpointsOutOfScope()
       onFirstAttempt.take()?()
     }
+  }
+
+  /// The endpoints outlive a failed survey, but not their place in the answer for `--join`.
+  private func dropEndpointsOutOfScope() {
+    guard let scope = source.scope, !pools.allSatisfy({ scope.admits(client: $0.url) }) else { return }
+    let kept = pools.filter { scope.admits(client: $0.url) }.map {
+      MemberEndpoint(url: $0.url, name: $0.memberName)
+    }
+    if kept.isEmpty { history.choice.vacancy = JoinScope.vacancy }
+    install(kept)
+    onChange?(kept)
   }
 
   /// The first list from a member of the proxy's history. The answers may change which history that is.
@@ -369,6 +387,7 @@ package final class UpstreamMembers {
       isProvisional: !history.isSettled, at: now)
     // The director keeps its endpoints if a list is of no use.
     guard !found.isEmpty, !list.peerURLs.isEmpty else { return perform(effects) }
+    history.choice.vacancy = nil
     history.choice.replace(.peers, by: list.peerURLs)
     // Until a configured peer answers, the proxy may be serving the wrong cluster.
     if history.choice.doubt != nil, history.choice.configured?.isEmpty == false {

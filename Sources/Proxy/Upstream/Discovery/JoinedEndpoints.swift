@@ -7,10 +7,10 @@ import EtcdTransport
 
 /// Follows the client URLs of the voters, for `--join` of the gateway and the gRPC proxy.
 ///
-/// It asks the peers that the name lists and those of the last member list, so it keeps up when all addresses change at once, and also when
-/// the name lists only machines that have been replaced.
+/// It asks the peers that the name lists and those of the last member list, so it keeps up when all addresses change at once.
+/// `JoinScope` decides which of their replies count.
 package final class JoinedEndpoints {
-  /// Called with the client URLs when they change. They are never empty.
+  /// Called with the client URLs when they change. There are none if the name has dropped all members.
   package var onChange: ([EndpointURL]) -> Void = { _ in }
   /// Called after each lookup with the clusters that the name leads to, for `HistoryChoice.vouchedFor`.
   package var onVouch: (Set<ClusterIdentity>?) -> Void = { _ in }
@@ -20,6 +20,7 @@ package final class JoinedEndpoints {
   private let log: Log
   private var discovery: PeerDiscovery?
   private var named: [EndpointURL] = []
+  private var scope: JoinScope
   private var known: [EndpointURL] = []
   private var followed: Set<ClusterIdentity> = []
   /// From the last survey.
@@ -34,6 +35,7 @@ package final class JoinedEndpoints {
     guard let target = settings.target else { return nil }
     self.loop = loop
     self.log = log
+    scope = JoinScope(isDNSName: target.dnsName != nil)
     tls = Self.tls(settings, log: log)
     dialer = PeerCall.Dialer(
       loop: loop, resolver: Resolver(loop), tls: try tls.context(.peers), dialTimeout: Limits.Join.replyTimeout)
@@ -48,6 +50,9 @@ package final class JoinedEndpoints {
       onVouch(listed)
     }
   }
+
+  /// For `HistoryChoice.vacancy`.
+  package var vacancy: String? { endpoints.isEmpty ? JoinScope.vacancy : nil }
 
   /// Throws if the peer TLS files cannot be used. Calls nobody.
   package static func check(_ settings: ProxyJoinSettings) throws {
@@ -71,7 +76,8 @@ package final class JoinedEndpoints {
     survey = PeerSurvey(peers, dialer, tls, loop: loop, reusesConnections: true, isUsable: { _ in true }) {
       [unowned self] results in
       timer?.once(after: Limits.Join.idleInterval)
-      adopt(results)
+      scope.named = discovery?.named
+      adopt(scope.screen(results))
     }
   }
 
@@ -84,9 +90,18 @@ package final class JoinedEndpoints {
       guard case .success(let reply) = result, !reply.list.nonVoterPeers.contains(peer) else { return nil }
       return followed.isEmpty || followed.contains { !$0.conflicts(with: reply.identity) } ? reply : nil
     }
-    let found = Set(replies.flatMap { $0.list.roles.filter { $0.value == .voter }.keys }).sorted()
-    guard !found.isEmpty else { return report(results) }
+    let found = Set(
+      replies.flatMap { reply in reply.list.clientURLs.filter { reply.list.roles[$0] == .voter } }
+    ).sorted()
+    guard !found.isEmpty else {
+      report(results)
+      return publish(endpoints.filter(scope.admits))
+    }
     (known, followed, lastFailure) = (replies.flatMap(\.list.peerURLs), Set(replies.map(\.identity)), "")
+    publish(found)
+  }
+
+  private func publish(_ found: [EndpointURL]) {
     if exchange(&endpoints, with: found) != found { onChange(found) }
   }
 

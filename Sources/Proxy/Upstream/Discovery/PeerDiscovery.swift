@@ -8,6 +8,8 @@ import EtcdPlatform
 final class PeerDiscovery {
   /// Called after each lookup with exactly what it found, which is nothing after a failure.
   var onAnswer: ([EndpointURL]) -> Void = { _ in }
+  /// The last answer that a name server has given, which may be empty. Nil before the first.
+  private(set) var named: Set<EndpointURL>?
   /// For the log.
   private let source: String
   private let log: Log
@@ -60,6 +62,9 @@ final class PeerDiscovery {
     }
     watch = wake.watch(on: loop) { [unowned self] in
       for reply in replies.takeAll() {
+        if let records = try? reply.get(), records.partialFailure == nil || records.isAbsent {
+          named = Set(Self.urls(records))
+        }
         handle(reply, changed)
         onAnswer((try? reply.get()).map(Self.urls) ?? [])
       }
