@@ -16,6 +16,8 @@ package struct NewDataDirectory {
   private static let partName = "member.part"
   private static let logPartName = "wal.part"
   private static let scratchName = "restore.part"
+  /// Holds the input of `etcdctl cluster restore`.
+  package static let uploadName: String = "upload.part"
 
   /// A directory for large temporary files of a restore, on the disk that gets the data.
   package static func scratch(_ target: DataDirectory) -> String { target.path + "/" + scratchName }
@@ -34,13 +36,22 @@ package struct NewDataDirectory {
   }
 
   /// True if a directory is missing or has no data: it may be a new disk, or have the files of an interrupted
-  /// attempt.
+  /// attempt, or belong to a process that waits to join.
   package static func isFree(_ disk: any Disk, _ directory: String) throws(DiskError) -> Bool {
     guard let found = try disk.status(of: directory) else { return true }
     guard found.isDirectory else { return false }
+    let isWaiting = try hasOnlyJoinFiles(disk, directory + "/member")
     return try disk.names(in: directory).allSatisfy {
-      ["lost+found", partName, logPartName, scratchName, HistoryFile.nameInWAL].contains($0)
+      ["lost+found", partName, logPartName, scratchName, uploadName, HistoryFile.nameInWAL].contains($0)
+        || $0.hasPrefix(DataDirectory.removedPrefix) || $0 == "member" && isWaiting
     }
+  }
+
+  /// An empty process with `--join` records the cluster that it has seen, and as a standby also the state of its proxy.
+  private static func hasOnlyJoinFiles(_ disk: any Disk, _ member: String) throws(DiskError) -> Bool {
+    guard try disk.status(of: member)?.isDirectory == true else { return false }
+    let names = try disk.names(in: member)
+    return names.contains("join") && names.allSatisfy { $0 == "proxy" || $0 == "join" || $0.hasPrefix("join.") }
   }
 
   /// The path of an interrupted attempt. Nil if there was none.
@@ -66,6 +77,7 @@ package struct NewDataDirectory {
   /// Renames everything. All files must be durable. The log comes last: a member refuses to start with a store but no
   /// log.
   package func install() throws(DiskError) {
+    if try Self.hasOnlyJoinFiles(disk, target.member) { try disk.removeTree(target.member) }
     try disk.rename(part, to: target.member)
     try disk.syncDirectory(target.path)
     guard hasOwnLogDirectory else { return }
