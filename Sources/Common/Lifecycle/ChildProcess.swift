@@ -4,7 +4,7 @@ import EtcdPlatform
 import Glibc
 
 /// Waits on the event loop for a child process to exit.
-final class ChildProcess {
+package final class ChildProcess {
   let id: pid_t
   /// Called once: with nil after exit status 0, and otherwise with a description such as "exit status 1".
   var onExit: (_ failure: String?) -> Void = { _ in }
@@ -16,7 +16,7 @@ final class ChildProcess {
     timer = Timer(loop, every: Limits.Upgrade.pollInterval) { [weak self] in self?.poll() }
   }
 
-  func send(_ signal: Int32) { if timer != nil { kill(id, signal) } }
+  package func send(_ signal: Int32) { if timer != nil { kill(id, signal) } }
 
   private func poll() {
     var status: Int32 = 0

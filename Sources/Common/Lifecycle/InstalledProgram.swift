@@ -5,8 +5,9 @@ import EtcdPlatform
 import Glibc
 
 /// Why an upgrade does not take place.
-struct UpgradeRefusal: Error {
+struct UpgradeRefusal: Error, CustomStringConvertible {
   let text: String
+  var description: String { text }
   init(_ text: String) { self.text = text }
 }
 
@@ -53,7 +54,10 @@ package enum InstalledProgram {
   /// - Parameters:
   ///   - standard: the child's standard input, output and error.
   ///   - named: further descriptors, by the variable that tells the child their number.
-  static func spawn(_ arguments: [Bytes], standard: [Int32], named: [String: Int32] = [:], _ loop: EventLoop)
+  static func spawn(
+    _ arguments: [Bytes], standard: [Int32], named: [String: Int32] = [:], variables: [String: String] = [:],
+    _ loop: EventLoop
+  )
     throws(UpgradeRefusal) -> ChildProcess
   {
     let (sockets, piped) = (ListeningSockets.all, PipedFiles.export(pinning: pinnedFiles))
@@ -65,6 +69,7 @@ package enum InstalledProgram {
       !["LISTEN_PID=", "LISTEN_FDS=", "NOTIFY_SOCKET="].contains(where: entry.hasPrefix)
     }
     environment += ["LISTEN_FDS=\(sockets.count)", "\(ListeningSockets.parentVariable)=\(getpid())"]
+    environment += variables.map { "\($0)=\($1)" }
     for (variable, descriptor) in named {
       environment.append("\(variable)=\(descriptors.count)")
       descriptors.append(descriptor)
@@ -77,5 +82,31 @@ package enum InstalledProgram {
     let error = cshim_spawn_with(lists[0], lists[1], descriptors, Int32(descriptors.count), 0, 1, &id)
     guard error == 0 else { throw UpgradeRefusal("cannot run \(name): \(systemText(error))") }
     return ChildProcess(id, loop)
+  }
+
+  /// Starts the program as a child, and calls `done` with the last lines of its output when it has exited.
+  package static func run(
+    _ arguments: [Bytes], variables: [String: String] = [:], _ loop: EventLoop,
+    _ done: @escaping (_ failure: String?, _ output: [Substring], _ errors: [Substring]) -> Void
+  ) throws -> ChildProcess {
+    let outputs = [cshim_memory_file("output"), cshim_memory_file("errors")]
+    do {
+      guard !outputs.contains(-1) else {
+        throw UpgradeRefusal("cannot create a memory file: \(systemText(errno))")
+      }
+      let child = try spawn(arguments, standard: [STDIN_FILENO] + outputs, variables: variables, loop)
+      child.onExit = { done($0, takeLines(outputs[0]), takeLines(outputs[1])) }
+      return child
+    } catch {
+      for output in outputs { close(output) }
+      throw error
+    }
+  }
+
+  private static func takeLines(_ file: Int32) -> [Substring] {
+    defer { close(file) }
+    lseek(file, max(0, lseek(file, 0, SEEK_END) - Limits.Upgrade.outputBytes), SEEK_SET)
+    return String(utf8: BlockingIO.read(from: file, limit: Limits.Upgrade.outputBytes).bytes).split(
+      separator: "\n")
   }
 }

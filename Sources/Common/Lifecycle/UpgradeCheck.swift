@@ -61,30 +61,14 @@ final class UpgradeCheck {
 
   /// Runs the installed binary, and calls `next` with its standard output if it succeeds.
   private func run(_ arguments: [Bytes], _ next: @escaping ([Substring]) -> Void) {
-    let outputs = [cshim_memory_file("output"), cshim_memory_file("errors")]
-    do throws(UpgradeRefusal) {
-      guard !outputs.contains(-1) else {
-        throw UpgradeRefusal("cannot create a memory file: \(systemText(errno))")
+    do {
+      child = try InstalledProgram.run(arguments, loop) { [self] failure, output, errors in
+        guard done != nil else { return }
+        guard let failure else { return next(output) }
+        let command = "\(InstalledProgram.name) \(String(utf8: arguments.last ?? []))"
+        finish(.refused("\(command) failed with \(failure)" + (errors.last.map { ": \($0)" } ?? "")))
       }
-      child = try InstalledProgram.spawn(arguments, standard: [STDIN_FILENO] + outputs, loop)
-    } catch {
-      for output in outputs { close(output) }
-      return finish(.refused(error.text))
-    }
-    child?.onExit = { [self] failure in
-      let (output, errors) = (Self.takeLines(outputs[0]), Self.takeLines(outputs[1]))
-      guard done != nil else { return }
-      guard let failure else { return next(output) }
-      let command = "\(InstalledProgram.name) \(String(utf8: arguments.last ?? []))"
-      finish(.refused("\(command) failed with \(failure)" + (errors.last.map { ": \($0)" } ?? "")))
-    }
-  }
-
-  private static func takeLines(_ file: Int32) -> [Substring] {
-    defer { close(file) }
-    lseek(file, max(0, lseek(file, 0, SEEK_END) - Limits.Upgrade.outputBytes), SEEK_SET)
-    return String(utf8: BlockingIO.read(from: file, limit: Limits.Upgrade.outputBytes).bytes).split(
-      separator: "\n")
+    } catch { finish(.refused("\(error)")) }
   }
 
   private func finish(_ outcome: Outcome) {
