@@ -71,6 +71,11 @@ final class Admission {
   private func admitsHTTP(_ exchange: Exchange, _ route: CallRoute?, _ rules: NamespaceRules) -> Bool {
     let isForGateway = route != nil || exchange.isForGateway
     let isCall = isForGateway && (exchange.method == .post || exchange.opensWebSocket)
+    if !isForGateway, ReadOnlyRules.effect(ofPage: exchange.target) == .recovers {
+      return refuse {
+        PlainText.reply(exchange, 403, "etcdproxy: recovery commands must go directly to a member\n")
+      }
+    }
     if isReadOnly, !isCall, !isReadingPage(exchange) { return refuse { refusePage(exchange) } }
     if !isForGateway, status.serves(exchange) {
       return !settings.hasOwnHealth || settings.access.admitsHost(exchange, log)

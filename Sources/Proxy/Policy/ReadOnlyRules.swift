@@ -23,7 +23,7 @@ package enum ReadOnlyRules {
     switch RouteTable.calls[path]?.effect {
     case .reads: .pass
     case .dependsOnRequest: .inspect
-    case .writes, .debugs, nil: .refuse
+    case .writes, .debugs, .recovers, nil: .refuse
     }
   }
 
@@ -49,7 +49,7 @@ package enum ReadOnlyRules {
   /// Even a GET of this target writes.
   package static func isWriting(page target: Bytes) -> Bool { effect(ofPage: target) == .writes }
 
-  private static func effect(ofPage target: Bytes) -> RouteTable.Effect? {
+  package static func effect(ofPage target: Bytes) -> RouteTable.Effect? {
     RequestTarget(target).flatMap { RouteTable.entry(page: $0.text) }?.effect
   }
 

@@ -11,6 +11,8 @@ package enum RouteTable {
     case writes
     /// Changes no data, but makes the member profile itself or reveals its command line. Readonly proxies refuse it.
     case debugs
+    /// Can destroy the data of a member. No proxy forwards it.
+    case recovers
   }
 
   package enum Scope: Sendable {
@@ -136,6 +138,7 @@ package enum RouteTable {
 
     "/cluster": (.reads, .cluster),
     "/cluster/init": (.writes, .cluster),
+    "/cluster/recovery": (.recovers, .cluster),
     "/cluster/size": (.writes, .cluster),
     "/config/local/log": (.writes, .cluster),
     "/debug/vars": (.debugs, .cluster),
