@@ -49,7 +49,7 @@ let awaited: Set<String> = ["Base", "Wire", "Server"]
 /// Reads and writes of keys do not pass these modules, so they are optimised for size.
 let cold: Set<String> = [
   "Config", "Diagnosis", "Console", "Fetch", "Discovery", "Bootstrap", "MemberPages", "CLI", "OfflineCommands",
-  "V2Commands", "V3Commands", "Join", "JoinHost", "Lifecycle",
+  "V2Commands", "V3Commands", "Join", "JoinSecret", "JoinHost", "Lifecycle",
 ]
 
 func module(_ name: String, _ path: String, uses: [String] = [], exclude: [String] = []) -> Target {
@@ -214,12 +214,13 @@ let package = Package(
       ]),
     module("Times", "Member/Times", uses: ["Base"]),
     module("Join", "Member/Join", uses: ["Base", "Diagnosis"]),
+    module("JoinSecret", "Member/JoinSecret", uses: ["Base", "Platform", "Config", "TLS"]),
     module(
       "JoinHost", "Member/JoinHost",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Discovery", "Raft", "Storage", "StateMachine", "Recovery", "Replica", "Backup", "Monitoring",
-        "Interfaces", "Peers", "Bootstrap", "Join", "Lifecycle",
+        "Interfaces", "Peers", "Bootstrap", "Join", "JoinSecret", "Lifecycle", "CShim",
       ]),
     module(
       "Server", "Member/Server",
@@ -228,7 +229,7 @@ let package = Package(
         "Discovery", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Backup",
         "Monitoring",
         "Interfaces", "API", "Peers", "Transfer", "MemberPages", "Bootstrap", "Recovery", "JoinHost",
-        "Lifecycle", "CShim", "Times",
+        "JoinSecret", "Lifecycle", "CShim", "Times",
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
     module("ProxyHistory", "Proxy/ProxyHistory", uses: ["Base"]),
@@ -290,7 +291,7 @@ let package = Package(
       "etcd", "Member/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
-        "Peers", "JoinHost", "TCPGateway", "ProxyServer", "Lifecycle",
+        "Peers", "JoinHost", "TCPGateway", "ProxyServer", "Lifecycle", "CLI", "OfflineCommands",
       ]),
     module(
       "CLI", "Member/Tools/CLI",
@@ -310,7 +311,7 @@ let package = Package(
       "V3Commands", "Member/Tools/V3",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "Client", "Storage", "StateMachine",
-        "CLI", "OfflineCommands", "Times",
+        "CLI", "OfflineCommands", "Times", "HTTP", "Join", "JoinSecret",
       ]),
     program("etcdctl", "Member/etcdctl", uses: ["Platform", "Config", "CLI", "V2Commands", "V3Commands"]),
     program("etcdutl", "Member/etcdutl", uses: ["Config", "CLI", "OfflineCommands"]),

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import EtcdDiagnosis
 import Testing
 
@@ -66,11 +67,15 @@ import Testing
 
   @Test func `a member without data names the command that replaces it, and those who can be asked`() {
     let urls = ["http://10.0.0.1:2379", "http://10.0.0.3:2379"]
+    var settings = Settings()
+    settings.name = "m2"
+    var joined = settings
+    joined.join.text = "etcd.test"
     #expect(
-      repairAdvice(name: "m2", isAlone: false, clientURLs: urls).contains(
+      repairAdvice(settings, isAlone: false, clientURLs: urls).contains(
         "`etcdctl --endpoints=http://10.0.0.1:2379,http://10.0.0.3:2379 member replace m2`"))
-    #expect(!repairAdvice(name: "m2", isAlone: false, clientURLs: []).contains("member replace"))
-    #expect(!repairAdvice(name: "m2", isAlone: false, clientURLs: urls, usesJoin: true).contains("replace"))
-    #expect(!repairAdvice(name: "m2", isAlone: true, clientURLs: []).contains("replace"))
+    #expect(!repairAdvice(settings, isAlone: false, clientURLs: []).contains("member replace"))
+    #expect(!repairAdvice(joined, isAlone: false, clientURLs: urls).contains("replace"))
+    #expect(!repairAdvice(settings, isAlone: true, clientURLs: []).contains("replace"))
   }
 }

@@ -134,7 +134,8 @@ import Testing
   @Test(arguments: [("http://127.0.0.1:1", 204), ("http://clone:1", 412)])
   func `only the known holder of a member ID may send messages`(url: String, status: Int) throws {
     let bench = try PeerBench()
-    bench.two.network.setHolders([MemberID(1): ["http://127.0.0.1:1"]])
+    bench.two.network.setRoutes { $0.id == MemberID(1) ? ["http://127.0.0.1:1"] : nil }
+    bench.two.network.linkPeers()
     let fields = ["x-etcd-cluster-id: 7", "x-server-version: 3.5.0", "x-server-from: 1", "x-peerurls: " + url]
     #expect(
       MemoryClient(bench.two.handler).request("POST", "/raft", fields, body: heartbeat().encoded()).status

@@ -108,7 +108,7 @@ final class Machine {
   func reply(to asker: MemberID, at origin: String) -> Presence? {
     guard isRunning, let process, var own = presence else { return nil }
     process.survey.heard(from: [origin], now: world.now)
-    own.addresses = process.survey.addressesToShare(now: world.now)
+    process.survey.share(in: &own, now: world.now)
     own.removed = own.stage == .member && volume.data!.removed.contains(asker) ? asker : nil
     return own
   }

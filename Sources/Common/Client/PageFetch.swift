@@ -19,18 +19,19 @@ package final class PageFetch: ChannelOwner {
   /// Calls `done` once, after `init` has returned. `token`: of a user; empty for none.
   package init(
     _ loop: EventLoop, _ settings: ClientSettings, _ endpoint: String, _ path: String, token: String = "",
-    method: String = "GET", timeout: TimeSpan,
+    method: String = "GET", headers: HeaderList = [:], body: Bytes? = nil, timeout: TimeSpan,
     _ done: @escaping (CallOutcome<Bytes>) -> Void
   ) throws(ClientError) {
     let endpoint = ClientEndpoint(endpoint)
     let tls = try Client.context(settings, endpoint, protocols: ["http/1.1"])
     self.done = done
     resolver = Resolver(loop)
-    var headers: HeaderList = ["connection": "close"]
+    var headers = headers
+    headers.add("connection", "close")
     if !token.isEmpty { headers.add("authorization", token) }
     request = Request(
       method, path, authority: endpoint.requestAuthority, scheme: tls == nil ? "http" : "https",
-      headers: headers
+      headers: headers, body: body.map { .bytes($0) } ?? .none
     )
     channel = Channel(0, endpoint, loop, resolver, tls: tls, version: .http1, owner: self)
     timer = Timer(loop, after: timeout) { [weak self] in self?.end(.noAnswer("i/o timeout")) }

@@ -27,7 +27,7 @@ extension ClusterFacts {
       obstructed.isEmpty ? nil : .fixConnections(obstructed.map(\.title)),
       down.isEmpty ? nil : .bringBack(down),
       foreign.isEmpty ? nil : .stopForeignMembers(foreign),
-      survivor.map { .when(.othersAreLost, usesJoin ? .forceSurvivor($0) : .forceNewCluster($0)) },
+      survivor.map { .when(.othersAreLost, usesJoin ? .run(.recover($0)) : .forceNewCluster($0)) },
     ]
   }
 

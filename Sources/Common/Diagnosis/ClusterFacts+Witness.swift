@@ -60,7 +60,10 @@ extension ClusterFacts {
     return Symptom(
       .blockedElection(witness: witness.title, candidates: candidates, missing: missing.map(\.title)),
       remedies: [
-        .bringBack(missing.map(\.title)), .when(.othersAreLost, .forceNewCluster(best.title, lostWrites: lost)),
+        .bringBack(missing.map(\.title)),
+        .when(
+          .othersAreLost, usesJoin ? .run(.recover(best.title)) : .forceNewCluster(best.title, lostWrites: lost)
+        ),
       ])
   }
 }

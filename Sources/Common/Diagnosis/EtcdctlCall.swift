@@ -13,8 +13,16 @@ package struct EtcdctlCall: Hashable, Sendable {
   package var hasEndpointsVariable = false
   /// Assignments that override the shell's other variables, such as `ETCDCTL_USER=root`.
   package var variables: [String] = []
+  /// For the recovery commands, which go to one process and always need credentials. Nil and empty: as for the other commands.
+  package var recoveryEndpoints: [String]?
+  package var recoveryFlags: [String] = []
 
   package init() {}
+
+  /// `etcdctl cluster …` with the endpoints and the credentials for recovery.
+  package func recovery(_ arguments: [String]) -> String {
+    self(["cluster"] + arguments + recoveryFlags, at: recoveryEndpoints)
+  }
 
   /// `etcdctl --endpoints=… alarm list`. `endpoints`: other ones than the usual.
   package func callAsFunction(_ arguments: String..., at endpoints: [String]? = nil) -> String {

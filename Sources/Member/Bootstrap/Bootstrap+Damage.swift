@@ -10,7 +10,7 @@ import EtcdWire
 // Damage that a start finds in the WAL or in the store, and what `--force-new-cluster` accepts of it.
 
 extension Bootstrap {
-  var renderer: Renderer { Renderer(usesJoin: settings.join.isOn) }
+  var renderer: Renderer { Renderer(settings) }
 
   /// Opens the WAL, unless it has lost entries. A member applies an entry only after its own WAL has made it durable, so a store that is
   /// ahead of the WAL proves a loss.

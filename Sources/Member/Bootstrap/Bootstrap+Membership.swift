@@ -45,7 +45,7 @@ extension Bootstrap {
       if let assignment { return assignment }
       try refuseStoreWithoutLog()
       throw BootstrapError.refused(
-        "\(directory.member) is incomplete. Move it aside, and this member joins as a new one")
+        "\(directory.member) is incomplete. " + renderer.advice(.run(.rejoin(settings.name))))
     }
     return try phases.during(.waiting, "this member is contacting the other members of its initial cluster") {
       try configuredMembership(isRepeated: isRepeated)

@@ -76,7 +76,12 @@ extension Bootstrap {
 
   /// `--force-new-cluster` accepts a log that has lost its end, but not one with a wrong record in it.
   private func lastResort(isLogUnreadable: Bool) -> String {
-    "If no member has an intact copy, restore a backup, or "
+    let start = "If no member has an intact copy, restore a backup, or "
+    if settings.join.isOn {
+      let advice = renderer.advice(isLogUnreadable ? .forceFromCopy : .run(.recover(settings.name)))
+      return start + advice.prefix(1).lowercased() + advice.dropFirst()
+    }
+    return start
       + (isLogUnreadable
         ? "restore the keys in this member's store as a new cluster: `\(Quarantine.salvageCommand(storePath))`"
         : "stop the others and start one member once with --force-new-cluster")
@@ -153,10 +158,16 @@ extension Bootstrap {
 
   /// As the others know them, or else as this member knew them.
   private func presentMembers(of cluster: RepairFiles.Cluster) -> [MemberRecord] {
-    let urls: [EndpointURL] = cluster.members.filter { $0.id != cluster.own }.flatMap(\.peerEndpoints)
-    let found: RemoteClusterClient.Found? = remoteCluster.quiet.members(
-      from: urls, timeout: settings.peerDialTimeout)
-    return found.flatMap { $0.clusterID == cluster.id ? $0.members : nil } ?? cluster.members
+    let urls: [EndpointURL] = locate(cluster.members).filter { $0.id != cluster.own }.flatMap(\.peerEndpoints)
+    for url in urls {
+      // Another cluster may have taken over an address.
+      if let found = remoteCluster.quiet.members(from: [url], timeout: settings.peerDialTimeout),
+        found.clusterID == cluster.id
+      {
+        return locate(found.members)
+      }
+    }
+    return locate(cluster.members)
   }
 
   /// Fetches a member's raft snapshot, and its store to a temporary file. Changes nothing else.
@@ -243,19 +254,12 @@ extension Bootstrap {
 
   /// The other members know the addresses for clients.
   func repairAdvice() -> String {
-    if settings.join.isOn {
-      let paths =
-        directory.member + (settings.walDirectory.isEmpty ? "" : " and everything in \(directory.wal)")
-      return
-        "Put the right data back, or, if the other members have a quorum, move \(paths) aside so that the member rejoins"
-    }
+    if settings.join.isOn { return EtcdPeers.repairAdvice(settings, isAlone: false, clientURLs: []) }
     let cluster = try? InitialCluster(parsing: settings.initialCluster)
     let others = cluster.map(otherURLs) ?? []
     let found = others.isEmpty ? nil : remoteCluster.members(from: others, timeout: settings.peerDialTimeout)
     let own = Set(settings.advertisePeerURLs.map(\.text))
     let clients = found?.members.filter { own.isDisjoint(with: $0.peerURLs) }.flatMap(\.clientURLs) ?? []
-    return EtcdPeers.repairAdvice(
-      name: settings.name, isAlone: cluster?.members.count == 1, clientURLs: clients,
-      usesJoin: settings.join.isOn)
+    return EtcdPeers.repairAdvice(settings, isAlone: cluster?.members.count == 1, clientURLs: clients)
   }
 }

@@ -13,8 +13,16 @@ extension Autopilot {
       return [Finding(join: .unconfirmedSize)]
     }
     let held = hazard.map { [Finding(join: .unsafeChange($0))] } ?? []
-    return held + view.candidates.map { plan(for: $0, size) } + learners.map { plan(forLearner: $0, size) }
+    return held + learnerShortage + view.candidates.map { plan(for: $0, size) }
+      + learners.map { plan(forLearner: $0, size) }
       + voters.filter(\.isGone).map { plan(forUnreachable: $0, size) } + sizeMismatch(size, view)
+  }
+
+  private var learnerShortage: [Finding] {
+    let unmanaged = members.filter(\.seat.isUnmanaged).map(\.seat.title)
+    guard unmanaged.count >= maxLearners else { return [] }
+    let remedy = Remedy.setFlag("max-learners", value: "\(unmanaged.count + 1)", on: members.map(\.seat.title))
+    return [Finding(join: .noPlaceForLearner(takenBy: unmanaged), remedies: [remedy])]
   }
 
   private func plan(for candidate: Presence, _ size: Int) -> Finding {

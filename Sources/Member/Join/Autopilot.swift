@@ -48,7 +48,7 @@ package struct Autopilot {
 
   let replaceAfter: TimeSpan
   /// Go etcd and earlier releases apply their own limit when they replay the log, so it holds for automatic changes too.
-  private let maxLearners: Int
+  let maxLearners: Int
   /// Ordered by name.
   private(set) var members: [Watched] = []
   private var observedAt: Instant?
@@ -62,7 +62,7 @@ package struct Autopilot {
   }
 
   var voters: [Watched] { members.filter(\.seat.isDataVoter) }
-  var learners: [Watched] { members.filter(\.seat.isLearner) }
+  var learners: [Watched] { members.filter { $0.seat.isLearner && !$0.seat.isUnmanaged } }
   private var restartTime: TimeSpan { min(Limits.Join.restartTime, replaceAfter) }
 
   /// Call it several times a second, and before `decide`.
@@ -120,7 +120,9 @@ package struct Autopilot {
     for member in members {
       if member.vitals.isEarlierRelease { return "\(member.seat.title) runs Go etcd or an earlier release" }
       // The address of an unreachable member may belong to any other program by now.
-      if member.vitals.isHeard, !member.seat.isWitness, let reason = view.foreigners[member.seat.id] {
+      if member.vitals.isHeard, !member.seat.isWitness, !member.seat.isUnmanaged,
+        let reason = view.foreigners[member.seat.id]
+      {
         return "\(member.seat.title) does not take part (\(reason))"
       }
     }
@@ -217,12 +219,12 @@ package struct Autopilot {
 
   /// The number of further learners that the cluster can use.
   func vacancies(_ size: Int) -> Int {
-    size - members.count { !$0.seat.isWitness && $0.silentTime < restartTime }
+    size - members.count { !$0.seat.isWitness && !$0.seat.isUnmanaged && $0.silentTime < restartTime }
   }
 
   /// A member that is running under this name.
   func namesake(of candidate: Presence) -> Watched? {
-    members.first { $0.seat.name == candidate.name && (!$0.isGone || $0.seat.isWitness) }
+    members.first { $0.seat.name == candidate.name && (!$0.isGone || $0.seat.isWitness || $0.seat.isUnmanaged) }
   }
 
   private func admission(_ size: Int, _ view: MemberView) -> Decision? {
@@ -234,7 +236,7 @@ package struct Autopilot {
     }
     let returning = eligible.first { predecessor(named: $0.name) != nil }
     guard let candidate = returning ?? (vacancies(size) > 0 ? eligible.first : nil) else { return nil }
-    if learners.count >= maxLearners {
+    if members.count(where: \.seat.isLearner) >= maxLearners {
       let spare = learners.last { learner in
         learner.silentTime >= restartTime
           || returning != nil && voters.count == size && predecessor(named: learner.seat.name) == nil

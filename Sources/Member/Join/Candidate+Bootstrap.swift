@@ -10,7 +10,11 @@ import EtcdDiagnosis
 
 extension Candidate {
   mutating func bootstrap(_ survey: Survey, now: Instant) -> Step {
-    let others = survey.others(now: now)
+    let others = Self.fellows(survey, now: now)
+    // It keeps its pledge, because this may be the coordinator.
+    if let member = others.first(where: { $0.presence.stage != .empty }) {
+      return .wait(survey.lookupFailure ?? Self.dispute(with: member))
+    }
     let all = (others.map(\.presence) + [presence(now: now)]).sorted { precedes($0.name, $1.name) }
     let isForced = all.contains { $0.consent == .forced }
     if let pledge = record.membership, let coordinator = pledge.seats.first, coordinator.id != record.id {
@@ -38,9 +42,19 @@ extension Candidate {
     return step
   }
 
+  /// The processes that a bootstrap must take into account.
+  private static func fellows(_ survey: Survey, now: Instant) -> [Survey.Sighting] {
+    survey.others(now: now).filter { $0.relation != .unknown || survey.lookupFailure != nil }
+  }
+
+  private static func dispute(with other: Survey.Sighting) -> String {
+    Finding(join: .answersDiffer(other.presence.title, isListed: other.isListed), remedies: [.checkJoinName])
+      .line
+  }
+
   /// Asserts invariant 1 at the commit point.
   private func assertMayBootstrap(_ survey: Survey, isForced: Bool, now: Instant) {
-    let all = survey.others(now: now).map(\.presence) + [presence(now: now)]
+    let all = Self.fellows(survey, now: now).map(\.presence) + [presence(now: now)]
     invariant(
       record.membership?.seats.count == size && all.count { $0.pledge == record.membership } == size,
       "a cluster is bootstrapped by exactly --cluster-size candidates with the same membership")
@@ -95,7 +109,10 @@ extension Candidate {
       return "there are more than \(Limits.Join.addresses - 1) addresses, and not all can be asked"
     }
     let replies = survey.replies(now: now)
-    for case (let address, .foreign(let reason)) in replies { return "\(address) may have data: \(reason)" }
+    for (address, reply) in replies {
+      if let reason = reply.foreignReason { return "\(address) may have data: \(reason)" }
+      if reply == .busy { return "\(address) is starting, and may have data" }
+    }
     if isForced, survey.isComplete { return nil }
     if let witness = all.first(where: { $0.knownCluster != nil }) {
       guard survey.isComplete else { return "asking the other members" }
@@ -114,6 +131,10 @@ extension Candidate {
 
   /// Why these candidates cannot form a cluster.
   private func disagreement(_ all: [Presence], _ others: [Survey.Sighting]) -> String? {
+    let isForced = all.contains { $0.consent == .forced }
+    if let other = others.first(where: { isForced ? $0.relation == .disputed : $0.relation != .confirmed }) {
+      return Self.dispute(with: other)
+    }
     if let hidden = others.first(where: { !$0.isReachable }) {
       return Finding(join: .wrongPeerURL(candidate: hidden.presence.title), remedies: [.correctPeerURL]).line
     }

@@ -53,7 +53,7 @@ package struct Candidate {
 
   package mutating func step(_ survey: Survey, now: Instant) -> Step {
     let others = survey.others(now: now).map(\.presence)
-    let withData = others.filter { $0.stage != .empty }
+    let withData = Self.membersUnderName(survey, now: now)
     // The replies name finitely many IDs, so this ends.
     while others.contains(where: isTaken) { drawID() }
     wanted = nil
@@ -63,6 +63,16 @@ package struct Candidate {
       step != .start || record.cluster == nil && !others.contains(where: isTaken),
       "an empty data directory starts under an unused member ID")
     return step
+  }
+
+  /// The processes with data that the name leads to, and their peers. Only their cluster may be joined or remembered.
+  package static func membersUnderName(_ survey: Survey, now: Instant) -> [Presence] {
+    let withData = survey.sightings(now: now).filter { $0.presence.stage != .empty }
+    let named = withData.filter { $0.relation == .confirmed }.map(\.presence)
+    return withData.filter { other in
+      other.relation == .confirmed
+        || named.contains { $0.records(other.presence) && other.presence.records($0) }
+    }.map(\.presence)
   }
 
   /// Whether a reply shows that this candidate's ID is, or was, in use by another data directory.
@@ -80,7 +90,7 @@ package struct Candidate {
     let leaders = withData.filter { $0.leads && $0.cluster?.history != nil }
     record.knownCluster =
       leaders.first?.cluster?.name ?? record.knownCluster ?? withData[0].cluster?.name ?? "unknown"
-    let lostQuorum = outage.step(withData, now: now)
+    let lostQuorum = outage.step(withData, for: base, now: now)
     guard let leader = leaders.first, let cluster = leader.cluster else {
       return .wait(
         lostQuorum?.line ?? "\(withData[0].title) has data, but no leader that runs with --join has replied")
@@ -101,7 +111,8 @@ package struct Candidate {
         ?? leader.plan.first(where: \.member.isEmpty)
     else {
       return .wait(
-        "the leader \(leader.name) has yet to add this member, and must be able to reach \(base.title)")
+        "the leader \(leader.name) has yet to add this member, and must be able to reach \(base.title) and find it under --join"
+      )
     }
     return entry.subject == .standby ? .standBy(entry.sentence) : .wait(entry.sentence)
   }

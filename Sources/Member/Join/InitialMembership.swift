@@ -27,6 +27,8 @@ package struct Seat: Equatable, Sendable, JSONRecord {
   package var peerURLs: [String] = []
   package var isLearner: Bool = false
   package var isWitness: Bool = false
+  /// A learner that runs without `--join`, such as a standby in another region. The autopilot neither promotes nor removes it.
+  package var isUnmanaged: Bool = false
   /// It has published its client URLs, so it has had data.
   package var hasServed: Bool = false
   /// Only from the leader, and only while the member is fit: the `Presence.process` to which it replicates.
@@ -51,6 +53,7 @@ package struct Seat: Equatable, Sendable, JSONRecord {
       JSONField("id", \.id), JSONField("name", \.name), JSONField("peerURLs", \.peerURLs),
       JSONField("isLearner", \.isLearner), JSONField("isWitness", \.isWitness),
       JSONField("hasServed", \.hasServed), JSONField("holder", \.holder),
+      JSONField("isUnmanaged", \.isUnmanaged),
     ]
   }
 }

@@ -17,8 +17,27 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
   package var size: ClusterSize?
   /// Decisions made while there was no cluster to record them as events.
   package var events: [String] = []
+  /// The histories that `etcdctl cluster recover` has replaced with this one, oldest first. Their members set their data aside.
+  package var superseded: [String] = []
+  /// The process for which this one has ignored `--force-new-cluster`. It keeps the former members from forming their cluster again.
+  package var yieldedTo: String?
+  /// The learners that run without `--join`. They are remembered, because that cannot be seen while they are unreachable.
+  package var unmanaged: [MemberID] = []
 
   package init() {}
+
+  /// Call it before a recovery. It has an effect only once the member has another history.
+  package mutating func supersedeOwnHistory() { superseded += [cluster?.history].compactMap(\.self) }
+
+  /// Follows the cluster of a running member.
+  package mutating func learn(from view: MemberView) {
+    (cluster, yieldedTo) = (view.own.cluster, nil)
+    guard let history = cluster?.history else { return }
+    let known = view.leader.flatMap { $0.cluster == cluster ? $0.superseded : nil } ?? []
+    // Its own history is left over from a recovery that did not take place.
+    superseded = (known + superseded).withoutDuplicates.filter { $0 != history }.suffix(
+      Limits.History.ancestors)
+  }
 
   /// The record that stays when the data is set aside.
   package var withoutData: JoinRecord {
@@ -31,7 +50,8 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
     [
       JSONField("id", \.id), JSONField("knownCluster", \.knownCluster), JSONField("addresses", \.addresses),
       JSONField("membership", \.membership), JSONField("cluster", \.cluster), JSONField("peerURLs", \.peerURLs),
-      JSONField("size", \.size), JSONField("events", \.events),
+      JSONField("size", \.size), JSONField("events", \.events), JSONField("superseded", \.superseded),
+      JSONField("yieldedTo", \.yieldedTo), JSONField("unmanaged", \.unmanaged),
     ]
   }
 }

@@ -13,25 +13,38 @@ package struct MemberView {
   package let foreigners: [MemberID: String]
   /// Set if another cluster or history runs under the same name. Only an operator can tell which one has the right data.
   package let rivalry: Finding?
+  /// An operator has recovered the cluster from another member, so this one must stop.
+  package let isSuperseded: Bool
+  package let routes: PeerRoutes
 
-  /// - Parameter isForked: whether the committed log of a process contradicts that of this member. Such a process belongs to another cluster.
-  package init(_ own: Presence, _ survey: Survey, now: Instant, isForked: (Presence) -> Bool = { _ in false }) {
-    let reachable = survey.others(now: now).filter(\.isReachable).map(\.presence)
+  /// - Parameters:
+  ///   - former: the routes of the previous view, or of the lobby.
+  ///   - isForked: whether the committed log of a process contradicts that of this member. Such a process belongs to another cluster.
+  package init(
+    _ own: Presence, _ survey: Survey, routes former: PeerRoutes = PeerRoutes(), now: Instant,
+    isForked: (Presence) -> Bool = { _ in false }
+  ) {
+    let reachable = survey.sightings(now: now).filter(\.isReachable)
+    let named = reachable.filter { $0.relation == .confirmed }.map(\.presence)
     self.own = own
-    let members = reachable.filter { $0.stage == .member && $0.belongs(with: own) }
+    // Members that have recorded each other's addresses stay together, whatever DNS says.
+    let members = reachable.filter {
+      $0.relation.allowsPeer || $0.presence.records(own) && own.records($0.presence)
+    }
+    .map(\.presence).filter { $0.stage == .member && $0.belongs(with: own) }
+    isSuperseded = named.contains { $0.supersedes(own) }
     // A fork counts without a leader too, because the two sides disrupt each other's elections when they meet.
     let forks = members.filter(isForked)
-    rivalry = reachable.first { $0.leads && !$0.belongs(with: own) }?.asRival ?? forks.first?.asFork
+    rivalry = named.first { $0.leads && !$0.belongs(with: own) }?.asRival ?? forks.first?.asFork
     peers = members.filter { member in !forks.contains { $0.process == member.process } }
-    candidates = reachable.filter { $0.stage == .empty && $0.cluster == own.cluster && own.seat($0.id) == nil }
+    candidates = named.filter { $0.stage == .empty && $0.cluster == own.cluster && own.seat($0.id) == nil }
     var holders = Dictionary(peers.map { ($0.id, $0) }) { $1.peerURLs == own.seat($1.id)?.peerURLs ? $1 : $0 }
     holders[own.id] = own
     self.holders = holders
+    routes = PeerRoutes(own, peers: holders.values.sorted { $0.id < $1.id }, survey, former: former, now: now)
     var foreigners: [MemberID: String] = [:]
     for seat in own.seats where holders[seat.id] == nil {
-      for case .foreign(let reason) in seat.peerURLs.map({ survey.reply(at: $0, now: now) }) {
-        foreigners[seat.id] = reason
-      }
+      foreigners[seat.id] = seat.peerURLs.compactMap { survey.reply(at: $0, now: now).foreignReason }.last
     }
     self.foreigners = foreigners
   }
@@ -40,6 +53,17 @@ package struct MemberView {
 
   /// A peer of the same history has applied this member's removal. It may be one that this member has no link to.
   package var isRemoved: Bool { peers.contains { $0.removed == own.id } }
+
+  /// For `JoinRecord.unmanaged`.
+  ///
+  /// - Parameter isLinked: a link proves that the program at a learner's address is that learner.
+  package func unmanagedLearners(isLinked: (MemberID) -> Bool) -> [MemberID] {
+    own.seats.filter { seat in
+      seat.isLearner && holders[seat.id] == nil
+        && (seat.isUnmanaged || leader?.seat(seat.id)?.isUnmanaged == true
+          || foreigners[seat.id] != nil && isLinked(seat.id))
+    }.map(\.id)
+  }
 
   /// Whether another process runs on a clone of this member's volume, and this one must stop.
   package var yieldsToTwin: Bool {

@@ -8,21 +8,18 @@ package struct Outage {
   package init() {}
 
   /// - Parameter withData: the processes with data that reply, including this one if it has any.
-  package mutating func step(_ withData: [Presence], now: Instant) -> Finding? {
+  package mutating func step(_ withData: [Presence], for own: Presence, now: Instant) -> Finding? {
     let running = withData.filter { $0.stage == .member }
-    since = running.contains(where: \.hasLeader) ? nil : since ?? now
+    since = running.contains(where: \.provesQuorum) ? nil : since ?? now
     guard let since, now - since >= Limits.Join.restartTime,
-      let newest = running.max(by: {
-        ($0.lastTerm, $0.lastIndex, $0.name) < ($1.lastTerm, $1.lastIndex, $1.name)
-      })
+      let newest = running.max(by: { $0.isBehind($1) })
     else { return nil }
     let voters = newest.seats.filter { !$0.isLearner }
     let missing = voters.filter { seat in !running.contains { $0.id == seat.id } }
     let view = ClusterView(reachingVoters: voters.map { !missing.contains($0) })
     guard view.unmetQuorum != nil else { return nil }
     let names = missing.map(\.title).sorted()
-    return Finding(
-      join: .lostQuorum(missing: names),
-      remedies: [.bringBack(names), .when(.othersAreLost, .forceSurvivor(newest.name))])
+    return own.finding(
+      .lostQuorum(missing: names), .bringBack(names), .when(.othersAreLost, .run(.recover(newest.name))))
   }
 }

@@ -26,6 +26,13 @@ package struct Presence: Equatable, Sendable {
   package var id: MemberID = .none
   /// The addresses that this process has found under the name or has reached.
   package var addresses: [String] = []
+  /// Nil from 0.3.0, and without `--join`.
+  package var answer: NameAnswer?
+  package var clientURLs: [String] = []
+  /// Why it does not serve clients.
+  package var activity: String?
+  /// How the advice of this process calls `etcdctl`. It is not sent to others.
+  package var etcdctl: EtcdctlCall = EtcdctlCall()
   /// Of a candidate: the cluster that it asks to join.
   package var cluster: ClusterKey?
   /// Of a candidate: its `--cluster-size`.
@@ -39,6 +46,8 @@ package struct Presence: Equatable, Sendable {
   package var knownCluster: String?
   /// Why it must not bootstrap, whatever the operator allows.
   package var veto: String?
+  /// It is carrying out `etcdctl cluster restore`.
+  package var isRestoring: Bool = false
 
   // Processes with data
   package var seats: [Seat] = []
@@ -51,6 +60,12 @@ package struct Presence: Equatable, Sendable {
   package var removed: MemberID?
   package var lastTerm: UInt64 = 0
   package var lastIndex: UInt64 = 0
+  /// Nil while the store is not open.
+  package var revision: Int64?
+  /// It was started with `--force-new-cluster`, and has not decided yet whether to obey.
+  package var isForcing: Bool = false
+  /// See `JoinRecord.superseded`.
+  package var superseded: [String] = []
   /// Of a member: its encoded `LogLineage`, which shows whether two committed logs of one history have forked.
   package var lineage: String?
   /// Of the leader: what the autopilot is waiting for.
@@ -62,8 +77,30 @@ package struct Presence: Equatable, Sendable {
     (self.name, self.peerURLs, self.process) = (name, peerURLs, process)
   }
 
-  var title: String { "\(name) (\(peerURLs.joined(separator: ",")))" }
+  package var title: String { "\(name) (\(peerURLs.joined(separator: ",")))" }
   package func seat(_ id: MemberID) -> Seat? { seats.first { $0.id == id } }
+
+  /// Whether this member has the other process in its membership, at its current address.
+  func records(_ other: Presence) -> Bool { belongs(with: other) && seat(other.id)?.peerURLs == other.peerURLs }
+
+  /// Whether an operator has replaced the history of the other process with that of this one.
+  func supersedes(_ other: Presence) -> Bool {
+    guard let history = cluster?.history, let theirs = other.cluster?.history else { return false }
+    return history != theirs && superseded.contains(theirs)
+  }
+
+  /// It leads, or follows a leader. A learner never campaigns, so it may name a leader that is long gone.
+  var provesQuorum: Bool { leads || hasLeader && seat(id)?.isLearner != true }
+
+  /// As a voter compares logs. The name and the process break a tie.
+  func isBehind(_ other: Presence) -> Bool {
+    (lastTerm, lastIndex, name, process) < (other.lastTerm, other.lastIndex, other.name, other.process)
+  }
+
+  /// A reason for waiting, with commands that reach this process.
+  package func finding(_ condition: JoinCondition, _ remedies: Remedy...) -> Finding {
+    Finding(join: condition, remedies: remedies, etcdctl: etcdctl)
+  }
 
   /// What the members of another cluster report about this leader.
   var asRival: Finding {
@@ -92,7 +129,11 @@ extension Presence: JSONRecord {
       JSONField("knownCluster", \.knownCluster), JSONField("veto", \.veto), JSONField("members", \.seats),
       JSONField("hasMoved", \.hasMoved), JSONField("hasLeader", \.hasLeader), JSONField("leads", \.leads),
       JSONField("removed", \.removed), JSONField("lastTerm", \.lastTerm), JSONField("lastIndex", \.lastIndex),
-      JSONField("plan", \.plan), JSONField("lineage", \.lineage),
+      JSONField("plan", \.plan), JSONField("lineage", \.lineage), JSONField("answer", \.answer),
+      JSONField("clientURLs", \.clientURLs), JSONField("activity", \.activity),
+      JSONField("isRestoring", \.isRestoring),
+      JSONField("revision", \.revision), JSONField("isForcing", \.isForcing),
+      JSONField("superseded", \.superseded),
     ]
   }
 }

@@ -15,19 +15,22 @@ package struct RestoreCheck {
 
   /// Why the member must wait; nil if it may start.
   package mutating func step(_ survey: Survey, now: Instant) -> String? {
-    let rival = survey.others(now: now).first { [.starting, .member].contains($0.presence.stage) }
-    rivalTitle = rivalTitle ?? rival?.presence.title
-    if let rivalTitle {
-      presence.stage = .sidelined
-      return Finding(
-        join: .restoredBeside(rivalTitle),
-        remedies: [.useRestoredData, .when(.keeping([rivalTitle]), .rejoin(presence.name))]
+    let rival = survey.others(now: now).first {
+      $0.mayShareName && [.starting, .member].contains($0.presence.stage)
+    }
+    if rival?.relation == .confirmed {
+      (rivalTitle, presence.stage) = (rivalTitle ?? rival?.presence.title, .sidelined)
+    }
+    if let title = rivalTitle ?? rival?.presence.title {
+      return presence.finding(
+        .restoredBeside(title), .useRestoredData, .when(.keeping([title]), .run(.rejoin(presence.name)))
       ).line
     }
     let reason = "this member has restored data, and checks that no other cluster is running"
-    for case (let address, .foreign(let text)) in survey.replies(now: now) {
-      return "\(reason). \(address) may have data: \(text)"
+    for (address, reply) in survey.replies(now: now) {
+      if let text = reply.foreignReason { return "\(reason). \(address) may have data: \(text)" }
     }
+    if let address = survey.busyAddresses(now: now).first { return "\(reason). \(address) is starting" }
     return survey.lookupFailure.map { "\(reason): \($0)" } ?? (survey.isComplete ? nil : reason)
   }
 }

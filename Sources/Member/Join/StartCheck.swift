@@ -13,6 +13,11 @@ package struct StartCheck {
   }
 
   package private(set) var presence: Presence
+  /// For the member that starts.
+  package private(set) var routes: PeerRoutes = PeerRoutes()
+  /// Why the last start with this data has failed. The process then only waits for an operator, or for a reason to set the data aside.
+  package var failure: String?
+  private let yieldedTo: String?
   /// The member has never caught up, so it may not have learned its history.
   private let isNew: Bool
   private let deadline: Instant
@@ -30,7 +35,7 @@ package struct StartCheck {
     presence.hasMoved = record.peerURLs != base.peerURLs
     isNew = record.membership != nil && record.cluster?.history == nil
     deadline = now + Limits.Join.startCheckTime
-    self.wasRemoved = wasRemoved
+    (self.wasRemoved, yieldedTo, presence.superseded) = (wasRemoved, record.yieldedTo, record.superseded)
   }
 
   /// - Parameter isForked: whether this directory has committed entries that the log of a leader contradicts. The answer requires reading
@@ -38,8 +43,16 @@ package struct StartCheck {
   package mutating func step(_ survey: Survey, now: Instant, isForked: (Presence) -> Bool = { _ in false })
     -> Step
   {
-    let others = survey.others(now: now).map(\.presence)
-    let peers = others.filter(presence.belongs)
+    let sightings = survey.others(now: now)
+    let others = sightings.filter { $0.relation == .confirmed }.map(\.presence)
+    let peers = sightings.filter(\.relation.allowsPeer).map(\.presence).filter(presence.belongs)
+    routes = PeerRoutes(
+      presence, peers: peers.filter { $0.stage == .member } + peers.filter { $0.stage == .starting }, survey,
+      former: routes, now: now)
+    if let successor = others.first(where: { $0.leads && $0.supersedes(presence) }) {
+      return .setAside(
+        "an operator has recovered the cluster without this member, and \(successor.name) leads it now")
+    }
     let leader = peers.first {
       $0.leads && $0.cluster?.history != nil && (isNew || $0.cluster == presence.cluster)
     }
@@ -66,16 +79,7 @@ package struct StartCheck {
       return .wait(reason)
     }
     // After a restore, the former members could still form a quorum of their own.
-    let present = others.first { $0.leads && !presence.belongs(with: $0) }
-    rival = present ?? rival
-    if let rival, !peers.contains(where: \.hasLeader) {
-      return .wait(
-        present?.asRival.line
-          ?? Finding(
-            join: .formerRival(leader: rival.title), remedies: [.when(.clusterIsGone, .restartThisMember)]
-          ).line
-      )
-    }
+    if let reason = rivalry(sightings), !peers.contains(where: \.hasLeader) { return .wait(reason) }
     if let seat, seat.holder != nil, seat.peerURLs != presence.peerURLs {
       return .wait(
         "the leader still reaches this member at \(seat.peerURLs.joined(separator: ",")), so this volume may be a clone"
@@ -83,6 +87,34 @@ package struct StartCheck {
     }
     return survey.isComplete || now >= deadline ? .start : .wait("asking the other members")
   }
+
+  private mutating func rivalry(_ sightings: [Survey.Sighting]) -> String? {
+    let present = sightings.first {
+      $0.mayShareName && !presence.belongs(with: $0.presence) && !presence.supersedes($0.presence)
+        && ($0.presence.leads || $0.presence.supersedes(presence))
+    }
+    if let present {
+      guard present.relation == .confirmed else {
+        return presence.finding(
+          .answersDiffer(present.presence.title, isListed: present.isListed), .checkJoinName
+        ).line
+      }
+      rival = present.presence
+      return presence.finding(
+        .rival(leader: present.presence.title), .chooseHistory, joining(present.presence.name)
+      ).line
+    }
+    if let yieldedTo {
+      return presence.finding(
+        .yielded(to: yieldedTo), joining(yieldedTo), .when(.gone(yieldedTo), .run(.recover(presence.name)))
+      ).line
+    }
+    return rival.map {
+      presence.finding(.formerRival(leader: $0.title), .when(.clusterIsGone, .restartThisMember)).line
+    }
+  }
+
+  private func joining(_ other: String) -> Remedy { .when(.keeping([other]), .run(.rejoin(presence.name))) }
 
   /// Asserts invariant 3.
   private func setAside(confirmedBy leader: Presence, twin: Presence?, _ reason: String) -> Step {
@@ -97,17 +129,17 @@ package struct StartCheck {
   }
 
   private mutating func stayOut(forkedFrom leader: Presence) -> Step {
-    let remedies: [Remedy] = [
-      .chooseHistory, .when(.keeping([presence.name]), .forceNewCluster(presence.name)),
-      .when(.keeping([leader.name]), .rejoin(presence.name)),
-    ]
-    let reason = Finding(join: .forkedFrom(leader: leader.title), remedies: remedies).line
+    let reason = presence.finding(
+      .forkedFrom(leader: leader.title), .chooseHistory,
+      .when(.keeping([presence.name]), .forceNewCluster(presence.name)),
+      joining(leader.name)
+    ).line
     (forkReason, presence.stage) = (reason, .sidelined)
     return .wait(reason)
   }
 
   private func reasonToStayOut(_ others: [Presence]) -> String? {
-    if let forkReason { return forkReason }
+    if let reason = forkReason ?? failure { return reason }
     if let twinTitle {
       return Finding(join: .clone(of: twinTitle), remedies: [.when(.gone(twinTitle), .restartThisMember)]).line
     }
@@ -116,10 +148,7 @@ package struct StartCheck {
       return
         "this member was removed. Its data is kept until a leader of its cluster that runs with --join confirms the removal"
     }
-    return Finding(
-      join: .removedByRival(leader: other.title),
-      remedies: [.when(.keeping([other.name]), .rejoin(presence.name))]
-    ).line
+    return presence.finding(.removedByRival(leader: other.title), joining(other.name)).line
   }
 }
 

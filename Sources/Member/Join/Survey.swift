@@ -3,14 +3,27 @@ import EtcdBase
 /// Tracks the addresses that a process polls, and the last reply from each.
 ///
 /// Addresses come from the name, from requests, and from replies. A process passes on only those that it has found under the name or has
-/// reached itself, so the address of a machine that is gone expires everywhere.
+/// reached itself, so the address of a machine that is gone expires everywhere. That an address is polled gives its process no
+/// standing: the `Relation` of a sighting decides what it counts for.
 package struct Survey {
   package enum Reply: Equatable, Sendable {
     case present(Presence)
     /// With the reason.
     case silent(String)
-    /// Something replies that does not take part: an etcd without `--join`, or one with another name or secret.
+    /// A process is there, but it is changing its stage, or opening or repairing its data.
+    case busy
+    /// Something replies that does not take part, such as an etcd without `--join`.
     case foreign(String)
+    /// A process with another `--join` name, secret or token.
+    case rejected(String)
+
+    /// Why the process at this address does not take part.
+    var foreignReason: String? {
+      switch self {
+      case .foreign(let reason), .rejected(let reason): reason
+      default: nil
+      }
+    }
   }
 
   /// The newest reply of one process.
@@ -20,6 +33,12 @@ package struct Survey {
     var askedAt: Instant
     /// It replies at a peer URL that it advertises.
     var isReachable: Bool
+    /// It is in this process's answer for the name.
+    var isListed: Bool = false
+    var relation: Relation = .outside
+
+    /// Reason enough to wait for it. Any lasting decision needs a confirmed relation.
+    var mayShareName: Bool { isListed || relation == .confirmed || relation == .presumed }
   }
 
   private struct Site {
@@ -31,7 +50,9 @@ package struct Survey {
     var lastPresence: Presence?
   }
 
-  private let own: Presence
+  /// The owner keeps it current.
+  package var own: Presence
+  private let isURLList: Bool
   private var sites: [String: Site] = [:]
   private var named: [String] = []
   /// Why the addresses under the name may be incomplete.
@@ -39,8 +60,8 @@ package struct Survey {
   private var hasLookedUp: Bool = false
   private var busyUntil: Instant
 
-  package init(_ own: Presence, now: Instant) {
-    self.own = own
+  package init(_ own: Presence, isURLList: Bool = false, now: Instant) {
+    (self.own, self.isURLList) = (own, isURLList)
     busyUntil = now + Limits.Join.busyTime
   }
 
@@ -49,7 +70,7 @@ package struct Survey {
   /// After a failure, the earlier addresses stay.
   package mutating func resolved(_ addresses: [String], failure: String?, now: Instant) {
     (hasLookedUp, lookupFailure) = (true, failure)
-    if failure == nil || !addresses.isEmpty { named = Array(addresses.prefix(Limits.Join.addresses)) }
+    if failure == nil || !addresses.isEmpty { named = addresses.prefix(Limits.Join.addresses).sorted() }
     mention(named, now: now)
   }
 
@@ -65,7 +86,10 @@ package struct Survey {
   package mutating func heard(from addresses: [String], now: Instant) {
     mention(addresses, now: now)
     for address in addresses where sites[address]?.isPending == false {
-      if case .silent? = sites[address]?.reply?.value { sites[address]?.askedAt = nil }
+      switch sites[address]?.reply?.value {
+      case .silent, .busy: sites[address]?.askedAt = nil
+      default: break
+      }
     }
   }
 
@@ -86,11 +110,14 @@ package struct Survey {
     guard let site = sites[address], let askedAt = site.askedAt else { return }
     sites[address]?.isPending = false
     sites[address]?.reply = (reply, askedAt)
-    guard case .present(let found) = reply, found.process != own.process else { return }
+    guard case .present(let found) = reply else { return }
+    sites[address]?.lastPresence = found
+    guard found.process != own.process else { return }
+    let relation = relations(among: isURLList ? repliers(now: now) : [], answer(now: now))(found)
+    guard relation != .outside else { return }
     // A learner that replays the log lists members of the distant past.
     let members = found.leads ? found.seats.flatMap(\.peerURLs) : []
-    mention(found.peerURLs + found.addresses + members, now: now)
-    sites[address]?.lastPresence = found
+    mention(found.peerURLs + (relation == .disputed ? [] : found.addresses + members), now: now)
     if let former = site.lastPresence, former.process == found.process,
       former.pledge == found.pledge, former.consent == found.consent, former.size == found.size
     {
@@ -108,9 +135,34 @@ package struct Survey {
   /// Every address has replied or failed at least once.
   var isComplete: Bool { hasLookedUp && sites.values.allSatisfy { $0.reply != nil } }
 
-  /// For `Presence.addresses`.
-  package func addressesToShare(now: Instant) -> [String] {
-    Set(named + others(now: now).filter(\.isReachable).flatMap(\.presence.peerURLs)).sorted()
+  /// Adds what this survey contributes to a reply.
+  package func share(in presence: inout Presence, now: Instant) {
+    let reached = others(now: now).filter { $0.isReachable && $0.relation.allowsPeer }
+    presence.addresses = Set(named + reached.flatMap(\.presence.peerURLs)).sorted()
+    presence.answer = answer(now: now)
+  }
+
+  private func answer(now: Instant) -> NameAnswer {
+    var answer = NameAnswer()
+    guard lookupFailure == nil else { return answer }
+    answer.addresses = named
+    answer.advertised = named.flatMap { address -> [String] in
+      if own.peerURLs.contains(address) { return own.peerURLs }
+      if case .present(let found) = reply(at: address, now: now) { return found.peerURLs }
+      // A list keeps the URL of a machine that is gone, which DNS does not.
+      return isURLList ? [] : sites[address]?.lastPresence?.peerURLs ?? []
+    }
+    return answer
+  }
+
+  private func repliers(now: Instant) -> [Presence] {
+    sites.keys.compactMap { if case .present(let found) = reply(at: $0, now: now) { found } else { nil } }
+  }
+
+  private func relations(among others: [Presence], _ answer: NameAnswer) -> (Presence) -> Relation {
+    guard isURLList else { return { [own] in answer.relation(of: $0, to: own) } }
+    let linked = answer.processes(linkedTo: own, among: others)
+    return { [own] in answer.relation(of: $0, to: own, linked: linked) }
   }
 
   func reply(at address: String, now: Instant) -> Reply {
@@ -120,12 +172,42 @@ package struct Survey {
     return reply.value
   }
 
+  /// Leaves out the programs that do not take part and have merely taken over an address that the name no longer has.
   func replies(now: Instant) -> [(address: String, reply: Reply)] {
-    sites.keys.sorted().map { ($0, reply(at: $0, now: now)) }
+    let listed =
+      named
+      + others(now: now).filter { $0.relation == .confirmed }.flatMap { $0.presence.answer?.addresses ?? [] }
+    return sites.keys.sorted().map { ($0, reply(at: $0, now: now)) }.filter {
+      $1.foreignReason == nil || listed.contains($0)
+    }
   }
 
-  /// The other processes that reply, ordered by name.
-  package func others(now: Instant) -> [Sighting] {
+  /// The addresses under the name whose process cannot describe itself right now.
+  func busyAddresses(now: Instant) -> [String] { named.filter { reply(at: $0, now: now) == .busy } }
+
+  /// For `PeerRoutes.strangers`. An address keeps its verdict until another process replies there, or nothing mentions it any more.
+  func strangers(to own: Presence, former: [String], now: Instant) -> [String] {
+    let answer = answer(now: now)
+    let relation = relations(among: isURLList ? repliers(now: now) : [], answer)
+    // While the secret is being changed, the members of this cluster reject each other too.
+    let isRotating = named.contains { if case .rejected = reply(at: $0, now: now) { true } else { false } }
+    let judged = sites.keys.filter { address in
+      switch reply(at: address, now: now) {
+      case .present(let found):
+        found.process != own.process && !relation(found).allowsPeer && !found.records(own)
+      case .rejected: !isRotating && (own.hasMoved || !isURLList && answer.lists(own))
+      case .foreign: false
+      case .silent, .busy: former.contains(address)
+      }
+    }
+    return Set(judged + (hasLookedUp ? [] : former)).sorted()
+  }
+
+  /// The other processes that reply and may run under the same name, ordered by name.
+  package func others(now: Instant) -> [Sighting] { sightings(now: now).filter { $0.relation != .outside } }
+
+  /// Includes the processes that run under another name.
+  func sightings(now: Instant) -> [Sighting] {
     var found: [UInt64: Sighting] = [:]
     for (address, site) in sites {
       guard case .present(let presence) = reply(at: address, now: now), presence.process != own.process,
@@ -136,6 +218,12 @@ package struct Survey {
       if askedAt > sighting.askedAt { (sighting.presence, sighting.askedAt) = (presence, askedAt) }
       if presence.peerURLs.contains(address) { sighting.isReachable = true }
       found[presence.process] = sighting
+    }
+    let answer = answer(now: now)
+    let relation = relations(among: found.values.map(\.presence), answer)
+    for (process, sighting) in found {
+      found[process]?.relation = relation(sighting.presence)
+      found[process]?.isListed = answer.lists(sighting.presence)
     }
     return found.values.sorted { a, b in
       a.presence.name == b.presence.name

@@ -2,6 +2,8 @@ import EtcdBackup
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdJoinSecret
+import EtcdPeers
 import EtcdPlatform
 import EtcdStorage
 
@@ -18,17 +20,13 @@ final class BackupVeto {
   init?(_ settings: Settings) {
     if settings.backup.target.isEmpty { return nil }
     backup = settings.backup
-    let flags = [
-      ("from", backup.target), ("s3-endpoint", backup.endpoint), ("s3-region", backup.region),
-      ("s3-credentials-file", backup.credentialsFile), ("encryption-key-file", backup.keyFile),
-      ("data-dir", settings.dataDirectory), ("wal-dir", settings.walDirectory),
-    ]
     let restore = RemedyCommand.restoreFromBackups(
-      member: settings.name, flags: flags.filter { !$1.isEmpty }.map { "--\($0)=\($1)" })
+      member: settings.name, flags: settings.backupFlags + settings.directoryFlags)
     advice =
       Finding(
         join: .backupsExist(target: backup.target),
-        remedies: [.run(restore), .when(.startingEmpty, .changeBackupDirectory)]
+        remedies: [.run(.restoreCluster), .run(restore), .when(.startingEmpty, .changeBackupDirectory)],
+        etcdctl: EtcdctlCall(settings)
       ).line
   }
 

@@ -41,7 +41,10 @@ extension JoinAgent {
     let copies = setAside.paths
     guard !copies.isEmpty else { return shared }
     return shared + [
-      Finding(join: .dataSetAside(paths: copies), member: member.settings.name, remedies: [.deleteDataSetAside])
+      Finding(
+        join: .dataSetAside(paths: copies), member: member.settings.name,
+        remedies: copies.map { .run(.deleteCopy(member: member.settings.name, name: lastPart(of: $0))) },
+        etcdctl: surveyor.base.etcdctl)
     ]
   }
 

@@ -33,6 +33,7 @@ package final class JoinAgent {
   private var outage: Outage = Outage()
   private(set) var lostQuorum: Finding?
   private var waiting: WaitLog = WaitLog()
+  private var routes: PeerRoutes = Handover.received.routes.withoutMembers
   /// As of the last tick.
   private(set) var view: MemberView?
   /// Resizes that wait for a majority to store them.
@@ -60,6 +61,7 @@ package final class JoinAgent {
       log(.notice, text)
       recorder?.decided(text)
     }
+    useRoutes()
     timers = [
       Timer(member.loop, every: Limits.Join.busyInterval) { [unowned self] in tick() },
       Timer(member.loop, every: Limits.Join.idleInterval) { [setAside] in setAside.refresh() },
@@ -104,36 +106,34 @@ package final class JoinAgent {
   /// Why the cluster has no leader, and what to do, once it has lost its quorum.
   package var outageText: String? { lostQuorum?.line }
 
-  private var presence: Presence {
+  var presence: Presence {
     var own = surveyor.base
-    let status = memberStatus()
-    let cluster = ClusterKey(id: member.status.clusterID.rawValue, history: status.history)
-    (own.stage, own.id, own.cluster, own.size) = (.member, status.id, cluster, keeper.stored.size)
-    (own.hasLeader, own.leads) = (status.leader != .none, pilot.hasQuorum)
-    (own.lastIndex, own.lastTerm) = (status.lastIndex ?? 0, status.lastTerm ?? 0)
-    own.seats = replica.releases.members.map { record in
-      var seat = Seat(id: record.id, name: record.name, peerURLs: record.peerURLs.sorted())
-      (seat.isLearner, seat.isWitness, seat.hasServed) = (
-        record.isLearner, record.isWitness, !record.clientURLs.isEmpty
-      )
-      seat.holder =
-        own.leads && pilot.vitals(of: record.id).isCaughtUp ? view?.holders[record.id]?.process : nil
-      return seat
+    own.describe(member, memberStatus())
+    (own.size, own.leads, own.superseded) = (keeper.stored.size, pilot.hasQuorum, keeper.record.superseded)
+    for (place, seat) in own.seats.enumerated() {
+      own.seats[place].isUnmanaged = seat.isLearner && keeper.record.unmanaged.contains(seat.id)
+      own.seats[place].holder =
+        own.leads && pilot.vitals(of: seat.id).isCaughtUp ? view?.holders[seat.id]?.process : nil
     }
-    own.hasMoved = own.seat(own.id)?.peerURLs != own.peerURLs
     return own
   }
 
   private func tick() {
     let now = member.loop.clock
-    let view = MemberView(presence, surveyor.survey, now: now) {
+    let view = MemberView(presence, surveyor.survey, routes: routes, now: now) {
       LogLineage(text: $0.lineage)?.contradicts(replica.history.record.lineage) == true
     }
     self.view = view
-    surveyor.poll(as: replica.id, known: keeper.record.addresses + view.own.seats.flatMap(\.peerURLs))
-    peers.setHolders(view.holders.mapValues(\.peerURLs))
+    surveyor.poll(as: view.own, known: keeper.record.addresses + view.own.seats.flatMap(\.peerURLs))
+    if exchange(&routes, with: view.routes) != routes {
+      useRoutes()
+      peers.linkPeers()
+    }
     if view.yieldsToTwin {
       log(.error, "another process runs on a clone of this member's volume, so this one stops")
+      departure = .lobby
+    } else if view.isSuperseded {
+      log(.warning, "an operator has recovered the cluster from another member, so this one stops")
       departure = .lobby
     } else if view.isRemoved {
       departure = .removed
@@ -141,7 +141,7 @@ package final class JoinAgent {
     remember(view)
     settleResizes(view, now: now)
     pilot.step(view, now: now)
-    lostQuorum = outage.step([view.own] + view.peers, now: now).map { view.rivalry ?? $0 }
+    lostQuorum = outage.step([view.own] + view.peers, for: view.own, now: now).map { view.rivalry ?? $0 }
     if let problem = plan.first(where: { $0.severity != .note }) {
       waiting.note(problem.sentence, now: now, .warning, log)
     } else {
@@ -149,8 +149,11 @@ package final class JoinAgent {
     }
   }
 
+  private func useRoutes() { peers.setRoutes { [routes] in routes.urls(of: $0.id, recorded: $0.peerURLs) } }
+
   private func remember(_ view: MemberView) {
-    keeper.record.cluster = view.own.cluster
+    keeper.record.learn(from: view)
+    keeper.record.unmanaged = view.unmanagedLearners { peers.transport.activeSince($0) != nil }
     keeper.record.size = [keeper.record.size, view.latestSize(configured: member.settings.join.clusterSize)]
       .compactMap(\.self).max()
     // Before the member serves, its membership may be one of the past.

@@ -2,9 +2,11 @@ import EtcdBase
 import EtcdBootstrap
 import EtcdDiagnosis
 import EtcdJoin
+import EtcdJoinSecret
 import EtcdRecovery
 import EtcdStateMachine
 import EtcdStorage
+import EtcdWire
 
 /// `member/join`, which holds the `JoinRecord`, and the directories `removed.TIME` with data that was set aside.
 package struct JoinFiles {
@@ -63,6 +65,13 @@ package struct JoinFiles {
     return lineage
   }
 
+  /// The last entry of the WAL, committed or not; zero if the WAL cannot be read.
+  func readEndOfLog() -> WALSnapshot {
+    let snapshots = SnapStore(disk, directory: directory.snap, log: .silent)
+    return (try? LogRepair(disk, wal: directory.wal, snapshots, options: WALOptions()).end())
+      ?? WALSnapshot(index: 0, term: 0)
+  }
+
   /// Durable when it returns.
   func write(_ record: JoinRecord) throws(DiskError) { try file.write(record.json) }
 
@@ -92,14 +101,19 @@ package struct JoinFiles {
       .map { directory.path + "/" + $0 }
   }
 
+  func checkRoomForCopy() throws {
+    guard copies.count >= Limits.Join.copiesSetAside else { return }
+    throw JoinFailure(
+      "\(copies.count) earlier copies are kept already. Delete those that you do not need with `etcdctl cluster set-aside`: "
+        + copies.joined(separator: " "))
+  }
+
   /// Moves the data into a new directory that is a data directory itself, and returns its path. A separate WAL stays on its own volume.
   /// The record moves last, so the next start repeats the decision after a crash.
   func setAside(unixSeconds: Int64) throws -> String {
-    guard copies.count < Limits.Join.copiesSetAside else {
-      throw JoinFailure(
-        "\(copies.count) earlier copies are kept already. Remove those that you do not need: \(copies.joined(separator: " "))"
-      )
-    }
+    try checkRoomForCopy()
+    // Only the volume of the WAL may be left.
+    try disk.makeDirectories(directory.member)
     let lock = try directory.lock(disk)
     defer { lock.close() }
     let name =

@@ -1,11 +1,12 @@
 import EtcdPlatform
-import EtcdTelemetry
 import Glibc
 
 // JoinHost: carries out the decisions of `Join` with sockets, files and the replica.
 //
 // A process with `--join` begins in the `Lobby`, and runs as a member with a `JoinAgent` once it may. It changes between these stages by
-// executing the program again, as for an upgrade. The listening sockets stay open, and no other state carries over.
+// executing the program again, as for an upgrade. The listening sockets stay open, and only the `Handover` carries over.
+//
+// In each stage, and in a member without `--join`, a `RecoveryDesk` takes the orders of `etcdctl cluster recover` and its relatives.
 
 /// The stage in which the program starts. It travels in the environment, so a start by a supervisor always begins in the lobby.
 package enum JoinStage: String {
@@ -21,15 +22,5 @@ package enum JoinStage: String {
   /// Nil at the first start of this process.
   package static var current: JoinStage? { ProcessEnvironment[variable].flatMap { JoinStage(rawValue: $0) } }
 
-  /// Makes this the stage of the next program. The caller keeps the listening sockets, and ends this program as the result says.
-  package func enter() -> ProgramEnd {
-    setenv(Self.variable, rawValue, 1)
-    return .upgrade
-  }
-}
-
-/// Why a process with `--join` cannot go on.
-struct JoinFailure: Error, CustomStringConvertible {
-  let description: String
-  init(_ description: String) { self.description = description }
+  func enter() { setenv(Self.variable, rawValue, 1) }
 }

@@ -1,9 +1,11 @@
 import EtcdBase
+import EtcdBootstrap
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
 import EtcdJoin
+import EtcdJoinSecret
 import EtcdMonitoring
 import EtcdPeers
 import EtcdRecovery
@@ -11,6 +13,7 @@ import EtcdStorage
 import EtcdTLS
 import EtcdTelemetry
 import EtcdTransport
+import EtcdWire
 
 /// A process with `--join` that is not running as a member: it has no data, or has not checked yet that it may start with its data.
 final class Lobby {
@@ -18,6 +21,7 @@ final class Lobby {
     case candidate(Candidate)
     case check(StartCheck)
     case restored(RestoreCheck)
+    case forced(ForceCheck)
   }
 
   private let settings: Settings
@@ -26,6 +30,8 @@ final class Lobby {
   private let ports: WaitingPorts
   private let phases: PhaseTracker
   private let backups: BackupVeto?
+  private let restorer: Restorer
+  private var desk: RecoveryDesk?
   private let loop: EventLoop
   private let log: Log
   /// Nil once the lobby has decided to leave.
@@ -35,22 +41,28 @@ final class Lobby {
   private var waiting: WaitLog = WaitLog()
   private var timers: [Timer] = []
   private lazy var lineage: LogLineage = files.readLineage()
+  /// Read only if the process stays in the lobby, so that an ordinary restart does not read the WAL twice.
+  private var endOfLog: WALSnapshot?
+  private var retry: StartRetry
   private var isStandby: Bool = false
   private var hasStoodBy: Bool = false
   /// Called once, with the next stage or the reason why the process must exit.
-  private let leave: (Result<JoinStage, any Error>) -> Void
+  private let leave: (Result<Handover, any Error>) -> Void
 
   init(
     _ settings: Settings, _ target: JoinTarget, _ loop: EventLoop, log: Log,
-    leave: @escaping (Result<JoinStage, any Error>) -> Void
+    leave: @escaping (Result<Handover, any Error>) -> Void
   ) throws {
     self.settings = settings
     self.loop = loop
     self.log = log
     self.leave = leave
     files = JoinFiles(SystemDisk(), settings.directory)
-    let isRestored = files.isRestoredAlone
-    record = isRestored ? JoinRecord() : try files.read()
+    record =
+      files.isRestoredAlone
+      ? JoinRecord() : files.hasData ? files.recordOfData ?? JoinRecord() : try files.read()
+    restorer = Restorer(settings, loop, log: log)
+    retry = StartRetry(now: loop.clock)
     let tls = try makePeerTLS(settings, log)
     let dialer = PeerCall.Dialer(
       loop: loop, resolver: Resolver(loop), tls: tls.client, dialTimeout: Limits.Join.replyTimeout,
@@ -59,16 +71,13 @@ final class Lobby {
     backups = BackupVeto(settings)
     ports = WaitingPorts(settings, loop, log: log)
     phases = PhaseTracker(name: settings.name, isWitness: settings.isWitness)
-    machine =
-      if isRestored {
-        .restored(RestoreCheck(surveyor.base))
-      } else if files.hasData {
-        .check(StartCheck(surveyor.base, record, wasRemoved: JoinStage.current == .removed, now: loop.clock))
-      } else {
-        newCandidate()
-      }
+    desk = try RecoveryDesk(self, settings, loop, dialer: dialer, restorer: restorer, log: log)
     phases.enter(.waiting, waiting.reason)
     try listen(peerTLS: tls.server)
+    // Only now is it certain that no other process runs with these settings.
+    restorer.cleanUp()
+    machine = firstMachine()
+    if Handover.received.setsDataAside, files.hasData { try setDataAside(because: "an operator asked for it") }
     timers.append(Timer(loop, every: Limits.Join.busyInterval) { [unowned self] in tick() })
     loop.post { [unowned self] in tick() }
   }
@@ -77,7 +86,9 @@ final class Lobby {
     var pages = WaitingPages(settings) { [phases] in phases.status() }
     pages.isStandby = { [unowned self] in isStandby }
     pages.allowBootstrap = { [unowned self] in allow($0 ? .forced : .given) }
+    pages.recoveryPages = desk?.pages(isPeerPort: false) ?? [:]
     var table = pages.peerTable
+    for (path, route) in desk?.pages(isPeerPort: true) ?? [:] { table[path] = route }
     table[Surveyor.path] = surveyor.route { [unowned self] _ in presence }
     try ports.listenForPeers(table, tls: peerTLS)
     ports.peers.start()
@@ -85,8 +96,29 @@ final class Lobby {
     try ports.listenForClients(tls: makeTLS(settings, log))
     let standIn = pages.clientStandIn(patience: .zero, then: .refuse, loop, log: log)
     // The clients of a member that merely restarts wait in the backlog. Accepted connections would not survive the change of stage.
-    let delay: TimeSpan = files.hasData ? Limits.Join.startCheckTime * 2 : .zero
-    timers.append(Timer(loop, after: delay) { [ports] in ports.clients.start(standIn: standIn) })
+    let delay: TimeSpan =
+      files.hasData && Handover.received.failure == nil && !Handover.received.setsDataAside
+      ? Limits.Join.startCheckTime * 2 : .zero
+    timers.append(
+      Timer(loop, after: delay) { [unowned self] in
+        if files.hasData, endOfLog == nil { endOfLog = files.readEndOfLog() }
+        ports.clients.start(standIn: standIn)
+      })
+  }
+
+  private func firstMachine() -> Machine {
+    guard files.hasData else { return newCandidate() }
+    let failure = Handover.received.failure
+    if files.isRestoredAlone, failure == nil { return .restored(RestoreCheck(surveyor.base)) }
+    if settings.mayForce, failure == nil {
+      let end = files.readEndOfLog()
+      var base = surveyor.base
+      (base.lastTerm, base.lastIndex, endOfLog) = (end.term, end.index, end)
+      return .forced(ForceCheck(base, record, now: loop.clock))
+    }
+    var check = StartCheck(surveyor.base, record, wasRemoved: JoinStage.current == .removed, now: loop.clock)
+    check.failure = failure
+    return .check(check)
   }
 
   private func newCandidate() -> Machine {
@@ -97,10 +129,19 @@ final class Lobby {
   }
 
   private var presence: Presence? {
+    guard var own = presenceOfMachine else { return nil }
+    (own.activity, own.isRestoring) = (waiting.reason, restorer.isRunning)
+    if restorer.isRunning || restorer.isReceiving { own.veto = "it is being restored" }
+    if own.stage != .empty, let endOfLog { (own.lastTerm, own.lastIndex) = (endOfLog.term, endOfLog.index) }
+    return own
+  }
+
+  private var presenceOfMachine: Presence? {
     switch machine {
     case .candidate(let candidate): candidate.presence(now: loop.now)
     case .check(let check): check.presence
     case .restored(let check): check.presence
+    case .forced(let check): check.presence
     case nil: nil
     }
   }
@@ -113,28 +154,40 @@ final class Lobby {
   }
 
   private func tick() {
+    guard desk?.isLeaving == false else { return }
     isStandby = false
     do {
       switch machine {
       case .candidate(let candidate): try step(candidate)
       case .check(let check): try step(check)
       case .restored(let check): step(check)
+      case .forced(let check): try step(check)
       case nil: break
       }
     } catch { finish(.failure(error)) }
     phases.enter(.waiting, waiting.reason)
-    if let presence { surveyor.poll(as: presence.id, known: record.addresses) }
+    if let presence { surveyor.poll(as: presence, known: record.addresses) }
   }
 
-  private func finish(_ result: Result<JoinStage, any Error>) {
+  func stop() { restorer.stop() }
+
+  private func enter(_ stage: JoinStage, _ routes: PeerRoutes = PeerRoutes()) {
+    var handover = Handover(to: stage)
+    handover.routes = routes
+    finish(.success(handover))
+  }
+
+  private func finish(_ result: Result<Handover, any Error>) {
     machine = nil
     surveyor.stop()
     leave(result)
   }
 
   private func save(_ new: JoinRecord) throws {
-    // A directory that has nothing to remember stays empty, so that a backup can be restored into it.
-    guard new != record, new.knownCluster != nil || new.membership != nil || record.membership != nil else {
+    // A directory that has nothing to remember stays empty, so that Go's tools can restore a snapshot into it.
+    guard new != record,
+      new.cluster != nil || new.knownCluster != nil || new.membership != nil || record.membership != nil
+    else {
       return
     }
     try SystemDisk().makeDirectories(settings.directory.member)
@@ -143,14 +196,17 @@ final class Lobby {
   }
 
   private func step(_ former: Candidate) throws {
+    guard !restorer.isRunning, !restorer.isReceiving else {
+      return waiting.note("this member is being restored", now: loop.now, .notice, log)
+    }
     if WAL.exists(SystemDisk(), in: settings.directory.wal),
       (try? SystemDisk().exists(settings.directory.snap + "/db")) == true
     {
       log(.notice, "data has appeared in \(settings.dataDirectory)")
-      return finish(.success(.lobby))
+      return enter(.lobby)
     }
     var candidate = former
-    let isRunning = surveyor.survey.others(now: loop.now).contains { $0.presence.stage != .empty }
+    let isRunning = !Candidate.membersUnderName(surveyor.survey, now: loop.now).isEmpty
     if !isRunning { candidate.veto = backups?.current(now: loop.now) }
     let step = candidate.step(surveyor.survey, now: loop.clock)
     try save(candidate.record)
@@ -166,7 +222,7 @@ final class Lobby {
         .notice,
         record.membership?.isNewCluster == true
           ? "bootstrapping a cluster of \(names)" : "joining the cluster of \(names) as a learner")
-      finish(.success(.member))
+      enter(.member)
     }
   }
 
@@ -175,12 +231,12 @@ final class Lobby {
     waiting.note(reason, now: loop.now, .info, log)
     guard !exchange(&hasStoodBy, with: true), JoinStage.current != .proxy else { return }
     // `systemctl start` would otherwise block until a voter fails.
-    if settings.isStandbyProxy { finish(.success(.proxy)) } else { Notify.ready() }
+    if settings.isStandbyProxy { enter(.proxy) } else { Notify.ready() }
   }
 
   private func step(_ former: RestoreCheck) {
     var check = former
-    guard let reason = check.step(surveyor.survey, now: loop.clock) else { return finish(.success(.member)) }
+    guard let reason = check.step(surveyor.survey, now: loop.clock) else { return enter(.member) }
     machine = .restored(check)
     waiting.note(reason, now: loop.now, .warning, log)
   }
@@ -192,19 +248,70 @@ final class Lobby {
     }
     machine = .check(check)
     switch step {
-    case .wait(let reason): waiting.note(reason, now: loop.now, .warning, log)
-    case .start: finish(.success(.member))
-    case .setAside(let reason):
-      let place: String
-      do { place = try files.setAside(unixSeconds: loop.wallSeconds) } catch {
-        return waiting.note(
-          "this member's data must be set aside, because \(reason), but \(error)", now: loop.now, .error, log)
-      }
-      var next = record.withoutData
-      next.events = ["set its earlier data aside in \(place), because \(reason)"]
-      log(.warning, "this member " + next.events[0])
-      try save(next)
-      machine = newCandidate()
+    case .wait(let reason):
+      waiting.note(reason, now: loop.now, .warning, log)
+      if check.failure != nil, retry.isDue(roll, now: loop.now) { enter(.lobby) }
+    case .start: enter(.member, check.routes)
+    case .setAside(let reason): try setDataAside(because: reason)
     }
   }
+
+  private func step(_ former: ForceCheck) throws {
+    var check = former
+    let step = check.step(surveyor.survey, now: loop.clock)
+    machine = .forced(check)
+    switch step {
+    case .wait(let reason): return waiting.note(reason, now: loop.now, .warning, log)
+    case .force: return enter(.member, check.routes)
+    case .ignore(let leader):
+      log(.warning, "--force-new-cluster is ignored, because \(leader) leads this member's cluster")
+    case .yield(let other):
+      guard record.cluster != nil || record.membership != nil else {
+        throw JoinFailure(
+          "--force-new-cluster is refused, because it would form a second cluster beside \(other)")
+      }
+      var next = record
+      next.yieldedTo = other
+      try save(next)
+    }
+    try ForceMarker(SystemDisk(), settings.directory).set()
+    machine = firstMachine()
+  }
+
+  private func setDataAside(because reason: String) throws {
+    let place: String
+    do { place = try files.setAside(unixSeconds: loop.wallSeconds) } catch {
+      return waiting.note(
+        "this member's data must be set aside, because \(reason), but \(error)", now: loop.now, .error, log)
+    }
+    var next = record.withoutData
+    next.knownCluster = next.knownCluster ?? "unknown"
+    next.events = ["set its earlier data aside in \(place), because \(reason)"]
+    log(.warning, "this member " + next.events[0])
+    try save(next)
+    machine = newCandidate()
+  }
+}
+
+extension Lobby: OrderTaker {
+  var roll: RollCall { RollCall(presence ?? surveyor.base, surveyor.survey, now: loop.clock) }
+
+  /// The lobby has no membership by which to ask programs that do not take part in `--join`.
+  func examine(_ done: @escaping (RollCall, Safety.Hazard?) -> Void) {
+    var roll = roll
+    roll.allowForForeigners(in: surveyor.survey, now: loop.clock)
+    done(roll, nil)
+  }
+
+  func obey(_ handover: Handover) {
+    guard machine != nil else { return }
+    var next = record
+    if handover.recoveryBump != nil { next.supersedeOwnHistory() }
+    finish(Result { try save(next) }.map { handover })
+  }
+}
+
+extension Settings {
+  /// `--force-new-cluster` is set, and the previous start did not have it.
+  var mayForce: Bool { forceNewCluster && !ForceMarker(SystemDisk(), directory).isSet }
 }

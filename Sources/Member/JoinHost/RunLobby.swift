@@ -1,6 +1,8 @@
 import EtcdBase
+import EtcdBootstrap
 import EtcdConfig
 import EtcdEvent
+import EtcdJoinSecret
 import EtcdLifecycle
 import EtcdPeers
 import EtcdPlatform
@@ -21,9 +23,15 @@ private nonisolated(unsafe) var lobby: Lobby?
 package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, log: Log, runProxy: ProxyRunner)
   -> ProgramEnd?
 {
+  let handover = Handover.received
   guard let target = settings.join.target else { return nil }
   let files = JoinFiles(SystemDisk(), settings.directory)
   if JoinStage.current == .member, files.hasData || files.assignment != nil { return nil }
+  if ForceMarker(SystemDisk(), settings.directory).hasUnfinishedStart, handover.failure == nil,
+    !handover.setsDataAside
+  {
+    return nil
+  }
   if JoinStage.current == .removed, files.hasData, files.recordOfData == nil {
     log(
       .critical,
@@ -31,14 +39,14 @@ package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, 
     )
     return .code(1)
   }
-  // The first start with `--join` has nothing to check. A forced start leaves its cluster anyway.
-  if files.hasData, !files.isRestoredAlone,
-    files.recordOfData == nil || settings.forceNewCluster && JoinStage.current == nil
+  // The first start with `--join` has nothing to check.
+  if files.hasData, !files.isRestoredAlone, files.recordOfData == nil, !settings.mayForce,
+    handover.failure == nil, !handover.setsDataAside
   {
     return nil
   }
   let log = log.named("join")
-  var outcome: Result<JoinStage, any Error>?
+  var outcome: Result<Handover, any Error>?
   func open(_ loop: EventLoop, restart: @escaping () -> Void) throws {
     lobby = try Lobby(settings, target, loop, log: log) {
       outcome = $0
@@ -52,6 +60,7 @@ package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, 
     let end =
       JoinStage.current == .proxy
       ? runProxy(settings.ofStandbyProxy, open) : try runAlone(configuration, log, open)
+    lobby?.stop()
     return [.code(0), .upgrade].contains(end) ? try outcome?.get().enter() ?? end : end
   } catch {
     log.markFailedStart()

@@ -5,6 +5,8 @@ import EtcdDiscovery
 import EtcdEvent
 import EtcdHTTP
 import EtcdJoin
+import EtcdJoinSecret
+import EtcdMonitoring
 import EtcdPlatform
 import EtcdTLS
 import EtcdTelemetry
@@ -12,24 +14,23 @@ import EtcdTransport
 
 /// Carries out a `Survey`: resolves the name, polls `/join` at each address, and serves that endpoint to the others.
 final class Surveyor {
-  static let path: String = "/join"
+  static let path: String = WaitingPages.joinPath
   private static let signatureField: String = "x-join-signature"
 
   var survey: Survey
   /// The part of this process's presence that never changes.
   let base: Presence
   private let credentials: JoinCredentials
-  private let dialer: PeerCall.Dialer
+  let dialer: PeerCall.Dialer
   private let lookups: Mailbox<SRVEndpoints> = Mailbox()
   private let watcher: SRVWatcher
   private var fetches: [String: PeerFetch] = [:]
 
   init(_ settings: Settings, _ target: JoinTarget, _ dialer: PeerCall.Dialer, hasData: Bool, log: Log) throws {
     credentials = try JoinCredentials(settings, log: log)
-    base = Presence(
-      name: settings.name, peerURLs: settings.advertisePeerURLs.map(\.text).sorted(),
-      process: .random(in: 1 ... .max))
-    survey = Survey(base, now: dialer.loop.clock)
+    base = Presence(settings)
+    let isURLList = if case .urls = target { true } else { false }
+    survey = Survey(base, isURLList: isURLList, now: dialer.loop.clock)
     self.dialer = dialer
     let lookup = JoinLookup(
       target, proxy: settings.discoveryProxy,
@@ -42,13 +43,14 @@ final class Surveyor {
   /// Sends the requests that are due.
   ///
   /// - Parameter known: addresses to ask even if the name does not list them.
-  func poll(as id: MemberID, known: [String]) {
+  func poll(as own: Presence, known: [String]) {
+    survey.own = own
     let now = dialer.loop.clock
     for found in lookups.takeAll() {
       survey.resolved(found.endpoints.map(\.url), failure: found.partialFailure, now: now)
     }
     survey.mention(known, now: now)
-    for address in survey.takeDue(now: now) { ask(address, as: id) }
+    for address in survey.takeDue(now: now) { ask(address, as: own.id) }
   }
 
   func stop() { for fetch in exchange(&fetches, with: [:]).values { fetch.cancel() } }
@@ -78,7 +80,9 @@ final class Surveyor {
 
   private func reply(_ result: Result<PeerFetch.Reply, PeerFetchFailure>, to request: Bytes) -> Survey.Reply {
     switch result.outcome {
-    case .noAnswer(let reason): return .silent(reason)
+    case .noAnswer(let reason):
+      return (try? result.get().headers[WaitingPages.busyField]) == nil ? .silent(reason) : .busy
+    case .refused(status: 403, let reason): return .rejected(ClusterEvent.printable(reason))
     case .notUnderstood: return .foreign("it runs without --join, or this is not its peer port")
     case .refused(_, let reason): return .foreign(ClusterEvent.printable(reason))
     case .answered(let body):
@@ -103,9 +107,9 @@ final class Surveyor {
         }
         survey.heard(from: json["peerURLs"]?.strings ?? [], now: dialer.loop.now)
         guard var own = presence(json["id"].flatMap { MemberID(json: $0) } ?? .none) else {
-          return PlainText.reply(exchange, 503, "it is restarting\n")
+          return WaitingPages.replyBusy(exchange)
         }
-        own.addresses = survey.addressesToShare(now: dialer.loop.now)
+        survey.share(in: &own, now: dialer.loop.now)
         let reply = own.json.serialized()
         exchange.respond(
           200,

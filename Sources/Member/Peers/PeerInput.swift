@@ -86,8 +86,7 @@ package final class PeerInput {
     // No advice yet: the leader's stream soon says the same, and then the member mostly repairs itself.
     guard isSure else { return log(.warning, "\(error)") }
     let others = membership.members.filter { $0.id != replica.id }.flatMap(\.clientURLs)
-    let advice = repairAdvice(
-      name: settings.name, isAlone: false, clientURLs: others, usesJoin: settings.join.isOn)
+    let advice = repairAdvice(settings, isAlone: false, clientURLs: others)
     replica.stop(.stopped)
     verdict = .lostData(Damage("\(error)", isLogLost: true), advice: advice)
   }

@@ -20,7 +20,8 @@ package final class PeerNetwork {
   package let phases: PhaseTracker
   let member: MemberContext
   private var heartbeats: HeartbeatMonitor
-  private var holders: [MemberID: [String]] = [:]
+  /// With `--join`: the peer URLs to use in place of the recorded ones, which cannot change without links.
+  private var route: (MemberRecord) -> [String]? = { _ in nil }
   private var outage: QuorumOutage
   /// Set by the handler of the peer port.
   var pushReceiver: PushReceiver?
@@ -103,19 +104,19 @@ package final class PeerNetwork {
       member.stateMachine.membership.members.filter { $0.id != replica.id }.map { ($0.id, endpoints(of: $0)) })
   }
 
-  /// With `--join`: the peer URLs at which members have replied. They override the membership, which cannot change without links.
-  package func setHolders(_ urls: [MemberID: [String]]) {
-    if exchange(&holders, with: urls) != urls { linkPeers() }
-  }
+  /// It takes effect with the next `linkPeers`.
+  package func setRoutes(_ route: @escaping (MemberRecord) -> [String]?) { self.route = route }
 
   private func endpoints(of record: MemberRecord) -> [EndpointURL] {
-    MemberRecord(id: record.id, peerURLs: holders[record.id] ?? record.peerURLs).peerEndpoints
+    MemberRecord(id: record.id, peerURLs: route(record) ?? record.peerURLs).peerEndpoints
   }
 
   /// Whether a request in a member's name comes from another process than the one that this member is linked to. Two processes on clones
   /// of a volume could otherwise vote or acknowledge in turn.
   func isFromClone(_ id: MemberID, peerURLs: String?) -> Bool {
-    holders[id].map { $0 != (peerURLs ?? "").split(separator: ",").map(String.init).sorted() } ?? false
+    route(member.stateMachine.membership[id] ?? MemberRecord(id: id, peerURLs: [])).map {
+      $0 != (peerURLs ?? "").split(separator: ",").map(String.init).sorted()
+    } ?? false
   }
 
   /// Follows an applied change of another member.

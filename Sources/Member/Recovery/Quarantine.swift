@@ -90,7 +90,7 @@ package struct Quarantine {
 
         \(restoreCommand(stamp))
 
-      If you do not need them, remove them and this note.
+      If you do not need them, remove them and this note, or use `etcdctl cluster set-aside`.
 
       """
     try disk.write(note.bytes, to: notePath(stamp))

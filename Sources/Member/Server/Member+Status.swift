@@ -49,6 +49,7 @@ extension Member {
     let begin = { [unowned self] in
       guard !ports.clients.isServing else { return }
       var pages = WaitingPages(settings) { [unowned self] in status }
+      pages.recoveryPages = orders?.pages(isPeerPort: false) ?? [:]
       pages.memberMetrics = { [unowned self] in MetricFamily.page(of: metricsSnapshot) }
       ports.clients.start(
         standIn: pages.clientStandIn(

@@ -30,8 +30,9 @@ extension Member {
   func endTurn() {
     let replica = driver.replica
     if let verdict = peers.input.verdict, exit == nil { follow(verdict) }
-    if let stage = join?.departure { stop(stage == .removed ? .removed : .cloned) }
-    if checks.history.mustStop { stop(.failure) }
+    if let stage = join?.departure { stop(stage == .removed ? .removed : .departed, then: Handover(to: stage)) }
+    if let next = orders?.handover { stop(.departed, then: next) }
+    if let reason = checks.history.reasonToStop { giveUp(reason) }
     if checks.repair.damage != nil { stop(.damaged) }
     if exit == nil {
       services.sendRenewals()
@@ -64,7 +65,7 @@ extension Member {
     case .lostData(let damage, _) where checks.repair.isPossible: checks.repair.begin(damage)
     case .lostData(let damage, let advice):
       log(.critical, "\(damage.reason). \(advice)")
-      stop(.failure)
+      giveUp("\(damage.reason). \(advice)")
     }
   }
 

@@ -49,6 +49,10 @@ final class Member {
   let backups: Backups?
   /// Nil without `--join`, and before `start`.
   private(set) var join: JoinAgent?
+  /// Nil before `start`.
+  private(set) var orders: MemberOrders?
+  /// Set if the process goes on after the member has stopped.
+  private(set) var handover: Handover?
   /// The reason why the member stops; nil while it runs.
   private(set) var exit: MemberExit?
   /// Set while the member finishes its work before it ends.
@@ -124,6 +128,10 @@ final class Member {
     join = try JoinAgent(
       context, driver.replica, peers, survey, clients: ports.clients, journal, recorder,
       status: { [unowned self] in status }, propose: members.requests.propose)
+    let orders = try MemberOrders(
+      context, join, survey, status: { [unowned self] in status },
+      requireRoot: requests.authorizer.requireRootAlways)
+    self.orders = orders
     changeLog.started()
     let pages: MemberPages = MemberPages(
       context, driver.replica, costs, peers.transport, requests.authorizer, hashes, recorder?.events,
@@ -137,11 +145,13 @@ final class Member {
       pages: pages.peers(
         with: checks.pages.merging(housekeeping.defragmenter.pages) { $1 }.merging(join?.peerPages ?? [:]) {
           $1
-        })
+        }.merging(orders.pages(isPeerPort: true)) { $1 })
     ) { [hashes] in hashes.add(at: $0, $1) }
     let joinPages = join?.clientPages(requireRoot: requests.authorizer.requireRoot) ?? [:]
     try ports.listen(
-      services, clientPages: pages.client(v2API, with: joinPages), peerPages: peerPort,
+      services,
+      clientPages: pages.client(v2API, with: joinPages.merging(orders.pages(isPeerPort: false)) { $1 }),
+      peerPages: peerPort,
       metricsPages: pages.metrics(), tls)
     recorder?.started(isForced: isForced)
     if !settings.isWitness { costs.activity.keep(in: journal, unixSeconds: loop.wallSeconds) }
@@ -170,11 +180,15 @@ final class Member {
   }
 
   /// Ends the member: refuses new calls, fails those that wait, and stops the loop. `run` then makes the last writes durable.
-  func stop(_ exit: MemberExit) {
+  func stop(_ exit: MemberExit, then next: Handover? = nil) {
     guard self.exit == nil else { return }
     self.exit = exit
     if case .removed = exit { logRemoval() }
-    if nextStage != nil { ListeningSockets.keep() }
+    // With `--join`, the process goes on in the lobby when it is no longer this member.
+    if gracefulExit == nil {
+      handover = next ?? (join != nil && exit == .removed ? Handover(to: .removed) : nil)
+    }
+    if handover != nil { ListeningSockets.keep() }
     join?.stop()
     driver.replica.stop(.stopped)
     // No graceful exit, which would serve on. A successor that has the whole log still saves the others an election timeout.
@@ -193,15 +207,8 @@ final class Member {
     loop.stop()
   }
 
-  /// With `--join`, the process goes on in the lobby when it is no longer this member.
-  var nextStage: JoinStage? {
-    guard join != nil, gracefulExit == nil else { return nil }
-    return switch exit {
-    case .removed: .removed
-    case .cloned: .lobby
-    default: nil
-    }
-  }
+  /// The member cannot go on with its data. With `--join`, the process stays, so that it can take an operator's command.
+  func giveUp(_ reason: String) { stop(.failure, then: join == nil ? nil : Handover(failure: reason)) }
 
   private func logRemoval() {
     let reason = "the member has been permanently removed from the cluster"
@@ -223,8 +230,8 @@ enum MemberExit {
   case signal
   /// The member no longer belongs to its cluster.
   case removed
-  /// Another process runs as this member.
-  case cloned
+  /// The process goes on in another stage, for example because another one runs as this member.
+  case departed
   /// An error that the member cannot survive. It is logged already.
   case failure
   /// Its data must be repaired: see `SelfRepair`.

@@ -75,6 +75,8 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
     let joinFiles = JoinFiles(SystemDisk(), settings.directory)
     if !settings.join.isOn, settings.isNewCluster { try joinFiles.refuseBootstrap() }
     bootstrap.assignment = settings.join.isOn ? joinFiles.assignment : nil
+    bootstrap.recoveryBump = Handover.received.recoveryBump
+    bootstrap.locate = Handover.received.locate
     bootstrap.seed = seed
     bootstrap.phases = phases
     bootstrap.tokens = tokens.kind
@@ -99,7 +101,7 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
     member.ports.clients.onRequestEnd = accessLog?.record
     announceQuota(settings, log.named("etcdserver"))
     phases.enter(.starting, "this member is verifying its data")
-    if isUsed { try member.checks.corruption.checkAtStart(bootstrap.remoteCluster) }
+    if isUsed { try member.checks.corruption.checkAtStart(bootstrap.remoteCluster, locate: bootstrap.locate) }
     try member.start(tls, isForced: isForced, held: reporter?.finish() ?? ([], []))
     announceServing(settings, member: member.driver.id.hex, log.named("embed"))
   } catch BootstrapError.discovery(let failure) {
@@ -110,6 +112,12 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
     }
     explain(failure, settings, main)
     return .ended(.code(1))
+  } catch let error as BootstrapError
+    where settings.join.isOn && JoinFiles(SystemDisk(), settings.directory).hasData
+  {
+    main(.critical, "\(error)")
+    ListeningSockets.keep()
+    return .ended(Handover(failure: "\(error)").enter())
   } catch {
     logFailedStart(error, settings, main)
     return .ended(.code(1))
@@ -126,9 +134,9 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
     Restart.now(because: damage.reason)
     main(.critical, "\(damage.reason). The next start repairs this member")
   }
-  if member.exit == .failure || member.exit == .damaged { return .ended(.code(1)) }
+  if member.exit == .failure && member.handover == nil || member.exit == .damaged { return .ended(.code(1)) }
   let end = signals.finish()
-  return .ended(member.nextStage?.enter() ?? end)
+  return .ended(member.handover?.enter() ?? end)
 }
 
 /// A damaged page of the mapped store can cause a crash, and so can a bug. The start has verified the store, which tells the two apart.

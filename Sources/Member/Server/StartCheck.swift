@@ -2,7 +2,7 @@ import EtcdAPI
 import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
-import EtcdJoinHost
+import EtcdJoinSecret
 import EtcdPeers
 import EtcdStorage
 import EtcdTransport

@@ -42,6 +42,13 @@ package struct LogRepair {
     }
   }
 
+  /// The position of the last entry.
+  package func end() throws(WALError) -> WALSnapshot {
+    let (wal, contents, start) = try open()
+    try? wal.close()
+    return contents.entries.last.map { WALSnapshot(index: $0.index, term: $0.term) } ?? start
+  }
+
   /// For an intact log: keeps term, vote, commit index and the entries behind the snapshot, which must not be older than its start.
   package func add(_ snapshot: RaftSnapshot) throws {
     let (wal, contents, _) = try open()

@@ -1,9 +1,11 @@
 import EtcdBase
+import EtcdCLI
 import EtcdConfig
 import EtcdDiscovery
 import EtcdEvent
 import EtcdJoinHost
 import EtcdLifecycle
+import EtcdOfflineCommands
 import EtcdPlatform
 import EtcdProxyServer
 import EtcdTCPGateway
@@ -47,6 +49,10 @@ func serve(
 }
 
 prepareDescriptors()
+if Restorer.enterChild() {
+  PipedFiles.adopt()
+  exit(CommandLineRun.run(Argument.ofThisProcess(), root: UtilityTable.root))
+}
 ProgramSignals.prepareProcess()
 var randomNumbers = SystemRandomNumberGenerator()
 switch configure(.ofThisProcess()) {

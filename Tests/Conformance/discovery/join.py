@@ -21,13 +21,6 @@ from support.remedies import proves
 QUICK = ["--join-replace-after", "4s"]
 
 
-def run_printed_command(host):
-    """Runs the command in the host's reason for waiting, and returns it."""
-    command = until(lambda: re.search("run `(etcdctl .*?)`", str(host.status())), PATIENCE_SECONDS)[1]
-    host.must(*shlex.split(command)[1:])
-    return command
-
-
 def members(host):
     return {member.get("name"): member for member in json.loads(host.must("member", "list", "-w", "json"))["members"]}
 
@@ -82,7 +75,7 @@ def silent_address(score):
         host.start()
     hosts[3].await_text("has seen the cluster")
     score.check("standbys that have lost their cluster bootstrap no other", not any(host.has_data() for host in hosts[3:]))
-    command = run_printed_command(hosts[4])
+    command = hosts[4].run_printed_command()
     await_voters(hosts[3:])
     proves(score, "forceInitialization", command, lambda: command not in str(hosts[4].status()))
 
@@ -240,18 +233,15 @@ def split_by_clone(score):
         host.await_text("the cluster has split")
     text = a.ctl("doctor")[1]
     score.check("the doctor names a clone as a cause, and no manual membership change", "clone" in text and "member add" not in text, text)
-    score.check("and does not pick the data to discard", not re.search(r"(?m)^ +stop \w+, move its data directory aside", text), text)
-    score.check("nor advises steps that leave one side without a quorum", "start them again" not in text, text)
+    score.check("and does not pick the data to discard", not re.search(r"(?m)^ +set the data of \w+ aside", text), text)
+    score.check("nor advises steps that leave one side without a quorum", "that have the other data" not in text, text)
     original.kill(signal.SIGTERM)
     original.start()
     original.await_text("has committed writes that the cluster of")
     score.check("the original keeps its data in place", original.has_data() and not original.copies())
-    for host in (a, b, twin):
-        host.wipe()
-    original.kill()
-    original.start("--force-new-cluster")
-    for host in (a, b):
-        host.start()
+    twin.wipe()
+    original.must("cluster", "rejoin", "m0", "m1", "--force", "--confirm", "--join-secret-file", SECRET)
+    original.must("cluster", "recover", "m2", "--confirm", "--join-secret-file", SECRET)
     await_voters([a, b, original])
     score.equal("the printed steps bring back its writes", b.must("get", "key4"), "key4\noriginal\n")
 
@@ -265,14 +255,14 @@ def lost_majority(score):
     for host in (a, b, c):
         host.start()
     for host in (a, b, c):
-        host.await_text("start m2 once with --force-new-cluster")
+        host.await_text("cluster recover m2 --confirm")
     score.equal("the survivor is live but not ready", [c.get("/livez")[0], c.get("/readyz")[0]], [200, 503])
     code, text = a.ctl("cluster", "init", "--force", "--command-timeout=3s")
     score.check("not even a forced init bootstraps beside it", code == 1 and not a.has_data(), text)
     c.kill()
     c.start("--force-new-cluster")
     await_voters([a, b, c])
-    score.equal("after the recovery command, the others join", a.must("get", "key"), "key\nvalue\n")
+    score.equal("after a forced start, the others join", a.must("get", "key"), "key\nvalue\n")
 
 
 def all_volumes(score):
@@ -281,7 +271,7 @@ def all_volumes(score):
     hosts[0].await_text("does not exist: mount or create it")
     pathlib.Path(backups).mkdir()
     hosts[0].await_text("run `etcdctl cluster init`")
-    command = run_printed_command(hosts[2])
+    command = hosts[2].run_printed_command()
     await_voters(hosts)
     proves(score, "initialize", command, lambda: command not in str(hosts[2].status()))
     score.check("a second init changes nothing", "already" in hosts[1].must("cluster", "init"))
@@ -294,7 +284,7 @@ def all_volumes(score):
     hosts[0].await_text("holds backups of an earlier cluster")
     code, text = hosts[0].ctl("cluster", "init", "--force", "--command-timeout=3s")
     score.check("backups prevent a bootstrap", code == 1 and not hosts[0].has_data(), text)
-    command = re.search("`(etcdctl .*?)`", text)[1]
+    command = re.search("`(etcdctl snapshot .*?)`", text)[1]
     hosts[0].must(*shlex.split(command)[1:])
     await_voters(hosts)
     proves(score, "restoreFromBackups", command, lambda: "holds backups" not in str(hosts[0].status()))
@@ -349,10 +339,7 @@ def restores(score):
     score.check("a former member keeps its data, and advises no forced start", c.has_data() and "--force-new-cluster" not in str(c.status()))
     c.kill()
     c.start("--force-new-cluster")
-    for host in (a, c):
-        host.await_text("leads another cluster or history")
-    c.wipe()
-    c.start()
+    c.run_printed_command("cluster rejoin")
     await_voters([a, b, c])
     score.equal("the others join the restored member", c.must("get", "key"), "key\nsaved\n")
 
@@ -379,17 +366,12 @@ def adoption(score):
     load.check(score, await_voters(hosts))
 
 
-def static_command(host):
-    return ["etcd", "--name", host.name, "--listen-peer-urls", "http://0.0.0.0:2380", "--initial-advertise-peer-urls", "http://%s:2380" % host.address,
-            "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://" + host.endpoint]
-
-
 def leaving(score):
     hosts = Fleet().form()
     before, load = members(hosts[0]), Load()
     for host in hosts:
         host.kill(signal.SIGTERM)
-        host.command = static_command(host)
+        host.command = host.static_command()
         host.start()
         assert until(lambda: host.get("/readyz")[0] == 200, PATIENCE_SECONDS)
     score.equal("restarts without --join keep the members", members(hosts[0]), before)
@@ -402,7 +384,7 @@ def with_witness(score):
     witness = Host("w", [])
     # A cluster refuses a new voter until its members have been connected for five seconds.
     assert until(lambda: a.ctl("member", "add", "w", "--witness", "--peer-urls", "http://%s:2380" % witness.address)[0] == 0, PATIENCE_SECONDS)
-    witness.command = static_command(witness)
+    witness.command = witness.static_command()
     witness.start("--witness", "--initial-cluster-state", "existing", "--initial-cluster",
                   ",".join("%s=http://%s:2380" % (host, host.address) for host in (a, b, witness)))
     assert until(lambda: a.status().get("witnesses") == ["w"], PATIENCE_SECONDS), a.status()

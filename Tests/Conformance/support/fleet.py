@@ -8,6 +8,8 @@ import itertools
 import json
 import os
 import pathlib
+import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -116,6 +118,20 @@ class Host:
         code, text = self.ctl(*words)
         assert code == 0, "etcdctl %s: %s" % (words, text)
         return text
+
+    def run_printed_command(self, words=""):
+        """Runs the first command in the reason for waiting, or in the plan, that contains these words, and returns it."""
+        found = until(lambda: re.search("run `(etcdctl [^`]*%s[^`]*)`" % words, self.ctl("cluster", "status")[1]), PATIENCE_SECONDS)
+        assert found, self.status()
+        self.must(*shlex.split(found[1])[1:])
+        return found[1]
+
+    def await_ready(self):
+        assert until(lambda: self.get("/readyz")[0] == 200, PATIENCE_SECONDS), (self, self.status())
+
+    def static_command(self):
+        return ["etcd", "--name", self.name, "--listen-peer-urls", "http://0.0.0.0:2380", "--initial-advertise-peer-urls", "http://%s:2380" % self.address,
+                "--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://" + self.endpoint]
 
     def has_data(self):
         return (self.volume / "member/wal").exists()

@@ -11,7 +11,8 @@ SPLIT = [
     "grpc_upstream", "http_transport", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics", "backup_checks",
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
-    "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times"]
+    "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
+    "recovery_commands", "join_neighbors"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -20,7 +21,7 @@ WHOLE = [
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",
     "proxy_certificates", "deployments", "watch_history", "formats_of_38", "false_alarms", "repair_restarts", "stop_checks", "hidden_faults",
     "reference_pages", "runner", "peer_handshakes", "chaos checkers", "release_stages", "release_volumes", "config_examples",
-    "credential_files"]
+    "credential_files", "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals"]
 
 # Scripts and cases of the lists above that `make test` leaves to `make proof`, because they take long or repeat a feature in another setting.
 DEFERRED = [
@@ -34,7 +35,8 @@ DEFERRED = [
     "srv_records grpcproxy", "membership learner", "membership mixed", "witness beside_34", "witness two_places", "self_repair tables",
     "self_repair pages", "auth methods", "auth streams", "auth etcdctl", "join addresses", "join resize", "join replacement", "join returning",
     "join all_volumes", "join adoption", "join other_names", "join silent_address", "join lost_majority", "join restores",
-    "join leaving", "join split_by_clone", "join with_witness", "join idle_connections"]
+    "join leaving", "join split_by_clone", "join with_witness", "join idle_connections", "recovery_commands", "join_neighbors",
+    "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals"]
 
 
 def at_once(kind, *cases):
@@ -65,7 +67,7 @@ LONG = [
     "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
     "backup_checks long_snapshot", "slow_disks", "broken_links", "shrinking", "restore_times earlier_release",
-    "transfers earlier_release"] + MATRIX
+    "transfers earlier_release", "stop_signals rollback"] + MATRIX
 
 # `make proof` runs one of these per core. They measure memory, flood a port, or run several clusters.
 HEAVY = [
@@ -80,6 +82,7 @@ ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth gues
 # Only `make release-check` runs these. Each is a longer run or another setting of a kind of fault that CI covers. A case that is named here
 # is left out wherever a list names only its script.
 EXTENDED = [
+    "join_proxies unrelated_cluster",
     "packages guide", "health_table witness", "health_table single", "failing_disks again_and_again", "kubernetes direct", "etcdctl @3.5 steps",
     "witness takeovers", "witness costs_beside_go", "console million", "self_repair quiet five large", "etcdctl_long_commands @3.5",
     "random_workloads 1200 12", "migration from_34", "migration leaders", "leasing sequence", "http_pages @3.5",

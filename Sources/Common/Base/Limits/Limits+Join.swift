@@ -29,6 +29,18 @@ extension Limits {
     package static var addressLifetime: TimeSpan { .seconds(10) }
     /// A member with data waits this long for replies before it starts. An unreachable peer must not delay a restart by more.
     package static var startCheckTime: TimeSpan { .seconds(1) }
+    /// A member with `--force-new-cluster` waits this long for others that were started with it, and for their DNS records.
+    package static var forceCheckTime: TimeSpan { .seconds(3) }
+    /// The same while the name does not resolve. Kubernetes caches a negative answer for 30 seconds.
+    package static var forceCheckTimeWithoutName: TimeSpan { .seconds(35) }
+    /// A member whose start has failed tries again after this time. It takes no commands during an attempt, so the pause is much longer than one.
+    package static var retryTime: TimeSpan { .seconds(60) }
+    /// One part of an uploaded snapshot. A process holds it in memory before it can check the signature.
+    package static var uploadPartBytes: Int { 1 << 20 }
+    /// An upload is discarded if no part arrives for this long.
+    package static var uploadSilence: TimeSpan { .seconds(60) }
+    /// The wait for the reply to a recovery order, which covers an examination of all members or the deletion of a large store.
+    package static var orderTimeout: TimeSpan { .seconds(20) }
     /// `etcdctl cluster init` repeats its request, so its consent ends shortly after the command does.
     package static var consentTime: TimeSpan { .seconds(3) }
     /// A learner must be fit for this long before it is promoted: two election timeouts with the default settings.

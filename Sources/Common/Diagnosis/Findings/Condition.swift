@@ -164,7 +164,7 @@ extension Condition {
 }
 
 extension Array where Element: Hashable {
-  var withoutDuplicates: [Element] {
+  package var withoutDuplicates: [Element] {
     var seen: Set<Element> = []
     return filter { seen.insert($0).inserted }
   }

@@ -11,12 +11,16 @@ package enum JoinCondition: Hashable, Sendable {
   case clone(of: String)
   case removedByRival(leader: String)
   case restoredBeside(String)
+  case forceRefused(running: String)
+  case yielded(to: String)
 
   // The bootstrap
   case pledged(coordinator: String)
   case knownCluster(String, seenBy: String)
   case backupsExist(target: String)
   case needsConsent
+  /// `isListed`: that process is in this member's answer for the name.
+  case answersDiffer(String, isListed: Bool)
   case wrongPeerURL(candidate: String)
   case sameName([String])
 
@@ -25,6 +29,7 @@ package enum JoinCondition: Hashable, Sendable {
   case paused(reason: String)
   case unknownPlan(leader: String)
   case unconfirmedSize
+  case noPlaceForLearner(takenBy: [String])
   case unsafeChange(Safety.Hazard)
   case nameInUse(candidateURLs: [String], memberURLs: [String])
   case candidate
@@ -46,11 +51,13 @@ package enum JoinCondition: Hashable, Sendable {
 
   var classification: (severity: Finding.Severity, subject: Finding.Subject) {
     switch self {
-    case .rival, .formerRival, .twoLeaders, .fork, .forkedFrom, .clone, .removedByRival, .restoredBeside:
+    case .rival, .formerRival, .twoLeaders, .fork, .forkedFrom, .clone, .removedByRival, .restoredBeside,
+      .forceRefused, .yielded:
       (.problem, .history)
-    case .pledged, .knownCluster, .backupsExist, .needsConsent, .wrongPeerURL, .sameName, .lostQuorum:
+    case .pledged, .knownCluster, .backupsExist, .needsConsent, .wrongPeerURL, .sameName, .lostQuorum,
+      .answersDiffer:
       (.problem, .join)
-    case .paused, .unknownPlan, .unsafeChange, .nameInUse, .tooFewVoters: (.warning, .join)
+    case .paused, .unknownPlan, .unsafeChange, .nameInUse, .tooFewVoters, .noPlaceForLearner: (.warning, .join)
     case .standby: (.note, .standby)
     case .unconfirmedSize, .candidate, .unreachableLearner, .learner, .spareLearner, .unreachableVoter,
       .tooManyVoters, .dataSetAside:
@@ -60,7 +67,11 @@ package enum JoinCondition: Hashable, Sendable {
 }
 
 extension Finding {
-  package init(join condition: JoinCondition, member: String = "", remedies: [Remedy] = []) {
-    self = Renderer(usesJoin: true).finding(Symptom(.join(condition), member: member, remedies: remedies))
+  package init(
+    join condition: JoinCondition, member: String = "", remedies: [Remedy] = [],
+    etcdctl: EtcdctlCall = EtcdctlCall()
+  ) {
+    self = Renderer(etcdctl: etcdctl, usesJoin: true).finding(
+      Symptom(.join(condition), member: member, remedies: remedies))
   }
 }

@@ -87,13 +87,12 @@ package indirect enum Remedy: Hashable, Sendable {
   case rearmForceFlag(marker: String)
 
   // --join
-  case rejoin(String)
-  case forceSurvivor(String)
+  case checkJoinName
   case discardOtherCluster
   case useRestoredData
   case startFormerMembers
   case changeBackupDirectory
-  case alignJoinSettings, rename, correctPeerURL, addMachines, deleteDataSetAside
+  case alignJoinSettings, rename, correctPeerURL, addMachines
 }
 
 extension Remedy {

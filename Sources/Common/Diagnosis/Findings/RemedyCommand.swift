@@ -24,13 +24,17 @@ package enum RemedyCommand: Hashable, Sendable {
   case restoreFromBackups(member: String, flags: [String])
   case initialize
   case forceInitialization
+  case recover(String)
+  case restoreCluster
+  case rejoin(String)
+  case deleteCopy(member: String, name: String)
 }
 
 extension RemedyCommand {
   var needsQuorum: Bool {
     switch self {
     case .start, .restart, .synchronizeClock, .defragment, .restoreFromBackups, .initialize,
-      .forceInitialization:
+      .forceInitialization, .recover, .restoreCluster, .rejoin, .deleteCopy:
       false
     default: true
     }

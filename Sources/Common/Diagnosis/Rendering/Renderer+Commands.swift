@@ -16,7 +16,7 @@ extension Renderer {
       )
     case .replace(let member, let argument, let isServing, let isWitness, let endpoints):
       // A witness never runs with --join, so it cannot rejoin by itself.
-      if usesJoin, !isWitness { return step(.rejoin(member)) }
+      if usesJoin, !isWitness { return step(running: .rejoin(member)) }
       return Step(
         "replace \(member)",
         run: etcdctl(["member", "replace"] + (isServing ? ["--force"] : []) + [argument], at: endpoints))
@@ -55,10 +55,23 @@ extension Renderer {
         run: etcdctl("undelete", "--from=" + target) + arguments.drop { $0 != " " })
     case .restoreFromBackups(let member, let flags):
       return Step(
-        "restore that cluster on \(member) only, and the other members will join it",
+        "alternatively, restore it into the data directory of \(member), on that machine only",
         run: etcdctl(["snapshot", "restore"] + flags))
     case .initialize: return Step("if this is a new cluster, bootstrap it", run: etcdctl("cluster", "init"))
     case .forceInitialization: return Step("force the bootstrap", run: etcdctl("cluster", "init", "--force"))
+    case .recover(let member):
+      return Step(
+        "continue with the data of \(member), which may lack the latest writes",
+        run: etcdctl.recovery(["recover", member, "--confirm"]))
+    case .restoreCluster: return Step("restore that cluster", run: etcdctl.recovery(["restore", "--confirm"]))
+    case .rejoin(let member):
+      return Step(
+        "set the data of \(member) aside, so that it joins as a new member",
+        run: etcdctl.recovery(["rejoin", member, "--confirm"]))
+    case .deleteCopy(let member, let name):
+      return Step(
+        "when you no longer need \(name), delete it, because a member with \(Limits.Join.copiesSetAside) such copies cannot rejoin",
+        run: etcdctl.recovery(["set-aside", "delete", member, name, "--confirm"]))
     }
   }
 

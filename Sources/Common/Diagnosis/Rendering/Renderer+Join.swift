@@ -17,7 +17,14 @@ extension Renderer {
       "this member was removed, but \(leader) leads another history, which may lack writes that this member has"
     case .restoredBeside(let other):
       "this member has restored data, and would form a second cluster beside \(other)"
+    case .forceRefused(let other): "--force-new-cluster is refused while \(other) is running with data"
+    case .yielded(let other):
+      "this member has ignored --force-new-cluster, because it would have formed a second cluster beside \(other). It keeps its data"
 
+    case .answersDiffer(let other, isListed: true):
+      "--join leads to \(other), but that process does not find this member under its own --join. It may belong to another cluster"
+    case .answersDiffer(let other, isListed: false):
+      "\(other) finds this member under its --join, but not the reverse. It may belong to another cluster"
     case .pledged(let coordinator):
       "this member has agreed to bootstrap a cluster, and is waiting for \(coordinator) to begin"
     case .knownCluster(let cluster, let candidate):
@@ -31,6 +38,8 @@ extension Renderer {
       "the cluster has lost its quorum, which is never repaired automatically. The data of \(list(missing)) is missing or unreachable"
     case .paused(let reason): "automatic membership is paused, because \(reason)"
     case .unknownPlan(let leader): "waiting for the leader \(leader) to report its pending membership changes"
+    case .noPlaceForLearner(let learners):
+      "no member can join or be replaced, because --max-learners leaves no place beside \(list(learners))"
     case .unconfirmedSize: "automatic membership is waiting for a quorum to confirm the cluster size"
     case .unsafeChange(let hazard): "the next membership change waits until it is safe: \(hazard.text)"
     case .nameInUse(let candidate, let member):

@@ -97,14 +97,15 @@ extension Renderer {
       text =
         "revision \(revision) has been compacted. If the deletion was a mistake, undelete the keys from an earlier backup with --from"
 
-    case .restoreBackup: text = "restore a backup with `etcdutl snapshot restore`"
+    case .restoreBackup:
+      text = "restore a backup with `\(usesJoin ? "etcdctl cluster" : "etcdutl snapshot") restore`"
     case .restoreDirectory:
       text =
         "check that the member's volume is mounted, and start it with the data directory that it had in this cluster"
     case .replaceLater(let member, let hazard?):
       text = "resolve the other findings before you replace \(member), because \(hazard.text)"
     case .replaceLater(let member, nil):
-      if usesJoin { return step(.rejoin(member)) }
+      if usesJoin { return step(running: .rejoin(member)) }
       text = "run the doctor to see how to replace \(member)"
     case .resolveHistoriesFirst:
       text = "first resolve the conflict between the histories. Replacing a member now could lose data"
@@ -117,7 +118,9 @@ extension Renderer {
       text =
         "keep the quarantined copy, and report this as a bug. The copy was intact, so the disk is probably not the cause"
     case .readQuarantineNotes(let notes):
-      text = "to restore or remove a copy, follow the instructions in \(list(notes))"
+      text =
+        "to restore or remove a copy, follow the instructions in \(list(notes))"
+        + (usesJoin ? ", or use `etcdctl cluster set-aside`" : "")
     case .chooseHistory: text = "decide which data to keep before you delete any data directory"
     case .readHistoryLog(let member):
       text = "read the log of \(member), which describes both histories and how to keep either one"
@@ -132,21 +135,25 @@ extension Renderer {
       let settings = usesJoin ? "--join settings" : "--initial-cluster-token and --initial-cluster"
       text =
         "first check which of the two clusters has your data. If it is this one, give \(member) the \(settings) of the others, "
-        + "move its data directory away, and restart it. Otherwise stop these members, and add them to the cluster of \(member)"
+        + (usesJoin
+          ? "restart it, and set its data aside with `etcdctl cluster rejoin`"
+          : "move its data directory away, and restart it")
+        + ". Otherwise stop these members, and add them to the cluster of \(member)"
     case .stopStaleMember(let member): text = "stop \(member) now, because it may serve the old data to clients"
     case .restoreSameBackup(let member):
-      if usesJoin { return step(.rejoin(member)) }
+      if usesJoin { return step(running: .rejoin(member)) }
       text =
         "move the data directory of \(member) aside, restore the same snapshot or backup for it as for the others, and start it"
     case .resetWitness(let member):
       text =
         "move the data directory of the witness \(member) aside, and start the witness again. It holds no keys"
     case .addAgain(let member, let id):
-      if usesJoin { return step(.rejoin(member)) }
+      if usesJoin { return step(running: .rejoin(member)) }
       text =
         "remove member \(id.hex) from that cluster if it is listed there, add \(member) again with `etcdctl member add`, and start it with "
         + "an empty data directory"
     case .undoForcedCluster(let member):
+      if usesJoin { return step(.discardOtherCluster) }
       text = "stop \(member), move its data directory aside, and start the former members again"
     case .startDataMembers: text = "start all data members, or mount the volume of the witness"
     case .useAddedSettings:
@@ -156,6 +163,9 @@ extension Renderer {
       text =
         "check that both volumes are mounted, and that --data-dir and --wal-dir are correct. To start with this combination anyway, remove \(record)"
     case .finishRestore: text = "repeat the restore, or remove that path to start with an empty store"
+    case .mountWAL where usesJoin:
+      text =
+        "check --wal-dir: is its disk mounted? If it is lost, set the remaining data aside with `etcdctl cluster rejoin`"
     case .mountWAL(let directory):
       text =
         "check --wal-dir: is its disk mounted? To start empty, remove \(directory). To keep these keys, restore a copy of the db file "
@@ -165,38 +175,38 @@ extension Renderer {
       text = forcing(member ?? "the member with the best data", lostWrites: lostWrites)
     case .forceWithStore:
       text =
-        "start once with --force-new-cluster to keep the keys in the store. The lost entries may have changed members or v2 keys"
+        "\(forceThisMember) to keep the keys in the store. The lost entries may have changed members or v2 keys"
     case .forceWithReadableData:
-      text = "start once with --force-new-cluster to keep the data that can still be read"
+      text = "\(forceThisMember) to keep the data that can still be read"
+    case .forceFromCopy where usesJoin:
+      text =
+        "to keep its keys, set them aside with `etcdctl cluster rejoin`, and pass the copy to `etcdctl cluster restore` with --set-aside"
     case .forceFromCopy:
       text =
         "to keep its keys, copy the data directory with `etcdutl backup` and its flag --with-v3, and start the copy with --force-new-cluster"
     case .dropForceFlag:
       text = "for a normal start, take the flag out of the settings (ETCD_FORCE_NEW_CLUSTER, force-new-cluster)"
     case .rearmForceFlag(let marker):
-      text = "remove \(marker) or start once without the flag, and then start with the flag again"
+      text =
+        usesJoin
+        ? "use `etcdctl cluster recover`"
+        : "remove \(marker) or start once without the flag, and then start with the flag again"
 
-    case .rejoin(let member):
-      text =
-        "stop \(member), move its data directory aside, and start it again, so that it joins as a new member"
-    case .forceSurvivor(let member):
-      text =
-        "stop the other members that have data, and start \(member) once with --force-new-cluster and its usual flags. The latest writes may be lost"
+    case .checkJoinName:
+      text = "if this persists, check that the name resolves to the same addresses on all machines"
     case .discardOtherCluster:
       text =
-        "stop the members that have the other data, move their data directories aside, and start them again"
+        "pass the names of the members that have the other data to `etcdctl cluster rejoin` with --force, which sets that data aside"
     case .useRestoredData:
       text =
-        "to use the restored data, stop the other members, move their data directories aside, and restart this member"
-    case .startFormerMembers: text = "start the members of that cluster, or restore a backup"
+        "to use the restored data, pass the names of the other members to `etcdctl cluster rejoin` with --force, and restart this member"
+    case .startFormerMembers:
+      text = "start the members of that cluster, or restore a snapshot with `etcdctl cluster restore`"
     case .changeBackupDirectory: text = "use another --backup-dir"
     case .alignJoinSettings: text = "run this release with the same --join settings on every member"
     case .rename: text = "give each member its own --name"
     case .correctPeerURL: text = "check its --initial-advertise-peer-urls"
     case .addMachines: text = "start more machines with --join, or lower the size with `etcdctl cluster resize`"
-    case .deleteDataSetAside:
-      text =
-        "delete that data when you no longer need it. With \(Limits.Join.copiesSetAside) such copies, the member cannot rejoin"
     }
     return Finding.Step(text)
   }
@@ -225,11 +235,15 @@ extension Renderer {
     }
   }
 
+  private var forceThisMember: String {
+    usesJoin ? "use `etcdctl cluster recover`" : "start once with --force-new-cluster"
+  }
+
   private func forcing(_ member: String, lostWrites: UInt64?) -> String {
     let steps =
       usesJoin
-      ? "stop all members and any clones, move all data directories except that of \(member) aside, start that member once with "
-        + "--force-new-cluster, and start the other members, but no clone"
+      ? "stop any clones, pass the names of all members except \(member) to `etcdctl cluster rejoin` with --force, and continue "
+        + "from that member with `etcdctl cluster recover`"
       : "stop all members, start \(member) once with --force-new-cluster, and add the others again with `etcdctl member add` and empty data directories"
     return steps
       + (lostWrites.map { ". This loses up to \(ClusterFacts.count(Int(clamping: $0), "acknowledged write"))" }

@@ -44,6 +44,21 @@ extension Authorizer {
       for: exchange, done)
   }
 
+  /// As `requireRoot`, but while authentication is off, the request needs the password of a user with the root role.
+  package func requireRootAlways(_ request: PageRequest, _ serve: @escaping () -> Void) {
+    if isEnabled { return requireRoot(request, serve) }
+    let refuse = {
+      PlainText.reply(request.exchange, 401, "this needs credentials even while authentication is off\n")
+    }
+    guard let credentials = request.exchange.headers["authorization"].flatMap({ BasicCredentials($0) }) else {
+      return refuse()
+    }
+    let hash = stateMachine.auth.rootPasswordHash(of: credentials.name, evenIfDisabled: true)
+    checkPassword(credentials.password, of: credentials.name, hash: hash, for: request.exchange) {
+      $0 == .good ? serve() : refuse()
+    }
+  }
+
   /// A page for GET that `requireRoot` guards.
   package func rootPage(_ page: @escaping (PageRequest) -> Void) -> Route {
     .get { [self] request in requireRoot(request) { page(request) } }

@@ -87,7 +87,8 @@ package final class EventRecorder {
       events.record(own(.upgrade, "now runs \(RunMark.release); before, it ran \(before)"))
     }
     if isUsed, isForced {
-      events.record(own(.restore, "left its cluster and goes on alone, by --force-new-cluster"))
+      events.record(
+        own(.restore, "left its cluster and goes on alone, by --force-new-cluster or cluster recover"))
     }
     let ending: RunMark.Ending = run.lastRun?.ending ?? .orderly
     let cause: String =

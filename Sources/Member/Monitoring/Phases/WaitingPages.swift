@@ -10,6 +10,10 @@ import EtcdTransport
 ///
 /// The lobby of `--join`, a member that opens its data and one that catches up all use them.
 package struct WaitingPages {
+  package static let joinPath: String = "/join"
+  /// Tells the reply of a process that may have data from that of a load balancer without a server.
+  package static let busyField: String = "x-join-busy"
+
   private let usesJoin: Bool
   private let access: AccessControl
   private let status: () -> MemberStatus
@@ -19,6 +23,8 @@ package struct WaitingPages {
   package var isStandby: () -> Bool = { false }
   /// An operator has run `etcdctl cluster init`.
   package var allowBootstrap: (_ isForced: Bool) -> Void = { _ in }
+  /// Endpoints for the client ports that work without a cluster.
+  package var recoveryPages: [String: Route] = [:]
 
   package init(_ settings: Settings, status: @escaping () -> MemberStatus) {
     (usesJoin, self.status) = (settings.join.isOn, status)
@@ -40,7 +46,9 @@ package struct WaitingPages {
     // As at a serving member, the metrics port has no access control.
     pages.isExempt = { !$0.isOnClientPort }
     return StandIn(pages) { [unowned loop] head in
-      if head.path == MemberStatus.path || head.path == "/livez" { return .answer }
+      if head.path == MemberStatus.path || head.path == "/livez" || recoveryPages[head.path] != nil {
+        return .answer
+      }
       if loop.clock < deadline { return .hold }
       // A proxy uses a member that responds as unhealthy when no other one is healthy.
       return table[head.path] != nil && !head.isProxyCheck ? .answer : others
@@ -50,7 +58,9 @@ package struct WaitingPages {
   /// For the peer port. Peers must see a member that is down, because an error response would suggest Go etcd or another configuration.
   package func peerStandIn(_ others: StandIn.Treatment, log: Log) -> StandIn {
     StandIn(Pages(peerTable, access: nil, log: log)) { head in
-      if head.path == MemberStatus.path || head.path == "/diagnosis" { return .answer }
+      if head.path == MemberStatus.path || head.path == "/diagnosis" || usesJoin && head.path == Self.joinPath {
+        return .answer
+      }
       // Links are the exception: they take a closed TLS connection for a rejected certificate, and back off.
       return others == .refuse && head.path.hasPrefix("/raft") ? .answer : others
     }
@@ -60,8 +70,13 @@ package struct WaitingPages {
     var table = PageTable()
     table[MemberStatus.path] = .get { $0.reply(200, status().json) }
     table["/diagnosis"] = table[MemberStatus.path]
+    if usesJoin { table[Self.joinPath] = .any { Self.replyBusy($0.exchange) } }
     table["/"] = .any { PlainText.reply($0.exchange, 503, "this process is not a member yet\n") }
     return table
+  }
+
+  package static func replyBusy(_ exchange: Exchange) {
+    PlainText.reply(exchange, 503, "it is restarting\n", [busyField: "true"])
   }
 
   private var clientTable: PageTable {
@@ -77,6 +92,7 @@ package struct WaitingPages {
     table["/metrics"] = .get {
       $0.exchange.respond(200, ["content-type": "text/plain; version=0.0.4; charset=utf-8"], body: metrics)
     }
+    for (path, route) in recoveryPages { table[path] = route }
     guard usesJoin else { return table }
     table["/cluster"] = .get(cluster)
     table["/cluster/init"] = .command { request in
@@ -112,5 +128,5 @@ package struct WaitingPages {
 }
 
 extension Exchange {
-  fileprivate var isOnClientPort: Bool { (connection?.owner as? Connection)?.isOnClientPort == true }
+  package var isOnClientPort: Bool { (connection?.owner as? Connection)?.isOnClientPort == true }
 }

@@ -63,7 +63,7 @@ final class StateSender {
   }
 
   private func refuseWithoutQuorum(_ reason: String) {
-    let advice = Renderer(usesJoin: network.member.settings.join.isOn, hasQuorum: false).advice(
+    let advice = Renderer(network.member.settings, hasQuorum: false).advice(
       .when(.majorityLostLogs, .forceNewCluster(nil)))
     refuse("the other members commit nothing: \(reason). \(advice)")
   }

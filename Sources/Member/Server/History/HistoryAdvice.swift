@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdPeers
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
@@ -19,12 +20,14 @@ struct HistoryAdvice {
   private let directory: String
   /// With `--join`, an empty member joins by itself, and a clone of a volume can have caused the conflict.
   private let usesJoin: Bool
+  private let etcdctl: EtcdctlCall
 
   init(_ replica: Replica, _ settings: Settings) {
     self.replica = replica
     name = settings.name
     directory = settings.dataDirectory
     usesJoin = settings.join.target != nil
+    etcdctl = EtcdctlCall(settings)
   }
 
   private var keeper: HistoryKeeper { replica.history }
@@ -127,13 +130,14 @@ struct HistoryAdvice {
   }
 
   private func finding(_ condition: HistoryCondition, about member: String, _ remedies: [Remedy?]) -> Finding {
-    Renderer(usesJoin: usesJoin, hasQuorum: replica.node.lead != 0).finding(
+    Renderer(etcdctl: etcdctl, usesJoin: usesJoin, hasQuorum: replica.node.lead != 0).finding(
       Symptom(.history(condition), member: member, remedies: remedies))
   }
 
   /// These remedies act on the cluster of the other members, so it does not matter that this member has no leader.
   private func line(_ condition: HistoryCondition, _ remedies: [Remedy?]) -> String {
-    Renderer(usesJoin: usesJoin).finding(Symptom(.history(condition), remedies: remedies)).line
+    Renderer(etcdctl: etcdctl, usesJoin: usesJoin).finding(Symptom(.history(condition), remedies: remedies))
+      .line
   }
 
   private func keeping(_ member: String) -> Remedy { .when(.keeping([member]), .forceNewCluster(member)) }
@@ -144,7 +148,7 @@ struct HistoryAdvice {
     if usesJoin, !loser.isWitness {
       // After a fork, the winner's quorum may depend on a clone.
       let winner = winners.first { !$0.isWitness && $0.conflict(with: loser) == .forked }
-      return winner.map { .forceNewCluster(title($0.member)) } ?? .rejoin(member)
+      return winner.map { .forceNewCluster(title($0.member)) } ?? .run(.rejoin(member))
     }
     if !hasTakenPart, winners.contains(where: \.isRestored) { return .restoreSameBackup(member) }
     return replacing(member, loser, through: loser.member == replica.id ? winners.map(\.member) : nil)

@@ -31,7 +31,7 @@ final class HistoryUpkeep {
   /// What was logged last about the conflicts, and when.
   private var reported: (subjects: [String], at: Instant)?
   /// Set when the member must stop. The reason is logged already.
-  private(set) var mustStop: Bool = false
+  private(set) var reasonToStop: String?
 
   init(_ member: MemberContext, _ replica: Replica, _ exchange: HistoryExchange, _ journal: Journal) {
     self.replica = replica
@@ -99,9 +99,9 @@ final class HistoryUpkeep {
     // The delay lets the peers read this member's statement, so that both sides can say what happened.
     doomedSince = keeper.mustStop ? doomedSince ?? now : nil
     if let since = doomedSince {
-      guard now - since >= Limits.History.exitDelay, !mustStop else { return }
+      guard now - since >= Limits.History.exitDelay, reasonToStop == nil else { return }
       log(.critical, advice.reasonToStop)
-      return mustStop = true
+      return reasonToStop = advice.reasonToStop
     }
     // A leader that has just started may not have replayed this member's attributes yet.
     foreignSince = keeper.foreignLeader == nil ? nil : foreignSince ?? now

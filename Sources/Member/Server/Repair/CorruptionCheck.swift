@@ -160,7 +160,9 @@ final class CorruptionCheck {
   /// With `--experimental-initial-corrupt-check`: hashes the whole store before clients are served, and compares the hash with
   /// those of the other members that reply. A difference ends the member, unless a majority shows who must repair itself.
   /// As etcd 3.4: etcdserver/corrupt.go, CheckInitialHashKV.
-  func checkAtStart(_ remoteCluster: RemoteClusterClient) throws(RPCStatus) {
+  func checkAtStart(_ remoteCluster: RemoteClusterClient, locate: ([MemberRecord]) -> [MemberRecord])
+    throws(RPCStatus)
+  {
     guard checksAtStart else { return }
     log(
       .info,
@@ -168,7 +170,7 @@ final class CorruptionCheck {
     )
     let hash = try HashComputation(store: stateMachine.store, revision: 0).finish()
     var told: [MemberID: UInt64] = [status.id: UInt64(hash.hash)]
-    for other in proposer.releases.members where other.id != status.id && !other.isWitness {
+    for other in locate(proposer.releases.members) where other.id != status.id && !other.isWitness {
       // A member of another history has no say. The conflict is reported as soon as this member runs.
       if case .answered(let statement) = remoteCluster.statement(of: other, timeout: proposer.requestTimeout),
         statement.member == other.id, history.hear(statement) != nil

@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdInterfaces
 import EtcdMonitoring
+import EtcdPeers
 import EtcdStateMachine
 import EtcdStorage
 import EtcdTelemetry
@@ -30,7 +31,7 @@ final class DamageAlarm {
     id = member.status.id
     subject = "the store \(storePath) of member \(member.settings.name) (\(id.hex))"
     log = member.log
-    renderer = Renderer(usesJoin: member.settings.join.isOn)
+    renderer = Renderer(member.settings)
     advice = renderer.advice(
       .inspectDisk(directory: storePath), .restoreBackup,
       .when(.othersHaveQuorum, .replaceLater(member.settings.name, nil)))

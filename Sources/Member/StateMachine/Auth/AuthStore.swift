@@ -145,9 +145,11 @@ package final class AuthStore {
     return (user.record.password, revision)
   }
 
-  /// The password hash of a user with the role root. Nil for others, and while authentication is disabled.
-  package func rootPasswordHash(of name: String) -> Bytes? {
-    guard isEnabled, let user = users[Key(name)], user.isRoot, !user.hasNoPassword else { return nil }
+  /// The password hash of a user with the role root. Nil for others, and by default while authentication is disabled.
+  package func rootPasswordHash(of name: String, evenIfDisabled: Bool = false) -> Bytes? {
+    guard isEnabled || evenIfDisabled, let user = users[Key(name)], user.isRoot, !user.hasNoPassword else {
+      return nil
+    }
     return user.record.password
   }
 

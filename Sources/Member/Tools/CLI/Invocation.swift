@@ -41,6 +41,11 @@ package final class Invocation {
     return arguments.map(\.text)
   }
 
+  /// The value of one of the command's own flags as text; nil if it was not given.
+  package func givenText(_ name: String) -> String? {
+    path.command.flags.first { $0.name == name && flags.isChanged(name) }?.text(of: flags)
+  }
+
   /// Sets global flags from `ETCDCTL_` variables, unless the command line has set them. `etcdutl` has no variables.
   private func readEnvironment() throws(Failure) {
     guard !isEnvironmentRead, path.commands[0].name == "etcdctl" else { return }

@@ -9,7 +9,7 @@ import EtcdInternalClient
 
 extension Command {
   static let cluster: Command = Command(
-    use: "cluster <subcommand>", short: "Commands for a cluster that runs with --join",
+    use: "cluster <subcommand>", short: "Commands for automatic membership (--join) and for recovery",
     commands: [
       Command(
         use: "init", short: "Lets empty members bootstrap a new cluster",
@@ -40,7 +40,7 @@ extension Command {
         long:
           "Shows the size, the voters and the pending changes. If no endpoint is a member, it prints why and fails.",
         run: status),
-    ], isOurs: true)
+    ] + recovery, isOurs: true)
 }
 
 private func status(_ invocation: Invocation) throws(Failure) {

@@ -10,7 +10,7 @@ import EtcdTLS
 package struct JoinCredentials {
   private let key: Bytes
   /// Only TLS authenticates a reply.
-  let requiresTLS: Bool
+  package let requiresTLS: Bool
 
   package init(_ settings: Settings, log: Log = .silent) throws {
     requiresTLS = settings.join.secretFile.isEmpty
@@ -18,6 +18,12 @@ package struct JoinCredentials {
       separator: "\n")
     key = AuthenticatedCipher.derive(
       from: requiresTLS ? [0] : try Self.secret(settings.join.secretFile, log), for: scope.bytes)
+  }
+
+  /// For recovery orders. Their key covers only the secret, because `etcdctl` has no other setting of the members.
+  package init(forOrders secretFile: String) throws {
+    requiresTLS = false
+    key = AuthenticatedCipher.derive(from: try Self.secret(secretFile, .silent), for: "etcd recovery".bytes)
   }
 
   private static func secret(_ path: String, _ log: Log) throws -> Bytes {
@@ -37,12 +43,12 @@ package struct JoinCredentials {
   }
 
   /// - Parameter request: for a reply, the request, whose nonce keeps an old reply from being replayed.
-  func signature(of message: Bytes, replyingTo request: Bytes = []) -> String {
+  package func signature(of message: Bytes, replyingTo request: Bytes = []) -> String {
     hex(AuthenticatedCipher.derive(from: key, for: "\(request.count) ".bytes + request + message))
   }
 
   /// Compares hashes of the signatures, so the time that it takes reveals nothing about the right one.
-  func verifies(_ given: String?, of message: Bytes, replyingTo request: Bytes = []) -> Bool {
+  package func verifies(_ given: String?, of message: Bytes, replyingTo request: Bytes = []) -> Bool {
     signature(of: (given ?? "").bytes) == signature(of: signature(of: message, replyingTo: request).bytes)
   }
 }

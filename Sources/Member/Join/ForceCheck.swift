@@ -1,0 +1,64 @@
+import EtcdBase
+import EtcdDiagnosis
+
+/// Decides whether a process obeys `--force-new-cluster`. With one command line for all members, the flag reaches each of them, and at most
+/// one may obey: the one with the most recent log among those that start together, or else the first.
+///
+/// Every process listens before it asks, and replies as busy while it opens its data. So of two that can reach each other, at least one
+/// sees the other.
+package struct ForceCheck {
+  package enum Step: Equatable {
+    case wait(String)
+    case force
+    /// Its own cluster has a leader, so it starts as usual.
+    case ignore(leader: String)
+    /// The member with this name has formed the new cluster, or will.
+    case yield(to: String)
+  }
+
+  package private(set) var presence: Presence
+  package private(set) var routes: PeerRoutes = PeerRoutes()
+  private let began: Instant
+
+  /// - Parameter base: with the end of its log.
+  package init(_ base: Presence, _ record: JoinRecord, now: Instant) {
+    (presence, began) = (base, now)
+    (presence.stage, presence.id, presence.cluster, presence.isForcing) = (
+      .starting, record.id, record.cluster, true
+    )
+    presence.hasMoved = record.peerURLs != base.peerURLs
+  }
+
+  package mutating func step(_ survey: Survey, now: Instant) -> Step {
+    routes = PeerRoutes(presence, peers: [], survey, former: routes, now: now)
+    let withData = survey.others(now: now).filter { [.starting, .member].contains($0.presence.stage) }
+    let isCertain = { [presence] (other: Survey.Sighting) in
+      other.relation == .confirmed || other.relation.allowsPeer && other.presence.belongs(with: presence)
+    }
+    let others = withData.filter(isCertain).map(\.presence)
+    if let member = others.first(where: { $0.leads && $0.cluster?.history != nil }) {
+      return member.cluster == presence.cluster ? .ignore(leader: member.name) : .yield(to: member.name)
+    }
+    // A process that is starting with the same data either becomes a member at once, or waits because it has yielded.
+    if let other = others.first(where: { $0.stage == .member || !$0.isForcing && !$0.belongs(with: presence) })
+    {
+      return .wait(
+        presence.finding(
+          .forceRefused(running: other.title), .dropForceFlag,
+          .when(.othersAreLost, .run(.recover(presence.name)))
+        ).line)
+    }
+    if let better = others.filter(\.isForcing).max(by: { $0.isBehind($1) }), presence.isBehind(better) {
+      return .yield(to: better.name)
+    }
+    let reason = "--force-new-cluster is set, and this member checks that no other one forms a cluster"
+    let unclear =
+      survey.busyAddresses(now: now)
+      + withData.filter { !isCertain($0) && $0.relation != .unknown }.map(\.presence.title)
+    if let other = unclear.first { return .wait("\(reason). It is waiting for \(other)") }
+    // A lookup may fail only because the records are about to appear, but the flag must also work while DNS is down.
+    let patience =
+      survey.lookupFailure == nil ? Limits.Join.forceCheckTime : Limits.Join.forceCheckTimeWithoutName
+    return survey.isComplete && now - began >= patience ? .force : .wait(reason)
+  }
+}

@@ -1,0 +1,114 @@
+import EtcdBase
+import EtcdDiagnosis
+
+/// A request of `etcdctl cluster recover`, `restore`, `rejoin` or `set-aside`.
+///
+/// A GET of `path` returns a `RecoveryReply` with a challenge. A PUT carries the order as one line of JSON, followed by the bytes of an upload.
+package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
+  package static let path: String = "/cluster/recovery"
+  /// Signs the challenge and the body with the join secret.
+  package static let signatureField: String = "x-recovery-signature"
+
+  package enum Action: String, Sendable, JSONConvertible {
+    case inspect, listCopies, deleteCopy, recover, rejoin, upload, restore
+
+    package var changesData: Bool { self != .inspect && self != .listCopies }
+  }
+
+  /// Nil for an action of a later release.
+  package var action: Action?
+  /// The `Presence.process` that must carry it out, so that the order cannot hit a process that has restarted or taken over the address.
+  package var process: UInt64?
+  /// Without it, the process only reports whether it would refuse.
+  package var isConfirmed: Bool = false
+  package var isForced: Bool = false
+  package var bump: Int64?
+  /// The name of the `DataCopy` to delete or restore.
+  package var copy: String?
+  /// Identifies a snapshot that is uploaded in parts.
+  package var upload: UInt64?
+  /// The bytes of the upload that were sent before this order.
+  package var offset: Int64 = 0
+  /// Flags of `snapshot restore`, by their names in `restoreOptions`.
+  package var options: [String: String] = [:]
+
+  package static let restoreOptions: [String] = [
+    "at", "revision", "history", "allow-unencrypted", "skip-hash-check",
+  ]
+
+  package init() {}
+  package init(_ action: Action, for target: Presence? = nil) {
+    (self.action, process) = (action, target?.process)
+  }
+
+  package func body(with payload: Bytes = []) -> Bytes { json.serialized() + [UInt8(ascii: "\n")] + payload }
+
+  package static func read(_ body: Bytes) -> (order: RecoveryOrder, payload: Bytes)? {
+    let line = body.prefix { $0 != UInt8(ascii: "\n") }
+    return (try? JSONValue(parsing: Bytes(line))).flatMap { RecoveryOrder(json: $0) }.map {
+      ($0, Bytes(body.dropFirst(line.count + 1)))
+    }
+  }
+
+  package static var fields: [JSONField<Self>] {
+    [
+      JSONField("action", \.action), JSONField("process", \.process), JSONField("isConfirmed", \.isConfirmed),
+      JSONField("isForced", \.isForced), JSONField("bump", \.bump), JSONField("copy", \.copy),
+      JSONField("upload", \.upload),
+      JSONField("offset", \.offset), JSONField("options", \.options),
+    ]
+  }
+}
+
+package struct RecoveryReply: Sendable, JSONRecord {
+  /// It changes with each order that changes data, so a signed order cannot be replayed.
+  package var challenge: String?
+  /// Comes with the challenge, because a process without data cannot check root's credentials.
+  package var isEmpty: Bool = false
+  /// Why the order was not carried out.
+  package var refusal: String?
+  package var roll: RollCall?
+  package var copies: [DataCopy] = []
+  package var restore: RestoreReport?
+
+  package init() {}
+  package init(refusal: String?) { self.refusal = refusal }
+
+  package static var fields: [JSONField<Self>] {
+    [
+      JSONField("challenge", \.challenge), JSONField("isEmpty", \.isEmpty), JSONField("refusal", \.refusal),
+      JSONField("roll", \.roll), JSONField("copies", \.copies), JSONField("restore", \.restore),
+    ]
+  }
+}
+
+/// Data that a member has set aside or quarantined.
+package struct DataCopy: Equatable, Sendable, JSONRecord {
+  package var name: String = ""
+  package var bytes: Int64 = 0
+  package var paths: [String] = []
+  /// The path of its store, if it has one.
+  package var store: String?
+
+  package init() {}
+
+  package static var fields: [JSONField<Self>] {
+    [
+      JSONField("name", \.name), JSONField("bytes", \.bytes), JSONField("paths", \.paths),
+      JSONField("store", \.store),
+    ]
+  }
+}
+
+/// The result of the last restore in a process.
+package struct RestoreReport: Sendable, JSONRecord {
+  package var hasFailed: Bool = false
+  /// The warnings and errors of `snapshot restore`.
+  package var messages: [String] = []
+
+  package init() {}
+
+  package static var fields: [JSONField<Self>] {
+    [JSONField("hasFailed", \.hasFailed), JSONField("messages", \.messages)]
+  }
+}

@@ -1,0 +1,129 @@
+import EtcdBase
+import EtcdDiagnosis
+
+/// The processes that one process can reach. It judges from them whether it may carry out a `RecoveryOrder`.
+package struct RollCall: Sendable, JSONRecord {
+  package var own: Presence = Presence()
+  package var others: [Presence] = []
+  /// Why a process with data may be missing from `others` although it is running.
+  package var doubt: String?
+
+  package init() {}
+
+  /// - Parameter survey: nil without `--join`.
+  package init(_ own: Presence, _ survey: Survey?, now: Instant) {
+    self.own = own
+    guard let survey else { return }
+    survey.share(in: &self.own, now: now)
+    let sightings = survey.sightings(now: now)
+    let members = Candidate.membersUnderName(survey, now: now).map(\.process)
+    others = sightings.filter {
+      $0.relation == .confirmed || members.contains($0.presence.process)
+        || $0.relation.allowsPeer && $0.presence.belongs(with: own)
+    }.map(\.presence)
+    if !survey.isComplete { doubt = "\(own.name) is still asking the other members" }
+    if let address = survey.busyAddresses(now: now).first {
+      doubt = "the member at \(address) is opening or repairing its data"
+    }
+    if let other = sightings.first(where: {
+      $0.mayShareName && $0.presence.stage != .empty && !others.contains($0.presence)
+    }) {
+      doubt = Finding(join: .answersDiffer(other.presence.title, isListed: other.isListed)).line
+    }
+  }
+
+  /// Adds the members that do not take part in `--join`: a witness, Go etcd, or all members of a static cluster.
+  package mutating func add(_ cluster: ClusterFacts) {
+    for member in cluster.members where !all.contains(where: { $0.id == member.id }) {
+      if own.answer == nil, member.process != nil { doubt = "\(member.title) is opening or repairing its data" }
+      guard let facts = member.facts else { continue }
+      var other = Presence(name: member.title, peerURLs: member.peerURLs, process: 0)
+      (other.stage, other.id, other.clientURLs, other.seats) = (
+        .member, member.id, member.clientURLs, own.seats
+      )
+      other.cluster = own.cluster.map { ClusterKey(id: $0.id, history: facts.history) }
+      (other.lastTerm, other.lastIndex) = (facts.lastTerm ?? 0, facts.lastIndex ?? 0)
+      (other.hasLeader, other.revision) = (facts.leader != .none, facts.revision > 0 ? facts.revision : nil)
+      others.append(other)
+    }
+  }
+
+  /// For a process that cannot find out what the programs outside the survey have.
+  package mutating func allowForForeigners(in survey: Survey, now: Instant) {
+    for (address, reply) in survey.replies(now: now) {
+      if let reason = reply.foreignReason { doubt = "\(address) may have data: \(reason)" }
+    }
+  }
+
+  /// Ordered by name.
+  package var all: [Presence] { ([own] + others).sorted { precedes($0.name, $1.name) } }
+  /// The processes that have keys.
+  package var survivors: [Presence] { all.filter { $0.stage != .empty && $0.seat($0.id)?.isWitness != true } }
+
+  /// The voters of which no copy can be reached.
+  package var missing: [String] {
+    let seats = survivors.filter { $0.stage == .member }.max { $0.isBehind($1) }?.seats ?? []
+    return seats.filter { seat in !seat.isLearner && !all.contains { $0.id == seat.id } }.map(\.title).sorted()
+  }
+
+  /// The survivor with the most recent log. Nil if their histories differ, because their logs cannot be compared then.
+  package var best: Presence? {
+    Set(survivors.compactMap(\.cluster?.history)).count > 1 ? nil : survivors.max { $0.isBehind($1) }
+  }
+
+  /// What shows that a quorum exists.
+  package var quorum: String? {
+    if let member = all.first(where: \.leads) ?? all.first(where: \.provesQuorum) {
+      return member.leads ? "\(member.name) is the leader" : "\(member.name) has a leader"
+    }
+    for member in all where member.stage == .member {
+      let voters = member.seats.filter { !$0.isLearner }
+      let running = voters.map { seat in
+        all.contains { $0.id == seat.id && $0.stage == .member && $0.belongs(with: member) }
+      }
+      // A witness does not vote for a member that lacks its entries, so the two may never elect a leader.
+      let newest = all.filter(member.belongs).map { ($0.lastTerm, $0.lastIndex) }.max(by: <) ?? (0, 0)
+      let isElectable = survivors.contains {
+        $0.belongs(with: member) && (($0.lastTerm, $0.lastIndex) == newest || $0.lastIndex == 0)
+      }
+      if !voters.isEmpty, isElectable, ClusterView(reachingVoters: running).unmetQuorum == nil {
+        return "\(running.count(where: \.self)) of \(voters.count) voters are running"
+      }
+    }
+    return nil
+  }
+
+  package var refusalToRecover: String? {
+    if let quorum { return "the cluster has a quorum: \(quorum). `etcdctl doctor` shows what is wrong with it" }
+    guard survivors.contains(own) else { return "\(own.name) has no keys" }
+    return doubt
+  }
+
+  package var refusalToRestore: String? {
+    if let other = all.first(where: \.isRestoring) { return "\(other.name) is being restored already" }
+    guard !survivors.isEmpty else { return doubt }
+    return
+      "only a cluster without data can be restored, and there is data on \(ClusterFacts.list(survivors.map(\.name)))"
+  }
+
+  /// - Parameter hazard: of stopping this process, if it is a member that has a leader.
+  package func refusalToRejoin(hazard: Safety.Hazard?, isForced: Bool) -> String? {
+    if own.answer == nil {
+      return "\(own.name) runs without --join, so it cannot rejoin. Use `etcdctl member replace`"
+    }
+    if own.stage == .empty { return "\(own.name) has no data" }
+    if isForced { return nil }
+    let reason: String? =
+      if own.provesQuorum {
+        hazard.map { "the cluster needs \(own.name): \($0.text)" }
+      } else {
+        others.contains(where: \.leads)
+          ? nil : "no cluster with a leader is running, so \(own.name) may have the only good copy"
+      }
+    return reason.map { $0 + ". To give up this data anyway, add --force" }
+  }
+
+  package static var fields: [JSONField<Self>] {
+    [JSONField("own", \.own), JSONField("others", \.others), JSONField("doubt", \.doubt)]
+  }
+}

@@ -1,0 +1,57 @@
+import EtcdBase
+import EtcdDiagnosis
+import EtcdJoin
+import EtcdPlatform
+import EtcdStateMachine
+import EtcdTelemetry
+import Glibc
+
+/// What one stage of a process tells the next. It is not stored, so an order has no effect on a later start.
+package struct Handover: Sendable, JSONRecord {
+  package private(set) var stage: JoinStage = .lobby
+  var routes: PeerRoutes = PeerRoutes()
+  /// An operator has ordered a recovery with this revision bump.
+  package internal(set) var recoveryBump: Int64?
+  /// An operator has ordered the member to rejoin.
+  var setsDataAside: Bool = false
+  /// Why the member could not start or go on with its data.
+  var failure: String?
+
+  private static let variable: String = "MEMBER_HANDOVER"
+
+  /// From the previous stage. `runLobby` reads it first, which removes it from the environment of any later program.
+  package static let received: Handover = {
+    defer { unsetenv(variable) }
+    return ProcessEnvironment[variable].flatMap { try? JSONValue(parsing: $0.bytes) }.flatMap {
+      Handover(json: $0)
+    } ?? Handover()
+  }()
+
+  package init() {}
+  package init(to stage: JoinStage) { self.stage = stage }
+  package init(failure: String) { self.failure = failure }
+
+  /// The caller keeps the listening sockets, and ends this program as the result says.
+  package func enter() -> ProgramEnd {
+    stage.enter()
+    setenv(Self.variable, String(utf8: json.serialized()), 1)
+    return .upgrade
+  }
+
+  /// The members with the peer URLs at which the lobby has found them.
+  package func locate(_ members: [MemberRecord]) -> [MemberRecord] {
+    members.map { recorded in
+      var member = recorded
+      member.peerURLs = routes.urls(of: member.id, recorded: member.peerURLs) ?? member.peerURLs
+      return member
+    }
+  }
+
+  package static var fields: [JSONField<Self>] {
+    [
+      JSONField("routes", \.routes), JSONField("recoveryBump", \.recoveryBump),
+      JSONField("setsDataAside", \.setsDataAside),
+      JSONField("failure", \.failure),
+    ]
+  }
+}

@@ -1,0 +1,67 @@
+import EtcdBase
+import EtcdJoin
+import EtcdJoinSecret
+import EtcdRecovery
+import EtcdStorage
+import Glibc
+
+/// Lists and deletes the copies in a data directory: data that was set aside, and the quarantine. It blocks on the disk.
+struct KeptData {
+  private let disk: SystemDisk = SystemDisk()
+  private let directory: DataDirectory
+
+  init(_ directory: DataDirectory) { self.directory = directory }
+
+  var copies: [DataCopy] {
+    let quarantine = Quarantine(disk, directory)
+    // The path by which a copy is listed comes last, so that an interrupted deletion can be repeated.
+    return JoinFiles(disk, directory).copies.map {
+      copy(
+        lastPart(of: $0), [directory.wal + "/" + lastPart(of: $0), $0], store: DataDirectory($0).snap + "/db")
+    }
+      + quarantine.copies.map {
+        copy(
+          "quarantine." + $0.stamp, $0.files + [quarantine.notePath($0.stamp)],
+          store: directory.snap + "/db" + Quarantine.suffix($0.stamp))
+      }
+  }
+
+  /// The name comes from a request, so it is only ever compared, and never becomes part of a path.
+  func find(_ name: String) throws -> DataCopy {
+    guard let copy = copies.first(where: { $0.name == name }) else {
+      throw JoinFailure("there is no copy \(goQuoted(name)). `etcdctl cluster set-aside list` shows the names")
+    }
+    return copy
+  }
+
+  func delete(_ copy: DataCopy) throws {
+    for path in copy.paths {
+      try remove(path)
+      try disk.syncDirectory(parentPath(of: path))
+    }
+  }
+
+  /// Unlike `removeTree`, it does not follow a symbolic link, which may lead to a directory that is in use again.
+  private func remove(_ path: String) throws {
+    do { try disk.remove(path) } catch {
+      guard error.code == ENOTEMPTY || error.code == EEXIST else { throw error }
+      for name in try disk.names(in: path) { try remove(path + "/" + name) }
+      try disk.remove(path)
+    }
+  }
+
+  private func copy(_ name: String, _ paths: [String], store: String) -> DataCopy {
+    var copy = DataCopy()
+    (copy.name, copy.paths, copy.store) = (name, paths.filter(exists), exists(store) ? store : nil)
+    copy.bytes = copy.paths.map(bytes).reduce(0, +)
+    return copy
+  }
+
+  private func exists(_ path: String) -> Bool { (try? disk.exists(path)) == true }
+
+  private func bytes(below path: String) -> Int64 {
+    guard let status = try? disk.status(of: path) else { return 0 }
+    guard status.isDirectory else { return Int64(status.size) }
+    return ((try? disk.names(in: path)) ?? []).map { bytes(below: path + "/" + $0) }.reduce(0, +)
+  }
+}

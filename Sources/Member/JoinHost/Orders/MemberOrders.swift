@@ -1,0 +1,52 @@
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdInterfaces
+import EtcdJoin
+import EtcdTelemetry
+
+/// The recovery orders of a running member, with or without `--join`.
+package final class MemberOrders: OrderTaker {
+  /// Set when the member must stop, and go on as this says.
+  package private(set) var handover: Handover?
+  private let member: MemberContext
+  private let agent: JoinAgent?
+  private let observer: any ClusterObserver
+  private let status: () -> MemberStatus
+  private let base: Presence
+  private var desk: RecoveryDesk?
+
+  package init(
+    _ member: MemberContext, _ agent: JoinAgent?, _ observer: any ClusterObserver,
+    status: @escaping () -> MemberStatus,
+    requireRoot: @escaping RootCheck
+  ) throws {
+    (self.member, self.agent, self.observer, self.status) = (member, agent, observer, status)
+    base = Presence(member.settings)
+    desk = try RecoveryDesk(
+      self, member.settings, member.loop, dialer: agent?.surveyor.dialer, requireRoot: requireRoot,
+      log: member.log)
+  }
+
+  package func pages(isPeerPort: Bool) -> [String: Route] { desk?.pages(isPeerPort: isPeerPort) ?? [:] }
+
+  var roll: RollCall {
+    var own = agent?.presence ?? base
+    if agent == nil { own.describe(member, status()) }
+    return RollCall(own, agent?.surveyor.survey, now: member.loop.clock)
+  }
+
+  func examine(_ done: @escaping (RollCall, Safety.Hazard?) -> Void) {
+    observer.examine { [unowned self] facts in
+      var roll = roll
+      roll.add(facts)
+      done(roll, facts.view.safety(after: [.stop(roll.own.id)]).hazard)
+    }
+  }
+
+  func obey(_ next: Handover) {
+    handover = next
+    if next.recoveryBump != nil { agent?.keeper.record.supersedeOwnHistory() }
+  }
+}

@@ -1,0 +1,61 @@
+import EtcdBase
+import EtcdConfig
+import EtcdHTTP
+import EtcdJoin
+import EtcdJoinSecret
+import EtcdMonitoring
+import EtcdTLS
+import EtcdTelemetry
+
+/// Calls its closure if a request has root's credentials, and refuses the request otherwise.
+package typealias RootCheck = (PageRequest, @escaping () -> Void) -> Void
+
+/// Decides who may give recovery orders: the holder of the join secret, of a peer certificate, or of root's credentials.
+struct OrderGate {
+  /// Nil without a secret.
+  let credentials: JoinCredentials?
+  private(set) var challenge: String = ""
+  private let verifiesPeers: Bool
+  private let requireRoot: RootCheck?
+
+  /// - Parameter requireRoot: nil if the process has no open store, and so no users.
+  init(_ settings: Settings, requireRoot: RootCheck?) throws {
+    credentials =
+      settings.join.secretFile.isEmpty ? nil : try JoinCredentials(forOrders: settings.join.secretFile)
+    verifiesPeers = !settings.peerTLS.trustedCAFile.isEmpty
+    self.requireRoot = requireRoot
+    renewChallenge()
+  }
+
+  mutating func renewChallenge() { challenge = hex(secureRandomBytes(16)) }
+
+  /// False if the request was refused. Go's proxy and that of 0.3.0 forward any path, under their own certificate.
+  func isDirect(_ exchange: Exchange, isPeerPort: Bool) -> Bool {
+    guard isPeerPort || exchange.isOnClientPort else {
+      PlainText.notFound(exchange)
+      return false
+    }
+    guard ["origin", "via", "forwarded", "x-forwarded-for"].contains(where: exchange.headers.contains) else {
+      return true
+    }
+    PlainText.reply(
+      exchange, 403, "recovery commands must go directly to a member, not through a proxy or a browser\n")
+    return false
+  }
+
+  /// Calls `serve`, or refuses the request.
+  func admit(_ request: PageRequest, _ body: Bytes, isPeerPort: Bool, _ serve: @escaping () -> Void) {
+    let exchange = request.exchange
+    if isPeerPort, verifiesPeers, exchange.connection?.certificateName != nil { return serve() }
+    if let credentials, let signature = exchange.headers[RecoveryOrder.signatureField] {
+      if credentials.verifies(signature, of: body, replyingTo: challenge.bytes) { return serve() }
+      return PlainText.reply(
+        exchange, 403, "the join secret differs, or another recovery command ran at the same time\n")
+    }
+    if let requireRoot, !isPeerPort { return requireRoot(request, serve) }
+    PlainText.reply(
+      exchange, 401,
+      isPeerPort
+        ? "the peer port does not check users\n" : "this process has no open store, so it cannot check users\n")
+  }
+}

@@ -1,0 +1,35 @@
+import EtcdBase
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdInterfaces
+import EtcdJoin
+import EtcdPeers
+import EtcdReplica
+import EtcdStateMachine
+
+extension Presence {
+  /// The part that does not change while this program runs.
+  init(_ settings: Settings) {
+    self.init(
+      name: settings.name, peerURLs: settings.advertisePeerURLs.map(\.text).sorted(),
+      process: .random(in: 1 ... .max))
+    (clientURLs, etcdctl) = (settings.advertiseClientURLs.map(\.text), EtcdctlCall(settings))
+  }
+
+  /// Adds the state of a running member.
+  mutating func describe(_ member: MemberContext, _ status: MemberStatus) {
+    (stage, id, activity) = (.member, status.id, status.activity)
+    cluster = ClusterKey(id: member.status.clusterID.rawValue, history: status.history)
+    (hasLeader, leads) = (status.leader != .none, status.leader == id)
+    (lastIndex, lastTerm) = (status.lastIndex ?? 0, status.lastTerm ?? 0)
+    revision = status.isWitness ? nil : member.stateMachine.store.currentRevision
+    seats = member.proposer.releases.members.map { record in
+      var seat = Seat(id: record.id, name: record.name, peerURLs: record.peerURLs.sorted())
+      (seat.isLearner, seat.isWitness, seat.hasServed) = (
+        record.isLearner, record.isWitness, !record.clientURLs.isEmpty
+      )
+      return seat
+    }
+    hasMoved = seat(id)?.peerURLs != peerURLs
+  }
+}

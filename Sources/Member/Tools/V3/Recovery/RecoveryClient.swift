@@ -1,0 +1,92 @@
+import EtcdBase
+import EtcdCLI
+import EtcdConfig
+import EtcdDiagnosis
+import EtcdEvent
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdJoin
+import EtcdJoinSecret
+import EtcdPlatform
+import EtcdTLS
+
+/// Sends recovery orders to the process at one endpoint. It needs no token, because a cluster without a quorum issues none.
+struct RecoveryClient {
+  let endpoint: String
+  private let loop: EventLoop
+  private var settings: ClientSettings
+  private let credentials: JoinCredentials?
+  private let authorization: String
+
+  init(_ endpoint: String, _ invocation: Invocation) throws(Failure) {
+    let client = try invocation.unsignedClient(for: [endpoint])
+    (self.endpoint, loop, settings) = (endpoint, invocation.loop, client.settings)
+    authorization = client.settings.user.isEmpty ? client.token : client.settings.basicAuthorization
+    let flags = invocation.flags
+    let file =
+      flags.isChanged("join-secret-file")
+      ? flags.text("join-secret-file") : ProcessEnvironment["ETCD_JOIN_SECRET_FILE"] ?? ""
+    credentials =
+      file.isEmpty ? nil : try Failure.describing(code: .badArguments) { try JoinCredentials(forOrders: file) }
+    settings.tls?.sharedName = flags.text("join-name")
+  }
+
+  /// Needs no credentials.
+  func greet() throws(Failure) -> CallOutcome<RecoveryReply> {
+    try fetch("GET", [:], nil, timeout: Limits.Join.replyLifetime)
+  }
+
+  func attempt(_ order: RecoveryOrder, payload: Bytes = []) throws(Failure) -> CallOutcome<RecoveryReply> {
+    let (greeting, body) = (try greet(), order.body(with: payload))
+    guard case .answered(let first) = greeting else { return greeting }
+    guard let challenge = first.challenge else { return .notUnderstood("its reply has no challenge") }
+    var headers = HeaderList()
+    if let credentials {
+      headers.add(RecoveryOrder.signatureField, credentials.signature(of: body, replyingTo: challenge.bytes))
+    }
+    if !authorization.isEmpty { headers.add("authorization", authorization) }
+    return try fetch("PUT", headers, body, timeout: Limits.Join.orderTimeout * 2)
+  }
+
+  /// Throws unless the process has accepted the order.
+  @discardableResult
+  func send(_ order: RecoveryOrder, payload: Bytes = []) throws(Failure) -> RecoveryReply {
+    let outcome = try attempt(order, payload: payload)
+    if case .answered(let reply) = outcome, reply.refusal == nil { return reply }
+    if case .noAnswer = outcome, order.isConfirmed {
+      throw Failure(
+        .error, explain(outcome) + ". The command may have taken effect: check with `etcdctl cluster status`")
+    }
+    throw Failure(.error, explain(outcome))
+  }
+
+  func explain(_ outcome: CallOutcome<RecoveryReply>) -> String {
+    switch outcome {
+    case .answered(let reply): reply.refusal ?? "\(endpoint): the reply is incomplete"
+    case .refused(status: 401, let reason):
+      "\(endpoint): \(reason). Give --join-secret-file, or --user root at a member, or a peer certificate at a peer URL"
+    case .refused(_, let reason), .noAnswer(let reason): "\(endpoint): \(reason)"
+    case .notUnderstood:
+      "\(endpoint) does not know this command: it is a proxy, Go etcd, or a release before 0.4.0"
+    }
+  }
+
+  private func fetch(_ method: String, _ headers: HeaderList, _ body: Bytes?, timeout: TimeSpan) throws(Failure)
+    -> CallOutcome<RecoveryReply>
+  {
+    var outcome: CallOutcome<Bytes>?
+    let fetch = try Failure.describing {
+      try PageFetch(
+        loop, settings, endpoint, RecoveryOrder.path, method: method, headers: headers, body: body,
+        timeout: timeout
+      ) { outcome = $0 }
+    }
+    defer { withExtendedLifetime(fetch) {} }
+    while true {
+      if let outcome {
+        return outcome.read { (try? JSONValue(parsing: $0)).flatMap { RecoveryReply(json: $0) } }
+      }
+      loop.turn(waits: true)
+    }
+  }
+}

@@ -1,0 +1,263 @@
+"""`etcdctl cluster recover`, `restore`, `rejoin` and `set-aside`, and `--force-new-cluster` on a shared command line.
+
+usage: recovery_commands.py [CASE ...]
+"""
+import json
+import os
+import pathlib
+import re
+import shlex
+import signal
+import urllib.error
+import urllib.request
+
+from cryptography import x509
+
+from support import bulk, pki
+from support.fleet import JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
+from support.lib import Score, scratch, until
+from support.remedies import proves
+
+KEY = "--join-secret-file=" + SECRET
+
+
+def refuses(score, what, host, words, reason):
+    code, text = host.ctl(*words)
+    score.check(what, code != 0 and reason in text, text)
+    return text
+
+
+def run_last_line(host, text):
+    return host.must(*shlex.split(text.splitlines()[-1])[1:])
+
+
+def value(host, *flags):
+    return host.must("get", "key", "--print-value-only", *flags).strip()
+
+
+def revision(host):
+    return json.loads(host.must("get", "key", "-w", "json"))["header"]["revision"]
+
+
+def await_lost_quorum(host, *flags):
+    """Returns what `cluster recover` proposes."""
+    assert until(lambda: "nothing was changed" in host.ctl("cluster", "recover", *flags)[1], PATIENCE_SECONDS), host.ctl("cluster", "recover", *flags)
+    return host.ctl("cluster", "recover", *flags)[1]
+
+
+def lost_majority(score):
+    a, b, c = hosts = Fleet().form()
+    refuses(score, "a cluster with a quorum is not recovered", a, ["cluster", "recover", "m1", "--confirm", KEY], "has a quorum")
+    c.must("put", "key", "kept")
+    c.kill(signal.SIGTERM)
+    a.must("put", "key", "lost")
+    seen = revision(a)
+    for host in (a, b):
+        host.kill()
+    c.start()
+    command = c.run_printed_command("cluster recover")
+    score.equal("the survivor serves when the command returns", value(c), "kept")
+    proves(score, "recover", command, lambda: c.status()["voters"] == ["m2"])
+    refuses(score, "a watcher of the old timeline is canceled", c, ["watch", "key", "--rev=%d" % (seen + 1)], "compacted")
+    c.kill()
+    c.start()
+    c.await_ready()
+    for host in (a, b):
+        host.start()
+    score.equal("the former majority rejoins", [value(host) for host in await_voters(hosts)], ["kept"] * 3)
+    copies = json.loads(c.must("cluster", "set-aside", "list", "-w", "json", KEY))["copies"]
+    score.equal("and keeps its data", [(copy["member"], copy["name"]) for copy in copies], [(host.name, host.copies()[0].name) for host in (a, b)])
+    for name in ("member", copies[0]["name"] + "/../member", ""):
+        refuses(score, "%r is no copy" % name, c, ["cluster", "set-aside", "delete", "m0", name, "--confirm", KEY], "there is no copy")
+    refuses(score, "a deletion needs the flag", c, ["cluster", "set-aside", "delete", "m0", copies[0]["name"], KEY], "nothing was changed")
+    (a.copies()[0] / "link").symlink_to("../member")
+    command = re.search("etcdctl .*set-aside delete m0 .*", c.ctl("doctor")[1])[0]
+    a.must(*shlex.split(command)[1:])
+    proves(score, "deleteCopy", command, lambda: command not in c.ctl("doctor")[1])
+    score.check("only that copy is gone", a.has_data() and not a.copies() and b.copies())
+
+
+def several_survivors(score):
+    hosts = await_voters(Fleet("--cluster-size", "4").add("m0", "m1", "m2", "m3"))
+    lagging, best, empty, gone = hosts
+    lagging.kill(signal.SIGTERM)
+    best.must("put", "key", "latest")
+    for host in (best, gone):
+        host.kill()
+    empty.wipe()
+    for host in hosts[:3]:
+        host.start()
+    assert until(lambda: empty.ctl("cluster", "recover", KEY)[1].count("voter") == 2, PATIENCE_SECONDS)
+    text = refuses(score, "the most recent log is proposed", empty, ["cluster", "recover", KEY], "cluster recover m1")
+    refuses(score, "another choice gets a warning", empty, ["cluster", "recover", "m0", KEY], "m1 has a more recent log")
+    refuses(score, "an empty process is no survivor", empty, ["cluster", "recover", "m2", "--confirm", KEY], "m2 has no keys")
+    refuses(score, "a survivor does not give up its data", empty, ["cluster", "rejoin", "m1", "--confirm", KEY], "only good copy")
+    run_last_line(empty, text)
+    score.equal("the running survivor rejoins", [value(host) for host in await_voters(hosts[:3])], ["latest"] * 3)
+    for host in (lagging, best):
+        host.kill()
+    run_last_line(empty, await_lost_quorum(empty, KEY))
+    gone.start()
+    score.equal("so does a member that has missed two recoveries", value(await_voters([empty, gone])[1]), "latest")
+
+
+def credentials(score):
+    host, = await_voters(Fleet("--cluster-size", "1", "--listen-metrics-urls", "http://0.0.0.0:2381").add("m0"))
+    rejoin, wrong = ["cluster", "rejoin", "m0", "--force", "--confirm"], pathlib.Path(scratch("secret"))
+    wrong.write_text("x" * 32)
+    for words in (["user", "add", "root:secret"], ["role", "add", "root"], ["user", "grant-role", "root", "root"], ["user", "add", "app:secret"]):
+        host.must(*words)
+    for state in ("off", "on"):
+        for flags in ([], ["--user=root:wrong"], ["--user=app:secret"], ["--endpoints=127.0.0.1:2380"]):
+            refuses(score, "%s is refused while authentication is %s" % (flags, state), host, rejoin + flags, "Give --join-secret-file")
+        for flags in ([KEY], ["--user=root:secret"], [KEY, "--endpoints=127.0.0.1:2380"]):
+            refuses(score, "%s is accepted while authentication is %s" % (flags, state), host, rejoin[:-1] + flags, "nothing was changed")
+        host.ctl("auth", "enable")
+    refuses(score, "another secret is refused", host, [*rejoin, "--join-secret-file=%s" % wrong], "the join secret differs")
+    refuses(score, "the only voter does not rejoin unforced", host, ["cluster", "rejoin", "m0", "--confirm", KEY], "add --force")
+    for kind in ("http", "readonly", "grpc"):
+        proxy = Host(kind, ["etcd", *Load.PROXIES[kind], "--join", NAME])
+        proxy.start()
+        assert until(lambda: proxy.get("/version")[0] == 200, PATIENCE_SECONDS)
+        refuses(score, "the %s proxy does not forward it" % kind, proxy, [*rejoin, KEY], "etcdproxy: recovery commands")
+    try:
+        status = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+            urllib.request.Request("http://%s/cluster/recovery" % host.endpoint, headers={"X-Forwarded-For": "10.77.0.9"}), timeout=30).status
+    except urllib.error.HTTPError as error:
+        status = error.code
+    score.equal("a member refuses what another proxy has forwarded", status, 403)
+    score.check("nothing has changed so far", not host.copies())
+    host.must(*rejoin, "--user=root:secret")
+    score.check("root sets the data aside", host.copies() and not host.has_data())
+    score.equal("the metrics port of a waiting process takes no orders", host.get("/cluster/recovery", 2381)[0], 404)
+    host.must("cluster", "restore", "--set-aside", host.copies()[0].name, "--confirm", KEY)
+    score.check("the copy can be restored", "app" in host.must("user", "list", "--user=root:secret"))
+
+
+def peer_certificate(score):
+    authority, ca, pair = pki.root(), pathlib.Path(scratch("ca")), pathlib.Path(scratch("pair"))
+    made = pki.make("/CN=peer", authority, names=[x509.DNSName(NAME)])
+    ca.write_bytes(authority.pem)
+    pair.write_bytes(made.pem + made.key_pem())
+    a, b = await_voters(Fleet("--peer-cert-file", str(pair), "--peer-key-file", str(pair), "--peer-trusted-ca-file", str(ca), "--peer-client-cert-auth",
+                              "--cluster-size", "2", command=JOIN[:-2]).add("m0", "m1"))
+    a.must("put", "key", "value")
+    b.wipe()
+    b.start()
+    b.await_text("m0")
+    refuses(score, "without a secret, no signature is valid", b, ["cluster", "recover", "m0", "--confirm", KEY], "cannot check users")
+    b.run_printed_command("cluster recover")
+    score.equal("the peer certificate is enough", value(await_voters([a, b])[1]), "value")
+
+
+def backups(score):
+    folder = scratch("backups")
+    os.mkdir(folder)
+    a, b = hosts = await_voters(Fleet("--cluster-size", "2", "--backup-dir", folder).add("m0", "m1"))
+    for text in ("first", "second"):
+        a.must("put", "key", text)
+    assert until(lambda: a.ctl("snapshot", "restore", "--from", folder, "--revision", "3", "--data-dir", scratch("trial"))[0] == 0, PATIENCE_SECONDS)
+    a.wipe()
+    a.start()
+    assert until((a.volume / "member/join").exists, PATIENCE_SECONDS)
+    b.wipe()
+    b.start()
+    command = a.run_printed_command("cluster restore")
+    proves(score, "restoreCluster", command, lambda: value(await_voters(hosts)[1]) == "second")
+    seen = revision(a)
+    run_last_line(a, refuses(score, "a running cluster is not restored", a, ["cluster", "restore", "--confirm", KEY], "there is data on m0 and m1"))
+    refuses(score, "a failed restore gives its reason", b, ["cluster", "restore", "--at=2001-01-01T00:00:00Z", "--confirm", KEY], "has failed")
+    run_last_line(b, refuses(score, "a restore needs the flag", b, ["cluster", "restore", "--revision=2", KEY], "nothing was changed"))
+    score.equal("an earlier revision is restored", value(await_voters(hosts)[0]), "first")
+    score.check("and no revision is used twice", revision(a) > seen)
+
+
+def snapshot(score):
+    a, b = hosts = await_voters(Fleet("--cluster-size", "2", "--max-txn-ops", "1000").add("m0", "m1"))
+    file, damaged = pathlib.Path(scratch("snapshot")), pathlib.Path(scratch("damaged"))
+    bulk.put_keys(a, range(3000), b"v" * 1000)
+    a.must("put", "key", "saved")
+    a.must("snapshot", "save", str(file))
+    damaged.write_bytes(file.read_bytes()[:-1000])
+    a.must("cluster", "rejoin", "m0", "m1", "--force", "--confirm", KEY)
+    for words, reason in (([], "without --backup-dir"), (["/dev/null"], "is empty"), ([str(damaged)], "has failed"), ([str(file), "--revision=2"], "applies only")):
+        refuses(score, "a restore from %s is refused" % words, a, ["cluster", "restore", *words, "--confirm", KEY], reason)
+    score.equal("no temporary file is left", list(a.volume.glob("*.part")), [])
+    b.kill()
+    for name in ("upload.part", "member.part"):
+        (b.volume / name).mkdir()
+    b.start()
+    a.must("cluster", "restore", str(file), "--confirm", KEY)
+    score.equal("a member whose own restore was interrupted joins the restored one", value(await_voters(hosts)[1]), "saved")
+    score.check("the revision is bumped", revision(b) > 10 ** 9)
+
+
+def standby_learner(score):
+    hosts = Fleet("--max-learners", "2", "--join-replace-after", "4s").form()
+    learner = Host("far", [])
+    for words in (["user", "add", "root:secret"], ["role", "add", "root"], ["user", "grant-role", "root", "root"], ["put", "key", "value"]):
+        hosts[0].must(*words)
+    assert until(lambda: hosts[0].ctl("member", "add", "far", "--learner", "--peer-urls", "http://%s:2380" % learner.address)[0] == 0, PATIENCE_SECONDS)
+    learner.command = [*learner.static_command(), "--max-learners", "2", "--initial-cluster-state", "existing", "--initial-cluster",
+                       ",".join("%s=http://%s:2380" % (host, host.address) for host in [*hosts, learner])]
+    learner.start()
+    assert until(lambda: learner.ctl("get", "key", "--consistency=s")[1] == "key\nvalue\n", PATIENCE_SECONDS)
+    refuses(score, "a learner does not leave a quorum", learner, ["cluster", "recover", "far", "--confirm", "--user=root:secret"], "has a quorum")
+    assert until(lambda: all('"unmanaged":["' in (host.volume / "member/join").read_text() for host in hosts), PATIENCE_SECONDS)
+    learner.kill()
+    hosts[2].wipe()
+    hosts[2].start()
+    score.equal("a voter is replaced, and the unreachable standby stays", await_voters(hosts)[0].status()["learners"], ["far"])
+    learner.start()
+    hosts[0].must("put", "key", "latest")
+    assert until(lambda: learner.ctl("get", "key", "--consistency=s")[1] == "key\nlatest\n", PATIENCE_SECONDS)
+    for host in hosts:
+        host.kill()
+    learner.must("cluster", "recover", "far", "--confirm", "--user=root:secret")
+    learner.must("put", "other", "written")
+    score.equal("the standby takes over", value(learner), "latest")
+
+
+def forced_everywhere(score):
+    hosts = Fleet().form()
+    hosts[2].kill(signal.SIGTERM)
+    hosts[2].start("--force-new-cluster")
+    await_voters(hosts)
+    hosts[2].kill(signal.SIGTERM)
+    hosts[2].start()
+    await_voters(hosts)[0].must("put", "key", "value")
+    for host in hosts:
+        host.kill()
+    for host in hosts:
+        host.start("--force-new-cluster")
+    assert until(lambda: sorted("leads another" in str(host.status()) for host in hosts) == [False, True, True], PATIENCE_SECONDS)
+    winner, *others = sorted(hosts, key=lambda host: "leads another" in str(host.status()))
+    score.equal("one member obeys the flag", await_voters([winner])[0].status()["learners"], [])
+    for host in hosts:
+        host.kill()
+    for host in others:
+        host.start()
+    for host in others:
+        host.await_text("has ignored --force-new-cluster")
+    winner.start()
+    for host in others:
+        host.await_text("leads another")
+        proves(score, "rejoin", host.run_printed_command("cluster rejoin"), lambda: host.get("/readyz")[0] == 200)
+    score.equal("the others form no cluster without it, and join it", {value(host) for host in await_voters(hosts)}, {"value"})
+
+
+def one_of_two_volumes(score):
+    a, _, _ = hosts = Fleet("--data-dir", "/var/lib/etcd/data", "--wal-dir", "/var/lib/etcd/wal").form()
+    a.must("put", "key", "value")
+    a.kill(signal.SIGTERM)
+    (a.volume / "data").rename(a.volume / "unmounted")
+    a.start()
+    a.run_printed_command("cluster rejoin")
+    score.equal("a member that cannot start takes the command", value(await_voters(hosts)[0]), "value")
+    score.check("and keeps its WAL", list(a.volume.glob("wal/removed.*/*.wal")))
+
+
+if __name__ == "__main__":
+    enter()
+    Score("recovery_commands").run([lost_majority, several_survivors, credentials, peer_certificate, backups, snapshot, standby_learner, forced_everywhere,
+                           one_of_two_volumes])

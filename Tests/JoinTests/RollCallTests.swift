@@ -1,0 +1,54 @@
+import EtcdBase
+import EtcdDiagnosis
+import Testing
+
+@testable import EtcdJoin
+
+@Suite struct RollCallTests {
+  private func member(_ id: UInt64, index: UInt64 = 10, history: String = "h") -> Presence {
+    var member = Presence(name: "m\(id)", peerURLs: ["u\(id)"], process: id)
+    (member.stage, member.id, member.cluster) = (.member, MemberID(id), ClusterKey(id: 7, history: history))
+    (member.lastTerm, member.lastIndex) = (2, index)
+    member.seats = (1...4).map { Seat(id: MemberID($0), name: "m\($0)", peerURLs: ["u\($0)"]) }
+    (member.seats[2].isWitness, member.seats[3].isLearner) = (true, true)
+    return member
+  }
+
+  private func roll(_ own: Presence, _ others: Presence...) -> RollCall {
+    var roll = RollCall()
+    (roll.own, roll.others) = (own, others)
+    return roll
+  }
+
+  @Test func `a majority between two leaders is a quorum`() {
+    #expect(roll(member(1), member(2)).refusalToRecover != nil)
+    #expect(roll(member(1), member(4)).refusalToRecover == nil)
+  }
+
+  @Test func `the leader of a voter counts, and that of a learner does not`() {
+    var (voter, learner) = (member(1), member(4))
+    (voter.hasLeader, learner.hasLeader) = (true, true)
+    #expect(roll(learner).refusalToRecover == nil)
+    #expect(roll(learner, voter).refusalToRecover != nil)
+  }
+
+  @Test func `a member that lags behind the witness can be recovered, and the witness cannot`() {
+    #expect(roll(member(1), member(3)).refusalToRecover != nil)
+    #expect(roll(member(1), member(3, index: 11)).refusalToRecover == nil)
+    #expect(roll(member(3, index: 11), member(1)).refusalToRecover != nil)
+  }
+
+  @Test func `no survivor is proposed among different histories`() {
+    #expect(roll(member(1), member(4, index: 11)).best?.name == "m4")
+    #expect(roll(member(1), member(4, index: 11, history: "other")).best == nil)
+  }
+
+  @Test(arguments: [(Survey.Reply.busy, true), (.silent("refused"), false)])
+  func `a member that is opening its data holds a recovery up`(reply: Survey.Reply, isRefused: Bool) {
+    let now = Instant(nanoseconds: 0)
+    var survey = Survey(member(1), now: now)
+    survey.resolved(["u1", "u2"], failure: nil, now: now)
+    for address in survey.takeDue(now: now) { survey.received(reply, from: address, now: now) }
+    #expect((RollCall(member(1), survey, now: now).refusalToRecover != nil) == isRefused)
+  }
+}
