@@ -44,7 +44,13 @@ extension Candidate {
 
   /// The processes that a bootstrap must take into account.
   private static func fellows(_ survey: Survey, now: Instant) -> [Survey.Sighting] {
-    survey.others(now: now).filter { $0.relation != .unknown || survey.lookupFailure != nil }
+    let all = survey.sightings(now: now)
+    // Two coordinators that do not list each other must not both count on a candidate that lists them.
+    let answers = all.filter { $0.relation == .confirmed }.compactMap(\.presence.answer)
+    return all.filter { other in
+      other.relation != .outside && (other.relation != .unknown || survey.lookupFailure != nil)
+        || answers.contains { $0.lists(other.presence) }
+    }
   }
 
   private static func dispute(with other: Survey.Sighting) -> String {
@@ -93,7 +99,10 @@ extension Candidate {
       return coordinator.askedAt > pledgedAt && coordinator.presence.pledge != pledge
     }
     let areAllEmpty = pledge.seats.allSatisfy { seat in
-      seat.id == record.id || others.contains { $0.presence.id == seat.id || $0.presence.name == seat.name }
+      seat.id == record.id
+        || others.contains {
+          $0.presence.id == seat.id || $0.relation == .confirmed && $0.presence.name == seat.name
+        }
     }
     // Another candidate may still act on a reply that the coordinator sent as a member.
     orphanedSince = areAllEmpty ? orphanedSince ?? now : nil

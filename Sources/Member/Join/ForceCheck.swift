@@ -33,7 +33,7 @@ package struct ForceCheck {
     routes = PeerRoutes(presence, peers: [], survey, former: routes, now: now)
     let withData = survey.others(now: now).filter { [.starting, .member].contains($0.presence.stage) }
     let isCertain = { [presence] (other: Survey.Sighting) in
-      other.relation == .confirmed || other.relation.allowsPeer && other.presence.belongs(with: presence)
+      other.relation == .confirmed || other.relation.allowsPeer && other.presence.sharesOrigin(with: presence)
     }
     let others = withData.filter(isCertain).map(\.presence)
     if let member = others.first(where: { $0.leads && $0.cluster?.history != nil }) {
@@ -52,13 +52,15 @@ package struct ForceCheck {
       return .yield(to: better.name)
     }
     let reason = "--force-new-cluster is set, and this member checks that no other one forms a cluster"
+    // One with an older log may not have seen this process yet, so it must yield first.
     let unclear =
-      survey.busyAddresses(now: now)
+      survey.busyAddresses(now: now) + others.filter(\.isForcing).map(\.title)
       + withData.filter { !isCertain($0) && $0.relation != .unknown }.map(\.presence.title)
     if let other = unclear.first { return .wait("\(reason). It is waiting for \(other)") }
-    // A lookup may fail only because the records are about to appear, but the flag must also work while DNS is down.
+    // An answer without this process may also lack others that have just started, but the flag must also work while DNS is down.
     let patience =
-      survey.lookupFailure == nil ? Limits.Join.forceCheckTime : Limits.Join.forceCheckTimeWithoutName
+      survey.answer(now: now).lists(presence)
+      ? Limits.Join.forceCheckTime : Limits.Join.forceCheckTimeWithoutName
     return survey.isComplete && now - began >= patience ? .force : .wait(reason)
   }
 }

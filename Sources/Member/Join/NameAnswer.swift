@@ -10,11 +10,16 @@ package struct NameAnswer: Equatable, Sendable, JSONRecord {
   var addresses: [String] = []
   /// The peer URLs that the processes at these addresses advertise.
   var advertised: [String] = []
+  /// The first lookup, or the first request to a listed URL, has not finished. Unlike a failure, that is worth waiting for.
+  var isPending: Bool = false
 
   package init() {}
 
   package static var fields: [JSONField<Self>] {
-    [JSONField("addresses", \.addresses), JSONField("advertised", \.advertised)]
+    [
+      JSONField("addresses", \.addresses), JSONField("advertised", \.advertised),
+      JSONField("isPending", \.isPending),
+    ]
   }
 
   func lists(_ process: Presence) -> Bool {
@@ -26,11 +31,11 @@ package struct NameAnswer: Equatable, Sendable, JSONRecord {
 enum Relation {
   /// Each is in the answer of the other, or both have the same answer.
   case confirmed
-  /// One of them has no answer, and is in that of the other.
+  /// One of them has no answer, and is in that of the other. Or one has moved, and only its own answer shows that yet.
   case presumed
   /// Neither has an answer, or the other is not listed and runs 0.3.0, which reports none.
   case unknown
-  /// Only one is in the answer of the other. One of the answers is outdated.
+  /// Only one is in the answer of the other. One of the answers is outdated, or still pending.
   case disputed
   case outside
 
@@ -42,10 +47,12 @@ extension NameAnswer {
   /// For a DNS name or a discovery token.
   func relation(of other: Presence, to own: Presence) -> Relation {
     guard let theirs = other.answer else { return lists(other) ? .confirmed : .unknown }
+    if isPending || theirs.isPending { return .disputed }
     if addresses == theirs.addresses { return addresses.isEmpty ? .unknown : .confirmed }
     return switch (lists(other), theirs.lists(own)) {
     case (true, true): .confirmed
     case (false, false): .outside
+    case _ where own.hasMoved(beside: other, self) || other.hasMoved(beside: own, theirs): .presumed
     default: addresses.isEmpty || theirs.addresses.isEmpty ? .presumed : .disputed
     }
   }
@@ -53,31 +60,42 @@ extension NameAnswer {
   /// For a list of URLs, which need not be complete or equal everywhere. It counts where the URLs lead and not how they are spelled,
   /// because a host name can mean something else in another namespace.
   ///
-  /// - Parameter linked: the result of `processes(linkedTo:among:)`.
-  func relation(of other: Presence, to own: Presence, linked: Set<UInt64>) -> Relation {
+  /// - Parameters:
+  ///   - linked: the result of `processes(linkedTo:among:)`.
+  ///   - listsData: a process with data replies at one of these URLs.
+  func relation(of other: Presence, to own: Presence, linked: Set<UInt64>, listsData: Bool) -> Relation {
     guard let theirs = other.answer else {
       return lists(other) || other.stage == .empty ? .confirmed : .unknown
     }
     guard linked.contains(other.process) else {
-      if advertised.isEmpty, theirs.advertised.isEmpty, addresses == theirs.addresses { return .confirmed }
+      if isPending || theirs.isPending { return .disputed }
+      if addresses == theirs.addresses {
+        return advertised.isEmpty && theirs.advertised.isEmpty ? .confirmed : .outside
+      }
       return advertised.isEmpty || theirs.advertised.isEmpty ? .unknown : .outside
     }
     // A single reused address also links two clusters, so data that this process does not share needs more than a link.
     let isAlike =
       advertised.count(where: theirs.advertised.contains) * 2 > min(advertised.count, theirs.advertised.count)
-    let isChosen = lists(other) && (own.stage == .empty || theirs.lists(own))
-    return other.stage == .empty || other.belongs(with: own) || isAlike || isChosen ? .confirmed : .disputed
+    // A seed that has lost its volume lists only itself, and is found by the members.
+    let isChosen =
+      own.stage == .empty ? lists(other) || !listsData && !isPending : lists(other) && theirs.lists(own)
+    return other.stage == .empty || other.sharesOrigin(with: own) || isAlike || isChosen
+      ? .confirmed : .disputed
   }
 
   /// The processes that are connected to `own` by configured URLs, in either direction, but not through another cluster.
-  func processes(linkedTo own: Presence, among others: [Presence]) -> Set<UInt64> {
-    func urls(of process: Presence) -> [String] { process.peerURLs + (process.answer?.advertised ?? []) }
+  func processes(linkedTo own: Presence, among others: [Survey.Sighting]) -> Set<UInt64> {
+    let urls = others.map { $0.presence.peerURLs + ($0.presence.answer?.advertised ?? []) }
     var (reached, linked) = (Set(own.peerURLs + advertised), Set<UInt64>())
-    while let next = others.first(where: {
-      !linked.contains($0.process) && !reached.isDisjoint(with: urls(of: $0))
-    }) {
-      linked.insert(next.process)
-      if next.stage == .empty || next.belongs(with: own) { reached.formUnion(urls(of: next)) }
+    var left = Array(others.indices)
+    while let place = left.firstIndex(where: { urls[$0].contains(where: reached.contains) }) {
+      let next = left.remove(at: place)
+      let other = others[next]
+      linked.insert(other.presence.process)
+      if other.presence.stage == .empty || other.presence.sharesOrigin(with: own) {
+        reached.formUnion(urls[next])
+      }
     }
     return linked
   }

@@ -83,6 +83,16 @@ package struct Presence: Equatable, Sendable {
   /// Whether this member has the other process in its membership, at its current address.
   func records(_ other: Presence) -> Bool { belongs(with: other) && seat(other.id)?.peerURLs == other.peerURLs }
 
+  /// Whether this member has moved, and an answer that has its new address lists the other one at the recorded address.
+  func hasMoved(beside other: Presence, _ answer: NameAnswer?) -> Bool {
+    hasMoved && records(other) && answer?.lists(self) == true && answer?.lists(other) == true
+  }
+
+  /// Whether both have data of one cluster. A recovery may have given them different histories since.
+  func sharesOrigin(with other: Presence) -> Bool {
+    stage != .empty && other.stage != .empty && cluster != nil && cluster?.id == other.cluster?.id
+  }
+
   /// Whether an operator has replaced the history of the other process with that of this one.
   func supersedes(_ other: Presence) -> Bool {
     guard let history = cluster?.history, let theirs = other.cluster?.history else { return false }

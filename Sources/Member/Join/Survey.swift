@@ -7,7 +7,7 @@ import EtcdBase
 /// standing: the `Relation` of a sighting decides what it counts for.
 package struct Survey {
   package enum Reply: Equatable, Sendable {
-    case present(Presence)
+    indirect case present(Presence)
     /// With the reason.
     case silent(String)
     /// A process is there, but it is changing its stage, or opening or repairing its data.
@@ -26,16 +26,21 @@ package struct Survey {
     }
   }
 
-  /// The newest reply of one process.
-  package struct Sighting {
-    package var presence: Presence
+  /// The newest reply of one process. It is a class because a presence is expensive to copy, and each decision filters the sightings several times.
+  package final class Sighting {
+    package let presence: Presence
     /// The reply shows the state at this time or later.
-    var askedAt: Instant
+    let askedAt: Instant
     /// It replies at a peer URL that it advertises.
-    var isReachable: Bool
+    fileprivate(set) var isReachable: Bool = false
     /// It is in this process's answer for the name.
-    var isListed: Bool = false
-    var relation: Relation = .outside
+    fileprivate(set) var isListed: Bool = false
+    fileprivate(set) var relation: Relation = .outside
+
+    fileprivate init(_ presence: Presence, askedAt: Instant) {
+      self.presence = presence
+      self.askedAt = askedAt
+    }
 
     /// Reason enough to wait for it. Any lasting decision needs a confirmed relation.
     var mayShareName: Bool { isListed || relation == .confirmed || relation == .presumed }
@@ -47,7 +52,9 @@ package struct Survey {
     var isPending: Bool = false
     var reply: (value: Reply, askedAt: Instant)?
     /// Kept after a timeout. Otherwise each late reply from an overloaded machine would count as a change, and speed up the polling.
-    var lastPresence: Presence?
+    var lastSeen: Sighting?
+    /// The process that replied last has nothing to do with this one.
+    var isOutsider: Bool = false
   }
 
   /// The owner keeps it current.
@@ -106,19 +113,26 @@ package struct Survey {
     return due.keys.sorted()
   }
 
+  /// The peer URLs at which a request asks to be polled in return. Two clusters that have met would otherwise poll each other forever.
+  package func returnAddresses(for address: String) -> [String] {
+    sites[address]?.isOutsider == true && !named.contains(address) ? [] : own.peerURLs
+  }
+
   package mutating func received(_ reply: Reply, from address: String, now: Instant) {
     guard let site = sites[address], let askedAt = site.askedAt else { return }
     sites[address]?.isPending = false
     sites[address]?.reply = (reply, askedAt)
     guard case .present(let found) = reply else { return }
-    sites[address]?.lastPresence = found
+    sites[address]?.lastSeen = Sighting(found, askedAt: askedAt)
     guard found.process != own.process else { return }
     let relation = relations(among: isURLList ? repliers(now: now) : [], answer(now: now))(found)
-    guard relation != .outside else { return }
+    let isOutsider = relation == .outside || relation == .unknown && !found.sharesOrigin(with: own)
+    sites[address]?.isOutsider = isOutsider
+    guard !isOutsider else { return }
     // A learner that replays the log lists members of the distant past.
     let members = found.leads ? found.seats.flatMap(\.peerURLs) : []
     mention(found.peerURLs + (relation == .disputed ? [] : found.addresses + members), now: now)
-    if let former = site.lastPresence, former.process == found.process,
+    if let former = site.lastSeen?.presence, former.process == found.process,
       former.pledge == found.pledge, former.consent == found.consent, former.size == found.size
     {
       return
@@ -142,27 +156,30 @@ package struct Survey {
     presence.answer = answer(now: now)
   }
 
-  private func answer(now: Instant) -> NameAnswer {
+  func answer(now: Instant) -> NameAnswer {
     var answer = NameAnswer()
+    answer.isPending =
+      !hasLookedUp || isURLList && named.contains { sites[$0].map { $0.reply == nil } ?? false }
     guard lookupFailure == nil else { return answer }
     answer.addresses = named
     answer.advertised = named.flatMap { address -> [String] in
       if own.peerURLs.contains(address) { return own.peerURLs }
       if case .present(let found) = reply(at: address, now: now) { return found.peerURLs }
       // A list keeps the URL of a machine that is gone, which DNS does not.
-      return isURLList ? [] : sites[address]?.lastPresence?.peerURLs ?? []
+      return isURLList ? [] : sites[address]?.lastSeen?.presence.peerURLs ?? []
     }
     return answer
   }
 
-  private func repliers(now: Instant) -> [Presence] {
-    sites.keys.compactMap { if case .present(let found) = reply(at: $0, now: now) { found } else { nil } }
+  private func repliers(now: Instant) -> [Sighting] {
+    sites.compactMap { if case .present = reply(at: $0, now: now) { $1.lastSeen } else { nil } }
   }
 
-  private func relations(among others: [Presence], _ answer: NameAnswer) -> (Presence) -> Relation {
+  private func relations(among others: [Sighting], _ answer: NameAnswer) -> (Presence) -> Relation {
     guard isURLList else { return { [own] in answer.relation(of: $0, to: own) } }
     let linked = answer.processes(linkedTo: own, among: others)
-    return { [own] in answer.relation(of: $0, to: own, linked: linked) }
+    let listsData = others.contains { $0.presence.stage != .empty && answer.lists($0.presence) }
+    return { [own] in answer.relation(of: $0, to: own, linked: linked, listsData: listsData) }
   }
 
   func reply(at address: String, now: Instant) -> Reply {
@@ -174,30 +191,46 @@ package struct Survey {
 
   /// Leaves out the programs that do not take part and have merely taken over an address that the name no longer has.
   func replies(now: Instant) -> [(address: String, reply: Reply)] {
+    let replies = sites.keys.sorted().map { ($0, reply(at: $0, now: now)) }
+    guard replies.contains(where: { $1.foreignReason != nil }) else { return replies }
     let listed =
       named
       + others(now: now).filter { $0.relation == .confirmed }.flatMap { $0.presence.answer?.addresses ?? [] }
-    return sites.keys.sorted().map { ($0, reply(at: $0, now: now)) }.filter {
+    return replies.filter {
       $1.foreignReason == nil || listed.contains($0)
     }
   }
 
-  /// The addresses under the name whose process cannot describe itself right now.
-  func busyAddresses(now: Instant) -> [String] { named.filter { reply(at: $0, now: now) == .busy } }
+  /// The addresses whose process may run under the name, and cannot describe itself right now.
+  func busyAddresses(now: Instant) -> [String] {
+    sites.filter { reply(at: $0, now: now) == .busy && (!$1.isOutsider || named.contains($0)) }.keys.sorted()
+  }
+
+  /// While the secret is being changed, the members of this cluster reject each other too.
+  private func isRotating(now: Instant) -> Bool {
+    named.contains { if case .rejected = reply(at: $0, now: now) { true } else { false } }
+  }
+
+  /// For `PeerRoutes.unchecked`.
+  func uncheckedAddresses(now: Instant) -> [String] {
+    let isRotating = isRotating(now: now)
+    return sites.keys.filter { isRotating || reply(at: $0, now: now).foreignReason != nil }.sorted()
+  }
 
   /// For `PeerRoutes.strangers`. An address keeps its verdict until another process replies there, or nothing mentions it any more.
   func strangers(to own: Presence, former: [String], now: Instant) -> [String] {
     let answer = answer(now: now)
     let relation = relations(among: isURLList ? repliers(now: now) : [], answer)
-    // While the secret is being changed, the members of this cluster reject each other too.
-    let isRotating = named.contains { if case .rejected = reply(at: $0, now: now) { true } else { false } }
+    let isRotating = isRotating(now: now)
+    // This may be a copy of the volume, whose recorded addresses lead to the original cluster.
+    let needsReply = own.stage != .member && own.hasMoved
     let judged = sites.keys.filter { address in
       switch reply(at: address, now: now) {
       case .present(let found):
         found.process != own.process && !relation(found).allowsPeer && !found.records(own)
       case .rejected: !isRotating && (own.hasMoved || !isURLList && answer.lists(own))
       case .foreign: false
-      case .silent, .busy: former.contains(address)
+      case .silent, .busy: needsReply || former.contains(address)
       }
     }
     return Set(judged + (hasLookedUp ? [] : former)).sorted()
@@ -209,21 +242,20 @@ package struct Survey {
   /// Includes the processes that run under another name.
   func sightings(now: Instant) -> [Sighting] {
     var found: [UInt64: Sighting] = [:]
-    for (address, site) in sites {
+    for (address, site) in sites.sorted(by: { $0.key < $1.key }) {
       guard case .present(let presence) = reply(at: address, now: now), presence.process != own.process,
         let askedAt = site.reply?.askedAt
       else { continue }
-      var sighting =
-        found[presence.process] ?? Sighting(presence: presence, askedAt: askedAt, isReachable: false)
-      if askedAt > sighting.askedAt { (sighting.presence, sighting.askedAt) = (presence, askedAt) }
-      if presence.peerURLs.contains(address) { sighting.isReachable = true }
+      let former = found[presence.process]
+      let sighting = former.flatMap { askedAt > $0.askedAt ? nil : $0 } ?? Sighting(presence, askedAt: askedAt)
+      sighting.isReachable = former?.isReachable == true || presence.peerURLs.contains(address)
       found[presence.process] = sighting
     }
     let answer = answer(now: now)
-    let relation = relations(among: found.values.map(\.presence), answer)
-    for (process, sighting) in found {
-      found[process]?.relation = relation(sighting.presence)
-      found[process]?.isListed = answer.lists(sighting.presence)
+    let relation = relations(among: Array(found.values), answer)
+    for sighting in found.values {
+      sighting.relation = relation(sighting.presence)
+      sighting.isListed = answer.lists(sighting.presence)
     }
     return found.values.sorted { a, b in
       a.presence.name == b.presence.name
