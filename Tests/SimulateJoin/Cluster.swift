@@ -5,7 +5,11 @@ import EtcdJoin
 /// A model of Raft: a voter that is linked to a quorum leads, and its changes commit at once. Checks every decision against the true state.
 final class Cluster {
   let world: World
+  let space: Namespace
   let id: UInt64
+  private(set) var history: String = "h"
+  /// An operator has put another history in its place.
+  private(set) var isReplaced: Bool = false
   var usedIDs: Set<MemberID> = []
   private(set) var seats: [Seat]
   private(set) var removed: Set<MemberID> = []
@@ -21,8 +25,31 @@ final class Cluster {
     ClusterSize(), Instant(nanoseconds: 0), [:]
   )
 
-  init(_ world: World, _ membership: InitialMembership) {
-    (self.world, id, seats) = (world, membership.cluster, membership.seats)
+  init(_ space: Namespace, id: UInt64, seats: [Seat]) {
+    world = space.world
+    self.space = space
+    self.id = id
+    self.seats = seats
+  }
+
+  func copy(to space: Namespace) -> Cluster {
+    let copy = Cluster(space, id: id, seats: seats)
+    (copy.history, copy.usedIDs, copy.removed, copy.term) = (history, usedIDs, removed, term)
+    (copy.lastEdition, copy.acknowledged) = (lastEdition, acknowledged)
+    return copy
+  }
+
+  /// A new history in which this member is the only one.
+  func branch(from data: Volume.Data) -> Cluster {
+    world.expect(!isReplaced, "a second member of \(space.name) has forced a cluster")
+    let branch = Cluster(space, id: id, seats: data.seats.filter { $0.id == data.id })
+    branch.seats[0].isLearner = false
+    branch.removed = data.removed.union(data.seats.map(\.id)).subtracting([data.id])
+    (branch.history, branch.usedIDs, branch.term, isReplaced) = (
+      "h\(world.random.below(1 << 30))", usedIDs, 1, true
+    )
+    space.clusters.append(branch)
+    return branch
   }
 
   func register() {
@@ -30,17 +57,19 @@ final class Cluster {
     world.expect(
       seats.count == world.size && world.pledges[id] == Set(seats.map(\.id)),
       "a bootstrap lacks the agreement of all founders")
-    world.clusters.append(self)
+    world.expect(
+      seats.allSatisfy { space.candidateIDs.contains($0.id) }, "a bootstrap includes another namespace")
+    space.clusters.append(self)
   }
 
-  private var voters: [Seat] { seats.filter(\.isDataVoter) }
+  var voters: [Seat] { seats.filter(\.isDataVoter) }
   func follower(_ seat: Seat) -> Machine? { leader.flatMap { link(from: $0, to: seat) } }
 
   private func link(from machine: Machine, to seat: Seat) -> Machine? {
-    let urls = machine.view?.holders[seat.id]?.peerURLs ?? seat.peerURLs
-    return world.machines.first {
+    let urls = machine.urls(of: seat)
+    return space.machines.first {
       urls.contains($0.address) && $0.side == machine.side && $0.volume.data?.id == seat.id
-        && $0.volume.data?.cluster === self && $0.view != nil
+        && $0.volume.data?.cluster === self && $0.accepts(machine)
     }
   }
 
@@ -57,15 +86,16 @@ final class Cluster {
   private func elect(_ machine: Machine?) {
     leader = machine
     guard let machine else { return }
-    world.expect(world.served == nil || world.served === self, "a second cluster has elected a leader")
+    world.expect(
+      isReplaced || space.served == nil || space.served === self, "a second cluster has elected a leader")
     term += 1
     autopilot = Autopilot(replaceAfter: world.replaceAfter, maxLearners: 1)
-    world.note("\(machine.name) leads")
+    world.note("\(machine.title) leads")
   }
 
   func step() {
     if leader.map(canLead) != true {
-      elect(world.machines.shuffled(using: &world.random).first(where: canLead))
+      elect(space.machines.shuffled(using: &world.random).first(where: canLead))
     }
     guard let leader else { return }
     replicate()
@@ -80,7 +110,7 @@ final class Cluster {
       resizes.removeAll { $0.size <= acknowledged.size }
       acknowledged = (ClusterSize(), world.now, [:])
     }
-    let view = MemberView(leader.presence!, leader.process!.survey, now: world.now)
+    let view = leader.currentView()
     let cluster = ClusterView(members: seats.map(judged), leader: view.own.id)
     autopilot.observe(view, cluster, now: world.now) { id in
       let seat = seats.first { $0.id == id }!
@@ -89,7 +119,7 @@ final class Cluster {
       return vitals
     }
     guard let decision = autopilot.decide(view, cluster) else { return }
-    world.note("\(leader.name) \(decision.text)", counting: "changes")
+    world.note("\(leader.title) \(decision.text)", counting: "changes")
     check(decision.change, size: view.own.size ?? ClusterSize())
     apply(decision.change)
     replicate()
@@ -136,16 +166,16 @@ final class Cluster {
   }
 
   func resize(to count: Int, at machine: Machine) {
-    guard count <= world.machines.count, seats.contains(where: { follower($0) === machine }) else { return }
+    guard count <= space.machines.count, seats.contains(where: { follower($0) === machine }) else { return }
     lastEdition += 1
     resizes.append((ClusterSize(count, edition: lastEdition), machine))
     machine.volume.record.size = resizes.last?.size
-    world.note("resize to \(count) at \(machine.name)", counting: "resizes")
+    world.note("resize to \(count) at \(machine.title)", counting: "resizes")
   }
 
   private func holders(of size: ClusterSize) -> [MemberID: String] {
     var holders: [MemberID: String] = [:]
-    for machine in world.machines where machine.volume.record.size ?? ClusterSize() >= size {
+    for machine in space.machines where machine.volume.record.size ?? ClusterSize() >= size {
       if let data = machine.volume.data, data.cluster === self { holders[data.id] = machine.name }
     }
     return holders
@@ -168,6 +198,9 @@ final class Cluster {
       size >= acknowledged.size || world.now - acknowledged.at <= Limits.Join.replyLifetime,
       "the leader acts on an outdated size")
     switch change {
+    case .addLearner(let seat):
+      world.expect(
+        space.candidateIDs.contains(seat.id), "\(space.name) has admitted a process of another namespace")
     case .promote(let id):
       world.expect(seats.contains { $0.id == id && isFit($0) }, "a learner that is not fit was promoted")
       world.expect(voters.count < size.voters, "there are more voters than the size")
@@ -195,6 +228,7 @@ final class Cluster {
       $0.key != machine.name && world.now - $0.value < .seconds(10)
     }
     world.expect(
-      removed.contains(id) || hasTwin, "\(machine.name) has set aside data that its cluster still uses")
+      isReplaced || removed.contains(id) || hasTwin,
+      "\(machine.title) has set aside data that its cluster still uses")
   }
 }

@@ -13,6 +13,8 @@ else {
   print("usage: simulate-join --seeds A[-B] [--minutes M] [--loud]")
   exit(2)
 }
+// The code under test asserts its own invariants, and aborts.
+signal(SIGABRT) { _ in World.reportFinding() }
 var counts: [String: Int] = [:]
 var seconds = 0.0
 for seed in first...last {
