@@ -78,7 +78,8 @@ def network():
     os.makedirs("/run/netns", exist_ok=True)
     # In this script's own view of the file system, so that nothing is left on the real one.
     command(["mount", "-t", "tmpfs", "tmpfs", "/run/netns"])
-    for words in ("link set lo up", "link add switch type bridge", "addr add %s254/24 dev switch" % NETWORK, "link set switch up"):
+    # Without a MAC address of its own, a bridge takes its ports' lowest. A new machine could then invalidate the others' ARP caches.
+    for words in ("link set lo up", "link add switch address 02:00:00:00:00:01 type bridge", "addr add %s254/24 dev switch" % NETWORK, "link set switch up"):
         command(["ip"] + words.split())
 
 
