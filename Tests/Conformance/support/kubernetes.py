@@ -3,14 +3,12 @@
 The programs are in the folder that KUBERNETES_BIN names, on the PATH, or in `.originals/kubernetes`. If they are nowhere, micromamba
 installs them there from conda-forge.
 """
-import fcntl
 import functools
 import http.client
 import json
 import os
 import re
 import shlex
-import shutil
 import ssl
 import sys
 import threading
@@ -45,22 +43,7 @@ def install() -> None:
     """Of several processes, one installs and the others wait for it."""
     if os.environ.get("KUBERNETES_BIN"):
         raise originals.Missing("the folder that KUBERNETES_BIN names lacks one of " + ", ".join(PROGRAMS))
-    if not shutil.which("micromamba"):
-        raise originals.Missing("Kubernetes is missing: name the folder of its programs by KUBERNETES_BIN, or install micromamba")
-    os.makedirs(originals.FOLDER, exist_ok=True)
-    with open(INSTALLED + ".lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if found():
-            return
-        # Under another name first, so that nobody finds half an installation.
-        new = INSTALLED + ".new"
-        for folder in (new, INSTALLED):
-            shutil.rmtree(folder, ignore_errors=True)
-        code, _, err = run(["timeout", "-k", "10", "300", "micromamba", "create", "-y", "-p", new, "-c", "conda-forge",
-                            "kubernetes-server", "kubernetes-client"], timeout=330)
-        if code or not is_complete(new + "/bin"):
-            raise originals.Missing("micromamba could not install Kubernetes: " + " ".join(err.split())[-300:])
-        os.rename(new, INSTALLED)
+    originals.from_conda_forge("kubernetes", ["kubernetes-server", "kubernetes-client"], PROGRAMS)
 
 
 def need_kubernetes() -> None:
@@ -239,16 +222,23 @@ class Kubernetes:
     def is_ready(self) -> bool:
         return self.api.once("GET", "/readyz")[0] == 200
 
-    def start_controllers(self) -> None:
+    def write_config(self) -> str:
+        """The path of a kubeconfig file for this API server."""
         config = scratch("kubeconfig")
         with open(config, "w") as f:
             json.dump({"apiVersion": "v1", "kind": "Config", "current-context": "test",
                        "clusters": [{"name": "test", "cluster": {"server": "https://127.0.0.1:%d" % self.api.port, "certificate-authority": pem("ca")}}],
                        "users": [{"name": "test", "user": {"client-certificate": pem("admin"), "client-key": pem("admin-key")}}],
                        "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}, f)
+        os.chmod(config, 0o600)
+        return config
+
+    def start_controllers(self, *further: str, schedules: bool = True) -> None:
         # An elected controller ends when the API server is away for ten seconds, and nothing here would start it again.
-        flags = ["--kubeconfig", config, "--secure-port", "0", "--leader-elect=false"]
-        self.controllers = [Program("kube-controller-manager", flags + ["--controllers", self.CONTROLLERS]), Program("kube-scheduler", flags)]
+        flags = ["--kubeconfig", self.write_config(), "--secure-port", "0", "--leader-elect=false"]
+        self.controllers = [Program("kube-controller-manager", flags + ["--controllers", ",".join([self.CONTROLLERS, *further])])]
+        if schedules:
+            self.controllers.append(Program("kube-scheduler", flags))
 
     def kill(self) -> None:
         for program in [*self.controllers, self.server]:

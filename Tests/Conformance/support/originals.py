@@ -38,6 +38,38 @@ def programs(release):
     return server, os.path.join(os.path.dirname(server), "etcdctl")
 
 
+def from_conda_forge(name, packages, programs):
+    """The folder of these programs in `.originals/NAME`. If they are missing, one process installs the packages and the others wait for it."""
+    installed = os.path.join(FOLDER, name)
+    # Under another name first, so that nobody finds half an installation.
+    new = installed + ".new"
+
+    def has_programs(folder):
+        return all(os.path.exists(os.path.join(folder, "bin", program)) for program in programs)
+
+    os.makedirs(FOLDER, exist_ok=True)
+    with open(installed + ".lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not has_programs(installed):
+            if not shutil.which("micromamba"):
+                raise Missing("%s is missing: install micromamba, or set the variable that HACKING.md lists for it" % name)
+            for folder in (new, installed):
+                shutil.rmtree(folder, ignore_errors=True)
+            done = subprocess.run(["timeout", "-k", "10", "300", "micromamba", "create", "-y", "-p", new, "-c", "conda-forge", *packages],
+                                  capture_output=True, text=True, errors="replace")
+            if done.returncode or not has_programs(new):
+                raise Missing("micromamba could not install %s: %s" % (name, " ".join(done.stderr.split())[-300:]))
+            os.rename(new, installed)
+    return os.path.join(installed, "bin")
+
+
+def helm():
+    path = os.environ.get("HELM") or os.path.join(from_conda_forge("helm", ["kubernetes-helm"], ["helm"]), "helm")
+    if not os.path.exists(path):
+        raise Missing("HELM names no program")
+    return path
+
+
 def fetched():
     """Makes sure that the programs are there. Side by side, one process fetches and the others wait for it."""
     if complete():

@@ -3,41 +3,22 @@
 The program is the one that RCLONE names, or in `.originals/rclone`. If it is not there, micromamba installs it from conda-forge.
 Debian 12's rclone is too old to serve S3, so the PATH is not searched.
 """
-import fcntl
 import os
-import shutil
 import socket
 import subprocess
 
 from support import originals
-from support.lib import free_port, run, scratch, started, until
-
-INSTALLED = os.path.join(originals.FOLDER, "rclone")
+from support.lib import free_port, scratch, started, until
 
 
 def program() -> str:
     """Of several processes, one installs and the others wait for it."""
-    named, path = os.environ.get("RCLONE"), INSTALLED + "/bin/rclone"
+    named = os.environ.get("RCLONE")
     if named:
         if not os.path.exists(named):
             raise originals.Missing("RCLONE names no program")
         return named
-    os.makedirs(originals.FOLDER, exist_ok=True)
-    with open(INSTALLED + ".lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if os.path.exists(path):
-            return path
-        if not shutil.which("micromamba"):
-            raise originals.Missing("there is no real S3 server: name rclone 1.65 or later by RCLONE, or install micromamba")
-        # Under another name first, so that nobody finds half an installation.
-        new = INSTALLED + ".new"
-        for folder in (new, INSTALLED):
-            shutil.rmtree(folder, ignore_errors=True)
-        code, _, err = run(["timeout", "-k", "10", "300", "micromamba", "create", "-y", "-p", new, "-c", "conda-forge", "rclone"], timeout=330)
-        if code or not os.path.exists(new + "/bin/rclone"):
-            raise originals.Missing("micromamba could not install rclone: " + " ".join(err.split())[-300:])
-        os.rename(new, INSTALLED)
-    return path
+    return os.path.join(originals.from_conda_forge("rclone", ["rclone"], ["rclone"]), "rclone")
 
 
 class RealStore:
