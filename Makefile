@@ -213,7 +213,7 @@ format:
 install: $(if $(PROGRAMS),,build)
 	PROGRAMS='$(PROGRAMS)' packaging/install.sh '$(DESTDIR)' '$(PREFIX)' '$(UNITS)'
 
-# A Debian package, an archive whose programs need only the C library, and an OCI image, in dist/.
+# A Debian package, an archive whose programs need only the C library, an OCI image and the Helm chart, in dist/.
 package: $(if $(PROGRAMS),,build)
 	$(call installed,$(PACKAGERS))
 	PROGRAMS='$(PROGRAMS)' packaging/package.sh

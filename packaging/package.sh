@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the Debian package, the self-contained archive and the OCI image.
+# Makes the Debian package, the self-contained archive, the OCI image and the Helm chart.
 #
 # PROGRAMS is the folder of the programs, by default bin/. DIST is where the results go, by default dist/.
 set -euo pipefail
@@ -100,6 +100,7 @@ image() {
   python3 packaging/image.py "$dist/$name.tar.gz" "$dist/etcd-swift-$version-image" "$etcd_version" "$work/credits"
 }
 
+python3 packaging/chart.py "$version" "$dist/etcd-$version.tgz"
 deb
 archive
 image

@@ -1,0 +1,133 @@
+{{/* What the pods of members, proxies and jobs share. Nothing here may depend on replicaCount, or a resize would restart the members. */}}
+
+{{/* The start of a pod template, which ends inside `spec`. Arguments: the component, and its values. */}}
+{{- define "etcd.pod" -}}
+{{- $ := first . -}}
+metadata:
+  labels:
+    {{- merge (include "etcd.selector" (initial .) | fromYaml) $.Values.podLabels $.Values.commonLabels | toYaml | nindent 4 }}
+  {{- with (last .).podAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  {{- /* Service links would add ETCD_* variables, which etcd reads as settings. */}}
+  enableServiceLinks: false
+  automountServiceAccountToken: false
+  {{- /* All names are fully qualified, so they need not go through the search domains first. */}}
+  dnsConfig:
+    options: [{name: ndots, value: "2"}]
+  {{- if $.Values.podSecurityContext.enabled }}
+  securityContext: {{- omit $.Values.podSecurityContext "enabled" | toYaml | nindent 4 }}
+  {{- end }}
+  {{- with $.Values.image.pullSecrets }}
+  imagePullSecrets:
+    {{- range . }}
+    - name: {{ quote . }}
+    {{- end }}
+  {{- end }}
+  {{- range $field, $value := pick $.Values "nodeSelector" "tolerations" "priorityClassName" }}
+  {{- if $value }}
+  {{ $field }}: {{ toJson $value }}
+  {{- end }}
+  {{- end }}
+{{- end }}
+
+{{/* Arguments: the component, and its values. */}}
+{{- define "etcd.placement" -}}
+topologySpreadConstraints:
+  {{- with (last .).topologySpreadConstraints }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
+  {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+  - topologyKey: {{ . }}
+    maxSkew: 1
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: {{- include "etcd.selector" (initial $) | nindent 8 }}
+  {{- end }}
+  {{- end }}
+affinity:
+  {{- with (last .).affinity }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
+  {{- /* The constraints above have no effect on nodes without a zone label. */}}
+  podAntiAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          labelSelector:
+            matchLabels: {{- include "etcd.selector" (initial $) | nindent 14 }}
+  {{- end }}
+{{- end }}
+
+{{/* Argument: the component's values. */}}
+{{- define "etcd.container" -}}
+{{- $ := first . }}
+{{- $image := $.Values.image }}
+{{- $version := empty $image.digest | ternary (print ":" ($image.tag | default $.Chart.AppVersion)) (print "@" $image.digest) -}}
+image: {{ print (list $image.registry $image.repository | compact | join "/") $version | quote }}
+imagePullPolicy: {{ $image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+resources: {{- toYaml (last .).resources | nindent 2 }}
+{{- if $.Values.containerSecurityContext.enabled }}
+securityContext: {{- omit $.Values.containerSecurityContext "enabled" | toYaml | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* A member that waits for a recovery command passes /livez, so it keeps running. */}}
+{{- define "etcd.probes" -}}
+livenessProbe:
+  httpGet: {path: /livez, port: metrics}
+  timeoutSeconds: 5
+  failureThreshold: 30
+readinessProbe:
+  httpGet: {path: /readyz, port: metrics}
+  periodSeconds: 2
+  timeoutSeconds: 5
+{{- end }}
+
+{{- define "etcd.serverArgs" -}}
+- --join={{ include "etcd.joinName" . }}:2380
+- --data-dir=/var/lib/etcd/data
+- --log-level={{ .Values.logLevel }}
+- --listen-client-urls=https://0.0.0.0:2379
+- --listen-metrics-urls=http://0.0.0.0:2381
+- --peer-cert-file=/etc/etcd/peer/tls.crt
+- --peer-key-file=/etc/etcd/peer/tls.key
+- --peer-trusted-ca-file=/etc/etcd/peer/ca.crt
+{{- end }}
+
+{{/* Unlike a password, a certificate identifies root before authentication is enabled, without a quorum, and after a restore. */}}
+{{- define "etcd.rootEnv" -}}
+- {name: ETCDCTL_CACERT, value: /etc/etcd/root/ca.crt}
+- {name: ETCDCTL_CERT, value: /etc/etcd/root/tls.crt}
+- {name: ETCDCTL_KEY, value: /etc/etcd/root/tls.key}
+{{- end }}
+
+{{/* Arguments: the names of certificates. */}}
+{{- define "etcd.tlsVolumes" -}}
+{{- range rest . }}
+- name: {{ . }}
+  secret: {secretName: {{ include "etcd.tlsSecret" (list (first $) .) | quote }}}
+{{- end }}
+{{- end }}
+
+{{/* The start of a job's container, which ends inside `volumeMounts`. Arguments: its name, and the arguments of etcdctl. */}}
+{{- define "etcd.etcdctl" -}}
+{{- $ := first . -}}
+- name: {{ index . 1 }}
+  {{- include "etcd.container" (list $ $.Values.jobs) | nindent 2 }}
+  command: [etcdctl]
+  args: {{- slice . 2 | compact | toYaml | nindent 4 }}
+  env: {{- include "etcd.rootEnv" $ | nindent 4 }}
+  volumeMounts:
+    - {name: root, mountPath: /etc/etcd/root, readOnly: true}
+{{- end }}
+
+{{/* Argument: the endpoint. */}}
+{{- define "etcd.resizeContainer" -}}
+{{- $ := first . }}
+{{- include "etcd.etcdctl" (list $ "resize" "cluster" "resize" (toString $.Values.replicaCount) "--require-order"
+  (print "--wait=" $.Values.jobs.timeoutSeconds "s") "--command-timeout=30s" (print "--endpoints=" (last .))) }}
+{{- end }}

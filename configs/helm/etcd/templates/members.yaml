@@ -1,0 +1,127 @@
+{{- $name := include "etcd.fullname" . }}
+{{- $backup := .Values.disasterRecovery.enabled | ternary .Values.disasterRecovery dict }}
+{{- $hasBackupVolume := and $backup (not $backup.s3.url) }}
+{{- /* The size is outside the pod template, so that a resize restarts no member. */ -}}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "etcd.metadata" (list $ "-size" "member") | nindent 2 }}
+data:
+  size: {{ quote .Values.replicaCount }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "etcd.metadata" (list $ "" "member") | nindent 2 }}
+  annotations:
+    etcd-swift/cluster-domain: {{ quote .Values.clusterDomain }}
+    etcd-swift/tls-source: {{ .Values.tls.source }}
+spec:
+  replicas: {{ .Values.replicaCount }}
+  serviceName: {{ $name }}-headless
+  {{- /* With the default policy, the second pod would wait for the first to become ready. */}}
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ .Values.minReadySeconds }}
+  selector:
+    matchLabels: {{- include "etcd.selector" (list $ "member") | nindent 6 }}
+  template:
+    {{- include "etcd.pod" (list $ "member" .Values) | nindent 4 }}
+      {{- include "etcd.placement" (list $ "member" .Values) | nindent 6 }}
+      containers:
+        - name: etcd
+          {{- include "etcd.container" (list $ .Values) | nindent 10 }}
+          command: [etcd]
+          args:
+            {{- include "etcd.serverArgs" . | nindent 12 }}
+            - --name=$(POD_NAME)
+            - --join-bootstrap=manual
+            - --advertise-client-urls=https://$(POD_NAME).{{ include "etcd.joinName" . }}:2379
+            - --cert-file=/etc/etcd/server/tls.crt
+            - --key-file=/etc/etcd/server/tls.key
+            - --trusted-ca-file=/etc/etcd/server/ca.crt
+            - --client-cert-auth
+            - --peer-client-cert-auth
+            - --peer-cert-allowed-hostname={{ include "etcd.joinName" . }}
+            - --enable-v2=false
+            - --auto-compaction-mode={{ .Values.autoCompactionMode }}
+            - --auto-compaction-retention={{ toJson .Values.autoCompactionRetention | trimAll "\"" }}
+            {{- with $backup }}
+            - {{ print "--backup-dir=" (.s3.url | default "/var/backups/etcd") | quote }}
+            - --backup-interval={{ .interval }}
+            - --backup-retention={{ .retention }}
+            {{- with .s3.endpoint }}
+            - {{ print "--backup-s3-endpoint=" . | quote }}
+            {{- end }}
+            {{- with .s3.region }}
+            - {{ print "--backup-s3-region=" . | quote }}
+            {{- end }}
+            {{- if .encryptionKeySecret }}
+            - --backup-encryption-key-file=/etc/etcd/backup/keys
+            {{- end }}
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: ETCD_CLUSTER_SIZE
+              valueFrom:
+                configMapKeyRef: {name: {{ $name }}-size, key: size}
+            - {name: ETCD_JOIN_SECRET_FILE, value: /etc/etcd/join/secret}
+            {{- include "etcd.rootEnv" . | nindent 12 }}
+            {{- with .Values.extraEnvVars }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          {{- with dig "s3" "existingSecret" "" $backup }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
+          ports:
+            - {name: client, containerPort: 2379}
+            - {name: peer, containerPort: 2380}
+            - {name: metrics, containerPort: 2381}
+          {{- include "etcd.probes" . | nindent 10 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/etcd}
+            - {name: tmp, mountPath: /tmp}
+            {{- range list "join" "server" "peer" "root" }}
+            - {name: {{ . }}, mountPath: /etc/etcd/{{ . }}, readOnly: true}
+            {{- end }}
+            {{- if $hasBackupVolume }}
+            - {name: backups, mountPath: /var/backups/etcd}
+            {{- end }}
+            {{- if $backup.encryptionKeySecret }}
+            - {name: backup-keys, mountPath: /etc/etcd/backup, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        - name: join
+          secret: {secretName: {{ .Values.joinSecret.existingSecret | default (print $name "-join") | quote }}}
+        {{- include "etcd.tlsVolumes" (list $ "server" "peer" "root") | trim | nindent 8 }}
+        {{- if $hasBackupVolume }}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ $backup.pvc.existingClaim | default (print $name "-backups") | quote }}}
+        {{- end }}
+        {{- with $backup.encryptionKeySecret }}
+        - name: backup-keys
+          secret: {secretName: {{ quote . }}}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: {{ toJson .Values.persistence.accessModes }}
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ trimPrefix "-" . | quote }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote .Values.persistence.size }}}

@@ -1,0 +1,59 @@
+{{- range $kind, $proxy := .Values.proxies }}
+{{- if .enabled }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{- include "etcd.metadata" (list $ (print "-" $kind) $kind) | nindent 2 }}
+spec:
+  replicas: {{ .replicaCount }}
+  selector:
+    matchLabels: {{- include "etcd.selector" (list $ $kind) | nindent 6 }}
+  template:
+    {{- include "etcd.pod" (list $ $kind $proxy) | nindent 4 }}
+      {{- include "etcd.placement" (list $ $kind $proxy) | nindent 6 }}
+      containers:
+        - name: proxy
+          {{- include "etcd.container" (list $ $proxy) | nindent 10 }}
+          command: [etcd]
+          args:
+            - --proxy={{ eq $kind "readonly" | ternary "readonly" "on" }}
+            {{- include "etcd.serverArgs" $ | nindent 12 }}
+            - --proxy-advertise-self
+            - --proxy-drain-delay=5s
+            - --cert-file=/etc/etcd/proxy/tls.crt
+            - --key-file=/etc/etcd/proxy/tls.key
+            {{- if .requireClientCertificate }}
+            {{- /* --client-cert-auth would also require a client's certificate to name the address of its pod. */}}
+            - --trusted-ca-file=/etc/etcd/proxy/ca.crt
+            {{- end }}
+            {{- if .mirror.enabled }}
+            - {{ print "--proxy-mirror=" (join "," .mirror.prefixes | default "all" | replace "$" "$$") | quote }}
+            - --proxy-stale={{ .mirror.stale }}
+            {{- end }}
+            {{- range .extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            {{- /* Without --trusted-ca-file, this CA verifies the members. */}}
+            - {name: SSL_CERT_FILE, value: /etc/etcd/proxy/ca.crt}
+            {{- if and .mirror.enabled $.Values.auth.rbac.create }}
+            - name: MIRROR_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  name: {{ .mirror.existingSecret | default (printf "%s-user-%s-mirror" (include "etcd.fullname" $) $kind) | quote }}
+                  key: password
+            - {name: ETCD_PROXY_MIRROR_USER, value: "{{ $kind }}-mirror:$(MIRROR_PASSWORD)"}
+            {{- end }}
+          ports:
+            - {name: client, containerPort: 2379}
+            - {name: metrics, containerPort: 2381}
+          {{- include "etcd.probes" $ | nindent 10 }}
+          volumeMounts:
+            - {name: state, mountPath: /var/lib/etcd}
+            - {name: proxy, mountPath: /etc/etcd/proxy, readOnly: true}
+            - {name: peer, mountPath: /etc/etcd/peer, readOnly: true}
+      volumes:
+        - {name: state, emptyDir: {}}
+        {{- include "etcd.tlsVolumes" (list $ "proxy" "peer") | trim | nindent 8 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,187 @@
+# docs/helm.md explains how to install, resize and recover a cluster with this chart.
+
+# No registry has the image. Build it with `make package`, and push it to yours.
+image:
+  registry: ""
+  repository: etcd-swift
+  # Defaults to the chart's appVersion.
+  tag: ""
+  # Takes precedence over the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# Do not change these three after the installation.
+nameOverride: ""
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+commonLabels: {}
+
+# The number of members, from 1 to 9. Change it with `helm upgrade`, never with `kubectl scale`.
+replicaCount: 3
+
+# Whether members without data may form an empty cluster: "new" allows it, "existing" does not, and "" allows it only at installation.
+initialClusterState: ""
+
+# The Secret with which members recognize each other, under the key `secret`. Generated if empty.
+joinSecret:
+  existingSecret: ""
+
+tls:
+  # generated, cert-manager or existing.
+  source: generated
+  # Further names for the certificates of the members' and proxies' client ports.
+  extraDnsNames: []
+  certManager:
+    # Such as {kind: ClusterIssuer, name: internal}. The issuer must provide ca.crt. If empty, the chart creates a CA.
+    clientIssuerRef: {}
+    peerIssuerRef: {}
+    duration: 2160h
+  # With the source `existing`: Secrets with tls.crt, tls.key and ca.crt.
+  existingSecrets:
+    server: ""
+    peer: ""
+    root: ""
+    proxy: ""
+
+auth:
+  rbac:
+    # Enable authentication, and manage the users and roles below. If false, the chart leaves all of that as it is.
+    create: true
+    # Generated if both this and existingSecret are empty.
+    rootPassword: ""
+    existingSecret: ""
+    existingSecretPasswordKey: etcd-root-password
+    # - name: shop
+    #   permissions:
+    #     - {type: readwrite, prefix: /shop/}
+    #     - {type: read, key: /a, range-end: /b}
+    roles: []
+    # - {name: shop, roles: [shop]}    # with a generated password
+    # - {name: audit, roles: [shop], existingSecret: audit, existingSecretPasswordKey: password}
+    # - {name: batch, roles: [shop], noPassword: true}    # for a client certificate with this common name
+    users: []
+    # Delete the users and roles that are not listed.
+    prune: false
+
+logLevel: info
+autoCompactionMode: periodic
+# "0" keeps all revisions.
+autoCompactionRetention: "0"
+
+# Kubernetes does not allow changing these after the installation.
+persistence:
+  # "" is the default class, and "-" is no class.
+  storageClass: ""
+  accessModes: [ReadWriteOnce]
+  size: 8Gi
+
+# Continuous backup: to a bucket if s3.url is set, and otherwise to a ReadWriteMany volume.
+disasterRecovery:
+  enabled: false
+  interval: 6h
+  retention: 168h
+  # A Secret with backup encryption keys, under the key `keys`.
+  encryptionKeySecret: ""
+  pvc:
+    existingClaim: ""
+    storageClassName: ""
+    size: 20Gi
+  s3:
+    # s3://BUCKET/PREFIX. Give each release its own prefix.
+    url: ""
+    endpoint: ""
+    region: ""
+    # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+    existingSecret: ""
+
+# The members' pods. A rolling update pauses after each one, so that DNS caches can learn its new address.
+minReadySeconds: 30
+extraArgs: []
+extraEnvVars: []
+extraVolumes: []
+extraVolumeMounts: []
+podAnnotations: {}
+resources:
+  requests: {cpu: 100m, memory: 256Mi}
+affinity: {}
+# If empty, the pods are spread over nodes and zones where possible.
+topologySpreadConstraints: []
+service:
+  type: ClusterIP
+  annotations: {}
+
+# All pods, including those of proxies and jobs.
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podSecurityContext:
+  enabled: true
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+containerSecurityContext:
+  enabled: true
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
+proxies:
+  readonly: &proxy
+    enabled: false
+    replicaCount: 2
+    # If false, clients need only the CA certificate and a password.
+    requireClientCertificate: true
+    mirror:
+      enabled: false
+      # If empty, all keys are mirrored.
+      prefixes: []
+      # For how long the mirror serves reads during an outage: never, always, or a duration.
+      stale: never
+      # A Secret with the password of the mirror's user, under the key `password` and without a line break. Generated if empty.
+      existingSecret: ""
+    extraArgs: []
+    podAnnotations: {}
+    resources:
+      requests: {cpu: 50m, memory: 64Mi}
+    affinity: {}
+    topologySpreadConstraints: []
+    service:
+      type: ClusterIP
+      annotations: {}
+  readwrite: *proxy
+
+# The jobs that bootstrap the cluster, resize it, and apply the users.
+jobs:
+  # For how long each command waits for the cluster. Keep Helm's --timeout above twice this time plus one minute.
+  timeoutSeconds: 110
+  podAnnotations: {}
+  resources:
+    requests: {cpu: 10m, memory: 32Mi}
+
+pdb:
+  create: true
+  maxUnavailable: 1
+
+networkPolicy:
+  enabled: true
+  # If false, a client pod must be in this namespace and have the label SERVICE-client=true for the Service that it uses.
+  allowExternal: true
+  # Further ingress rules for members and proxies.
+  extraIngress: []
+
+# Both need the Prometheus Operator.
+metrics:
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    additionalLabels: {}
+  prometheusRule:
+    enabled: false
+    additionalLabels: {}
