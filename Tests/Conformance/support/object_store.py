@@ -32,15 +32,15 @@ class ObjectStore:
     `before` is called with each `Request`, and may wait or raise a `Refusal`. `env` has the keys and the address, as AWS's tools read them.
     """
 
-    def __init__(self, bucket="backups", lock=None, hosts=None, pair=None):
+    def __init__(self, bucket="backups", lock=None, hosts=None, pair=None, address="127.0.0.1"):
         self.bucket, self.lock, self.hosts, self.port = bucket, lock, hosts, free_port()
         self.objects, self.versions, self.uploads, self.requests = {}, [], {}, []
         self.keys = {"KEY": ("the/secret+", None)}  # with the secret and the session token
         self.before, self.mutex = lambda request: None, threading.Lock()
-        self.url = "%s://%s:%d" % ("https" if pair else "http", "s3.localhost" if hosts else "127.0.0.1", self.port)
+        self.url = "%s://%s:%d" % ("https" if pair else "http", "s3.localhost" if hosts else address, self.port)
         self.env = {"AWS_ACCESS_KEY_ID": "KEY", "AWS_SECRET_ACCESS_KEY": "the/secret+", "AWS_SESSION_TOKEN": "",
                     "AWS_ENDPOINT_URL_S3": self.url, "AWS_EC2_METADATA_DISABLED": "true", "no_proxy": "*"}
-        self.server = Listener(("127.0.0.1", self.port), Handler)
+        self.server = Listener((address, self.port), Handler)
         self.server.store = self
         if pair:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

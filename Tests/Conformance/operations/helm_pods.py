@@ -1,0 +1,262 @@
+"""The Helm chart at work: Helm, the API server and the controllers are real, and support/pods.py runs the pods with the image's files.
+
+usage: helm_pods.py [CASE ...]
+"""
+import ipaddress
+import json
+import os
+import pathlib
+import re
+import shlex
+import time
+
+import yaml
+from cryptography import x509
+
+from support import charts, containers, pki
+from support.fleet import GATEWAY, PATIENCE_SECONDS, enter
+from support.lib import OURCTL, ROOT, Score, run, scratch, until, value
+from support.object_store import ObjectStore
+from support.pods import Node
+
+PATIENT = ["--dial-timeout=30s", "--command-timeout=30s"]
+MIRROR_READS = "etcd_proxy_mirror_reads_total"
+
+
+class Installation(charts.Release):
+    """A release with the values of the manual's example, and these changes."""
+
+    def __init__(self, plane, node, namespace, *settings):
+        values = yaml.safe_load(re.search(r"```yaml\n(.*?)```", pathlib.Path(ROOT, "docs/helm.md").read_text(), re.S)[1])
+        settings = ["minReadySeconds=0", "extraArgs={--bcrypt-cost=4}", "proxies.readonly.replicaCount=1", "proxies.readwrite.replicaCount=1", *settings]
+        super().__init__(plane, namespace, values, "--wait", "--set=" + ",".join(settings))
+        self.node, self.written = node, []
+
+    @property
+    def members(self):
+        return self.node.find(self, "member")
+
+    def tls_flags(self, secret):
+        """--cacert, --cert and --key, for both etcdctl and curl."""
+        flags, files = [], self.secrets()[secret]
+        for flag, key in (("--cacert", "ca.crt"), ("--cert", "tls.crt"), ("--key", "tls.key")):
+            flags += [flag, scratch(key)]
+            pathlib.Path(flags[-1]).write_bytes(files[key])
+        return flags
+
+    def url(self, service, port=2379):
+        return "https://%s.%s.svc.cluster.local:%d" % (service, self.namespace, port)
+
+    def client(self, service, *words, user="shop", has_certificate=True):
+        """An application outside the release. Returns the exit code and all output."""
+        if user and ":" not in user:
+            user += ":" + self.secrets()["etcd-user-" + user]["password"].decode()
+        flags = self.tls_flags("etcd-client-tls")[:6 if has_certificate else 2] + (["--user", user] if user else [])
+        code, out, err = run([OURCTL, *PATIENT, "--endpoints", self.url(service), *flags, *words])
+        return code, out + err
+
+    def ctl(self, *words):
+        code, text = self.members[0].exec("etcdctl", *words, *PATIENT)
+        assert code == 0, text
+        return text
+
+    def check(self, score, stage, size):
+        """The cluster has this size, accepts a write, and returns all writes through the readonly proxy, but only to a user."""
+        def is_ready():
+            pods = self.members + self.node.find(self, "readonly")
+            return len(pods) == size + 1 and all(pod.is_ready for pod in pods) and all(pod.passes("readiness") for pod in pods)
+
+        assert until(is_ready, PATIENCE_SECONDS), (stage, [pod.output()[-1000:] for pod in self.members])
+        status = json.loads(self.ctl("cluster", "status", "-w", "json"))
+        score.equal(stage + ": the voters", (status["size"], status["voters"]), (size, ["etcd-%d" % number for number in range(size)]))
+        self.written.append("/shop/%02d" % len(self.written))
+        score.equal(stage + ": a user writes", self.client("etcd", "put", self.written[-1], stage), (0, "OK\n"))
+        score.equal(stage + ": the proxy returns all writes", self.client("etcd-readonly", "get", "--prefix", "/shop/", "--keys-only")[1].split(), self.written)
+        fails(score, stage + ": the certificates grant no access", self.client("etcd-readonly", "get", "/shop/00", user=None), "permission denied")
+        score.equal(stage + ": no pod crashed or ignored SIGTERM", self.node.faults, [])
+
+    def await_backup(self):
+        now = time.time()
+        assert until(lambda: any(value(pod.host.get("/metrics", 2381)[1], "etcd_backup_last_success_timestamp_seconds") > now
+                                 for pod in self.members) or time.sleep(1), PATIENCE_SECONDS)
+
+
+def fails(score, name, result, reason):
+    score.check(name, result[0] != 0 and reason in result[1], result)
+
+
+def follow_advice(score, pod, verb):
+    """Runs the command that `cluster status` prints."""
+    def advice():
+        return re.search(r"`(etcdctl [^`]*cluster %s[^`]*)`" % verb, pod.exec("etcdctl", "cluster", "status")[1]) or time.sleep(1)
+
+    assert (printed := until(advice, PATIENCE_SECONDS)), pod.exec("etcdctl", "cluster", "status")
+    score.check("a member that waits for `%s` is live and not ready" % verb, pod.passes("liveness") and not pod.passes("readiness"))
+    words = shlex.split(printed[1])
+    fails(score, "`%s` needs the confirmation" % verb, pod.exec(*(word for word in words if word != "--confirm")), "nothing was changed")
+    code, text = pod.exec(*words)
+    assert code == 0, (words, text)
+
+
+def confirm(pod, words, input):
+    """Runs a command, and then the one that it prints."""
+    code, text = pod.exec(*words, input=input)
+    assert code == 1 and (printed := re.search(r"(?m)^ +(etcdctl .*--confirm.*)$", text)), text
+    code, text = pod.exec(*shlex.split(printed[1]), input=input)
+    assert code == 0, text
+
+
+def start():
+    plane = charts.control_plane()
+    return plane, Node(plane)
+
+
+def lifecycle(score):
+    release = Installation(*start(), "shop", "proxies.readwrite.enabled=true", "proxies.readwrite.mirror.enabled=true")
+    notes = release.apply("install")
+    release.check(score, "installed", 3)
+    first = release.members[0]
+    status, doctor = (first.exec(*shlex.split(line)) for line in re.findall(r"exec etcd-0 -- (.*)", notes))
+    score.check("the commands of the notes work", status[0] == 0 and "3 members, leader etcd-" in doctor[1], (status, doctor))
+    release.ctl("endpoint", "health", "--cluster")
+    fails(score, "the image has no shell", first.exec("/bin/sh"), "No such file")
+    check_access(score, release)
+    for size in (5, 1, 3):
+        release.apply("upgrade", "--set=replicaCount=%d" % size)
+        release.check(score, "resized to %d" % size, size)
+    score.check("the resizes did not restart the first pod", release.members[0] is first)
+
+    # After a linearizable read, the survivor has all writes.
+    release.ctl("get", "/shop/00")
+    follow_advice(score, release.node.lose_volumes(release, release.members[1:])[0], "recover")
+    release.check(score, "recovered", 3)
+    release.await_backup()
+    follow_advice(score, release.node.lose_volumes(release, release.members)[0], "restore")
+    release.check(score, "restored", 3)
+    check_mirror(score, release, "readwrite")
+
+
+def check_access(score, release):
+    fails(score, "the readonly proxy rejects writes", release.client("etcd-readonly", "put", "/shop/00", ""), "readonly")
+    score.equal("the read-write proxy accepts them", release.client("etcd-readwrite", "put", "/shop/00", ""), (0, "OK\n"))
+    fails(score, "a user is confined to its keys", release.client("etcd-readwrite", "get", "/other"), "permission denied")
+    score.check("the member list keeps clients behind the proxy", release.url("etcd-readonly") in release.client("etcd-readonly", "member", "list")[1])
+    for service in ("etcd", "etcd-readonly"):
+        fails(score, service + " requires a certificate", release.client(service, "get", "/shop/00", has_certificate=False), "certificate")
+    check_peer_port(score, release)
+
+
+def check_peer_port(score, release):
+    command = ["curl", "-sf", "--noproxy", "*", *release.tls_flags("etcd-peer-tls")[:2], release.url("etcd-headless", 2380) + "/members"]
+    score.equal("the peer port accepts only the peer certificate", [
+        name for name in ("peer", "client", "root", "proxy", "server")
+        if run(release.members[0].host.inside(command + release.tls_flags("etcd-%s-tls" % name)[2:]))[0] == 0], ["peer"])
+
+
+def check_mirror(score, release, kind, **client):
+    proxy, = release.node.find(release, kind)
+
+    def is_served_locally():
+        before = value(proxy.host.get("/metrics", 2381)[1], MIRROR_READS)
+        keys = release.client("etcd-" + kind, "get", "--prefix", "/shop/", "--keys-only", **client)[1].split()
+        return keys == release.written and value(proxy.host.get("/metrics", 2381)[1], MIRROR_READS) > before or time.sleep(1)
+
+    score.check("the mirror of the %s proxy serves the keys" % kind, until(is_served_locally, PATIENCE_SECONDS), proxy.output()[-2000:])
+
+
+def upgrades(score):
+    release = Installation(*start(), "shop", "auth.rbac.prune=true")
+    # Without waiting, the hook starts before the cluster exists.
+    release.apply("install", "--wait=false")
+    release.check(score, "installed", 3)
+    release.ctl("user", "add", "unlisted", "--no-password")
+    former = release.members
+    release.apply("upgrade", "--set=replicaCount=4,podAnnotations.restart=now,auth.rbac.rootPassword=rotated",
+                  '--set-json=proxies.readonly.mirror={"enabled": true, "prefixes": ["/shop/"]}', "--set=proxies.readonly.requireClientCertificate=false")
+    release.check(score, "upgraded", 4)
+    score.check("all pods were replaced", not set(former) & set(release.members))
+    score.equal("root has its new password, and users are pruned", release.client("etcd", "user", "list", user="root:rotated")[1].split(),
+                ["readonly-mirror", "root", "shop"])
+    check_mirror(score, release, "readonly", has_certificate=False)
+    release.must("rollback", "etcd", "1", "--wait")
+    release.check(score, "rolled back", 3)
+
+    former = release.members
+    former[0].kill()
+    assert until(lambda: not former[0].is_ready and all(pod.passes("readiness") for pod in former[1:]))
+    fails(score, "a shrink to a member that is down fails", release.attempt("upgrade", "--set=replicaCount=1"), "pre-upgrade")
+    logs = [pod.output() for pod in release.node.find(release, "resize")]
+    score.check("both attempts of the job name that member", len(logs) == 2 and all("etcd-0" in log.partition("Error")[2] for log in logs), logs)
+    score.equal("no pod has stopped", release.members, former)
+    former[0].delete()
+    release.apply("upgrade")
+    release.check(score, "returned to the former size", 3)
+
+    release.must("uninstall", "etcd", "--wait", "--cascade=foreground")
+    release.apply("install", "--set=replicaCount=5")
+    release.check(score, "installed over the kept volumes", 5)
+
+
+def without_backups(score):
+    release = Installation(*start(), "shop", "replicaCount=1", "disasterRecovery.enabled=false")
+    release.apply("install")
+    release.check(score, "installed", 1)
+    release.ctl("snapshot", "save", "/tmp/saved.db")
+    snapshot = (release.members[0].volumes["tmp"] / "saved.db").read_bytes()
+    release.apply("upgrade")
+    member, = release.node.lose_volumes(release, release.members)
+    fails(score, "an upgrade fails without a cluster", release.attempt("upgrade"), "pre-upgrade")
+    fails(score, "so does a rollback to the revision that bootstrapped", release.helm("rollback", "etcd", "1"), "etcd-resize")
+    # As the manual says, this ends Helm's state `pending-rollback`.
+    release.must("rollback", "etcd", "2", "--no-hooks")
+    score.check("the member keeps waiting", until(lambda: "cluster init" in member.output()) and not member.passes("readiness"), member.output())
+    release.apply("upgrade", "--set=initialClusterState=new", "--wait-for-jobs")
+    saved, release.written = release.written, []
+    release.check(score, "started over", 1)
+    member, = release.node.lose_volumes(release, release.members)
+    assert until(lambda: "cluster init" in member.output())
+    confirm(member, ["etcdctl", "cluster", "restore", "-"], input=snapshot)
+    release.written = saved
+    release.check(score, "restored from a snapshot", 1)
+    score.equal("the data is the snapshot's", release.ctl("get", "/shop/00", "--print-value-only"), "installed\n")
+
+
+def existing_secrets(score):
+    """Two namespaces share one CA for all ports, the join secret and a bucket. The certificates are what the chart asks of cert-manager."""
+    plane, node = start()
+    authority, store, secret, releases = pki.root(), ObjectStore(address=GATEWAY), os.urandom(32).hex().encode(), []
+    for namespace in ("one", "two"):
+        release = Installation(
+            plane, node, namespace, "replicaCount=2", "joinSecret.existingSecret=mine", "auth.rbac.existingSecret=mine", "tls.source=existing",
+            *("tls.existingSecrets.%s=etcd-%s-tls" % (name, name) for name in ("server", "peer", "root", "proxy")),
+            *("disasterRecovery." + setting for setting in (
+                "encryptionKeySecret=mine", "s3.url=s3://backups/" + namespace, "s3.endpoint=" + store.url, "s3.existingSecret=bucket")))
+        release.create_secret("mine", {"secret": secret, "etcd-root-password": b"chosen", "keys": os.urandom(32).hex().encode()})
+        release.create_secret("bucket", {key: store.env[key].encode() for key in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")})
+        for (kind, _), item in charts.by_name(release.must("template", "etcd", charts.packed(), "--set=tls.source=cert-manager")).items():
+            if kind == "Certificate" and not item["spec"].get("isCA"):
+                release.create_secret(item["spec"]["secretName"], issue(item["spec"], authority))
+        release.apply("install")
+        release.check(score, "installed in " + namespace, 2)
+        releases.append(release)
+    one, two = releases
+    score.equal("root has the password of the secret", one.client("etcd", "user", "list", user="root:chosen"), (0, "root\nshop\n"))
+    check_peer_port(score, one)
+    one.await_backup()
+    follow_advice(score, node.lose_volumes(one, one.members)[1], "restore")
+    one.check(score, "restored from the bucket", 2)
+    two.check(score, "beside the restored cluster", 2)
+
+
+def issue(request, authority):
+    names = [*map(x509.DNSName, request.get("dnsNames", [])), *(x509.IPAddress(ipaddress.ip_address(text)) for text in request.get("ipAddresses", []))]
+    usage = [usage for text, usage in zip(("server auth", "client auth"), pki.BOTH) if text in request["usages"]]
+    made = pki.make("/CN=" + request["commonName"] if "commonName" in request else "", authority, names, usage, flags=["digital_signature"])
+    return {"tls.crt": made.pem, "tls.key": made.key_pem(), "ca.crt": authority.pem}
+
+
+if __name__ == "__main__":
+    charts.need_helm()
+    containers.need_image()
+    enter()
+    Score("helm_pods").run([lifecycle, upgrades, without_backups, existing_secrets])
