@@ -40,6 +40,7 @@ import Testing
     ("", "line 1: expected a map"), ("users: []\nuser: []", "line 2: unknown key"),
     ("users: []\nusers: []", "line 2: \"users\" appears twice"),
     ("users: []\n---\nroles: []", "there is more than one"),
+    ("users:", "line 1: expected a list"),
     ("\nenabled: maybe", "line 2: expected true"),
     ("roles:\n- name: a\n- name: a", "line 3: the role \"a\" appears twice"),
     ("roles:\n- name: 007", "line 2: expected a string"),

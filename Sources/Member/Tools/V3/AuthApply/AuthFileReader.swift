@@ -143,7 +143,8 @@ struct AuthFileReader {
   }
 
   private func items(_ node: Node?) throws(Failure) -> [Node] {
-    guard let node, !node.value.isNull else { return [] }
+    // A file that ends after `users:` was probably truncated, and --prune would delete them all.
+    guard let node, !node.value.isNull || node.path.count == 1 else { return [] }
     guard let values = node.value.array else { throw problem(node, "expected a list") }
     return values.enumerated().map { Node(value: $1, path: node.path + [String($0)]) }
   }
