@@ -42,10 +42,12 @@ final class SelfRepair {
   func noteMembers(now: Instant) {
     guard now >= nextAttempt else { return }
     let members: [MemberRecord] = releases.members
+    // A learner that has never served is still waiting for the data, possibly from this member.
     let hasSource: Bool =
       history.current != nil
       && members.contains {
-        $0.id != status.id && !$0.isWitness && releases.told[$0.id]?.level ?? .none >= .third
+        $0.id != status.id && !$0.isWitness && !($0.isLearner && $0.clientURLs.isEmpty)
+          && releases.told[$0.id]?.level ?? .none >= .third
       }
     let present: RepairFiles.Cluster? =
       hasSource ? RepairFiles.Cluster(id: status.clusterID, own: status.id, members: members) : nil
