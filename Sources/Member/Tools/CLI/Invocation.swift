@@ -50,10 +50,12 @@ package final class Invocation {
   private func readEnvironment() throws(Failure) {
     guard !isEnvironmentRead, path.commands[0].name == "etcdctl" else { return }
     isEnvironmentRead = true
-    // Logs and the console print our own commands with `--endpoints`. They must run in a shell that sets the variable.
-    let isOverridden: Bool = path.commands.contains(where: \.isOurs) && flags.isChanged("endpoints")
+    // Logs and the console print our own commands with these flags. They must run in a shell that sets the variables.
+    let isOurs: Bool = path.commands.contains(where: \.isOurs)
+    let overridden = ["endpoints", "cacert", "cert", "key"].filter { isOurs && flags.isChanged($0) }.map(
+      Environment.variable)
     try Environment.apply(
-      Environment.ofThisProcess().filter { !isOverridden || $0.name != Environment.variable("endpoints") },
+      Environment.ofThisProcess().filter { !overridden.contains($0.name) },
       to: &flags, path.inheritedFlags,
       known: path.command.name == "watch"
         ? ["ETCDCTL_YES", "ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : ["ETCDCTL_YES"])

@@ -61,7 +61,8 @@ extension EtcdctlCall {
     let used: [String] = try invocation.endpoints()
     let isInherited: Bool = ProcessEnvironment[Environment.variable("endpoints")] == used.joined(separator: ",")
     if flags.isChanged("endpoints") && !isInherited || !flags.text("discovery-srv").isEmpty { endpoints = used }
-    for name in ["cacert", "cert", "key"] where isGiven(name) {
+    for name in ["cacert", "cert", "key"]
+    where flags.isChanged(name) && ProcessEnvironment[Environment.variable(name)] != flags.text(name) {
       self.flags.append("--\(name)=\(flags.text(name))")
     }
     if isGiven("user") {
