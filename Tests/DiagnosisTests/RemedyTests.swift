@@ -41,7 +41,7 @@ import Testing
       cluster.members[index].facts?.joinPlan = usesJoin ? [] : nil
     }
     func advice() -> String? { cluster.findings().first { $0.subject == .hash }?.remedy.first?.line }
-    #expect(advice()?.contains(usesJoin ? "move its data directory aside" : "member replace") == true)
+    #expect(advice()?.contains(usesJoin ? "cluster rejoin" : "member replace") == true)
     if usesJoin {
       cluster.members[0].facts?.joinPlan = [Finding(.problem, .history, "the cluster has split")]
     } else {

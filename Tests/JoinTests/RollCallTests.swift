@@ -38,6 +38,15 @@ import Testing
     #expect(roll(member(3, index: 11), member(1)).refusalToRecover != nil)
   }
 
+  @Test func `a learner that has not received the data is neither recovered nor proposed`() {
+    var (learner, damaged, outage) = (member(4, index: 0), member(1), Outage())
+    (learner.lastTerm, damaged.stage) = (0, .sidelined)
+    #expect(roll(learner, damaged).refusalToRecover != nil)
+    let start = Instant(nanoseconds: 0)
+    let findings = [start, start + .seconds(60)].map { outage.step([learner, damaged], for: learner, now: $0) }
+    #expect(findings[1]?.line.contains("cluster recover m1") == true)
+  }
+
   @Test func `no survivor is proposed among different histories`() {
     #expect(roll(member(1), member(4, index: 11)).best?.name == "m4")
     #expect(roll(member(1), member(4, index: 11, history: "other")).best == nil)

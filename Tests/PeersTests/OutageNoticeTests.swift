@@ -1,8 +1,8 @@
 import EtcdBase
-import EtcdConfig
 import EtcdDiagnosis
 import Testing
 
+@testable import EtcdConfig
 @testable import EtcdPeers
 
 @Suite struct OutageNoticeTests {

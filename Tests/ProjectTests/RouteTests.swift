@@ -23,7 +23,7 @@ import Testing
   ]
   /// Only the peer port serves these, and no proxy forwards to it.
   private static let ofPeerPort: Set<String> = [
-    "Surveyor.path",
+    "Surveyor.path", "Self.joinPath",
     "/downgrade/enabled", "/members", "/raft/probing", "/members/events", "/members/revision",
   ]
 

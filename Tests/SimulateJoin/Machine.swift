@@ -113,7 +113,12 @@ final class Machine {
     }
   }
 
-  var roll: RollCall? { presence.map { RollCall($0, process?.survey, now: world.now) } }
+  var roll: RollCall? {
+    guard var own = presence else { return nil }
+    // The model has no log, and a member without one is not recovered.
+    own.lastIndex = max(1, own.lastIndex)
+    return RollCall(own, process?.survey, now: world.now)
+  }
 
   func reply(to asker: MemberID, at origin: [String]) -> Survey.Reply? {
     guard isRunning, let process else { return nil }

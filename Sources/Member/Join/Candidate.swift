@@ -15,6 +15,8 @@ package struct Candidate {
   package internal(set) var record: JoinRecord
   /// See `Presence.veto`.
   package var veto: String?
+  /// A cluster that an operator is emptying. The candidate joins it only if it still has a leader at that time.
+  package var shunned: (cluster: ClusterKey, until: Instant)?
   let size: Int
   private let base: Presence
   private let needsConsent: Bool
@@ -94,6 +96,9 @@ package struct Candidate {
     guard let leader = leaders.first, let cluster = leader.cluster else {
       return .wait(
         lostQuorum?.line ?? "\(withData[0].title) has data, but no leader that runs with --join has replied")
+    }
+    if let shunned, shunned.cluster == cluster, now < shunned.until {
+      return .wait("an operator is setting the data of several members aside, so this one does not rejoin yet")
     }
     if let rival = leaders.first(where: { $0.cluster != cluster }) {
       return .wait(

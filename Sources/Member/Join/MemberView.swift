@@ -32,7 +32,7 @@ package struct MemberView {
       $0.relation.allowsPeer || $0.presence.records(own) && own.records($0.presence)
     }
     .map(\.presence).filter { $0.stage == .member && $0.belongs(with: own) }
-    isSuperseded = named.contains { $0.supersedes(own) }
+    isSuperseded = named.contains { $0.leads && $0.supersedes(own) }
     // A fork counts without a leader too, because the two sides disrupt each other's elections when they meet.
     let forks = members.filter(isForked)
     rivalry = named.first { $0.leads && !$0.belongs(with: own) }?.asRival ?? forks.first?.asFork

@@ -19,7 +19,10 @@ package struct Outage {
     let view = ClusterView(reachingVoters: voters.map { !missing.contains($0) })
     guard view.unmetQuorum != nil else { return nil }
     let names = missing.map(\.title).sorted()
+    // A member that cannot start may still have the best data, and a new learner has none.
+    let best = withData.filter { $0.belongs(with: newest) && $0.lastIndex > 0 }.max { $0.isBehind($1) }
     return own.finding(
-      .lostQuorum(missing: names), .bringBack(names), .when(.othersAreLost, .run(.recover(newest.name))))
+      .lostQuorum(missing: names), .bringBack(names),
+      .when(.othersAreLost, best.map { .run(.recover($0.name)) } ?? .restoreBackup))
   }
 }

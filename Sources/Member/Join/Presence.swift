@@ -62,6 +62,8 @@ package struct Presence: Equatable, Sendable {
   package var lastIndex: UInt64 = 0
   /// Nil while the store is not open.
   package var revision: Int64?
+  /// It serves a store with damaged values, which it cannot send to a new member.
+  package var isStoreDamaged: Bool = false
   /// It was started with `--force-new-cluster`, and has not decided yet whether to obey.
   package var isForcing: Bool = false
   /// See `JoinRecord.superseded`.
@@ -100,7 +102,7 @@ package struct Presence: Equatable, Sendable {
   }
 
   /// It leads, or follows a leader. A learner never campaigns, so it may name a leader that is long gone.
-  var provesQuorum: Bool { leads || hasLeader && seat(id)?.isLearner != true }
+  package var provesQuorum: Bool { leads || hasLeader && seat(id)?.isLearner != true }
 
   /// As a voter compares logs. The name and the process break a tie.
   func isBehind(_ other: Presence) -> Bool {
@@ -142,7 +144,8 @@ extension Presence: JSONRecord {
       JSONField("plan", \.plan), JSONField("lineage", \.lineage), JSONField("answer", \.answer),
       JSONField("clientURLs", \.clientURLs), JSONField("activity", \.activity),
       JSONField("isRestoring", \.isRestoring),
-      JSONField("revision", \.revision), JSONField("isForcing", \.isForcing),
+      JSONField("revision", \.revision), JSONField("isStoreDamaged", \.isStoreDamaged),
+      JSONField("isForcing", \.isForcing),
       JSONField("superseded", \.superseded),
     ]
   }

@@ -23,7 +23,8 @@ package struct RestoreCheck {
     }
     if let title = rivalTitle ?? rival?.presence.title {
       return presence.finding(
-        .restoredBeside(title), .useRestoredData, .when(.keeping([title]), .run(.rejoin(presence.name)))
+        .restoredBeside(title), .when(.keeping([presence.name]), .replaceRunningCluster),
+        .when(.keeping([title]), .run(.rejoin(presence.name)))
       ).line
     }
     let reason = "this member has restored data, and checks that no other cluster is running"

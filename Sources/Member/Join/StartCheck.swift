@@ -51,7 +51,8 @@ package struct StartCheck {
       former: routes, now: now)
     if let successor = others.first(where: { $0.leads && $0.supersedes(presence) }) {
       return .setAside(
-        "an operator has recovered the cluster without this member, and \(successor.name) leads it now")
+        "an operator has recovered the cluster without this member, and \(successor.name) leads it now. "
+          + "This data may have acknowledged writes that the cluster lacks")
     }
     let leader = peers.first {
       $0.leads && $0.cluster?.history != nil && (isNew || $0.cluster == presence.cluster)
@@ -88,9 +89,10 @@ package struct StartCheck {
     return survey.isComplete || now >= deadline ? .start : .wait("asking the other members")
   }
 
+  /// A recovered member waits for a running leader of the former history too. The operator may have abandoned the recovery long ago.
   private mutating func rivalry(_ sightings: [Survey.Sighting]) -> String? {
     let present = sightings.first {
-      $0.mayShareName && !presence.belongs(with: $0.presence) && !presence.supersedes($0.presence)
+      $0.mayShareName && !presence.belongs(with: $0.presence)
         && ($0.presence.leads || $0.presence.supersedes(presence))
     }
     if let present {
@@ -101,7 +103,8 @@ package struct StartCheck {
       }
       rival = present.presence
       return presence.finding(
-        .rival(leader: present.presence.title), .chooseHistory, joining(present.presence.name)
+        .rival(leader: present.presence.title), .chooseHistory, joining(present.presence.name),
+        .when(.keeping([presence.name]), .replaceRunningCluster)
       ).line
     }
     if let yieldedTo {
@@ -146,7 +149,8 @@ package struct StartCheck {
     guard wasRemoved else { return nil }
     guard let other = others.first(where: { $0.leads && $0.cluster != presence.cluster }) else {
       return
-        "this member was removed. Its data is kept until a leader of its cluster that runs with --join confirms the removal"
+        "this member was removed. Its data is kept until a leader of its cluster that runs with --join confirms the removal. "
+        + "If a member of a forced or recovered cluster has removed it, and you have stopped that cluster, restart this member"
     }
     return presence.finding(.removedByRival(leader: other.title), joining(other.name)).line
   }

@@ -14,6 +14,8 @@ package struct Handover: Sendable, JSONRecord {
   package internal(set) var recoveryBump: Int64?
   /// An operator has ordered the member to rejoin.
   var setsDataAside: Bool = false
+  /// See `RecoveryOrder.leavesCluster`.
+  var leavesCluster: Bool = false
   /// Why the member could not start or go on with its data.
   var failure: String?
 
@@ -51,7 +53,7 @@ package struct Handover: Sendable, JSONRecord {
     [
       JSONField("routes", \.routes), JSONField("recoveryBump", \.recoveryBump),
       JSONField("setsDataAside", \.setsDataAside),
-      JSONField("failure", \.failure),
+      JSONField("leavesCluster", \.leavesCluster), JSONField("failure", \.failure),
     ]
   }
 }

@@ -68,8 +68,11 @@ package struct JoinFiles {
   /// The last entry of the WAL, committed or not; zero if the WAL cannot be read.
   func readEndOfLog() -> WALSnapshot {
     let snapshots = SnapStore(disk, directory: directory.snap, log: .silent)
-    return (try? LogRepair(disk, wal: directory.wal, snapshots, options: WALOptions()).end())
-      ?? WALSnapshot(index: 0, term: 0)
+    do { return try LogRepair(disk, wal: directory.wal, snapshots, options: WALOptions()).end() } catch {
+      // A forced start accepts a WAL that has lost its end, and continues with the store.
+      guard case .damaged(.lostRecords, _, _) = error else { return WALSnapshot(index: 0, term: 0) }
+      return defaultStoreEngine.lastApplied(path: directory.snap + "/db")
+    }
   }
 
   /// Durable when it returns.
@@ -101,6 +104,9 @@ package struct JoinFiles {
       .map { directory.path + "/" + $0 }
   }
 
+  /// The file that says why a copy was set aside.
+  static func notePath(of copy: String) -> String { DataDirectory(copy).member + "/set-aside.txt" }
+
   func checkRoomForCopy() throws {
     guard copies.count >= Limits.Join.copiesSetAside else { return }
     throw JoinFailure(
@@ -110,7 +116,7 @@ package struct JoinFiles {
 
   /// Moves the data into a new directory that is a data directory itself, and returns its path. A separate WAL stays on its own volume.
   /// The record moves last, so the next start repeats the decision after a crash.
-  func setAside(unixSeconds: Int64) throws -> String {
+  func setAside(unixSeconds: Int64, because reason: String) throws -> String {
     try checkRoomForCopy()
     // Only the volume of the WAL may be left.
     try disk.makeDirectories(directory.member)
@@ -125,6 +131,8 @@ package struct JoinFiles {
         in: directory.wal, to: name)
     }
     try move([lastPart(of: directory.member)], in: directory.path, to: name)
+    // The disk may be full, which must not keep the data in use.
+    try? disk.write(reason.bytes, to: Self.notePath(of: directory.path + "/" + name))
     return directory.path + "/" + name
   }
 

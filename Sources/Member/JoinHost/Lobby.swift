@@ -31,7 +31,7 @@ final class Lobby {
   private let phases: PhaseTracker
   private let backups: BackupVeto?
   private let restorer: Restorer
-  private var desk: RecoveryDesk?
+  private var dispatcher: OrderDispatcher?
   private let loop: EventLoop
   private let log: Log
   /// Nil once the lobby has decided to leave.
@@ -71,7 +71,7 @@ final class Lobby {
     backups = BackupVeto(settings)
     ports = WaitingPorts(settings, loop, log: log)
     phases = PhaseTracker(name: settings.name, isWitness: settings.isWitness)
-    desk = try RecoveryDesk(self, settings, loop, dialer: dialer, restorer: restorer, log: log)
+    dispatcher = try OrderDispatcher(self, settings, loop, dialer: dialer, restorer: restorer, log: log)
     phases.enter(.waiting, waiting.reason)
     try listen(peerTLS: tls.server)
     // Only now is it certain that no other process runs with these settings.
@@ -86,9 +86,9 @@ final class Lobby {
     var pages = WaitingPages(settings) { [phases] in phases.status() }
     pages.isStandby = { [unowned self] in isStandby }
     pages.allowBootstrap = { [unowned self] in allow($0 ? .forced : .given) }
-    pages.recoveryPages = desk?.pages(isPeerPort: false) ?? [:]
+    pages.recoveryPages = dispatcher?.pages(isPeerPort: false) ?? [:]
     var table = pages.peerTable
-    for (path, route) in desk?.pages(isPeerPort: true) ?? [:] { table[path] = route }
+    for (path, route) in dispatcher?.pages(isPeerPort: true) ?? [:] { table[path] = route }
     table[Surveyor.path] = surveyor.route { [unowned self] _ in presence }
     try ports.listenForPeers(table, tls: peerTLS)
     ports.peers.start()
@@ -121,11 +121,12 @@ final class Lobby {
     return .check(check)
   }
 
-  private func newCandidate() -> Machine {
-    .candidate(
-      Candidate(
-        surveyor.base, stored: record, size: settings.join.clusterSize, needsConsent: settings.join.needsInit,
-        seed: .random(in: 1 ... .max), now: loop.clock))
+  private func newCandidate(shunning cluster: ClusterKey? = nil) -> Machine {
+    var candidate = Candidate(
+      surveyor.base, stored: record, size: settings.join.clusterSize, needsConsent: settings.join.needsInit,
+      seed: .random(in: 1 ... .max), now: loop.clock)
+    candidate.shunned = cluster.map { ($0, loop.clock + Limits.Join.retryTime) }
+    return .candidate(candidate)
   }
 
   private var presence: Presence? {
@@ -154,7 +155,7 @@ final class Lobby {
   }
 
   private func tick() {
-    guard desk?.isLeaving == false else { return }
+    guard dispatcher?.isLeaving == false else { return }
     isStandby = false
     do {
       switch machine {
@@ -280,7 +281,7 @@ final class Lobby {
 
   private func setDataAside(because reason: String) throws {
     let place: String
-    do { place = try files.setAside(unixSeconds: loop.wallSeconds) } catch {
+    do { place = try files.setAside(unixSeconds: loop.wallSeconds, because: reason) } catch {
       return waiting.note(
         "this member's data must be set aside, because \(reason), but \(error)", now: loop.now, .error, log)
     }
@@ -288,8 +289,9 @@ final class Lobby {
     next.knownCluster = next.knownCluster ?? "unknown"
     next.events = ["set its earlier data aside in \(place), because \(reason)"]
     log(.warning, "this member " + next.events[0])
+    let former = Handover.received.leavesCluster ? record.cluster : nil
     try save(next)
-    machine = newCandidate()
+    machine = newCandidate(shunning: former)
   }
 }
 
@@ -298,6 +300,7 @@ extension Lobby: OrderTaker {
 
   /// The lobby has no membership by which to ask programs that do not take part in `--join`.
   func examine(_ done: @escaping (RollCall, Safety.Hazard?) -> Void) {
+    if files.hasData, endOfLog == nil { endOfLog = files.readEndOfLog() }
     var roll = roll
     roll.allowForForeigners(in: surveyor.survey, now: loop.clock)
     done(roll, nil)

@@ -30,6 +30,7 @@ extension Presence {
       )
       return seat
     }
+    isStoreDamaged = status.isStoreDamaged
     hasMoved = seat(id)?.peerURLs != peerURLs
   }
 }

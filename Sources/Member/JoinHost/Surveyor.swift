@@ -63,7 +63,8 @@ final class Surveyor {
         .foreign("the URL does not fit this member's peer TLS settings"), from: address, now: dialer.loop.now)
     }
     let body = JSONValue([
-      "id": id.json, "peerURLs": base.peerURLs.json, "nonce": .string(hex(secureRandomBytes(16))),
+      "id": id.json, "peerURLs": survey.returnAddresses(for: address).json,
+      "nonce": .string(hex(secureRandomBytes(16))),
     ]).serialized()
     let request = Request(
       "PUT", Self.path, authority: url.authority, scheme: url.scheme.rawValue,

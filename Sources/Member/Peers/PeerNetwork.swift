@@ -114,7 +114,9 @@ package final class PeerNetwork {
   /// Whether a request in a member's name comes from another process than the one that this member is linked to. Two processes on clones
   /// of a volume could otherwise vote or acknowledge in turn.
   func isFromClone(_ id: MemberID, peerURLs: String?) -> Bool {
-    route(member.stateMachine.membership[id] ?? MemberRecord(id: id, peerURLs: [])).map {
+    // A removed member must get the reply that says so.
+    if member.stateMachine.membership.isRemoved(id) { return false }
+    return route(member.stateMachine.membership[id] ?? MemberRecord(id: id, peerURLs: [])).map {
       $0 != (peerURLs ?? "").split(separator: ",").map(String.init).sorted()
     } ?? false
   }

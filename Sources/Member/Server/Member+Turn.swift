@@ -31,7 +31,7 @@ extension Member {
     let replica = driver.replica
     if let verdict = peers.input.verdict, exit == nil { follow(verdict) }
     if let stage = join?.departure { stop(stage == .removed ? .removed : .departed, then: Handover(to: stage)) }
-    if let next = orders?.handover { stop(.departed, then: next) }
+    if let handover { stop(.departed, then: handover) }
     if let reason = checks.history.reasonToStop { giveUp(reason) }
     if checks.repair.damage != nil { stop(.damaged) }
     if exit == nil {

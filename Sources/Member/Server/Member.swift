@@ -47,12 +47,8 @@ final class Member {
   let certificates: MemberCertificateWatch
   /// Nil without `--backup-dir`.
   let backups: Backups?
-  /// Nil without `--join`, and before `start`.
-  private(set) var join: JoinAgent?
   /// Nil before `start`.
   private(set) var orders: MemberOrders?
-  /// Set if the process goes on after the member has stopped.
-  private(set) var handover: Handover?
   /// The reason why the member stops; nil while it runs.
   private(set) var exit: MemberExit?
   /// Set while the member finishes its work before it ends.
@@ -117,6 +113,10 @@ final class Member {
   var stateMachine: StateMachine { context.stateMachine }
   var loop: EventLoop { context.loop }
   var log: Log { context.log }
+  /// Nil without `--join`, and before `start`.
+  var join: JoinAgent? { orders?.agent }
+  /// Set if the process goes on after the member has stopped.
+  var handover: Handover? { orders?.handover }
 
   /// Binds the ports first, so that an address in use is reported at once. Then starts the links and the timers.
   ///
@@ -125,11 +125,11 @@ final class Member {
     let survey = ClusterSurvey(
       context, driver.replica, peers.transport, status: { [unowned self] in status },
       details: { [unowned self] in facts })
-    join = try JoinAgent(
+    let join = try JoinAgent(
       context, driver.replica, peers, survey, clients: ports.clients, journal, recorder,
       status: { [unowned self] in status }, propose: members.requests.propose)
     let orders = try MemberOrders(
-      context, join, survey, status: { [unowned self] in status },
+      context, join, survey, peers.transport.dialer, status: { [unowned self] in status },
       requireRoot: requests.authorizer.requireRootAlways)
     self.orders = orders
     changeLog.started()
@@ -185,9 +185,8 @@ final class Member {
     self.exit = exit
     if case .removed = exit { logRemoval() }
     // With `--join`, the process goes on in the lobby when it is no longer this member.
-    if gracefulExit == nil {
-      handover = next ?? (join != nil && exit == .removed ? Handover(to: .removed) : nil)
-    }
+    let next = next ?? (join != nil && exit == .removed ? Handover(to: .removed) : nil)
+    orders?.handover = gracefulExit == nil && exit != .signal ? next : nil
     if handover != nil { ListeningSockets.keep() }
     join?.stop()
     driver.replica.stop(.stopped)

@@ -2,6 +2,7 @@
 
 usage: recovery_commands.py [CASE ...]
 """
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -14,7 +15,7 @@ import urllib.request
 from cryptography import x509
 
 from support import bulk, pki
-from support.fleet import JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
+from support.fleet import ENVIRONMENT, JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
 from support.lib import Score, scratch, until
 from support.remedies import proves
 
@@ -67,6 +68,7 @@ def lost_majority(score):
     score.equal("the former majority rejoins", [value(host) for host in await_voters(hosts)], ["kept"] * 3)
     copies = json.loads(c.must("cluster", "set-aside", "list", "-w", "json", KEY))["copies"]
     score.equal("and keeps its data", [(copy["member"], copy["name"]) for copy in copies], [(host.name, host.copies()[0].name) for host in (a, b)])
+    score.check("with a warning", all("acknowledged writes" in copy["reason"] for copy in copies), copies)
     for name in ("member", copies[0]["name"] + "/../member", ""):
         refuses(score, "%r is no copy" % name, c, ["cluster", "set-aside", "delete", "m0", name, "--confirm", KEY], "there is no copy")
     refuses(score, "a deletion needs the flag", c, ["cluster", "set-aside", "delete", "m0", copies[0]["name"], KEY], "nothing was changed")
@@ -99,6 +101,72 @@ def several_survivors(score):
     run_last_line(empty, await_lost_quorum(empty, KEY))
     gone.start()
     score.equal("so does a member that has missed two recoveries", value(await_voters([empty, gone])[1]), "latest")
+
+
+def at_once(command, *hosts):
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        return list(pool.map(lambda host: host.ctl("cluster", command, host.name, "--confirm", KEY), hosts))
+
+
+def two_at_once(score):
+    a, b, *lost = await_voters(Fleet("--cluster-size", "4").add("m0", "m1", "m2", "m3"))
+    for host in lost:
+        host.kill()
+    for host in (a, b):
+        await_lost_quorum(host, KEY)
+    results = at_once("recover", a, b)
+    score.check("at most one of two recoveries succeeds", any(code for code, _ in results), results)
+    if all(code for code, _ in results):
+        a.must("cluster", "recover", "m0", "--confirm", KEY)
+    score.equal("the other survivor joins it", sum(len(host.copies()) for host in await_voters([a, b])), 1)
+
+
+def rejoins_at_once(score):
+    fleet = Fleet()
+    a, b, c = hosts = fleet.form()
+    results = at_once("rejoin", b, c)
+    score.check("at most one of two members rejoins", any(code for code, _ in results), results)
+    await_voters(hosts)
+    standby, = fleet.add("m3")
+    standby.await_text("is a standby")
+    standby.must("cluster", "rejoin", "m0", "m3", "--force", "--confirm", KEY)
+    a.await_text("does not rejoin yet")
+    score.check("one of several members does not return to the cluster at once", not a.has_data())
+
+
+def abandoned(score):
+    a, b, c = hosts = Fleet().form()
+    for host in (b, c):
+        host.kill()
+    run_last_line(a, await_lost_quorum(a, KEY))
+    a.kill(signal.SIGTERM)
+    for host in (b, c):
+        host.start()
+    b.await_ready()
+    b.must("put", "key", "continued")
+    a.start()
+    a.run_printed_command("cluster rejoin m0")
+    score.equal("a recovered member that returns does not replace a running cluster", {value(host) for host in await_voters(hosts)}, {"continued"})
+
+
+def damaged_survivor(score):
+    a, b = hosts = await_voters(Fleet("--cluster-size", "2").add("m0", "m1"))
+    a.must("put", "damaged", "MARK" * 4)
+    a.must("put", "key", "intact")
+    a.kill(signal.SIGTERM)
+    b.wipe()
+    store = a.volume / "member/snap/db"
+    store.write_bytes(store.read_bytes().replace(b"MARK" * 4, b"DARK" * 4))
+    for host in hosts:
+        host.start()
+    assert until(lambda: a.ctl("get", "damaged", "--consistency=s", "--command-timeout=1s") and "not repaired" in str(a.status()), PATIENCE_SECONDS)
+    refuses(score, "the recovery reports the damage", a, ["cluster", "recover", "m0", "--confirm", KEY], "values are damaged")
+    assert until(lambda: "failed to be sent" in pathlib.Path(a.log).read_text(), PATIENCE_SECONDS)
+    score.equal("the member keeps serving beside an empty learner", value(a), "intact")
+    a.must("alarm", "disarm")
+    a.must("del", "damaged")
+    a.must("compact", str(revision(a)), "--physical")
+    score.equal("which joins once the damage is gone", value(await_voters(hosts)[1]), "intact")
 
 
 def credentials(score):
@@ -146,7 +214,9 @@ def peer_certificate(score):
     b.start()
     b.await_text("m0")
     refuses(score, "without a secret, no signature is valid", b, ["cluster", "recover", "m0", "--confirm", KEY], "cannot check users")
+    ENVIRONMENT.update(ETCDCTL_CACERT=str(ca), ETCDCTL_ENDPOINTS="http://127.0.0.1:2379")
     b.run_printed_command("cluster recover")
+    del ENVIRONMENT["ETCDCTL_CACERT"], ENVIRONMENT["ETCDCTL_ENDPOINTS"]
     score.equal("the peer certificate is enough", value(await_voters([a, b])[1]), "value")
 
 
@@ -167,7 +237,8 @@ def backups(score):
     seen = revision(a)
     run_last_line(a, refuses(score, "a running cluster is not restored", a, ["cluster", "restore", "--confirm", KEY], "there is data on m0 and m1"))
     refuses(score, "a failed restore gives its reason", b, ["cluster", "restore", "--at=2001-01-01T00:00:00Z", "--confirm", KEY], "has failed")
-    run_last_line(b, refuses(score, "a restore needs the flag", b, ["cluster", "restore", "--revision=2", KEY], "nothing was changed"))
+    text = run_last_line(b, refuses(score, "a restore needs the flag", b, ["cluster", "restore", "--revision=2", KEY], "nothing was changed"))
+    score.check("it names the restored state", "that of revision 2" in text, text)
     score.equal("an earlier revision is restored", value(await_voters(hosts)[0]), "first")
     score.check("and no revision is used twice", revision(a) > seen)
 
@@ -178,9 +249,10 @@ def snapshot(score):
     bulk.put_keys(a, range(3000), b"v" * 1000)
     a.must("put", "key", "saved")
     a.must("snapshot", "save", str(file))
-    damaged.write_bytes(file.read_bytes()[:-1000])
+    damaged.write_bytes(file.read_bytes()[:100_000])
     a.must("cluster", "rejoin", "m0", "m1", "--force", "--confirm", KEY)
-    for words, reason in (([], "without --backup-dir"), (["/dev/null"], "is empty"), ([str(damaged)], "has failed"), ([str(file), "--revision=2"], "applies only")):
+    for words, reason in (([], "without --backup-dir"), (["/dev/null"], "is empty"), ([str(damaged)], "cannot be restored"),
+                          ([str(damaged), "--skip-hash-check"], "has failed"), ([str(file), "--revision=2"], "applies only")):
         refuses(score, "a restore from %s is refused" % words, a, ["cluster", "restore", *words, "--confirm", KEY], reason)
     score.equal("no temporary file is left", list(a.volume.glob("*.part")), [])
     b.kill()
@@ -259,5 +331,5 @@ def one_of_two_volumes(score):
 
 if __name__ == "__main__":
     enter()
-    Score("recovery_commands").run([lost_majority, several_survivors, credentials, peer_certificate, backups, snapshot, standby_learner, forced_everywhere,
-                           one_of_two_volumes])
+    Score("recovery_commands").run([lost_majority, several_survivors, two_at_once, rejoins_at_once, abandoned, damaged_survivor,
+                                    credentials, peer_certificate, backups, snapshot, standby_learner, forced_everywhere, one_of_two_volumes])

@@ -31,7 +31,7 @@ extension Limits {
     package static var startCheckTime: TimeSpan { .seconds(1) }
     /// A member with `--force-new-cluster` waits this long for others that were started with it, and for their DNS records.
     package static var forceCheckTime: TimeSpan { .seconds(3) }
-    /// The same while the name does not resolve. Kubernetes caches a negative answer for 30 seconds.
+    /// The same while the name does not list the member itself. Kubernetes caches a negative answer for 30 seconds.
     package static var forceCheckTimeWithoutName: TimeSpan { .seconds(35) }
     /// A member whose start has failed tries again after this time. It takes no commands during an attempt, so the pause is much longer than one.
     package static var retryTime: TimeSpan { .seconds(60) }

@@ -89,7 +89,7 @@ package indirect enum Remedy: Hashable, Sendable {
   // --join
   case checkJoinName
   case discardOtherCluster
-  case useRestoredData
+  case replaceRunningCluster
   case startFormerMembers
   case changeBackupDirectory
   case alignJoinSettings, rename, correctPeerURL, addMachines

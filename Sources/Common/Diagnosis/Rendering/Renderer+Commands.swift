@@ -66,11 +66,12 @@ extension Renderer {
     case .restoreCluster: return Step("restore that cluster", run: etcdctl.recovery(["restore", "--confirm"]))
     case .rejoin(let member):
       return Step(
-        "set the data of \(member) aside, so that it joins as a new member",
+        "set the data of \(member) aside while its process is running, so that it joins as a new member",
         run: etcdctl.recovery(["rejoin", member, "--confirm"]))
     case .deleteCopy(let member, let name):
       return Step(
-        "when you no longer need \(name), delete it, because a member with \(Limits.Join.copiesSetAside) such copies cannot rejoin",
+        "after a recovery, \(name) may have writes that the cluster lacks. When you no longer need it, delete it, because "
+          + "a member with \(Limits.Join.copiesSetAside) such copies cannot rejoin",
         run: etcdctl.recovery(["set-aside", "delete", member, name, "--confirm"]))
     }
   }

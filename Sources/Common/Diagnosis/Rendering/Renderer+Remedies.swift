@@ -197,9 +197,9 @@ extension Renderer {
     case .discardOtherCluster:
       text =
         "pass the names of the members that have the other data to `etcdctl cluster rejoin` with --force, which sets that data aside"
-    case .useRestoredData:
+    case .replaceRunningCluster:
       text =
-        "to use the restored data, pass the names of the other members to `etcdctl cluster rejoin` with --force, and restart this member"
+        "pass the names of the running members to `etcdctl cluster rejoin` with --force, and restart this member"
     case .startFormerMembers:
       text = "start the members of that cluster, or restore a snapshot with `etcdctl cluster restore`"
     case .changeBackupDirectory: text = "use another --backup-dir"

@@ -22,6 +22,8 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
   /// Without it, the process only reports whether it would refuse.
   package var isConfirmed: Bool = false
   package var isForced: Bool = false
+  /// The command makes several members rejoin. The first ones must not return to the cluster that the last ones are about to leave.
+  package var leavesCluster: Bool = false
   package var bump: Int64?
   /// The name of the `DataCopy` to delete or restore.
   package var copy: String?
@@ -53,7 +55,8 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
   package static var fields: [JSONField<Self>] {
     [
       JSONField("action", \.action), JSONField("process", \.process), JSONField("isConfirmed", \.isConfirmed),
-      JSONField("isForced", \.isForced), JSONField("bump", \.bump), JSONField("copy", \.copy),
+      JSONField("isForced", \.isForced), JSONField("leavesCluster", \.leavesCluster), JSONField("bump", \.bump),
+      JSONField("copy", \.copy),
       JSONField("upload", \.upload),
       JSONField("offset", \.offset), JSONField("options", \.options),
     ]
@@ -65,6 +68,8 @@ package struct RecoveryReply: Sendable, JSONRecord {
   package var challenge: String?
   /// Comes with the challenge, because a process without data cannot check root's credentials.
   package var isEmpty: Bool = false
+  /// Comes with the challenge: the process is about to carry out `recover` or `rejoin`, or has just recovered the cluster.
+  package var isRecovering: Bool = false
   /// Why the order was not carried out.
   package var refusal: String?
   package var roll: RollCall?
@@ -77,7 +82,8 @@ package struct RecoveryReply: Sendable, JSONRecord {
   package static var fields: [JSONField<Self>] {
     [
       JSONField("challenge", \.challenge), JSONField("isEmpty", \.isEmpty), JSONField("refusal", \.refusal),
-      JSONField("roll", \.roll), JSONField("copies", \.copies), JSONField("restore", \.restore),
+      JSONField("isRecovering", \.isRecovering), JSONField("roll", \.roll), JSONField("copies", \.copies),
+      JSONField("restore", \.restore),
     ]
   }
 }
@@ -86,6 +92,8 @@ package struct RecoveryReply: Sendable, JSONRecord {
 package struct DataCopy: Equatable, Sendable, JSONRecord {
   package var name: String = ""
   package var bytes: Int64 = 0
+  /// Empty if it was not recorded.
+  package var reason: String = ""
   package var paths: [String] = []
   /// The path of its store, if it has one.
   package var store: String?
@@ -94,7 +102,8 @@ package struct DataCopy: Equatable, Sendable, JSONRecord {
 
   package static var fields: [JSONField<Self>] {
     [
-      JSONField("name", \.name), JSONField("bytes", \.bytes), JSONField("paths", \.paths),
+      JSONField("name", \.name), JSONField("bytes", \.bytes), JSONField("reason", \.reason),
+      JSONField("paths", \.paths),
       JSONField("store", \.store),
     ]
   }

@@ -94,8 +94,20 @@ package struct RollCall: Sendable, JSONRecord {
   }
 
   package var refusalToRecover: String? {
+    if case let leaders = all.filter(\.leads), leaders.count > 1 {
+      return Finding(join: .twoLeaders(leaders.map(\.name)), remedies: [.chooseHistory, .discardOtherCluster])
+        .line
+    }
     if let quorum { return "the cluster has a quorum: \(quorum). `etcdctl doctor` shows what is wrong with it" }
     guard survivors.contains(own) else { return "\(own.name) has no keys" }
+    if own.lastIndex == 0 {
+      return own.stage == .member
+        ? "\(own.name) has not received any data yet"
+        : "\(own.name) has no readable WAL. " + Renderer(usesJoin: true).advice(.forceFromCopy)
+    }
+    if let other = others.first(where: \.isForcing) {
+      return "\(other.name) was started with --force-new-cluster. Take that flag out first"
+    }
     return doubt
   }
 

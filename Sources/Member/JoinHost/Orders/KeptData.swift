@@ -53,6 +53,7 @@ struct KeptData {
   private func copy(_ name: String, _ paths: [String], store: String) -> DataCopy {
     var copy = DataCopy()
     (copy.name, copy.paths, copy.store) = (name, paths.filter(exists), exists(store) ? store : nil)
+    copy.reason = String(utf8: paths.last.flatMap { try? disk.contents(of: JoinFiles.notePath(of: $0)) } ?? [])
     copy.bytes = copy.paths.map(bytes).reduce(0, +)
     return copy
   }

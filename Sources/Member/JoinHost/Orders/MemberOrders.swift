@@ -5,31 +5,32 @@ import EtcdEvent
 import EtcdInterfaces
 import EtcdJoin
 import EtcdTelemetry
+import EtcdTransport
 
 /// The recovery orders of a running member, with or without `--join`.
 package final class MemberOrders: OrderTaker {
   /// Set when the member must stop, and go on as this says.
-  package private(set) var handover: Handover?
+  package var handover: Handover?
   private let member: MemberContext
-  private let agent: JoinAgent?
+  package let agent: JoinAgent?
   private let observer: any ClusterObserver
   private let status: () -> MemberStatus
   private let base: Presence
-  private var desk: RecoveryDesk?
+  private var dispatcher: OrderDispatcher?
 
   package init(
-    _ member: MemberContext, _ agent: JoinAgent?, _ observer: any ClusterObserver,
+    _ member: MemberContext, _ agent: JoinAgent?, _ observer: any ClusterObserver, _ dialer: PeerCall.Dialer,
     status: @escaping () -> MemberStatus,
     requireRoot: @escaping RootCheck
   ) throws {
     (self.member, self.agent, self.observer, self.status) = (member, agent, observer, status)
     base = Presence(member.settings)
-    desk = try RecoveryDesk(
-      self, member.settings, member.loop, dialer: agent?.surveyor.dialer, requireRoot: requireRoot,
+    dispatcher = try OrderDispatcher(
+      self, member.settings, member.loop, dialer: dialer, requireRoot: requireRoot,
       log: member.log)
   }
 
-  package func pages(isPeerPort: Bool) -> [String: Route] { desk?.pages(isPeerPort: isPeerPort) ?? [:] }
+  package func pages(isPeerPort: Bool) -> [String: Route] { dispatcher?.pages(isPeerPort: isPeerPort) ?? [:] }
 
   var roll: RollCall {
     var own = agent?.presence ?? base

@@ -17,37 +17,56 @@ final class OrderRelay {
   }
 
   func send(_ body: Bytes, to target: Presence, _ done: @escaping (RecoveryReply) -> Void) {
-    fetch("GET", [:], [], target) { [unowned self] first in
-      guard let challenge = first.challenge else { return done(first) }
+    func finish(_ outcome: CallOutcome<RecoveryReply>) {
+      switch outcome {
+      case .answered(let reply): done(reply)
+      case .refused(_, let reason), .notUnderstood(let reason):
+        done(RecoveryReply(refusal: "\(target.title): \(reason)"))
+      case .noAnswer(let reason):
+        done(
+          RecoveryReply(
+            refusal: "\(target.title) did not reply (\(reason)), so it may or may not have received the command"
+          ))
+      }
+    }
+    fetch("GET", [:], [], target) { [unowned self] greeting in
+      guard case .answered(let first) = greeting, let challenge = first.challenge else {
+        return finish(greeting)
+      }
       let signature = credentials?.signature(of: body, replyingTo: challenge.bytes)
-      fetch("PUT", signature.map { [RecoveryOrder.signatureField: $0] } ?? [:], body, target, done)
+      fetch("PUT", signature.map { [RecoveryOrder.signatureField: $0] } ?? [:], body, target, finish)
+    }
+  }
+
+  /// Asks one process after another whether it is carrying out an order. `done` gets nil if none is.
+  func findRecovery(among processes: ArraySlice<Presence>, _ done: @escaping (_ refusal: String?) -> Void) {
+    guard let other = processes.first else { return done(nil) }
+    fetch("GET", [:], [], other) { [unowned self] greeting in
+      switch greeting {
+      case .answered(let reply) where reply.isRecovering || reply.isEmpty:
+        done("\(other.name) is carrying out another recovery command")
+      case .noAnswer(let reason):
+        done("\(other.name) has just stopped replying (\(reason)). Run the command again")
+      case .answered, .refused, .notUnderstood: findRecovery(among: processes.dropFirst(), done)
+      }
     }
   }
 
   private func fetch(
     _ method: String, _ headers: HeaderList, _ body: Bytes, _ target: Presence,
-    _ done: @escaping (RecoveryReply) -> Void
+    _ done: @escaping (CallOutcome<RecoveryReply>) -> Void
   ) {
     guard let url = try? EndpointURL(parsing: target.peerURLs.first ?? "") else {
-      return done(RecoveryReply(refusal: "\(target.name) has no valid peer URL"))
+      return done(.notUnderstood("it has no valid peer URL"))
     }
     let request = Request(
       method, RecoveryOrder.path, authority: url.authority, scheme: url.scheme.rawValue, headers: headers,
       body: .bytes(body))
+    let timeout = body.isEmpty ? Limits.Join.replyLifetime : Limits.Join.orderTimeout
     serial += 1
-    fetches[serial] = PeerFetch(dialer, url, request, timeout: Limits.Join.orderTimeout) {
-      [unowned self, serial] result in
+    fetches[serial] = PeerFetch(dialer, url, request, timeout: timeout) { [unowned self, serial] result in
       withExtendedLifetime(fetches.removeValue(forKey: serial)) {
-        switch result.outcome.read({ (try? JSONValue(parsing: $0)).flatMap { RecoveryReply(json: $0) } }) {
-        case .answered(let reply): done(reply)
-        case .refused(_, let reason), .notUnderstood(let reason):
-          done(RecoveryReply(refusal: "\(target.title): \(reason)"))
-        case .noAnswer(let reason):
-          done(
-            RecoveryReply(
-              refusal:
-                "\(target.title) did not reply (\(reason)), so it may or may not have received the command"))
-        }
+        done(result.outcome.read { (try? JSONValue(parsing: $0)).flatMap { RecoveryReply(json: $0) } })
       }
     }
   }

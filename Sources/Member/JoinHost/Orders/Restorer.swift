@@ -137,12 +137,20 @@ package final class Restorer {
   private func finish(failure: String?, _ lines: [String]) {
     for line in lines { log(failure == nil ? .notice : .error, "restore: \(line)") }
     var result = RestoreReport()
-    // The other lines are log records in JSON.
-    (result.hasFailed, result.messages) = (failure != nil, lines.filter { !$0.hasPrefix("{") })
+    (result.hasFailed, result.messages) = (failure != nil, lines.compactMap(Self.message))
     if let failure, result.messages.isEmpty { result.messages = [failure] }
     (report, child) = (result, nil)
     if failure == nil { lingersUntil = loop.now + Limits.Join.consentTime }
     cleanUp()
+  }
+
+  /// Of the log records, an operator needs only the one that tells how far the backups reach.
+  private static func message(in line: String) -> String? {
+    guard let record = try? JSONValue(parsing: line.bytes) else { return line }
+    return record["revision"]?.string.map {
+      "The restored state is that of revision \($0)"
+        + (record["last-change"]?.string.map { ", last changed at \($0)." } ?? ".")
+    }
   }
 }
 

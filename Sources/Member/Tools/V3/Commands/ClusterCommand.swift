@@ -139,7 +139,8 @@ private func explanation(_ reply: CallOutcome<JSONValue>) -> String {
   case .answered(let json): "waiting: " + (json["waiting"]?.string ?? "")
   case .refused(status: 401, _): "authentication is on: give --user root"
   case .refused(_, let reason), .noAnswer(let reason): reason
-  case .notUnderstood: "this is a proxy that does not forward the request, or a member without --join"
+  case .notUnderstood:
+    "this is a proxy that does not forward the request, or a member without --join. After a lost quorum, use `etcdctl cluster recover`"
   }
 }
 

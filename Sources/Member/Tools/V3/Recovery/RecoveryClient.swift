@@ -64,7 +64,7 @@ struct RecoveryClient {
     switch outcome {
     case .answered(let reply): reply.refusal ?? "\(endpoint): the reply is incomplete"
     case .refused(status: 401, let reason):
-      "\(endpoint): \(reason). Give --join-secret-file, or --user root at a member, or a peer certificate at a peer URL"
+      "\(endpoint): \(reason). Give --join-secret-file, or --user root at a member with data, or a peer certificate at a peer URL"
     case .refused(_, let reason), .noAnswer(let reason): "\(endpoint): \(reason)"
     case .notUnderstood:
       "\(endpoint) does not know this command: it is a proxy, Go etcd, or a release before 0.4.0"

@@ -76,8 +76,8 @@ struct RecoverySession {
     guard !takesOrders(process) else { return }
     throw Failure(
       .error,
-      "\(roll.own.name) cannot pass the command on to \(process.name), which runs without --join or with a release before 0.4.0. "
-        + "Name that member in --endpoints")
+      "\(roll.own.name) cannot pass the command on to \(process.name), which runs without --join, with another secret, or with a release before 0.4.0. "
+        + "Name that member in --endpoints, after upgrading it if necessary")
   }
 
   /// This run's program, endpoint and credentials with other arguments, and with those of `flags` that were given.
@@ -145,6 +145,12 @@ struct RecoverySession {
       }
       return found.hasLeader && found.process != 0 && found.cluster?.history != nil
         ? found.activity : "\(found.name) is starting"
+    }
+    guard !member.isStoreDamaged else {
+      throw Failure(
+        .error,
+        "\(member.name) serves a new timeline, but some of its values are damaged, so it refuses writes and no member can join. "
+          + "`etcdctl doctor` shows how to go on")
     }
     let (history, revision) = (member.cluster?.history ?? "", member.revision ?? 0)
     try invocation.printer().show(

@@ -9,8 +9,13 @@ func rejoinMembers(_ invocation: Invocation) throws(Failure) {
   let names = invocation.arguments.map(\.text).withoutDuplicates
   guard !names.isEmpty else { throw .badArguments("cluster rejoin needs the name of a member") }
   let session = try RecoverySession(invocation)
+  var named = try names.map(session.process)
+  // This lets an operator repeat a command that was interrupted.
+  for process in named where process.stage == .empty {
+    Output.errorLine("\(process.name) has no data to set aside.")
+  }
+  named.removeAll { $0.stage == .empty }
   // The endpoint goes last, because it relays the other orders.
-  let named = try names.map(session.process)
   let targets = named.filter { $0 != session.roll.own } + named.filter { $0 == session.roll.own }
   for target in targets { try order(target, session, isConfirmed: false) }
   guard session.isConfirmed else {
@@ -30,6 +35,7 @@ func rejoinMembers(_ invocation: Invocation) throws(Failure) {
 private func order(_ target: Presence, _ session: RecoverySession, isConfirmed: Bool) throws(Failure) {
   var order = RecoveryOrder(.rejoin, for: target)
   (order.isForced, order.isConfirmed) = (session.invocation.flags.bool("force"), isConfirmed)
+  order.leavesCluster = order.isForced && session.invocation.arguments.count > 1
   try session.requireRoute(to: target)
   try session.client.send(order)
 }

@@ -6,6 +6,7 @@ import EtcdEvent
 import EtcdJoin
 import EtcdOfflineCommands
 import EtcdPlatform
+import EtcdStorage
 import Glibc
 
 /// `etcdctl cluster restore`.
@@ -14,6 +15,7 @@ func restoreCluster(_ invocation: Invocation) throws(Failure) {
   let file = invocation.arguments.first?.text
   let descriptor = file.map { $0 == "-" ? STDIN_FILENO : open($0, O_RDONLY | O_CLOEXEC) }
   if descriptor == -1 { throw Failure(.error, "open \(file ?? ""): \(systemText(errno))") }
+  if let file, file != "-", order.options["skip-hash-check"] != "true" { try checkSnapshot(file) }
   let session = try RecoverySession(invocation)
   let target = session.roll.own
   try refuseBesideData(session)
@@ -63,6 +65,15 @@ private func restoreOrder(_ invocation: Invocation) throws(Failure) -> RecoveryO
   return order
 }
 
+/// A bad file must show before the operator is advised to empty a cluster for it. A pipe can be read only once, so only the member checks it.
+private func checkSnapshot(_ path: String) throws(Failure) {
+  var file = stat()
+  guard stat(path, &file) == 0, file.st_mode & S_IFMT == S_IFREG else { return }
+  do { try SnapshotFile(path: path).checkDigest() } catch {
+    throw Failure(.error, "the snapshot cannot be restored: \(error)")
+  }
+}
+
 private func refuseBesideData(_ session: RecoverySession) throws(Failure) {
   guard session.roll.own.answer != nil else {
     throw Failure(
@@ -74,7 +85,9 @@ private func refuseBesideData(_ session: RecoverySession) throws(Failure) {
   throw Failure(
     .error,
     refusal + (session.roll.quorum == nil ? ". To continue with that data, use `etcdctl cluster recover`" : "")
-      + ". To stop the cluster and set its data aside first, run\n  "
+      + ".\nBefore you give that data up, check with `etcdctl backup list` or `snapshot status` that you have the state that you want, "
+      + "and that you have the join secret or a peer certificate, because empty members cannot check users.\n"
+      + "To stop the cluster and set its data aside, run\n  "
       + (try session.command(["rejoin"] + names + ["--force"])))
 }
 

@@ -20,12 +20,18 @@ func listCopies(_ invocation: Invocation) throws(Failure) {
     }
   }
   let list = copies.map {
-    JSONValue(["member": $0.json, "name": $1.name.json, "bytes": $1.bytes.json, "paths": $1.paths.json])
+    JSONValue([
+      "member": $0.json, "name": $1.name.json, "bytes": $1.bytes.json, "reason": $1.reason.json,
+      "paths": $1.paths.json,
+    ])
   }
   try invocation.printer().show(
     json: JSONValue(["copies": .array(list), "unasked": unasked.json]).serialized()
   ) {
-    for (member, copy) in copies { Output.line("\(member), \(copy.name), \(sizeText(copy.bytes))") }
+    for (member, copy) in copies {
+      Output.line(
+        "\(member), \(copy.name), \(sizeText(copy.bytes))" + (copy.reason.isEmpty ? "" : ", " + copy.reason))
+    }
   }
   if !unasked.isEmpty {
     Output.errorLine("Warning: \(ClusterFacts.list(unasked)) could not be asked through this endpoint.")
@@ -46,6 +52,7 @@ func deleteCopy(_ invocation: Invocation) throws(Failure) {
   }
   let title = "\(copy.name) of \(target.name) (\(sizeText(copy.bytes)))"
   guard session.isConfirmed else {
+    if !copy.reason.isEmpty { Output.errorLine("The copy was set aside because \(copy.reason).") }
     if session.roll.quorum == nil {
       Output.errorLine("Warning: no cluster is running, so this may be the only copy of its data.")
     }

@@ -11,7 +11,7 @@ import EtcdStorage
 import EtcdTelemetry
 import EtcdTransport
 
-/// The stage of a process, as the `RecoveryDesk` sees it.
+/// The stage of a process, as the `OrderDispatcher` sees it.
 protocol OrderTaker: AnyObject {
   /// From the survey alone.
   var roll: RollCall { get }
@@ -22,32 +22,34 @@ protocol OrderTaker: AnyObject {
 }
 
 /// Serves `RecoveryOrder.path`. The process that an order names checks it against what it can reach itself, whichever one has relayed it.
-final class RecoveryDesk {
+final class OrderDispatcher {
   private typealias Done = (RecoveryReply) -> Void
 
-  /// The owner of this desk.
+  /// The owner of this dispatcher.
   private unowned let taker: any OrderTaker
   private var gate: OrderGate
-  private let relay: OrderRelay?
+  private let relay: OrderRelay
   private let restorer: Restorer?
   private let directory: DataDirectory
   private let loop: EventLoop
   private let log: Log
   private var diskWork: Timer?
   private var departure: Timer?
+  private let startedAt: Instant
+  /// The confirmed orders to recover or rejoin that have not been refused.
+  private var recoveries: Int = 0
 
-  /// - Parameters:
-  ///   - dialer: nil without `--join`.
-  ///   - restorer: nil in a member.
+  /// - Parameter restorer: nil in a member.
   init(
-    _ taker: any OrderTaker, _ settings: Settings, _ loop: EventLoop, dialer: PeerCall.Dialer?,
+    _ taker: any OrderTaker, _ settings: Settings, _ loop: EventLoop, dialer: PeerCall.Dialer,
     restorer: Restorer? = nil,
     requireRoot: RootCheck? = nil, log: Log
   ) throws {
     let gate = try OrderGate(settings, requireRoot: requireRoot)
     self.taker = taker
     (self.gate, self.restorer, directory, self.loop, self.log) = (gate, restorer, settings.directory, loop, log)
-    relay = dialer.map { OrderRelay($0, gate.credentials) }
+    relay = OrderRelay(dialer, gate.credentials)
+    startedAt = loop.clock
   }
 
   /// It has accepted an order that ends this stage.
@@ -67,6 +69,10 @@ final class RecoveryDesk {
     if request.exchange.method == .get {
       var reply = RecoveryReply()
       (reply.challenge, reply.isEmpty) = (gate.challenge, taker.roll.own.stage == .empty)
+      // After this time, the others see the new leader.
+      reply.isRecovering =
+        recoveries > 0
+        || Handover.received.recoveryBump != nil && loop.now - startedAt < Limits.Join.restartTime
       return done(reply)
     }
     guard request.exchange.method == .put else {
@@ -81,7 +87,7 @@ final class RecoveryDesk {
       if action == .inspect || order.process == roll.own.process {
         return carryOut(action, order, payload, done)
       }
-      guard let relay, let target = roll.others.first(where: { $0.process == order.process }) else {
+      guard let target = roll.others.first(where: { $0.process == order.process }) else {
         return done(
           RecoveryReply(
             refusal: "the member has restarted or become unreachable meanwhile. Run the command again"))
@@ -105,7 +111,10 @@ final class RecoveryDesk {
     case .recover: recover(order, done)
     case .rejoin: rejoin(order, done)
     case .upload, .restore:
-      if let refusal = taker.roll.refusalToRestore { return done(RecoveryReply(refusal: refusal)) }
+      if let refusal = taker.roll.refusalToRestore {
+        if restorer?.isReceiving == true { restorer?.cleanUp() }
+        return done(RecoveryReply(refusal: refusal))
+      }
       do {
         if action == .upload { try restorer?.receive(payload, order) } else { try restorer?.start(order) }
         done(
@@ -132,25 +141,49 @@ final class RecoveryDesk {
     var handover = Handover(to: .member)
     let bump = order.bump ?? Limits.Backup.skippedRevisions
     handover.recoveryBump = bump
-    taker.examine { [unowned self] roll, _ in
+    judge(order) { roll, _ in
       let isValid = bump >= 0 && bump <= Limits.History.revisionBump - (roll.own.revision ?? 0)
-      let refusal = isValid ? roll.refusalToRecover : "--bump-revision \(bump) is out of range"
-      leave(handover, "recover the cluster from this member's data", order, unless: refusal, done)
+      return isValid ? roll.refusalToRecover : "--bump-revision \(bump) is out of range"
+    } then: { [unowned self] in
+      leave(handover, "recover the cluster from this member's data", order, unless: $0, done)
     }
   }
 
   private func rejoin(_ order: RecoveryOrder, _ done: @escaping Done) {
     var handover = Handover(to: .lobby)
-    handover.setsDataAside = true
+    (handover.setsDataAside, handover.leavesCluster) = (true, order.leavesCluster)
     let checkRoom: @Sendable (DataDirectory) throws -> [DataCopy] = {
       try JoinFiles(SystemDisk(), $0).checkRoomForCopy()
       return []
     }
     onDisk(checkRoom) { [unowned self] room in
-      taker.examine { [unowned self] roll, hazard in
-        let refusal = roll.refusalToRejoin(hazard: hazard, isForced: order.isForced) ?? room.refusal
-        leave(handover, "set this member's data aside", order, unless: refusal, done)
+      judge(order) {
+        $0.refusalToRejoin(hazard: $1, isForced: order.isForced) ?? room.refusal
+      } then: { [unowned self] in
+        leave(handover, "set this member's data aside", order, unless: $0, done)
       }
+    }
+  }
+
+  /// Two recoveries at once would form two clusters, and two members that rejoin at once can cost the quorum. A process announces its order
+  /// before it asks the others, so at least one of the two refuses.
+  private func judge(
+    _ order: RecoveryOrder, by rule: @escaping (RollCall, Safety.Hazard?) -> String?,
+    then done: @escaping (_ refusal: String?) -> Void
+  ) {
+    if order.isConfirmed { recoveries += 1 }
+    let decide = { [unowned self] (refusal: String?) in
+      if order.isConfirmed, refusal != nil { recoveries -= 1 }
+      done(refusal)
+    }
+    taker.examine { [unowned self] roll, hazard in
+      let refusal = rule(roll, hazard)
+      guard refusal == nil, order.action == .recover || roll.own.provesQuorum && !order.isForced else {
+        return decide(refusal)
+      }
+      // The lobby of 0.3.0 would reply as if it were restarting.
+      let others = roll.survivors.filter { $0 != roll.own && ($0.answer != nil || $0.stage == .member) }
+      relay.findRecovery(among: others[...], decide)
     }
   }
 
