@@ -29,6 +29,8 @@ COVERED: dict[str, str] = {
     "etcd-join.env": "ETCD_JOIN_REPLACE_AFTER",
     "etcd.conf.yml": "log-output debug log-package-levels ca-file ca-file etcd etcd",
     "kubernetes/etcd.yaml": "kubectl",
+    # helm_chart.py renders these.
+    "helm/etcd/values.yaml": "name permissions",
     # Docker itself is not run: join_manifests.py starts the services of this file as Compose would.
     "compose/compose.yaml": "openssl docker",
 }
@@ -125,7 +127,7 @@ def kubernetes_secret(score: Score) -> None:
         return print("SKIPPED: kubectl is missing")
     secret: dict = json.loads(run(["sh", "-c", commands("kubernetes/etcd.yaml")[0] + " --dry-run=client -o json"])[1])
     manifests: str = (CONFIGS / "kubernetes/etcd.yaml").read_text()
-    key: str = re.search(r"--join-secret-file=\S*/(\w+)", manifests)[1]
+    key: str = re.search(r"ETCD_JOIN_SECRET_FILE, value: \S*/(\w+)", manifests)[1]
     score.check("the pods mount the secret that the command creates",
                 f"secretName: {secret['metadata']['name']}" in manifests and len(base64.b64decode(secret["data"][key])) == 64, secret)
 

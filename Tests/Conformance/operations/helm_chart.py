@@ -73,6 +73,10 @@ def templates(score):
     one, other = (render(EVERYTHING, name="a" * 52 + end) for end in "bc")
     score.check("long release names give distinct and valid names", not set(one) & set(other) and max(len(name) for kind, name in one if kind == "Job") < 64)
 
+    examples = re.findall(r"(?m)((?:^    # .*\n)+)    (roles|users): \[\]", pathlib.Path(charts.SOURCE, "values.yaml").read_text())
+    rendered = str(list(render({"auth": {"rbac": {key: yaml.safe_load(re.sub("(?m)^    # ", "", text)) for text, key in examples}}}).values()))
+    score.check("the examples in values.yaml reach the file for auth apply", all(word in rendered for word in ("range-end", "audit", "no-password")))
+
     manual = pathlib.Path(ROOT, "docs/helm.md").read_text()
     gitops = yaml.safe_load(re.search(r"## Use Argo CD.*?```yaml\n(.*?)```", manual, re.S)[1])
     first, later = render(gitops), render({**gitops, "initialClusterState": "existing"})
