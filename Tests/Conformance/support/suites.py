@@ -67,7 +67,7 @@ LONG = [
     "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
     "backup_checks long_snapshot", "slow_disks", "broken_links", "shrinking", "restore_times earlier_release",
-    "transfers earlier_release", "stop_signals rollback", "helm_chart package templates", "helm_chart releases"] + MATRIX
+    "transfers earlier_release", "stop_signals rollback", "helm_chart package templates"] + MATRIX
 
 # `make proof` runs one of these per core. They measure memory, flood a port, or run several clusters.
 HEAVY = [
@@ -83,7 +83,7 @@ ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth gues
 # Only `make release-check` runs these. Each is a longer run or another setting of a kind of fault that CI covers. A case that is named here
 # is left out wherever a list names only its script.
 EXTENDED = [
-    "join_proxies unrelated_cluster", "helm_pods upgrades", "helm_pods without_backups", "helm_pods existing_secrets",
+    "join_proxies unrelated_cluster", "helm_chart releases", "helm_pods upgrades", "helm_pods without_backups", "helm_pods existing_secrets",
     "packages guide", "health_table witness", "health_table single", "failing_disks again_and_again", "kubernetes direct", "etcdctl @3.5 steps",
     "witness takeovers", "witness costs_beside_go", "console million", "self_repair quiet five large", "etcdctl_long_commands @3.5",
     "random_workloads 1200 12", "migration from_34", "migration leaders", "leasing sequence", "http_pages @3.5",
