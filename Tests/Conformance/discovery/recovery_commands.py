@@ -9,6 +9,7 @@ import pathlib
 import re
 import shlex
 import signal
+import time
 import urllib.error
 import urllib.request
 
@@ -243,6 +244,23 @@ def backups(score):
     score.check("and no revision is used twice", revision(a) > seen)
 
 
+def point_in_time(score):
+    folder = scratch("backups")
+    os.mkdir(folder)
+    host, = await_voters(Fleet("--cluster-size", "1", "--backup-dir", folder).add("m0"))
+    assert until(lambda: host.ctl("snapshot", "restore", "--from", folder, "--data-dir", scratch("trial"))[0] == 0, PATIENCE_SECONDS)
+    host.must("put", "key", "before")
+    # The chosen time must lie clearly between the two writes.
+    time.sleep(2)
+    moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    time.sleep(1)
+    host.must("put", "key", "after")
+    assert until(lambda: host.ctl("snapshot", "restore", "--from", folder, "--revision", "3", "--data-dir", scratch("trial"))[0] == 0, PATIENCE_SECONDS)
+    host.must("cluster", "rejoin", "m0", "--force", "--confirm", KEY)
+    host.must("cluster", "restore", "--at", moment, "--confirm", KEY)
+    score.equal("the state at that time is restored", value(host), "before")
+
+
 def snapshot(score):
     a, b = hosts = await_voters(Fleet("--cluster-size", "2", "--max-txn-ops", "1000").add("m0", "m1"))
     file, damaged = pathlib.Path(scratch("snapshot")), pathlib.Path(scratch("damaged"))
@@ -332,4 +350,4 @@ def one_of_two_volumes(score):
 if __name__ == "__main__":
     enter()
     Score("recovery_commands").run([lost_majority, several_survivors, two_at_once, rejoins_at_once, abandoned, damaged_survivor,
-                                    credentials, peer_certificate, backups, snapshot, standby_learner, forced_everywhere, one_of_two_volumes])
+                                    credentials, peer_certificate, backups, point_in_time, snapshot, standby_learner, forced_everywhere, one_of_two_volumes])
