@@ -164,6 +164,7 @@ def damaged_survivor(score):
     refuses(score, "the recovery reports the damage", a, ["cluster", "recover", "m0", "--confirm", KEY], "values are damaged")
     assert until(lambda: "failed to be sent" in pathlib.Path(a.log).read_text(), PATIENCE_SECONDS)
     score.equal("the member keeps serving beside an empty learner", value(a), "intact")
+    assert until(lambda: "CORRUPT" in a.must("alarm", "list"), PATIENCE_SECONDS)
     a.must("alarm", "disarm")
     a.must("del", "damaged")
     a.must("compact", str(revision(a)), "--physical")
