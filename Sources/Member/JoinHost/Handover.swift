@@ -33,6 +33,9 @@ package struct Handover: Sendable, JSONRecord {
   package init(to stage: JoinStage) { self.stage = stage }
   package init(failure: String) { self.failure = failure }
 
+  /// The lobby must not start the member with its present data.
+  var preventsStart: Bool { failure != nil || setsDataAside }
+
   /// The caller keeps the listening sockets, and ends this program as the result says.
   package func enter() -> ProgramEnd {
     stage.enter()

@@ -33,7 +33,6 @@ package final class JoinAgent {
   private var outage: Outage = Outage()
   private(set) var lostQuorum: Finding?
   private var waiting: WaitLog = WaitLog()
-  private var routes: PeerRoutes = Handover.received.routes.withoutMembers
   /// As of the last tick.
   private(set) var view: MemberView?
   /// Resizes that wait for a majority to store them.
@@ -123,9 +122,10 @@ package final class JoinAgent {
     let view = MemberView(presence, surveyor.survey, routes: routes, now: now) {
       LogLineage(text: $0.lineage)?.contradicts(replica.history.record.lineage) == true
     }
+    let haveRoutesChanged = view.routes != routes
     self.view = view
     surveyor.poll(as: view.own, known: keeper.record.addresses + view.own.seats.flatMap(\.peerURLs))
-    if exchange(&routes, with: view.routes) != routes {
+    if haveRoutesChanged {
       useRoutes()
       peers.linkPeers()
     }
@@ -148,6 +148,8 @@ package final class JoinAgent {
       waiting = WaitLog()
     }
   }
+
+  private var routes: PeerRoutes { view?.routes ?? Handover.received.routes.withoutMembers }
 
   private func useRoutes() { peers.setRoutes { [routes] in routes.urls(of: $0.id, recorded: $0.peerURLs) } }
 

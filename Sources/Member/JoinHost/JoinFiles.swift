@@ -54,12 +54,16 @@ package struct JoinFiles {
     return record.membership != nil || record.cluster?.history == history ? record : nil
   }
 
+  private var logRepair: LogRepair {
+    let snapshots = SnapStore(disk, directory: directory.snap, log: .silent)
+    return LogRepair(disk, wal: directory.wal, snapshots, options: WALOptions())
+  }
+
   /// What the data directory shows about its committed log. A WAL that cannot be read adds nothing to the history file.
   func readLineage() -> LogLineage {
     var lineage =
       (try? RecordFiles(disk, directory).read()).flatMap { CopyRecord(json: $0) }?.lineage ?? LogLineage()
-    let snapshots = SnapStore(disk, directory: directory.snap, log: .silent)
-    if let log = try? LogRepair(disk, wal: directory.wal, snapshots, options: WALOptions()).intactLog() {
+    if let log = try? logRepair.intactLog() {
       lineage.catchUp(with: log, isComplete: true)
     }
     return lineage
@@ -67,8 +71,7 @@ package struct JoinFiles {
 
   /// The last entry of the WAL, committed or not; zero if the WAL cannot be read.
   func readEndOfLog() -> WALSnapshot {
-    let snapshots = SnapStore(disk, directory: directory.snap, log: .silent)
-    do { return try LogRepair(disk, wal: directory.wal, snapshots, options: WALOptions()).end() } catch {
+    do { return try logRepair.end() } catch {
       // A forced start accepts a WAL that has lost its end, and continues with the store.
       guard case .damaged(.lostRecords, _, _) = error else { return WALSnapshot(index: 0, term: 0) }
       return defaultStoreEngine.lastApplied(path: directory.snap + "/db")
@@ -131,7 +134,7 @@ package struct JoinFiles {
         in: directory.wal, to: name)
     }
     try move([lastPart(of: directory.member)], in: directory.path, to: name)
-    // The disk may be full, which must not keep the data in use.
+    // The note is optional, so a full disk does not make the move fail.
     try? disk.write(reason.bytes, to: Self.notePath(of: directory.path + "/" + name))
     return directory.path + "/" + name
   }

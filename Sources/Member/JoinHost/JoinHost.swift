@@ -6,7 +6,7 @@ import Glibc
 // A process with `--join` begins in the `Lobby`, and runs as a member with a `JoinAgent` once it may. It changes between these stages by
 // executing the program again, as for an upgrade. The listening sockets stay open, and only the `Handover` carries over.
 //
-// In each stage, and in a member without `--join`, an `OrderDispatcher` takes the orders of `etcdctl cluster recover` and its relatives.
+// In each stage, and in a member without `--join`, an `OrderDispatcher` handles the recovery commands of `etcdctl cluster`.
 
 /// The stage in which the program starts. It travels in the environment, so a start by a supervisor always begins in the lobby.
 package enum JoinStage: String {

@@ -97,14 +97,16 @@ final class Lobby {
     let standIn = pages.clientStandIn(patience: .zero, then: .refuse, loop, log: log)
     // The clients of a member that merely restarts wait in the backlog. Accepted connections would not survive the change of stage.
     let delay: TimeSpan =
-      files.hasData && Handover.received.failure == nil && !Handover.received.setsDataAside
+      files.hasData && !Handover.received.preventsStart
       ? Limits.Join.startCheckTime * 2 : .zero
     timers.append(
       Timer(loop, after: delay) { [unowned self] in
-        if files.hasData, endOfLog == nil { endOfLog = files.readEndOfLog() }
+        loadEndOfLog()
         ports.clients.start(standIn: standIn)
       })
   }
+
+  private func loadEndOfLog() { if files.hasData, endOfLog == nil { endOfLog = files.readEndOfLog() } }
 
   private func firstMachine() -> Machine {
     guard files.hasData else { return newCandidate() }
@@ -300,7 +302,7 @@ extension Lobby: OrderTaker {
 
   /// The lobby has no membership by which to ask programs that do not take part in `--join`.
   func examine(_ done: @escaping (RollCall, Safety.Hazard?) -> Void) {
-    if files.hasData, endOfLog == nil { endOfLog = files.readEndOfLog() }
+    loadEndOfLog()
     var roll = roll
     roll.allowForForeigners(in: surveyor.survey, now: loop.clock)
     done(roll, nil)

@@ -27,9 +27,7 @@ package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, 
   guard let target = settings.join.target else { return nil }
   let files = JoinFiles(SystemDisk(), settings.directory)
   if JoinStage.current == .member, files.hasData || files.assignment != nil { return nil }
-  if ForceMarker(SystemDisk(), settings.directory).hasUnfinishedStart, handover.failure == nil,
-    !handover.setsDataAside
-  {
+  if ForceMarker(SystemDisk(), settings.directory).hasUnfinishedStart, !handover.preventsStart {
     return nil
   }
   if JoinStage.current == .removed, files.hasData, files.recordOfData == nil {
@@ -41,7 +39,7 @@ package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, 
   }
   // The first start with `--join` has nothing to check.
   if files.hasData, !files.isRestoredAlone, files.recordOfData == nil, !settings.mayForce,
-    handover.failure == nil, !handover.setsDataAside
+    !handover.preventsStart
   {
     return nil
   }

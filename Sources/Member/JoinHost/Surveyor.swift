@@ -21,7 +21,7 @@ final class Surveyor {
   /// The part of this process's presence that never changes.
   let base: Presence
   private let credentials: JoinCredentials
-  let dialer: PeerCall.Dialer
+  private let dialer: PeerCall.Dialer
   private let lookups: Mailbox<SRVEndpoints> = Mailbox()
   private let watcher: SRVWatcher
   private var fetches: [String: PeerFetch] = [:]

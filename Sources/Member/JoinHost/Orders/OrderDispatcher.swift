@@ -194,7 +194,7 @@ final class OrderDispatcher {
     done(RecoveryReply(refusal: refusal))
     guard refusal == nil, order.isConfirmed else { return }
     log(.warning, "an operator has given the command to \(purpose)")
-    // The reply must leave first.
+    // The delay lets the reply be sent before the process restarts.
     departure = Timer(loop, after: Limits.Join.busyInterval) { [unowned self] in taker.obey(handover) }
   }
 
