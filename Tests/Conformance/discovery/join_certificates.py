@@ -74,7 +74,9 @@ def administrator(score):
     code, text = apply(b"first", "{name: admin, no-password: true, roles: [root]}, {name: app, no-password: true}")
     assert code == 0, text
     assert until(lambda: all(statuses(host, 2379, ADMIN, "GET /readyz") == [200] for host in hosts), PATIENCE_SECONDS)
-    score.check("a certificate with the role root reads the status", "Size: 2" in first.must(*flags, "cluster", "status"))
+    # Every request must be accepted. The size is "unknown" until the new leader has chosen it and this member has stored it.
+    score.check("a certificate with the role root reads the status",
+                until(lambda: "Size: 2" in first.must(*flags, "cluster", "status"), PATIENCE_SECONDS))
     for certificate in (pair("/CN=app"), pair("/CN=nobody"), SHARED):
         score.equal("others do not", statuses(first, 2379, certificate, "GET /cluster", "PUT /cluster/size?voters=3"), [401, 401])
     for header in ("Origin", "Sec-Fetch-Site", "Via", "X-Forwarded-For", "Forwarded", "Grpcgateway-Accept", "Authorization"):

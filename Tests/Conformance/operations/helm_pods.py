@@ -67,6 +67,7 @@ class Installation(charts.Release):
             return len(pods) == size + 1 and all(pod.is_ready for pod in pods) and all(pod.passes("readiness") for pod in pods)
 
         assert until(is_ready, PATIENCE_SECONDS), (stage, [pod.output()[-1000:] for pod in self.members])
+        assert until(lambda: "Size: unknown" not in self.ctl("cluster", "status"), PATIENCE_SECONDS), stage
         status = json.loads(self.ctl("cluster", "status", "-w", "json"))
         score.equal(stage + ": the voters", (status["size"], status["voters"]), (size, ["etcd-%d" % number for number in range(size)]))
         self.written.append("/shop/%02d" % len(self.written))

@@ -171,11 +171,11 @@ class Fleet:
 
 
 def await_voters(hosts):
-    """Waits until exactly these hosts are the voters of one cluster, and all are ready."""
+    """Waits until exactly these hosts are the voters of one cluster, and all are ready and have stored its size."""
     def is_settled():
         states = [host.status() for host in hosts]
         return (all(state.get("voters") == sorted(host.name for host in hosts) and state["cluster"] == states[0]["cluster"] for state in states)
-                and all(host.get("/readyz")[0] == 200 for host in hosts))
+                and all(state.get("size") for state in states) and all(host.get("/readyz")[0] == 200 for host in hosts))
     assert until(is_settled, PATIENCE_SECONDS), {host: host.status() for host in hosts}
     return hosts
 
