@@ -55,7 +55,8 @@ PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils
 # The originals and independent clients that tests compare with.
 PEERS := etcd-server etcd-client golang-etcd-server-dev nghttp2-client nghttp2-proxy python3-grpcio python3-protobuf \
 	protobuf-compiler python3-etcd3gw python3-etcd golang-cfssl etcd-discovery dnsmasq-base iproute2 curl strace prometheus zsh \
-	fish google-perftools python3-cryptography python3-yaml debootstrap chromium chromium-driver python3-selenium valgrind $(PACKAGERS)
+	fish google-perftools python3-cryptography python3-yaml debootstrap chromium chromium-driver python3-selenium valgrind \
+	haproxy nftables $(PACKAGERS)
 # Debian 12 has no ruff. Unless one is on the PATH, this release is installed from PyPI.
 RUFF_RELEASE := 0.17.8
 OWN_RUFF := .build-ruff/$(RUFF_RELEASE)/bin/ruff
@@ -110,7 +111,8 @@ client: peers build client-build
 client-build:
 	@mkdir -p "$(CACHE)" .build-client
 	{ flock 9 && $(CLIENT_BUILD) --build-tests && \
-	  cp -f "$(CLIENT_PRODUCTS)/client-libraryPackageTests.xctest" "$(CLIENT_PRODUCTS)/example" .build-client; } 9> "$(CACHE)/client.lock"
+	  cp -f "$(CLIENT_PRODUCTS)/client-libraryPackageTests.xctest" "$(CLIENT_PRODUCTS)/example" "$(CLIENT_PRODUCTS)/worker" \
+	    .build-client; } 9> "$(CACHE)/client.lock"
 
 # What the comparisons of `make proof` install or start, beside the programs in bin/.
 proof-inputs:

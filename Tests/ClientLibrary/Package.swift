@@ -33,6 +33,8 @@ let package = Package(
     .executableTarget(
       name: "example", dependencies: [library("EtcdClient")], path: "Example", swiftSettings: settings),
     .executableTarget(
+      name: "worker", dependencies: [library("EtcdClient")], path: "Worker", swiftSettings: settings),
+    .executableTarget(
       name: "benchmark",
       dependencies: [
         library("EtcdClient"),
