@@ -47,8 +47,9 @@ PROTOS := Sources/Common/Wire/Protos
 # The package that tests the client library.
 CLIENT := Tests/ClientLibrary
 CLIENT_PRODUCTS := $(CACHE)/client/debug
-# With a cached build plan, SwiftPM would miss a file that is added to the library.
-CLIENT_BUILD := swift build --package-path $(CLIENT) --scratch-path "$(CACHE)/client" -debug-info-format none --disable-build-manifest-caching
+# With a cached build plan, SwiftPM would miss a file that is added to the library. STRICT_ETCD_BUILD makes its warnings errors.
+CLIENT_BUILD := STRICT_ETCD_BUILD=1 swift build --package-path $(CLIENT) --scratch-path "$(CACHE)/client" -debug-info-format none \
+	--disable-build-manifest-caching
 
 LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev zlib1g-dev libexpat1-dev pkg-config binutils
 PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils

@@ -34,13 +34,16 @@ let debugFlags: [String] = [
   "-enable-single-module-llvm-emission", "-index-ignore-system-modules", "-index-ignore-clang-modules",
 ]
 
-let settings: [SwiftSetting] = [
-  .enableUpcomingFeature("ExistentialAny"),
-  .enableUpcomingFeature("MemberImportVisibility"),
-  .treatAllWarnings(as: .error),
-  .unsafeFlags(releaseFlags, .when(configuration: .release)),
-  .unsafeFlags(debugFlags, .when(configuration: .debug)),
-]
+/// Warnings are errors only where the Makefile or a script sets one of these variables. In a dependency, a newer compiler's warning must
+/// not fail the application's build, and the setting conflicts with the `-suppress-warnings` that Xcode passes.
+let isOwnBuild: Bool = ["WITHOUT_CLIENT", "STRICT_ETCD_BUILD"].contains { Context.environment[$0] != nil }
+let warnings: [SwiftSetting] = isOwnBuild ? [.treatAllWarnings(as: .error)] : []
+
+let settings: [SwiftSetting] =
+  [.enableUpcomingFeature("ExistentialAny"), .enableUpcomingFeature("MemberImportVisibility")] + warnings + [
+    .unsafeFlags(releaseFlags, .when(configuration: .release)),
+    .unsafeFlags(debugFlags, .when(configuration: .debug)),
+  ]
 
 /// These modules compile while most others wait, so they use all cores. Each of the others is one unit for LLVM, which then compiles
 /// shared specialisations once instead of once a file.
@@ -512,7 +515,7 @@ if Context.environment["WITHOUT_CLIENT"] == nil {
         name: name, dependencies: uses, path: "Sources/Common/\(name)",
         swiftSettings: ["ExistentialAny", "MemberImportVisibility", "InternalImportsByDefault"].map {
           .enableUpcomingFeature($0)
-        } + [.treatAllWarnings(as: .error)]))
+        } + warnings))
   }
 }
 

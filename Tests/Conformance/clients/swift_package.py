@@ -4,8 +4,10 @@ usage: swift_package.py [CASE ...]
 
 `long` builds the whole application from scratch, which takes minutes.
 """
+import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -20,28 +22,37 @@ import PackageDescription
 
 let package = Package(
   name: "application",
-  dependencies: [.package(url: "file://%s", from: "0.3.0")],
+  dependencies: [%s],
   targets: %s.map { .target(name: $0) } + [
     .executableTarget(name: "example", dependencies: ["Server", "Config", "Client", "HTTP", .product(name: "EtcdClient", package: "etcd-swift")])
   ])
 """
 
 
+def dependency(folder):
+    """The dependency in the guide's first code block, for a repository in `folder`, and the path of that repository."""
+    block = pathlib.Path(ROOT, "docs/swift-client.md").read_text().split("```")[1]
+    found = re.search(r'\.package\(url: "URL-OF-THIS-REPOSITORY/([^"]+)".*\)', block)
+    assert found, "the guide's first code block names no dependency:\n" + block
+    return found[0].replace("URL-OF-THIS-REPOSITORY", folder.as_uri()), folder / found[1]
+
+
 def application():
-    """A package that depends on a tagged copy of the working tree."""
+    """A package that depends on a copy of the working tree. Like this repository, the copy has no tags."""
     folder = pathlib.Path(scratch("outside"))
-    repository, package = folder / "etcd-swift", folder / "application"
+    line, repository = dependency(folder)
+    package = folder / "application"
     shutil.copytree(pathlib.Path(ROOT, "Sources"), repository / "Sources")
     shutil.copytree(pathlib.Path(ROOT, "Tests"), repository / "Tests", symlinks=True, ignore=shutil.ignore_patterns(".build*", "corpus", "Releases"))
     shutil.copy(pathlib.Path(ROOT, "Package.swift"), repository)
-    for words in ("init -q", "add -A", "commit -q -m release", "tag 0.3.0"):
+    for words in ("init -q -b main", "add -A", "commit -q -m release"):
         subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.com", *words.split()], cwd=repository, check=True)
     for module in [*MODULES, "example"]:
         (package / "Sources" / module).mkdir(parents=True)
     for module in MODULES:
         (package / "Sources" / module / "Module.swift").write_text("public let name = \"%s\"\n" % module)
     shutil.copy(EXAMPLE, package / "Sources/example")
-    (package / "Package.swift").write_text(MANIFEST % (repository, str(MODULES).replace("'", '"')))
+    (package / "Package.swift").write_text(MANIFEST % (line, str(MODULES).replace("'", '"')))
     return package
 
 
@@ -89,6 +100,24 @@ def programs(score):
                 not any(name in pathlib.Path(program).read_bytes() for program in (OURS, OURCTL) for name in (b"GRPCCore", b"NIOCore", b"SwiftProtobuf")))
 
 
+def strictness(**variables):
+    """Whether warnings are errors, for each Swift target of the manifest."""
+    code, out, err = run(["env", "-u", "WITHOUT_CLIENT", "-u", "STRICT_ETCD_BUILD", *("%s=%s" % pair for pair in variables.items()),
+                          "swift", "package", "--package-path", ROOT, "--scratch-path", scratch("build"), "dump-package"], timeout=300)
+    assert code == 0, err
+    return {target["name"]: bool(re.search("treatAllWarnings|treatWarning|warnings-as-errors|Werror", json.dumps(target["settings"])))
+            for target in json.loads(out)["targets"] if any(setting["tool"] == "swift" for setting in target["settings"])}
+
+
+def warnings(score):
+    targets = strictness()
+    score.check("warnings are not errors in a dependency", "EtcdClient" in targets and not any(targets.values()), targets)
+    for goal, target in (("debug", "EtcdServer"), ("client-build", "EtcdClient")):
+        commands = run(["make", "-C", ROOT, "--dry-run", goal])[1]
+        targets = strictness(**dict(re.findall(r"(\w+)=(\w+) swift build", commands)))
+        score.check("warnings are errors in `make %s`" % goal, target in targets and all(targets.values()), targets)
+
+
 def long(score):
     package = application()
     build(score, package)
@@ -100,4 +129,4 @@ def long(score):
 
 
 if __name__ == "__main__":
-    Score("swift_package").run([names, example, programs], also={"long": long})
+    Score("swift_package").run([names, example, programs, warnings], also={"long": long})
