@@ -117,7 +117,8 @@ public final class EtcdProcess: Sendable {
       let result = try await run(
         .name("sh"),
         arguments: Arguments(["-c", script, "sh", site.directory, logPath, site.executable] + arguments),
-        environment: .custom(inherited.map { Array("\($0.key)=\($0.value)".utf8) }), input: .none,
+        environment: .custom(Dictionary(inherited.map { (Environment.Key(stringLiteral: $0), $1) }) { $1 }),
+        input: .none,
         output: .sequence, error: .discarded
       ) { execution in
         pid = execution.processIdentifier.value

@@ -5,6 +5,23 @@ import Testing
 
 extension Separate {
   @Suite(.enabled(if: Deployment.route == "members" && Deployment.tls == nil)) struct TestClusterTests {
+    @Test func `members inherit the environment unchanged`() async {
+      // Setting variables is safe only in a process without other tests.
+      await #expect(processExitsWith: .success) {
+        let wrapper = NSTemporaryDirectory() + "/" + UUID().uuidString
+        defer { unlink(wrapper) }
+        try "#!/bin/sh\nenv >&2\nexec \(Deployment.server) \"$@\"\n".write(
+          toFile: wrapper, atomically: true, encoding: .utf8)
+        chmod(wrapper, 0o700)
+        let variables = (1...100).map { (name: "CHECK_\($0)", value: String(repeating: "x", count: $0)) }
+        for (name, value) in variables { setenv(name, value, 1) }
+        let lines = try await withEtcdCluster(executable: wrapper) {
+          Set($0.members[0].log.split(separator: "\n"))
+        }
+        #expect(variables.filter { !lines.contains("\($0.name)=\($0.value)") }.isEmpty)
+      }
+    }
+
     @Test func `a member keeps its data across a stop and a kill`() async throws {
       try await withEtcdCluster(executable: Deployment.server) { cluster in
         let (etcd, member) = (cluster.client, cluster.members[0])
