@@ -1,7 +1,23 @@
 /// The bounds and intervals of the library.
 enum ClientLimits {
-  /// An endpoint that has not connected, or replied to a read, within this time is left for another one. Two default election timeouts.
+  /// A call fails over if its attempt has not connected, or had a reply, within this time. Two default election timeouts.
   static let patience: Duration = .seconds(2)
+  /// With only one known address, calls with a short timeout must not replace their connection after each slow round trip.
+  static let shortestPatience: Duration = .milliseconds(500)
+  /// A single address may be a load balancer, so it gets as many attempts as a typical cluster has members.
+  static let assumedBackends: Int = 3
+  /// The shortest time between two replacements of a connection that works, but whose server refuses calls.
+  static let reconnectionInterval: Duration = .milliseconds(250)
+  /// The least and the most time that a new connection gets before a timeout replaces it.
+  static let connectionTime: ClosedRange<Duration> = .milliseconds(300)...(.seconds(4))
+  /// A write is not sent with less time left than this, or than a tenth of its timeout.
+  static let writeTime: Duration = .milliseconds(250)
+  /// The timeout of work that all copies of a client share, such as refreshing the token.
+  static let backgroundTimeout: Duration = .seconds(10)
+  /// Checking a password is expensive, so unanswered calls cause at most one check in this time.
+  static let tokenRefreshInterval: Duration = .seconds(5)
+  /// The most threads that the calls of all clients use. Each client uses one of them.
+  static let callThreads: Int = 4
   /// The first and the longest pause between retries. The longest still lets a session with a TTL of five seconds retry several times.
   static let backoff: ClosedRange<Duration> = .milliseconds(20)...(.milliseconds(500))
   /// Servers close a connection that pings more often than every five seconds (`--grpc-keepalive-min-time`).
@@ -24,12 +40,30 @@ enum ClientLimits {
   static let cleanupTime: Duration = .seconds(2)
   /// A session ends after this share of its TTL. The rest allows for clock drift and gives the cancelled task time to stop.
   static let usableShareOfTTL: Double = 0.9
-  /// How long a session keeps deleting a lock key whose creation may still be in flight. Servers give up on a write much sooner.
+  /// Timers stop while the machine is suspended, so a session compares its expiry with the clock at least this often.
+  static let expiryCheckInterval: Duration = .milliseconds(500)
+  /// How long a waiter that gives up waits for the deletion of its key, which then continues in the background.
+  static let withdrawalTime: Duration = .milliseconds(500)
+  /// A lock's own key is watched after this time, so a lock that is held only briefly needs no stream.
+  static let lockWatchDelay: Duration = .milliseconds(50)
+  /// How long the closure of an update may hold up the other updates of its key. It may be waiting for one of them.
+  static let updateTurn: Duration = .seconds(1)
+  /// The longest pause of an update after a conflict with another client.
+  static let conflictPause: Duration = .seconds(2)
+  /// How long a session keeps looking for a lock key whose creation may still be in flight. Servers give up on a write much sooner.
   static let lateWriteTime: Duration = .seconds(60)
-  /// A view checks with one small read at this interval that it is not cut off.
-  static let viewConfirmationInterval: Duration = .seconds(2)
+  /// A watch or a view checks at this interval that its stream has caught up with the cluster.
+  static let watchCheckInterval: Duration = .seconds(2)
+  /// With more streams than this, the interval of watches grows in proportion, which bounds their cost. That of views does not.
+  static let checkedStreams: Int = 200
+  /// The checks that begin within this time share one read.
+  static let sharedReadAge: Duration = .milliseconds(500)
+  /// The time between progress requests. It is longer than the 100 ms after which Go etcd serves a lagging watcher.
+  static let progressInterval: Duration = .milliseconds(300)
   /// One interval and a failover, so that a single failed member does not count as an outage.
   static let viewConfirmationLifetime: Duration = .seconds(5)
+  /// How long a new connection waits for DNS if it can use an earlier answer.
+  static let repeatedLookupTime: Duration = .milliseconds(100)
   /// The time for the reply of one name server.
   static let dnsTimeout: Duration = .seconds(2)
   /// A shorter `refreshInterval` would keep the cluster or the name server busy.

@@ -39,46 +39,6 @@ extension Etcd {
     }
   }
 
-  /// The PEM files for TLS. They are read for every new connection, so rotated certificates need no restart.
-  public struct TLS: Sendable {
-    /// The CA certificates to trust, or nil for those of the system.
-    public var caFile: String?
-    /// The client's certificate chain.
-    public var certificateFile: String?
-    /// The private key of the client's certificate.
-    public var keyFile: String?
-    /// The name to expect in the server's certificate, or nil for the host of the endpoint. SwiftNIO also accepts a certificate for the IP
-    /// address to which it has connected.
-    public var serverName: String?
-
-    /// Creates a configuration. Set both or neither of `certificateFile` and `keyFile`.
-    public init(
-      caFile: String? = nil, certificateFile: String? = nil, keyFile: String? = nil, serverName: String? = nil
-    ) {
-      self.caFile = caFile
-      self.certificateFile = certificateFile
-      self.keyFile = keyFile
-      self.serverName = serverName
-    }
-  }
-
-  /// A user and its password. The client obtains a token with them, and renews it when the cluster rejects it.
-  public struct Credentials: Sendable, CustomStringConvertible, CustomReflectable {
-    let user: String
-    let password: String
-
-    /// Creates credentials. They are also accepted while authentication is disabled.
-    public init(user: String, password: String) {
-      self.user = user
-      self.password = password
-    }
-
-    /// The user, without the password.
-    public var description: String { user }
-    /// The user, without the password.
-    public var customMirror: Mirror { Mirror(self, children: ["user": user]) }
-  }
-
   /// The settings that most applications leave at their defaults.
   public struct Options: Sendable {
     /// The time allowed for one call, including connecting, authentication and failover.

@@ -18,6 +18,7 @@ public struct Etcd: Sendable {
   let caller: Caller
   private(set) var keySpace: KeySpace = KeySpace()
   private(set) var timeout: Duration
+  private(set) var lane: Route.Lane = .calls
 
   /// Creates a client that you ``close()`` yourself. ``withEtcdClient(endpoints:tls:credentials:options:isolation:_:)`` describes the
   /// parameters.
@@ -26,8 +27,14 @@ public struct Etcd: Sendable {
   public init(
     endpoints: Endpoints, tls: TLS? = nil, credentials: Credentials? = nil, options: Options = Options()
   ) throws {
-    caller = try Caller(endpoints: endpoints, tls: tls, credentials: credentials, options: options)
-    timeout = options.timeout
+    self.init(
+      try Caller(endpoints: endpoints, tls: tls, credentials: credentials, options: options),
+      timeout: options.timeout)
+  }
+
+  init(_ caller: Caller, timeout: Duration) {
+    self.caller = caller
+    self.timeout = timeout
   }
 
   /// The URLs of the endpoints that the client knows now, including discovered ones.
@@ -52,20 +59,34 @@ public struct Etcd: Sendable {
     return copy
   }
 
+  func using(_ lane: Route.Lane) -> Etcd {
+    var copy = self
+    copy.lane = lane
+    return copy
+  }
+
+  var thread: ClientThread { caller.pool.thread(of: lane) }
+
+  /// Whether the same request may succeed later without a change to the application. Certificates and passwords can be rotated meanwhile.
+  func isTransient(_ error: EtcdError) -> Bool {
+    [.unreachable, .unavailable, .tls].contains(error.code)
+      || error.code == .authenticationFailed && caller.authenticator?.credentials.canRotate == true
+  }
+
   @discardableResult
   func call<Request, Response>(
     _ rpc: RPC<Request, Response>, _ request: Request = Request(), at url: String? = nil
   ) async throws -> Response {
-    try await caller.perform(rpc, request, at: url, timeout: timeout) { try await $0.single() }
+    try await caller.perform(rpc, request, at: url, in: lane, timeout: timeout) { try await $0.single() }
   }
 
   /// Retries an operation for as long as it fails because the cluster is unavailable, and the task is not cancelled.
   func persistently<Result>(_ operation: () async throws -> Result) async throws -> Result {
     var backoff = Backoff()
     while true {
-      do { return try await operation() } catch let error as EtcdError where error.isTransient {
+      do { return try await operation() } catch let error as EtcdError where isTransient(error) {
         caller.logger.warning("etcd is unavailable, retrying", metadata: ["error": "\(error)"])
-        try await Task.sleep(for: backoff.next())
+        try await delay(for: backoff.next())
       }
     }
   }

@@ -29,7 +29,7 @@ public struct EtcdError: Error, Sendable, CustomStringConvertible {
     public static let compacted: Code = Code("compacted")
     /// The revision does not exist yet.
     public static let futureRevision: Code = Code("futureRevision")
-    /// A watch cannot resume, because the cluster was restored to an earlier revision or replaced by another one.
+    /// A watch cannot begin or resume, because the cluster was restored to an earlier revision or replaced by another one.
     public static let historyChanged: Code = Code("historyChanged")
     /// The lease has expired or was revoked.
     public static let leaseNotFound: Code = Code("leaseNotFound")
@@ -37,7 +37,7 @@ public struct EtcdError: Error, Sendable, CustomStringConvertible {
     public static let sessionExpired: Code = Code("sessionExpired")
     /// The key of a lock or a leadership was deleted by somebody else.
     public static let lockLost: Code = Code("lockLost")
-    /// The lock did not become free within the time that the caller allowed.
+    /// The lock could not be taken within the time that the caller allowed, because of another holder or an outage.
     public static let lockBusy: Code = Code("lockBusy")
     /// The cluster has reached its storage quota. The write that reached it may have been applied.
     public static let noSpace: Code = Code("noSpace")
@@ -65,7 +65,4 @@ public struct EtcdError: Error, Sendable, CustomStringConvertible {
 
   /// The code and the message.
   public var description: String { "etcd \(code): \(message)" }
-
-  /// Whether the same request may succeed later without a change to the application. Certificates can be rotated meanwhile.
-  var isTransient: Bool { [.unreachable, .unavailable, .tls].contains(code) }
 }

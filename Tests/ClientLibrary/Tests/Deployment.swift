@@ -61,10 +61,12 @@ struct Deployment: Sendable {
     }
   }
 
-  static func startProxy(_ route: String, _ cluster: EtcdCluster, _ admin: Etcd, flags: [String] = [])
+  static func startProxy(
+    _ route: String, _ cluster: EtcdCluster, _ admin: Etcd, upstream link: String? = nil, flags: [String] = []
+  )
     async throws -> EtcdProcess
   {
-    let members = cluster.endpoints.joined(separator: ",")
+    let members = link ?? cluster.endpoints.joined(separator: ",")
     let peers = try await admin.cluster.members().map { "\($0.name)=\($0.peerURLs[0])" }.joined(separator: ",")
     let identity = certificates.map { ["--cert", "\($0)/client.pem", "--key", "\($0)/client.pem"] } ?? []
     let upstream = identity + (certificates.map { ["--cacert", "\($0)/ca.pem"] } ?? [])
@@ -90,6 +92,14 @@ struct Deployment: Sendable {
 
   func connect(as credentials: Etcd.Credentials?) throws -> Etcd {
     try Etcd(endpoints: .urls(endpoints), tls: Self.tls, credentials: credentials, options: Self.options)
+  }
+
+  static func connect(to endpoints: String...) throws -> Etcd {
+    try Etcd(endpoints: .urls(endpoints), tls: tls, credentials: root, options: options)
+  }
+
+  var raftIndex: UInt64 {
+    get async throws { try await admin.maintenance.status(of: cluster.endpoints[0]).raftIndex }
   }
 
   /// A shell command that runs etcdctl against the same endpoints.
@@ -120,3 +130,6 @@ struct SharedCluster: SuiteTrait, TestScoping {
 
 /// The suites whose tests start their own clusters.
 @Suite(.serialized, .timeLimit(.minutes(10))) struct Separate {}
+
+/// The suites whose tests start their own clusters and mostly wait for timeouts. The suites run in parallel, in a process of their own.
+@Suite(.enabled(if: Deployment.variables["TEST_FAULTS"] != nil), .timeLimit(.minutes(5))) struct Faults {}

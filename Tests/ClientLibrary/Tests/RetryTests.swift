@@ -11,19 +11,25 @@ import Testing
   init() throws { endpoint = try Endpoint("a:1", requiresTLS: false) }
 
   func retries(_ code: Status.Code, _ message: String, isWrite: Bool = true, isPrompt: Bool = true) -> Bool {
-    var plan = RetryPlan(isWrite: isWrite, start: .now, timeout: .seconds(600))
-    let failure = Failure(CallError(code: code, message: message), isPrompt: isPrompt)
-    return
-      (try? plan.pause(
-        after: failure, at: endpoint, endpointCount: 3, hasCredentials: true, isEstablished: false,
-        isClosed: false)) != nil
+    retries(Failure(CallError(code: code, message: message), isPrompt: isPrompt), isWrite: isWrite)
+  }
+
+  func retries(_ failure: Failure, isWrite: Bool = true) -> Bool {
+    var plan = RetryPlan(isWrite: isWrite, timeout: .seconds(600))
+    return (try? plan.record(failure, at: Location(endpoint: endpoint), hasCredentials: true)) != nil
+  }
+
+  func attempt(_ permit: AttemptProgress.Permit = .init(), isWrite: Bool = false) -> AttemptProgress {
+    AttemptProgress(permit, isWrite: isWrite, sendingUntil: .after(.seconds(600)))
   }
 
   @Test(arguments: [
     "etcdserver: request timed out", "etcdserver: request timed out, possibly due to previous leader failure",
     "etcdserver: server stopped",
     "etcdserver: request timed out, this member's disk is full", "etcdserver: leader changed",
-    "a message of a later release",
+    "a message of a later release", "transport is closing",
+    "etcdproxy: unable to get response from 1 endpoint(s)",
+    "Stream unexpectedly closed: received RST_STREAM frame (0x8: cancel).",
   ])
   func `only a read is retried after an error that may follow a proposal`(message: String) {
     #expect(!retries(.unavailable, message) && retries(.unavailable, message, isWrite: false))
@@ -32,6 +38,8 @@ import Testing
   @Test(arguments: [
     "etcdserver: no leader", "etcdserver: rpc not supported for learner",
     "etcdserver: this member's disk is full", "etcdserver: invalid auth token",
+    "etcdserver: too many requests: over the limit", "etcdproxy: zero endpoints currently available",
+    "Stream unexpectedly closed: received RST_STREAM frame (0x7: refused stream).",
   ])
   func `a write is retried after a refusal`(message: String) { #expect(retries(.unavailable, message)) }
 
@@ -39,27 +47,43 @@ import Testing
     #expect(!retries(.unavailable, "etcdserver: no leader", isPrompt: false))
   }
 
+  @Test func `a write is retried if the server says that it was not sent`() {
+    #expect(
+      retries(
+        Failure(CallError(code: .unavailable, message: "transport is closing", isUnsent: true), isPrompt: false)
+      ))
+  }
+
+  @Test func `each replacement of a silent connection gives the next one more time`() {
+    var pace = ReconnectionPace()
+    func replaces() -> Bool {
+      pace.allowsReplacement(after: .silence, age: .seconds(1), hasOtherAddresses: false)
+    }
+    #expect((0..<3).map { _ in replaces() } == [true, true, false])
+    pace.noteSuccess()
+    #expect(replaces())
+  }
+
   @Test func `a request is never both sent and abandoned`() {
-    let (sent, abandoned) = (AttemptProgress(), AttemptProgress())
-    #expect(sent.beginSending() && !sent.abandon() && abandoned.abandon() && !abandoned.beginSending())
+    let (sent, abandoned) = (attempt(), attempt())
+    #expect(sent.beginSending())
+    for progress in [sent, abandoned] { progress.stop() }
+    #expect(sent.isSent && !abandoned.beginSending() && !abandoned.isSent)
   }
 
   @Test func `a stream that has timed out cannot be established, nor the reverse`() {
-    let (expired, established) = (AttemptProgress(), AttemptProgress())
-    #expect(expired.beginSending() && expired.expire() && !expired.establish())
-    #expect(
-      established.beginSending() && established.establish() && !established.expire() && established.establish())
+    let (expired, established) = (attempt(), attempt())
+    #expect(expired.beginSending() && established.beginSending() && established.establish())
+    for progress in [expired, established] { progress.stop() }
+    #expect(!expired.establish() && established.establish())
   }
 
-  @Test func `cancelled calls lead away from an endpoint that never replies`() async throws {
-    let pool = ConnectionPool(
-      try ["a", "b"].map { try Endpoint("unix:///nonexistent/" + $0, requiresTLS: false) }, tls: nil)
-    defer { pool.close() }
-    let first = try #require(pool.choice).endpoint
-    try await eventually {
-      pool.release(try pool.acquire(first, forLongCall: false), after: .cancellation)
-      return pool.choice?.endpoint != first
-    }
+  @Test func `of overlapping attempts, only one sends a write or establishes a stream`() {
+    let (forWrite, forStream) = (AttemptProgress.Permit(), AttemptProgress.Permit())
+    #expect((0..<2).map { _ in attempt(forWrite, isWrite: true).beginSending() } == [true, false])
+    let streams = [attempt(forStream), attempt(forStream)]
+    #expect(
+      streams.map { $0.beginSending() } == [true, true] && streams.map { $0.establish() } == [true, false])
   }
 
   @Test(arguments: [
@@ -88,6 +112,12 @@ import Testing
     var text = ""
     dump(Etcd.Credentials(user: "alice", password: "wonder"), to: &text)
     #expect(text.contains("alice") && !text.contains("wonder"))
+  }
+
+  @Test func `a TLS configuration does not print its key`() {
+    var text = "\(Etcd.TLS.pem(key: "wonder"))"
+    dump(Etcd.TLS.pem(key: "wonder"), to: &text)
+    #expect(!text.contains("wonder"))
   }
 
   @Test func `a DNS reply is parsed, and no damaged one traps or loops`() throws {

@@ -7,6 +7,7 @@ import pathlib
 import re
 
 from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519
 
 from support import pki
 from support.lib import GO, GOCTL, NEWER, NEWERCTL, OURCTL, OURS, ROOT, Score, free_port, need_newer, run, scratch
@@ -21,20 +22,22 @@ def certificates():
     # A proxy refuses to present a certificate with a common name.
     made = {"server": pki.make("/O=server", authority), "misnamed": pki.make("/O=server", authority, names=[x509.DNSName("other.test")]),
             "client": pki.make("/O=client", authority), "stranger": pki.make("/O=stranger")}
+    keys = {"ed25519": ed25519.Ed25519PrivateKey.generate(), "ed448": ed448.Ed448PrivateKey.generate(), "p521": ec.generate_private_key(ec.SECP521R1())}
+    made |= {name: pki.make("/O=" + name, authority, key=key) for name, key in keys.items()}
     for name, pair in made.items():
         (folder / (name + ".pem")).write_bytes(pair.pem + pair.key_pem())
     return str(folder)
 
 
-def case(server="ours", route="members", is_secure=False, kill_seconds=0):
+def case(server="ours", route="members", is_secure=False, kill_seconds=0, has_faults=False):
     def check(score):
         if server == "3.5":
             need_newer()
         program, etcdctl = {"ours": (OURS, GOCTL if kill_seconds else OURCTL), "3.4": (GO, GOCTL), "3.5": (NEWER, NEWERCTL)}[server]
         variables = {"TEST_SERVER": program, "TEST_ETCDCTL": etcdctl, "TEST_ROUTE": route, "TEST_DNS_PORT": str(free_port()),
                      "TEST_IS_GO": "1" * (server != "ours"), "TEST_CERTIFICATES": certificates() if is_secure else "",
-                     "TEST_KILL_SECONDS": str(kill_seconds or "")}
-        chosen = "LeaderKillTests" if kill_seconds else os.environ.get("TEST_FILTER", ".")
+                     "TEST_KILL_SECONDS": str(kill_seconds or ""), "TEST_FAULTS": "1" * has_faults}
+        chosen = "LeaderKillTests" if kill_seconds else os.environ.get("TEST_FILTER", "Faults" if has_faults else ".")
         code, out, err = run([TESTS, "--testing-library", "swift-testing", "--filter", chosen], timeout=850,
                              env={"NO_COLOR": "1", **{name: text for name, text in variables.items() if text}})
         lines = (out + err).splitlines()
@@ -49,7 +52,8 @@ def case(server="ours", route="members", is_secure=False, kill_seconds=0):
 
 CASES = {name + "_secure" * is_secure: case(is_secure=is_secure, **how) for is_secure in (False, True) for name, how in {
     "members": {}, "go_34": {"server": "3.4"}, "go_35": {"server": "3.5"}, "http_proxy": {"route": "http"}, "grpc_proxy": {"route": "grpc"},
-    "mirror": {"route": "mirror"}, "gateway": {"route": "gateway"}}.items()}
+    "mirror": {"route": "mirror"}, "gateway": {"route": "gateway"}, "faults": {"has_faults": True},
+    "go_34_faults": {"server": "3.4", "has_faults": True}, "go_35_faults": {"server": "3.5", "has_faults": True}}.items()}
 CASES |= {"namespace": case(route="namespace"), "leasing": case(route="leasing"), "leader_kills": case(kill_seconds=30)}
 
 if __name__ == "__main__":

@@ -100,8 +100,9 @@ LATEST_GO += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3
 LATEST_GO += ["acceptance %s --at %s" % (release, kind) for release in ("@3.6", "@3.7") for kind in ("follower-of-go", "go-follower")]
 
 # `make client` runs each case of these scripts as a scenario. They need the build of Tests/ClientLibrary.
-CLIENT = ["swift_client", "swift_package"]
-SHORT_CLIENT = ["swift_client leader_kills", "swift_package example programs"]
+CLIENT = ["swift_client", "swift_package", "swift_partitions"]
+SHORT_CLIENT = ["swift_client leader_kills", "swift_package example programs warnings", "swift_partitions short"]
+SHORT_CLIENT += ["swift_client faults_secure", "swift_client go_35_faults_secure"]
 # `make proof` runs each kind of endpoint once, about half of them with TLS and users. Each case runs 45 tests at once, which need up to half
 # a minute of CPU time in one burst. Meanwhile, a session of 12 seconds must be renewed, and contended updates must finish in 30 seconds.
 HEAVY += ["swift_client " + kind for kind in ("http_proxy", "gateway", "namespace", "leasing")]

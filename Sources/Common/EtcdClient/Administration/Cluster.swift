@@ -36,6 +36,17 @@ extension Etcd {
     /// Whether it votes and stores data.
     public let role: Role
 
+    /// Creates a member, for example in a test double.
+    public init(
+      id: MemberID, name: String, peerURLs: [String] = [], clientURLs: [String] = [], role: Role = .voter
+    ) {
+      self.id = id
+      self.name = name
+      self.peerURLs = peerURLs
+      self.clientURLs = clientURLs
+      self.role = role
+    }
+
     init(_ member: Etcdserverpb_Member) {
       id = MemberID(rawValue: member.id)
       name = member.name

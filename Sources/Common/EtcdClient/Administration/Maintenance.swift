@@ -25,6 +25,25 @@ extension Etcd {
     public let isLearner: Bool
     /// The active alarms and other problems.
     public let errors: [String]
+
+    /// Creates a status, for example in a test double.
+    public init(
+      member: MemberID, leader: MemberID?, version: String, revision: Int64, storeBytes: Int64 = 0,
+      storeBytesInUse: Int64 = 0, raftTerm: UInt64 = 0, raftIndex: UInt64 = 0, raftAppliedIndex: UInt64 = 0,
+      isLearner: Bool = false, errors: [String] = []
+    ) {
+      self.member = member
+      self.leader = leader
+      self.version = version
+      self.revision = revision
+      self.storeBytes = storeBytes
+      self.storeBytesInUse = storeBytesInUse
+      self.raftTerm = raftTerm
+      self.raftIndex = raftIndex
+      self.raftAppliedIndex = raftAppliedIndex
+      self.isLearner = isLearner
+      self.errors = errors
+    }
   }
 
   /// An active alarm.
@@ -45,6 +64,13 @@ extension Etcd {
     public let revision: Int64
     /// The revision of the last compaction, where the hashed history begins.
     public let compactRevision: Int64
+
+    /// Creates a hash, for example in a test double.
+    public init(value: UInt32, revision: Int64, compactRevision: Int64) {
+      self.value = value
+      self.revision = revision
+      self.compactRevision = compactRevision
+    }
   }
 
   /// Operations on single members, and on alarms.
@@ -128,4 +154,16 @@ extension Etcd {
 
   /// Operations on single members, and on alarms.
   public var maintenance: Maintenance { Maintenance(etcd: self) }
+}
+
+extension Etcd.Alarm {
+  /// Creates an alarm, for example in a test double. Fails unless the name is `NOSPACE` or `CORRUPT`.
+  public init?(member: Etcd.MemberID, name: String) {
+    guard
+      let alarm = [Self(member: member, type: .nospace), Self(member: member, type: .corrupt)].first(where: {
+        $0.name == name
+      })
+    else { return nil }
+    self = alarm
+  }
 }

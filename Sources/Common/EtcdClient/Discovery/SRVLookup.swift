@@ -50,7 +50,7 @@ struct SRVLookup: Sendable {
         return try await supervise(
           { try await ask(server, until: limit) },
           by: {
-            try await Task.sleep(until: limit)
+            try await delay(until: limit)
             throw EtcdError(.unreachable, "timed out")
           })
       } catch {
@@ -73,8 +73,7 @@ struct SRVLookup: Sendable {
 
   private func askOverUDP(_ server: SocketAddress) async throws -> SRVQuery.Reply? {
     typealias Datagram = AddressedEnvelope<ByteBuffer>
-    let channel = try await DatagramBootstrap(group: .singletonMultiThreadedEventLoopGroup).connect(to: server)
-    { channel in
+    let channel = try await DatagramBootstrap(group: ClientThread.watches.loop).connect(to: server) { channel in
       channel.eventLoop.makeCompletedFuture {
         try NIOAsyncChannel<Datagram, Datagram>(wrappingChannelSynchronously: channel)
       }
@@ -91,7 +90,7 @@ struct SRVLookup: Sendable {
   private func askOverTCP(_ server: SocketAddress, until limit: ContinuousClock.Instant) async throws
     -> SRVQuery.Reply?
   {
-    let bootstrap = ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connectTimeout(
+    let bootstrap = ClientBootstrap(group: ClientThread.watches.loop).connectTimeout(
       TimeAmount(limit - .now))
     let channel = try await bootstrap.connect(to: server) { channel in
       channel.eventLoop.makeCompletedFuture {

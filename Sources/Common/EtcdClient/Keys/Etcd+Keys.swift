@@ -20,7 +20,13 @@ extension Etcd {
 
   /// Reads a range in one request. For a range that may be large, use ``list(_:revision:pageSize:keysOnly:)``.
   public func read(_ range: KeyRange, options: ReadOptions = ReadOptions()) async throws -> ReadResult {
-    let response = try await call(RPCs.range, options.request(for: range, in: keySpace))
+    let request = try options.request(for: range, in: keySpace)
+    let (response, connection) = try await caller.perform(RPCs.range, request, in: lane, timeout: timeout) {
+      (try await $0.single(), $0.stream.connection)
+    }
+    if response.header.staleness != nil {
+      caller.revisions.seekCurrentData(self, key: request.key, insteadOf: connection)
+    }
     return ReadResult(response, header: response.header, in: keySpace)
   }
 

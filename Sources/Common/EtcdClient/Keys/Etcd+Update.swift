@@ -1,3 +1,5 @@
+import NIOCore
+
 extension Etcd {
   /// Replaces the value of a key with one that is computed from its current entry, without losing a concurrent change.
   ///
@@ -15,20 +17,18 @@ extension Etcd {
     _ key: some BytesConvertible, isolation: isolated (any Actor)? = #isolation,
     _ change: (KeyValue?) async throws -> Value
   ) async throws -> Value {
-    let deadline = ContinuousClock.now + min(timeout, ClientLimits.longestWait)
-    var current = try await get(key)
-    var backoff = Backoff()
+    var contention = try Contention(self, key: key.etcdBytes)
+    defer { contention.end() }
+    var current = try await contention.firstEntry()
     while true {
+      let limit = contention.limitTurn()
       let value = try await change(current)
-      let result = try await swap(key.etcdBytes, from: current, to: value.etcdBytes, until: deadline)
+      limit?.cancel()
+      try contention.checkTime()
+      let start = ContinuousClock.now
+      let result = try await swap(key.etcdBytes, from: current, to: value.etcdBytes, until: contention.deadline)
       if result.succeeded { return value }
-      // A random pause keeps competing clients from colliding again. The entry is read afterwards, or it would be outdated again.
-      let pause = backoff.next() / 10
-      guard .now + pause < deadline else {
-        throw EtcdError(.unavailable, "other clients kept changing \"\(key.etcdBytes)\" until the timeout")
-      }
-      try await Task.sleep(for: pause)
-      current = try await timeout(deadline - .now).get(key)
+      current = try await contention.entry(afterConflictWith: result.entries.first, roundTrip: .now - start)
     }
   }
 
@@ -74,7 +74,7 @@ extension Etcd {
     var backoff = Backoff()
     while .now < deadline {
       guard let result = try? await attempt() else {
-        try await Task.sleep(for: min(backoff.next(), deadline - .now))
+        try await delay(for: min(backoff.next(), deadline - .now))
         continue
       }
       if result.succeeded { return result }

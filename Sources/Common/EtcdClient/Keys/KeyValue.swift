@@ -22,6 +22,20 @@ extension Etcd {
     /// The maximum age of this entry if a mirror served it during an outage, and otherwise nil.
     public let staleness: Duration?
 
+    /// Creates an entry, for example in a test double.
+    public init(
+      key: some BytesConvertible, value: some BytesConvertible, createRevision: Int64 = 1,
+      modRevision: Int64 = 1, version: Int64 = 1, lease: LeaseID? = nil, staleness: Duration? = nil
+    ) {
+      self.key = key.etcdBytes
+      self.value = value.etcdBytes
+      self.createRevision = createRevision
+      self.modRevision = modRevision
+      self.version = version
+      self.lease = lease
+      self.staleness = staleness
+    }
+
     init(_ pair: Mvccpb_KeyValue, in keySpace: KeySpace, staleness: Duration? = nil) {
       key = keySpace.decode(pair.key)
       value = Bytes(pair.value)
@@ -53,6 +67,17 @@ extension Etcd {
     /// The maximum age of the result if a mirror served it during an outage, and otherwise nil.
     public let staleness: Duration?
 
+    /// Creates a result, for example in a test double.
+    public init(
+      entries: [KeyValue], count: Int? = nil, hasMore: Bool = false, revision: Int64, staleness: Duration? = nil
+    ) {
+      self.entries = entries
+      self.count = count ?? entries.count
+      self.hasMore = hasMore
+      self.revision = revision
+      self.staleness = staleness
+    }
+
     /// - Parameter header: of the whole transaction, if the read is part of one.
     init(_ response: Etcdserverpb_RangeResponse, header: Etcdserverpb_ResponseHeader, in keySpace: KeySpace) {
       entries = response.kvs.map { KeyValue($0, in: keySpace, staleness: header.staleness) }
@@ -71,6 +96,13 @@ extension Etcd {
     public let count: Int
     /// The entries as they were before the write, if `returnsPrevious` was set.
     public let previous: [KeyValue]
+
+    /// Creates a result, for example in a test double.
+    public init(revision: Int64, count: Int = 1, previous: [KeyValue] = []) {
+      self.revision = revision
+      self.count = count
+      self.previous = previous
+    }
 
     init(_ response: Etcdserverpb_PutResponse, revision: Int64, in keySpace: KeySpace) {
       self.revision = revision

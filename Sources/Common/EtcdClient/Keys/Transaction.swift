@@ -20,6 +20,14 @@ extension Etcd {
     /// The maximum age of the result if a mirror served it during an outage, and otherwise nil.
     public let staleness: Duration?
 
+    /// Creates a result, for example in a test double.
+    public init(succeeded: Bool, revision: Int64, responses: [Response] = [], staleness: Duration? = nil) {
+      self.succeeded = succeeded
+      self.revision = revision
+      self.responses = responses
+      self.staleness = staleness
+    }
+
     /// The entries of all executed reads, in their order.
     public var entries: [KeyValue] {
       responses.flatMap { response -> [KeyValue] in
@@ -66,7 +74,8 @@ extension Etcd {
     -> TransactionResult
   {
     let request = try Transaction(conditions: conditions, success: success, failure: []).encoded(in: keySpace)
-    let response = try await caller.perform(RPCs.readOnlyTransaction, request, timeout: timeout) { responses in
+    let response = try await caller.perform(RPCs.readOnlyTransaction, request, in: lane, timeout: timeout) {
+      responses in
       let response = try await responses.single()
       guard response.header.staleness == nil else {
         throw Failure(.refused, .unavailable, "this mirror has only stale data")

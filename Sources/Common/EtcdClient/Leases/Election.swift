@@ -44,7 +44,7 @@ extension Etcd.Session {
   /// Campaigns in an election, runs `body` once this process leads, and resigns afterwards.
   ///
   /// The election is compatible with `etcdctl elect` and Go's `concurrency.Election`. If the leader's key is deleted, `body` is cancelled
-  /// and this method throws ``EtcdError/Code/lockLost``.
+  /// and this method throws ``EtcdError/Code/lockLost``. If the session ends, the same happens with ``EtcdError/Code/sessionExpired``.
   ///
   /// - Parameters:
   ///   - election: The name of the election.

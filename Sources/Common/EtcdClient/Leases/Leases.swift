@@ -29,6 +29,14 @@ extension Etcd {
     public let remainingTTL: Duration
     /// The attached keys of the client's namespace, if they were requested.
     public let keys: [Bytes]
+
+    /// Creates the state of a lease, for example in a test double.
+    public init(id: LeaseID, grantedTTL: Duration, remainingTTL: Duration, keys: [Bytes] = []) {
+      self.id = id
+      self.grantedTTL = grantedTTL
+      self.remainingTTL = remainingTTL
+      self.keys = keys
+    }
   }
 
   /// Operations on single leases. Most applications use ``Etcd/withSession(ttl:_:)``, which renews and revokes its lease for them.

@@ -17,7 +17,8 @@ struct LockWaiter: Sendable {
   private var etcd: Etcd { session.etcd }
 
   init(_ session: Etcd.Session, name: Etcd.Bytes) throws {
-    try session.checkAlive()
+    try Task.checkCancellation()
+    try session.lifetime.checkAlive()
     self.session = session
     self.name = name
     queue = try Self.queue(of: name)
@@ -39,63 +40,57 @@ struct LockWaiter: Sendable {
   )
     async throws -> Value
   {
-    var mayReappear = false
+    let start = ContinuousClock.now
+    let candidacy = Candidacy(session, key: key, value: value, queue: queue)
     let result = await Result(awaiting: {
-      let (lock, isFirst) = try await enqueue(value, mayReappear: &mayReappear)
-      return try await supervise(
-        {
-          if !isFirst { try await awaitTurn(of: lock, atMost: limit) }
-          try session.checkAlive()
-          return try await body(lock)
-        },
-        by: {
-          try await awaitDeletion(of: key, createdAt: lock.revision, after: lock.revision)
-          throw lost
-        })
+      try await session.lifetime.run {
+        let (lock, isFirst) = try await awaitCreation(of: candidacy, since: start, atMost: limit)
+        return try await supervise(
+          {
+            if !isFirst { try await awaitTurn(of: lock, since: start, atMost: limit) }
+            try Task.checkCancellation()
+            try session.lifetime.checkAlive()
+            candidacy.hasWon.open()
+            return try await body(lock)
+          },
+          by: {
+            try await delay(for: ClientLimits.lockWatchDelay)
+            try await awaitDeletion(of: key, createdAt: lock.revision, after: lock.revision)
+            throw lost
+          })
+      }
     })
-    let wasThere = await uncancelled { [mayReappear] in await leave(mayReappear: mayReappear) }
+    let wasThere = await candidacy.withdraw()
     let value = try result.get()
-    guard wasThere != false else { throw lost }
-    try session.checkAlive()
+    // The session may have ended, and revoked the key, after the body had finished.
+    guard wasThere != false || !session.isAlive else { throw lost }
     return value
   }
 
-  private var lost: EtcdError {
-    EtcdError(.lockLost, "the key \"\(key)\" was deleted, or its lease was revoked")
+  private var lost: EtcdError { .lockLost(key) }
+
+  /// Even a limit of zero must allow the request that takes a free lock, so this waits for at least a fifth of the timeout.
+  private func awaitCreation(
+    of candidacy: Candidacy, since start: ContinuousClock.Instant, atMost limit: Duration?
+  ) async throws -> Candidacy.Entry {
+    let deadline = limit.map { start + min(max($0, etcd.timeout / 5), ClientLimits.longestWait) }
+    if let entry = try await candidacy.entry(until: deadline) { return entry }
+    try Task.checkCancellation()
+    throw EtcdError(.lockBusy, "\"\(name)\" could not be requested in time, because the cluster is unavailable")
   }
 
-  /// Retries for as long as the session lives. Only the first attempt that is applied creates the key.
-  private func enqueue(_ value: Etcd.Bytes, mayReappear: inout Bool) async throws -> (Etcd.Lock, isFirst: Bool)
+  private func awaitTurn(of lock: Etcd.Lock, since start: ContinuousClock.Instant, atMost limit: Duration?)
+    async throws
   {
-    let reads: [Etcd.Operation] = [.get(key), .read(queue, options: Self.first)]
-    let entries = try await etcd.persistently {
-      do {
-        return try await etcd.transaction(
-          if: [.missing(key)], then: [.put(key, value, lease: session.lease)] + reads, else: reads
-        ).entries
-      } catch let error as EtcdError {
-        guard error.code == .outcomeUnknown else { throw error }
-        mayReappear = true
-        throw EtcdError(.unavailable, error.message)
-      } catch {
-        mayReappear = true
-        throw error
-      }
+    try await ClientThread.watches.run {
+      guard let limit else { return try await awaitTurn(of: lock) }
+      try await supervise(
+        { try await awaitTurn(of: lock) },
+        by: {
+          try await delay(for: limit - (.now - start))
+          throw EtcdError(.lockBusy, "\"\(name)\" is still held after \(limit)")
+        })
     }
-    guard entries.count == 2 else { throw lost }
-    return (
-      Etcd.Lock(key: key, revision: entries[0].createRevision, keySpace: etcd.keySpace), entries[1].key == key
-    )
-  }
-
-  private func awaitTurn(of lock: Etcd.Lock, atMost limit: Duration?) async throws {
-    guard let limit else { return try await awaitTurn(of: lock) }
-    try await supervise(
-      { try await awaitTurn(of: lock) },
-      by: {
-        try await Task.sleep(for: min(limit, ClientLimits.longestWait))
-        throw EtcdError(.lockBusy, "\"\(name)\" is still held after \(limit)")
-      })
   }
 
   private func awaitTurn(of lock: Etcd.Lock) async throws {
@@ -126,17 +121,5 @@ struct LockWaiter: Sendable {
         follower.start = .after(result.revision)
       }
     }
-  }
-
-  /// Returns whether the key still existed; nil if that is unknown.
-  private func leave(mayReappear: Bool) async -> Bool? {
-    guard session.isAlive else { return nil }
-    let deletion = try? await etcd.timeout(min(etcd.timeout, ClientLimits.cleanupTime)).delete(key)
-    if deletion != nil, !mayReappear {
-      session.lockKeys.release(key)
-    } else {
-      session.lockKeys.abandon(key, mayReappear: mayReappear)
-    }
-    return deletion.map { $0.count > 0 }
   }
 }

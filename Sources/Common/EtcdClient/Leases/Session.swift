@@ -1,37 +1,28 @@
 import CoreMetrics
 import Logging
-import Synchronization
 
 extension Etcd {
   /// A lease that is renewed for as long as the body of ``Etcd/withSession(ttl:_:)`` runs. Its keys and locks end with it.
   public final class Session: Sendable {
-    private struct State {
-      /// The server counts a TTL from when it receives a request, and this counts a share of it from before the request was sent. So the
-      /// session always ends first.
-      var expiry: ContinuousClock.Instant
-      var hasEnded: Bool = false
-      var lastError: String?
-    }
-
     /// The session's lease, for example for a put in a transaction.
     public let lease: LeaseID
     let etcd: Etcd
     let lockKeys: LockKeys = LockKeys()
-    private let state: Mutex<State>
+    let lifetime: SessionLifetime
 
-    fileprivate init(_ etcd: Etcd, _ lease: Lease, requestedAt start: ContinuousClock.Instant) {
+    private init(_ etcd: Etcd, _ lease: LeaseID, ttl: Duration, requestedAt start: ContinuousClock.Instant) {
       self.etcd = etcd
-      self.lease = lease.id
-      state = Mutex(State(expiry: Self.expiry(of: lease.grantedTTL, from: start)))
+      self.lease = lease
+      lifetime = SessionLifetime(lease, ttl: ttl, requestedAt: start)
     }
 
     /// Whether the lease cannot have expired yet. Unlike cancellation, this is also accurate right after the process was paused.
-    public var isAlive: Bool { state.withLock { !$0.hasEnded && .now < $0.expiry } }
+    public var isAlive: Bool { lifetime.isAlive }
 
     /// Sets a key that is deleted when the session ends.
     @discardableResult
     public func put(_ key: some BytesConvertible, _ value: some BytesConvertible) async throws -> WriteResult {
-      try checkAlive()
+      try lifetime.checkAlive()
       return try await etcd.put(key, value, lease: lease)
     }
 
@@ -41,56 +32,61 @@ extension Etcd {
       try await put(key, Bytes(json: value))
     }
 
-    func checkAlive() throws {
-      guard !isAlive else { return }
-      let (hasEnded, lastError) = state.withLock { ($0.hasEnded, $0.lastError) }
-      let reason = hasEnded ? "has ended" : "was not renewed in time" + (lastError.map { ": " + $0 } ?? "")
-      throw EtcdError(.sessionExpired, "the session of lease \(lease) \(reason)")
-    }
-
-    fileprivate func end() { state.withLock { $0.hasEnded = true } }
-
-    private static func expiry(of ttl: Duration, from start: ContinuousClock.Instant) -> ContinuousClock.Instant
-    {
-      start + min(ttl, ClientLimits.longestWait) * ClientLimits.usableShareOfTTL
-    }
-
-    /// This is separate from `keepRenewing`, so that a slow call cannot delay the end.
-    fileprivate func awaitExpiry() async throws {
-      while true {
-        try await Task.sleep(until: state.withLock { $0.expiry }, tolerance: .zero)
-        try checkAlive()
+    /// Returns a new session and its background work. That is not cancelled with the caller, because the lease must outlast a body that is
+    /// still stopping.
+    fileprivate static func open(_ etcd: Etcd, ttl: Duration) async throws -> (Session, [Job<Void>]) {
+      let leases = etcd.using(.sessions).leases
+      var start = ContinuousClock.now
+      let lease = try await leases.grant(ttl: ttl)
+      var ttl = lease.grantedTTL
+      // After a failover during the grant, too little of the TTL might be left.
+      if .now - start > ttl / 4 {
+        start = .now
+        ttl = try await leases.renew(lease.id)
       }
+      let session = Session(etcd, lease.id, ttl: ttl, requestedAt: start)
+      let jobs = [
+        Job(on: .deadlines, session.lifetime.endAtExpiry), Job(on: .sessions, session.keepRenewing),
+        Job(on: etcd.thread) { try await session.lockKeys.deleteLeftovers(etcd) },
+      ]
+      return (session, jobs)
     }
 
-    fileprivate func keepRenewing() async throws {
-      while true {
-        // The first renewal is due after a third of the TTL, which leaves time to try other endpoints.
-        try await Task.sleep(for: state.withLock { $0.expiry - .now } / 3)
-        let start = ContinuousClock.now
-        let ttl = try await renew()
-        state.withLock { state in
-          // A session that has been seen to be dead must not come back.
-          if .now < state.expiry { state.expiry = max(state.expiry, Self.expiry(of: ttl, from: start)) }
-          state.lastError = nil
+    /// Revoking the lease frees its locks, so that waits until their holders have stopped. If they do not stop, or if the revocation fails,
+    /// the lease expires by itself.
+    fileprivate func close(ttl: Duration) async {
+      // Revoking is worth the full timeout only while it frees keys and locks early.
+      let time = min(etcd.timeout, .now < lifetime.expiry ? ttl : ClientLimits.cleanupTime)
+      if await lifetime.idle.wait(until: .after(time)) { try? await etcd.timeout(time).leases.revoke(lease) }
+    }
+
+    private func keepRenewing() async throws {
+      do {
+        while true {
+          // The first renewal is due after a third of the TTL, which leaves time to try other endpoints.
+          try await delay(for: (lifetime.expiry - .now) / 3)
+          try await renew()
         }
-      }
+      } catch let error as EtcdError { lifetime.end(because: error) }
     }
 
-    private func renew() async throws -> Duration {
+    private func renew() async throws {
       var backoff = Backoff()
       while true {
-        try checkAlive()
+        try lifetime.checkAlive()
+        let start = ContinuousClock.now
         // The call ends a little before the session, so that its error can explain the end.
+        let timeout = min((lifetime.expiry - start) * 0.9, max(etcd.timeout, ClientLimits.backgroundTimeout))
         do {
-          return try await etcd.timeout(state.withLock { $0.expiry - .now } * 0.9).leases.renew(lease)
+          let ttl = try await etcd.using(.sessions).timeout(timeout).leases.renew(lease)
+          return lifetime.extend(by: ttl, requestedAt: start)
         } catch let error as EtcdError {
           if error.code == .leaseNotFound { throw EtcdError(.sessionExpired, error.message) }
           if error.code == .closed { throw error }
-          state.withLock { $0.lastError = $0.lastError ?? error.message }
+          lifetime.noteRenewalFailure(error)
           etcd.caller.logger.warning(
             "etcd lease could not be renewed", metadata: ["lease": "\(lease)", "error": "\(error)"])
-          try await Task.sleep(for: backoff.next())
+          try await delay(for: backoff.next())
         }
       }
     }
@@ -102,6 +98,8 @@ extension Etcd {
   /// This method then throws ``EtcdError/Code/sessionExpired``, whatever `body` returns. A lease that somebody else revokes is
   /// noticed at the next renewal, or at once by a lock. If the task is cancelled during the grant, the unused lease is left to expire.
   ///
+  /// Other tasks may use the session too. When it ends for any reason, the bodies of their locks and elections are cancelled.
+  ///
   /// - Parameters:
   ///   - ttl: How long the session's keys outlive a crash of this process. The session survives outages of about half that time.
   ///   - body: The work that depends on the lease. It must stop when it is cancelled.
@@ -112,36 +110,14 @@ extension Etcd {
   )
     async throws -> Value
   {
-    let session = try await openSession(ttl: ttl)
-    let result = await Result(awaiting: {
-      try await supervise(
-        {
-          let value = try await body(session)
-          try session.checkAlive()
-          return value
-        }, by: session.awaitExpiry, session.keepRenewing, { try await session.lockKeys.deleteLeftovers(self) })
-    })
-    // Revoking is worth the full timeout only while it frees keys and locks early.
-    let cleanup = min(timeout, session.isAlive ? ttl : ClientLimits.cleanupTime)
-    session.end()
+    let (session, jobs) = try await ClientThread.sessions.run { try await Session.open(self, ttl: ttl) }
+    let result = await Result(awaiting: { try await session.lifetime.run { try await body(session) } })
+    session.lifetime.end()
+    for job in jobs { job.cancel() }
     if case .failure(EtcdError.Code.sessionExpired) = result {
       Counter(label: "etcd_client_sessions_expired_total").increment()
     }
-    // If this fails, the lease expires by itself.
-    await uncancelled {
-      try? await timeout(cleanup).leases.revoke(session.lease)
-    }
+    await uncancelled { await session.close(ttl: ttl) }
     return try result.get()
-  }
-
-  private func openSession(ttl: Duration) async throws -> Session {
-    var start = ContinuousClock.now
-    let lease = try await leases.grant(ttl: ttl)
-    // After a failover during the grant, too little of the TTL might be left.
-    guard .now - start > lease.grantedTTL / 4 else { return Session(self, lease, requestedAt: start) }
-    start = .now
-    let renewed = try await leases.renew(lease.id)
-    return Session(
-      self, Lease(id: lease.id, grantedTTL: renewed, remainingTTL: renewed, keys: []), requestedAt: start)
   }
 }

@@ -1,50 +1,62 @@
 import Synchronization
 
-/// How far one attempt of a call has come. The request and its timer change it under one lock, so that a request is never both sent and reported as unsent.
+/// How far one attempt of a call has come. The request and its call change it under one lock, so that a request is never both sent and reported as unsent.
 final class AttemptProgress: Sendable {
-  enum Stage: Sendable {
+  enum Stage: Sendable, Equatable {
     case connecting
     case abandoned
     case sent(at: ContinuousClock.Instant)
-    /// It was sent, and has timed out.
+    /// It was sent, and its call no longer waits for it.
     case expired
     case established
   }
 
-  private let state: Mutex<Stage> = Mutex(.connecting)
+  /// Overlapping attempts share a permit. Only the attempt that takes it may send a write or establish a stream.
+  final class Permit: Sendable {
+    private let isTaken: Atomic<Bool> = Atomic(false)
 
-  var stage: Stage { state.withLock { $0 } }
-  var isEstablished: Bool { if case .established = stage { true } else { false } }
-
-  /// False if the attempt has been abandoned, and the request must not be sent.
-  func beginSending() -> Bool { leaveConnecting(for: .sent(at: .now)) }
-
-  /// False if the request has been sent already.
-  func abandon() -> Bool {
-    if case .abandoned = stage { true } else { leaveConnecting(for: .abandoned) }
+    fileprivate func take() -> Bool { !isTaken.exchange(true, ordering: .sequentiallyConsistent) }
   }
 
-  /// False if the attempt has timed out. Another one may have begun, so this one must deliver nothing.
-  func establish() -> Bool { leaveSent(for: .established) }
+  private let state: Mutex<Stage> = Mutex(.connecting)
+  private let permit: Permit
+  private let isWrite: Bool
+  private let lastSendTime: ContinuousClock.Instant
 
-  /// False if the stream has been established, and no timeout applies any more.
-  func expire() -> Bool { abandon() || leaveSent(for: .expired) }
+  init(_ permit: Permit, isWrite: Bool, sendingUntil lastSendTime: ContinuousClock.Instant) {
+    self.permit = permit
+    self.isWrite = isWrite
+    self.lastSendTime = lastSendTime
+  }
 
-  private func leaveSent(for next: Stage) -> Bool {
-    state.withLock {
-      switch ($0, next) {
-      case (.sent, _), (.established, .established): $0 = next
-      default: return false
-      }
-      return true
+  var stage: Stage { state.withLock { $0 } }
+  var isEstablished: Bool { stage == .established }
+  var isSent: Bool { ![.connecting, .abandoned].contains(stage) }
+  var holdsPermit: Bool { isWrite ? isSent : isEstablished }
+
+  /// False if the request must not be sent.
+  func beginSending() -> Bool {
+    state.withLock { stage in
+      guard stage == .connecting else { return false }
+      let now = ContinuousClock.now
+      stage = now < lastSendTime && (!isWrite || permit.take()) ? .sent(at: now) : .abandoned
+      return stage != .abandoned
     }
   }
 
-  private func leaveConnecting(for next: Stage) -> Bool {
-    state.withLock {
-      guard case .connecting = $0 else { return false }
-      $0 = next
-      return true
+  /// False if the attempt has expired or another one was established first. It must then deliver nothing.
+  func establish() -> Bool {
+    state.withLock { stage in
+      if case .sent = stage { stage = permit.take() ? .established : .expired }
+      return stage == .established
+    }
+  }
+
+  /// Prevents any further step. An established stream stays established.
+  func stop() {
+    state.withLock { stage in
+      if stage == .connecting { stage = .abandoned }
+      if case .sent = stage { stage = .expired }
     }
   }
 }

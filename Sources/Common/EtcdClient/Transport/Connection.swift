@@ -10,14 +10,24 @@ import SwiftProtobuf
 /// Calls use the transport directly instead of a `GRPCClient`. Only the transport shows whether a failed call had been sent, which decides
 /// whether a write may be retried.
 final class Connection: Sendable {
-  private typealias Transport = HTTP2ClientTransport.Posix
+  typealias Transport = HTTP2ClientTransport.Posix
 
   let endpoint: Endpoint
+  let lane: Route.Lane
+  let openedAt: ContinuousClock.Instant = .now
+  private let resolver: SingleAddressResolver
   private let transport: Transport
 
-  /// Reads the certificates, but does not connect before `run`.
-  init(to endpoint: Endpoint, tls: Etcd.TLS?) throws(EtcdError) {
+  /// Does not connect before `run`.
+  init(to endpoint: Endpoint, lane: Route.Lane, on thread: ClientThread, tls: Etcd.TLS?, addresses: AddressBook)
+    throws(EtcdError)
+  {
     self.endpoint = endpoint
+    self.lane = lane
+    resolver = SingleAddressResolver(endpoint, book: addresses)
+    var registry = NameResolverRegistry.defaults
+    registry.removeFactory(ofType: NameResolvers.DNS.self)
+    registry.registerFactory(resolver)
     let target: any ResolvableTarget =
       switch endpoint.address {
       case .name(let host, let port): .dns(host: host, port: port)
@@ -32,44 +42,35 @@ final class Connection: Sendable {
       time: ClientLimits.pingInterval, timeout: ClientLimits.pingTimeout, allowWithoutCalls: false)
     // Coalescing would delay every lone request by a timer.
     config.connection.flushCoalescing = nil
-    config.channelDebuggingCallbacks.onCreateTCPConnection = { channel in
-      channel.eventLoop.makeCompletedFuture {
-        let pipeline = channel.pipeline.syncOperations
-        let tls = try? pipeline.handler(type: NIOSSLClientHandler.self)
-        try pipeline.addHandler(PingPacer(), position: tls.map { .after($0) } ?? .first)
-      }
+    config.channelDebuggingCallbacks.onCreateTCPConnection = {
+      Self.prepare($0, for: endpoint, tls: tls ?? Etcd.TLS())
     }
-    let security: Transport.TransportSecurity =
-      endpoint.usesTLS ? try Self.security(tls ?? Etcd.TLS()) : .plaintext
-    do { transport = try Transport(target: target, transportSecurity: security, config: config) } catch {
-      throw EtcdError(
-        .tls, "the certificates cannot be used; check that the key belongs to the certificate: \(error)")
-    }
+    do {
+      transport = try Transport(
+        target: target, transportSecurity: endpoint.usesTLS ? .customSecure : .plaintext, config: config,
+        resolverRegistry: registry, eventLoopGroup: thread.loop)
+    } catch { throw EtcdError(.invalidArgument, "the endpoint \(endpoint) cannot be used: \(error)") }
   }
 
-  /// Throws if a file cannot be loaded.
-  static func check(_ tls: Etcd.TLS) throws(EtcdError) {
-    guard (tls.certificateFile == nil) == (tls.keyFile == nil) else {
-      throw EtcdError(.invalidArgument, "a client certificate needs both certificateFile and keyFile")
-    }
-    for path in [tls.caFile, tls.certificateFile].compactMap(\.self)
-    where (try? NIOSSLCertificate.fromPEMFile(path))?.first == nil {
-      throw EtcdError(.tls, "\(path) cannot be read, or contains no PEM certificate")
-    }
-    if let path = tls.keyFile, (try? NIOSSLPrivateKey(file: path, format: .pem)) == nil {
-      throw EtcdError(.tls, "\(path) cannot be read, or contains no unencrypted PEM private key")
-    }
-  }
+  var route: Route { Route(lane: lane, target: endpoint) }
+  var location: Location { resolver.location }
 
-  private static func security(_ tls: Etcd.TLS) throws(EtcdError) -> Transport.TransportSecurity {
-    try check(tls)
-    return .tls {
-      if let path = tls.caFile { $0.trustRoots = .certificates([.file(path: path, format: .pem)]) }
-      if let certificate = tls.certificateFile, let key = tls.keyFile {
-        ($0.certificateChain, $0.privateKey) = (
-          [.file(path: certificate, format: .pem)], .file(path: key, format: .pem)
-        )
+  /// The library adds TLS itself, because grpc-swift has no setting for signature algorithms, and would keep the first certificates when it
+  /// reconnects.
+  private static func prepare(_ channel: any Channel, for endpoint: Endpoint, tls: Etcd.TLS) -> EventLoopFuture<
+    Void
+  > {
+    let setup = channel.eventLoop.makePromise(of: TLSSetup?.self)
+    if endpoint.usesTLS {
+      Task(executorPreference: ClientThread.credentials) {
+        setup.completeWith(await Result(awaiting: { try await TLSSetup(tls, for: endpoint) }))
       }
+    } else {
+      setup.succeed(nil)
+    }
+    return setup.futureResult.flatMapThrowing { setup in
+      try channel.pipeline.syncOperations.addHandler(PingPacer(), position: .first)
+      if let setup { try channel.pipeline.syncOperations.addHandler(setup.makeHandler(), position: .first) }
     }
   }
 
@@ -94,14 +95,28 @@ final class Connection: Sendable {
       // A server that refuses the call may close the stream first. The responses then have the reason.
       try? await stream.outbound.write(contentsOf: [.metadata(metadata), .message(message)])
       if rpc.method.type != .bidirectionalStreaming { await stream.outbound.finish() }
-      var responses = Responses<Response>(parts: stream.inbound.makeAsyncIterator(), progress: progress)
+      var responses = Responses<Response>(
+        stream: CallStream(connection: self, requests: stream.outbound),
+        parts: stream.inbound.makeAsyncIterator(), progress: progress)
       return try await read(&responses)
     }
   }
 }
 
+/// The HTTP/2 stream of one call.
+struct CallStream: Sendable {
+  let connection: Connection
+  fileprivate let requests: Connection.Transport.Outbound
+
+  /// Sends a further request of a bidirectional call. If the stream has failed, its responses have the reason.
+  func send(_ request: some Message) async {
+    try? await requests.write(.message(ProtobufSerializer().serialize(request)))
+  }
+}
+
 /// The responses of one call.
 struct Responses<Response: Message> {
+  let stream: CallStream
   fileprivate var parts: HTTP2ClientTransport.Posix.Inbound.AsyncIterator
   fileprivate let progress: AttemptProgress
 
@@ -111,9 +126,11 @@ struct Responses<Response: Message> {
       switch part {
       case .metadata: continue
       case .message(let bytes): return try ProtobufDeserializer().deserialize(bytes)
-      case .status(let status, _):
+      case .status(let status, let trailers):
         if status.code == .ok { return nil }
-        throw CallError(code: status.code, message: status.message)
+        throw CallError(
+          code: status.code, message: status.message,
+          isUnsent: trailers[stringValues: "x-etcd-unsent"].contains("true"))
       }
     }
     throw CallError(code: .unavailable, message: "the connection was closed")

@@ -6,6 +6,8 @@ import NIOSSL
 struct CallError: Error {
   let code: Status.Code
   let message: String
+  /// An etcd-swift server has stated in a trailer that the request was neither proposed nor forwarded.
+  var isUnsent: Bool = false
 }
 
 /// Why one attempt of a call has failed, and what may follow from that.
@@ -23,11 +25,19 @@ struct Failure: Error {
     case final
   }
 
+  /// What the failure shows about the connection.
+  enum Symptom {
+    case reply
+    case silence
+    case brokenConnection
+  }
+
   var kind: Kind
   var code: EtcdError.Code
   var reason: String
-  /// The endpoint has replied, so its connection works.
-  var hasReply: Bool = true
+  var symptom: Symptom = .reply
+  /// How long the server took to send its error.
+  var responseTime: Duration = .zero
 
   init(_ kind: Kind, _ code: EtcdError.Code, _ reason: String) {
     self.kind = kind
@@ -41,21 +51,23 @@ struct Failure: Error {
       case .connecting, .abandoned: Failure(.unsent, .unreachable, "timed out while connecting")
       case .sent, .expired, .established: Failure(.interrupted, .unavailable, "timed out without a response")
       }
-    failure.hasReply = false
+    failure.symptom = .silence
     return failure
   }
 
   init(_ error: any Error, _ stage: AttemptProgress.Stage) {
     switch (error, stage) {
     case (let failure as Failure, _): self = failure
-    case (_, .connecting), (_, .abandoned): self.init(connecting: error)
+    case (_, .abandoned): self = .timeout(stage)
+    case (_, .connecting): self.init(connecting: error)
     case (let status as CallError, .sent(let time)):
       self.init(status, isPrompt: .now - time < ClientLimits.refusalTime)
+      responseTime = .now - time
     case (let status as CallError, .established): self.init(status, isPrompt: false)
     default:
       self.init(
         .interrupted, .unavailable, "the connection was lost (\(Self.describe(Self.rootCause(of: error))))")
-      hasReply = false
+      symptom = .brokenConnection
     }
   }
 
@@ -64,9 +76,13 @@ struct Failure: Error {
     let text = status.message
     if let (kind, code) = Self.known.first(where: { text.hasSuffix($0.text) })?.meaning {
       self.init(kind, code, text)
+    } else if status.isUnsent || Self.refusals.contains(where: text.hasPrefix) {
+      self.init(.refused, .unavailable, text)
     } else if text.hasSuffix("etcdserver: no leader") {
       self.init(isPrompt ? .refused : .interrupted, .unavailable, text)
-    } else if text.contains("received message larger than max") {
+    } else if text.contains("received message larger than max")
+      || Self.oversizes.contains(where: text.hasPrefix)
+    {
       self.init(.final, .invalidArgument, text)
     } else {
       switch status.code {
@@ -77,7 +93,7 @@ struct Failure: Error {
         self.init(.final, .rejected, text)
       default:
         self.init(.interrupted, .unavailable, text.isEmpty ? "\(status.code)" : text)
-        hasReply = text.hasPrefix("etcdserver: ")
+        if Self.lostStreams.contains(where: text.hasPrefix) { symptom = .brokenConnection }
       }
     }
   }
@@ -106,16 +122,33 @@ struct Failure: Error {
     ("raft proposal dropped", (.refused, .unavailable)),
   ]
 
+  /// The beginnings of further errors that occur only before a request is proposed or forwarded.
+  private static let refusals: [String] = [
+    "etcdserver: too many requests: ", "etcdserver: the request did not arrive in time",
+    "etcdproxy: zero endpoints currently available", "all SubConns are in TransientFailure",
+    "connection error: desc = \"transport: Error while dialing",
+    "connection error: desc = \"transport: authentication handshake failed",
+    "too many calls wait for a connection", "too many writes wait for the owners of their keys",
+    "Stream unexpectedly closed: received RST_STREAM frame (0x7:", "Unexpected non-200 HTTP Status Code (429",
+  ]
+  private static let oversizes: [String] = [
+    "etcdserver: the reply would have more than ", "Unexpected non-200 HTTP Status Code (413",
+  ]
+  /// The transport reports a lost connection as a status too.
+  private static let lostStreams: [String] = ["Stream unexpectedly closed", "the connection was closed"]
+
   private init(connecting error: any Error) {
     let cause = Self.rootCause(of: error)
     let text = Self.describe(cause)
     let isCutOff = cause as? NIOSSLError == .uncleanShutdown || text.contains("EOF during handshake")
-    if !isCutOff, cause is NIOSSLError || cause is NIOSSLExtraError || cause is BoringSSLError {
-      self.init(.unsent, .tls, Self.explainHandshake(text))
+    if let error = cause as? EtcdError {
+      self.init(.unsent, error.code == .unreachable ? .unreachable : .tls, error.message)
+    } else if !isCutOff, cause is NIOSSLError || cause is NIOSSLExtraError || cause is BoringSSLError {
+      self.init(.unsent, .tls, Self.explainHandshake("\(cause)") + " (\(text))")
     } else {
       self.init(.unsent, .unreachable, text)
     }
-    hasReply = false
+    symptom = .brokenConnection
   }
 
   private static func explainHandshake(_ text: String) -> String {
@@ -124,10 +157,20 @@ struct Failure: Error {
       ("failedToValidateHostname", "the server's certificate is not valid for this host name or address"),
       ("WRONG_VERSION_NUMBER", "the server does not use TLS on this port"),
       ("CERTIFICATE_REQUIRED", "the server requires a client certificate"),
+      ("ALERT_PROTOCOL_VERSION", "the server supports neither TLS 1.2 nor TLS 1.3"),
+      ("NO_APPLICATION_PROTOCOL", "the server does not offer HTTP/2 on this port"),
+      (
+        "HANDSHAKE_FAILURE_ON_CLIENT_HELLO",
+        "the client does not support the server's key type or cipher suites"
+      ),
+      (
+        "ALERT_HANDSHAKE_FAILURE",
+        "the client does not support the server's key type or cipher suites, or a TLS 1.2 server requires a client certificate"
+      ),
+      ("ALERT_INTERNAL_ERROR", "the server could not complete the handshake; see its log"),
       ("_ALERT_", "the server has refused the handshake; check the client certificate"),
     ]
-    return (causes.first { text.contains($0.sign) }?.explanation ?? "the TLS handshake has failed")
-      + " (\(text))"
+    return causes.first { text.contains($0.sign) }?.explanation ?? "the TLS handshake has failed"
   }
 
   private static func rootCause(of error: any Error) -> any Error {

@@ -1,50 +1,56 @@
-/// Decides, for one call, how long each attempt may take and whether another one follows.
+/// Decides, for one call, when another attempt begins, and which error ends the call.
 struct RetryPlan {
-  struct Limits: Sendable {
-    /// The attempt is abandoned if its request has not been sent by then.
-    var connected: ContinuousClock.Instant
-    var answered: ContinuousClock.Instant
+  /// What a call can fail over to, as far as the client can see. A load balancer counts as one address.
+  struct Choices {
+    var endpoints: Int
+    var addresses: Int
   }
 
+  let start: ContinuousClock.Instant = .now
   let deadline: ContinuousClock.Instant
+  /// A write that is sent just before the deadline would turn an error that is safe to retry into `outcomeUnknown`.
+  let lastSendTime: ContinuousClock.Instant
+  /// How long an attempt may take before another one begins.
+  private(set) var patience: Duration
   private let isWrite: Bool
-  private var patience: Duration
   private var backoff: Backoff = Backoff()
   private var attempts: Int = 0
-  private var lastCutoff: ContinuousClock.Instant
+  private var slowAttempts: Int = 0
   private var tokenRenewals: Int = 0
-  private var silentAttempts: Int = 0
-  /// The latest failure of each endpoint, in the order in which the endpoints were tried.
-  private var failures: [(endpoint: Endpoint, failure: Failure)] = []
+  /// The latest failure at each address, in the order in which the addresses failed.
+  private var failures: [(location: Location, failure: Failure)] = []
 
-  init(isWrite: Bool, start: ContinuousClock.Instant, timeout: Duration) {
+  /// - Parameter isUrgent: a timeout would end a session, so the call fails over sooner.
+  init(isWrite: Bool, isUrgent: Bool = false, timeout: Duration) {
     let timeout = min(max(timeout, .zero), ClientLimits.longestWait)
     self.isWrite = isWrite
     deadline = start + timeout
-    lastCutoff = deadline
-    patience = min(ClientLimits.patience, timeout / 3)
+    lastSendTime = deadline - (isWrite ? min(ClientLimits.writeTime, timeout / 10) : .zero)
+    patience = min(ClientLimits.patience, timeout / (isUrgent ? 8 : 3))
   }
 
   var hasRenewedToken: Bool { tokenRenewals > 0 }
+  /// Whether half of the time would still be left for a failover after another wait.
+  var canWaitLonger: Bool { .now + patience < start + (deadline - start) / 2 }
 
-  /// Only a minority of the endpoints can be unresponsive while the cluster works. After that many, the request itself is probably slow, and
-  /// gets all the remaining time.
-  mutating func limits(endpointCount: Int) -> Limits {
-    let soon = endpointCount > 1 ? min(.now + patience, deadline) : deadline
-    lastCutoff = soon
-    return Limits(connected: soon, answered: !isWrite && silentAttempts < endpointCount / 2 ? soon : deadline)
+  /// When an attempt that begins now counts as slow.
+  func hedgeTime(among choices: Choices) -> ContinuousClock.Instant {
+    min(.now + max(patience, choices.addresses > 1 ? .zero : ClientLimits.shortestPatience), deadline)
   }
 
-  /// Returns the time to wait before the next attempt, or throws the error of the call.
-  mutating func pause(
-    after failure: Failure, at endpoint: Endpoint, endpointCount: Int, hasCredentials: Bool,
-    isEstablished: Bool, isClosed: Bool
-  ) throws(EtcdError) -> Duration {
-    if failure.kind == .final { throw EtcdError(failure.code, failure.reason) }
-    if failure.kind == .interrupted, isWrite {
-      throw EtcdError(.outcomeUnknown, "the write may or may not be applied: \(endpoint): \(failure.reason)")
+  /// The request itself may be expensive, so the time doubles with each copy that is sent. Connecting is cheap, so it otherwise doubles only
+  /// after all addresses have been tried.
+  mutating func noteSlowAttempt(wasSent: Bool, among choices: Choices) {
+    slowAttempts += 1
+    if wasSent || slowAttempts % max(choices.addresses, ClientLimits.assumedBackends) == 0 {
+      patience = min(patience * 2, ClientLimits.longestWait)
     }
-    if isClosed { throw .closed }
+  }
+
+  /// Throws the error of the call if this failure allows no further attempt.
+  mutating func record(_ failure: Failure, at location: Location, hasCredentials: Bool) throws(EtcdError) {
+    if failure.kind == .final { throw EtcdError(failure.code, failure.reason) }
+    if failure.kind == .interrupted, isWrite { throw .outcomeUnknown("\(location): \(failure.reason)") }
     if failure.kind == .needsToken {
       guard hasCredentials else {
         throw EtcdError(failure.code, "the cluster requires a user and a password: \(failure.reason)")
@@ -53,32 +59,38 @@ struct RetryPlan {
       guard tokenRenewals < 5 else { throw EtcdError(failure.code, failure.reason) }
       tokenRenewals += 1
     }
-    record(failure, at: endpoint)
-    let areAllCertificatesWrong = failures.count { $0.failure.code == .tls } >= endpointCount
-    // Each endpoint is tried once without a pause.
-    let pause =
-      attempts % endpointCount == 0 && !(failure.kind == .needsToken && tokenRenewals == 1)
-      ? backoff.next() : .zero
-    guard !isEstablished, !areAllCertificatesWrong, .now + pause < deadline else { throw summary }
-    return pause
-  }
-
-  private mutating func record(_ failure: Failure, at endpoint: Endpoint) {
     attempts += 1
-    // The network or this process may just be slow, so the next endpoint gets more time.
-    if .now >= lastCutoff { patience = min(patience * 2, ClientLimits.longestWait) }
-    if failure.kind == .interrupted, !failure.hasReply { silentAttempts += 1 }
-    guard let place = failures.firstIndex(where: { $0.endpoint == endpoint }) else {
-      return failures.append((endpoint, failure))
+    guard let place = failures.firstIndex(where: { $0.location == location }) else {
+      return failures.append((location, failure))
     }
     // The last attempt is often cut short by the deadline, which says less than the reason before it.
-    if .now < deadline { failures[place].failure = failure }
+    if .now < lastSendTime { failures[place].failure = failure }
   }
 
-  private var summary: EtcdError {
+  /// Nil if another attempt would be pointless.
+  mutating func retryTime(after failure: Failure, among choices: Choices) -> ContinuousClock.Instant? {
+    let distrusted = Set(failures.filter { $0.failure.code == .tls }.map(\.location.endpoint))
+    if distrusted.count >= choices.endpoints, attempts >= max(choices.addresses, ClientLimits.assumedBackends) {
+      return nil
+    }
+    // Each address is tried once without a pause.
+    let pauses = attempts % choices.addresses == 0 && !(failure.kind == .needsToken && tokenRenewals == 1)
+    let time = ContinuousClock.now + (pauses ? backoff.next() : .zero)
+    // A proxy waits for a member before it refuses a write. The next refusal must arrive before the deadline too.
+    let isLikelyRefused = isWrite && failure.kind == .refused && attempts >= choices.addresses
+    return time + (isLikelyRefused ? failure.responseTime : .zero) < lastSendTime ? time : nil
+  }
+
+  var summary: EtcdError {
     let unsent = failures.map(\.failure).filter { $0.kind == .unsent }
     let code: EtcdError.Code =
       unsent.count < failures.count ? .unavailable : unsent.contains { $0.code == .tls } ? .tls : .unreachable
-    return EtcdError(code, failures.map { "\($0.endpoint): \($0.failure.reason)" }.joined(separator: "; "))
+    return EtcdError(code, failures.map { "\($0.location): \($0.failure.reason)" }.joined(separator: "; "))
+  }
+}
+
+extension EtcdError {
+  static func outcomeUnknown(_ reason: String) -> EtcdError {
+    EtcdError(.outcomeUnknown, "the write may or may not be applied: " + reason)
   }
 }

@@ -12,6 +12,18 @@ extension Etcd {
     /// Whether this is the watch's last event of its revision. After such an event, a new watch can continue from `revision + 1`.
     public let isLastOfRevision: Bool
 
+    /// Creates an event, for example in a test double.
+    public init(
+      key: some BytesConvertible, revision: Int64, entry: KeyValue?, previous: KeyValue? = nil,
+      isLastOfRevision: Bool = true
+    ) {
+      self.key = key.etcdBytes
+      self.revision = revision
+      self.entry = entry
+      self.previous = previous
+      self.isLastOfRevision = isLastOfRevision
+    }
+
     init(_ event: Mvccpb_Event, isLastOfRevision: Bool, in keySpace: KeySpace) {
       key = keySpace.decode(event.kv.key)
       revision = event.kv.modRevision
@@ -59,7 +71,8 @@ extension Etcd {
   ///
   /// - Parameters:
   ///   - range: The keys to watch.
-  ///   - revision: The revision of the first change to deliver. By default, the next one.
+  ///   - revision: The revision of the first change to deliver. By default, the next one. A later revision than that throws
+  ///     ``EtcdError/Code/historyChanged``, because a saved revision can be in the future only after a restore.
   ///   - filter: The kinds of changes to deliver.
   ///   - includesPrevious: Whether events include the entry before the change.
   /// - Returns: An endless sequence. Each iteration of it starts at the same revision.
@@ -77,9 +90,7 @@ extension Etcd {
   {
     guard revision ?? 1 > 0 else { throw EtcdError(.invalidArgument, "a revision must be positive") }
     var follower = try WatchFollower(self, range, only: filter, includesPrevious: includesPrevious)
-    let header = try await follower.probe()
-    follower.start = WatchFollower.Position(
-      next: revision ?? header.revision + 1, seen: header.revision, cluster: header.clusterID)
+    try await follower.begin(at: revision)
     return Feed { [follower] send in
       try await follower.run { events in
         await send(events)

@@ -13,7 +13,7 @@ struct Feed<Element: Sendable>: AsyncSequence, Sendable {
     init(_ produce: @escaping Producer) {
       let channel = AsyncThrowingChannel<[Element], any Error>()
       batches = channel.makeAsyncIterator()
-      task = Task {
+      task = Task(executorPreference: ClientThread.watches) {
         do {
           try await produce { await channel.send($0) }
           channel.finish()

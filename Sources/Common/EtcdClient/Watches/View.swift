@@ -4,11 +4,18 @@ extension Etcd {
   /// The keys of a range at one revision.
   public struct Snapshot: Sendable {
     /// The entries by key.
-    public internal(set) var entries: [Bytes: KeyValue] = [:]
+    public internal(set) var entries: [Bytes: KeyValue]
     /// The revision of the last change that the snapshot includes, or at which it was loaded.
-    public internal(set) var revision: Int64 = 0
+    public internal(set) var revision: Int64
     /// The maximum age of the data, as last reported by a mirror that serves the view during an outage, and otherwise nil.
     public internal(set) var staleness: Duration?
+
+    /// Creates a snapshot, for example in a test double.
+    public init(entries: [KeyValue] = [], revision: Int64 = 0, staleness: Duration? = nil) {
+      self.entries = Dictionary(entries.map { ($0.key, $0) }) { $1 }
+      self.revision = revision
+      self.staleness = staleness
+    }
 
     /// The entry of a key.
     public subscript(key: some BytesConvertible) -> KeyValue? { entries[key.etcdBytes] }
@@ -26,7 +33,7 @@ extension Etcd {
       var snapshot: Snapshot
       var isRunning: Bool = false
       var hasWatch: Bool = false
-      /// When the last read began that a quorum has confirmed.
+      /// The snapshot has every change that was acknowledged before this time.
       var confirmedAt: ContinuousClock.Instant?
       var subscribers: [Int: AsyncStream<Snapshot>.Continuation] = [:]
       var lastSubscriber: Int = 0
@@ -40,7 +47,7 @@ extension Etcd {
 
     /// Loads a range. Call ``run()`` to keep it current, or use ``Etcd/withView(prefix:_:)``, which does both.
     public init(_ etcd: Etcd, range: KeyRange) async throws {
-      self.etcd = etcd
+      self.etcd = etcd.using(.watches)
       self.range = range
       state = Mutex(State(snapshot: try await Self.load(etcd, range)))
     }
@@ -50,7 +57,7 @@ extension Etcd {
     /// The current state. Reading it needs no request.
     public var snapshot: Snapshot { state.withLock { $0.snapshot } }
 
-    /// Whether the view has an open watch, and the cluster has served a linearizable read within the last five seconds.
+    /// Whether the view has an open watch, and its snapshot has every change that was acknowledged more than five seconds ago.
     ///
     /// While this is false, the snapshot may be falling behind.
     public var isConnected: Bool {
@@ -79,20 +86,7 @@ extension Etcd {
         state.isRunning = true
       }
       defer { state.withLock { $0.isRunning = false } }
-      try await supervise(followAndReload, by: keepConfirming)
-    }
-
-    /// A watch stays open and silent at a mirror during an outage, and for a while at a member without a quorum. Only a read reveals that.
-    private func keepConfirming() async throws {
-      let follower = try WatchFollower(etcd, range)
-      while true {
-        let start = ContinuousClock.now
-        if let header = try? await follower.probe() {
-          state.withLock { $0.confirmedAt = header.staleness == nil ? start : nil }
-          if snapshot.staleness != header.staleness { publish { $0.staleness = header.staleness } }
-        }
-        try await Task.sleep(for: ClientLimits.viewConfirmationInterval)
-      }
+      try await ClientThread.watches.run(followAndReload)
     }
 
     private func followAndReload() async throws {
@@ -100,8 +94,11 @@ extension Etcd {
         do { try await follow() } catch let error as EtcdError
           where [.compacted, .historyChanged].contains(error.code)
         {
+          state.withLock { $0.confirmedAt = nil }
           let loaded = try await etcd.persistently { try await Self.load(etcd, range) }
-          publish { $0 = loaded }
+          // A mirror that is cut off must not take the view back in time. The next attempt may reach another one.
+          if loaded.staleness == nil || loaded.revision > snapshot.revision { publish { $0 = loaded } }
+          if loaded.staleness != nil { try await delay(for: ClientLimits.backoff.upperBound) }
         }
       }
     }
@@ -109,7 +106,7 @@ extension Etcd {
     private func follow() async throws {
       var follower = try WatchFollower(etcd, range)
       follower.start = .after(snapshot.revision)
-      follower.onConnection = { [self] isOpen in state.withLock { $0.hasWatch = isOpen } }
+      follower.observer = self
       try await follower.run { [self] events in
         publish { snapshot in
           for event in events {
@@ -142,9 +139,7 @@ extension Etcd {
       } catch EtcdError.Code.compacted {
         // A single request cannot be overtaken by another compaction.
         let all = try await etcd.read(range)
-        return Snapshot(
-          entries: Dictionary(all.entries.map { ($0.key, $0) }) { $1 }, revision: all.revision,
-          staleness: all.staleness)
+        return Snapshot(entries: all.entries, revision: all.revision, staleness: all.staleness)
       }
       snapshot.revision = pages.revision ?? 0
       return snapshot
@@ -162,5 +157,29 @@ extension Etcd {
   {
     let view = try await View(self, range: .prefix(prefix))
     return try await supervise({ try await body(view) }, by: view.run)
+  }
+}
+
+extension Etcd.View: WatchObserver {
+  func noteStream(isOpen: Bool) { state.withLock { $0.hasWatch = isOpen } }
+
+  func noteCurrent(asOf time: ContinuousClock.Instant) {
+    if snapshot.staleness != nil { publish { $0.staleness = nil } }
+    state.withLock { $0.confirmedAt = time }
+  }
+
+  func noteStaleness(_ staleness: Duration) {
+    state.withLock { $0.confirmedAt = nil }
+    if snapshot.staleness != staleness { publish { $0.staleness = staleness } }
+  }
+
+  /// If no key is newer than the snapshot, only deletions can be missing, and they would change the count.
+  func matchesCluster(at revision: Int64) async -> Bool {
+    let (last, count) = state.withLock { ($0.snapshot.revision, $0.snapshot.entries.count) }
+    guard last < revision else { return true }
+    let newer = Etcd.ReadOptions(
+      revision: revision, limit: 1, keysOnly: true, modRevisions: last + 1...revision)
+    guard let result = try? await etcd.read(range, options: newer) else { return false }
+    return result.entries.isEmpty && result.count == count
   }
 }

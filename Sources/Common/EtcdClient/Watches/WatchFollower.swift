@@ -2,7 +2,6 @@ import CoreMetrics
 import GRPCCore
 import Logging
 import SwiftProtobuf
-import Synchronization
 
 #if canImport(FoundationEssentials)
   import FoundationEssentials
@@ -10,40 +9,25 @@ import Synchronization
   import Foundation
 #endif
 
-/// Runs a watch across connections and members.
-///
-/// The events of one revision arrive in one response, so the revision after the last event is always a safe place to resume. A progress
-/// notification moves that place forward, which keeps an idle watch ahead of compactions.
-///
-/// Before each stream, a linearizable read checks the cluster. A cluster that was restored to an earlier revision would otherwise accept the
-/// watch as one for the future, and silently skip all changes until it reaches the old revision again.
+/// A local copy of a watched range, which needs to know whether it is current.
+protocol WatchObserver: Sendable {
+  func noteStream(isOpen: Bool)
+  /// Every change that was acknowledged before this time has been delivered.
+  func noteCurrent(asOf time: ContinuousClock.Instant)
+  /// A mirror has served a read during an outage.
+  func noteStaleness(_ staleness: Duration)
+  /// Compares the copy with the cluster. This is expensive, and only for streams that do not report their progress.
+  func matchesCluster(at revision: Int64) async -> Bool
+}
+
+/// Runs a watch across connections and members. `WatchPosition` tracks where to resume, and `WatchMonitor` detects a stalled stream.
 struct WatchFollower: Sendable {
-  struct Position: Sendable {
-    /// The revision of the first event that has not been delivered.
-    var next: Int64
-    /// A revision that the cluster is known to have reached.
-    var seen: Int64
-    /// Nil until the first read.
-    var cluster: UInt64?
+  /// Go's gRPC proxy ignores this ID, which is how it is recognized. It also ignores progress requests, and its old releases crash on one.
+  private static let watchID: Int64 = 1
 
-    /// The position after a read at this revision.
-    static func after(_ revision: Int64) -> Position { Position(next: revision + 1, seen: revision) }
-  }
-
-  private struct State: Sendable {
-    var position: Position
-    var wasEstablished: Bool = false
-  }
-
-  private final class Shared: Sendable {
-    let state: Mutex<State>
-    init(_ position: Position) { state = Mutex(State(position: position)) }
-  }
-
-  var start: Position = .after(0)
-  /// Called with true when a stream is established, and with false when it ends.
-  var onConnection: @Sendable (Bool) -> Void = { _ in }
-  private let etcd: Etcd
+  var start: WatchPosition = .after(0)
+  var observer: (any WatchObserver)?
+  let etcd: Etcd
   private var request: Etcdserverpb_WatchCreateRequest = Etcdserverpb_WatchCreateRequest()
 
   init(
@@ -51,89 +35,105 @@ struct WatchFollower: Sendable {
   ) throws {
     self.etcd = etcd
     (request.key, request.rangeEnd) = try etcd.keySpace.encode(range)
-    (request.prevKv, request.progressNotify) = (includesPrevious, true)
+    (request.prevKv, request.progressNotify, request.watchID) = (includesPrevious, true, Self.watchID)
     request.filters = filter == .puts ? [.nodelete] : filter == .deletions ? [.noput] : []
   }
 
-  /// Counts the first key of the range. It is read as a range, because a leasing proxy would serve a single key with an old header.
-  func probe() async throws -> Etcdserverpb_ResponseHeader {
-    try await etcd.call(
-      RPCs.range,
-      .with { ($0.key, $0.rangeEnd, $0.countOnly) = (request.key, request.key + KeySpace.zero, true) }
-    ).header
+  /// Fixes the start of an application's watch, and checks that the user may read its first key.
+  mutating func begin(at revision: Int64?) async throws {
+    let header = try await RevisionProbe.read(etcd, key: request.key).header
+    let next = revision ?? header.revision + 1
+    guard next - 1 <= header.revision || header.staleness != nil else {
+      throw EtcdError(
+        .historyChanged,
+        "the watch cannot begin at revision \(next), because the cluster is only at revision \(header.revision). It may have been restored"
+      )
+    }
+    start = WatchPosition(next: next, seen: max(header.revision, next - 1))
+    try start.check(header)
+  }
+
+  func reading(notBefore earliest: ContinuousClock.Instant) async throws -> RevisionProbe.Reading {
+    try await etcd.caller.revisions.reading(etcd, key: request.key, notBefore: earliest)
   }
 
   /// Delivers whole revisions until `deliver` returns false.
   func run(_ deliver: @escaping @Sendable ([Etcd.Event]) async -> Bool) async throws {
-    let shared = Shared(start)
+    let state = WatchState(start)
+    try await ClientThread.watches.run {
+      try await supervise(
+        { try await keepStreaming(state, deliver) },
+        by: {
+          var monitor = WatchMonitor(self, state)
+          try await monitor.run()
+        })
+    }
+  }
+
+  private func keepStreaming(_ state: WatchState, _ deliver: @escaping @Sendable ([Etcd.Event]) async -> Bool)
+    async throws
+  {
     var backoff = Backoff()
     while true {
       do {
-        try check(try await probe(), shared)
-        return try await stream(shared, deliver)
-      } catch let error as EtcdError where error.isTransient {
-        let wasEstablished = shared.state.withLock { state in
-          defer { state.wasEstablished = false }
-          return state.wasEstablished
-        }
-        if wasEstablished { backoff = Backoff() }
+        let scope = CancellationScope()
+        defer { observer?.noteStream(isOpen: false) }
+        return try await scope.run { try await stream(state, in: scope, deliver) }
+      } catch let error as EtcdError where etcd.isTransient(error) {
+        let wasOpen = state.closeStream()
+        if wasOpen { backoff = Backoff() }
         Counter(label: "etcd_client_watch_reconnects_total").increment()
         etcd.caller.logger.log(
-          level: wasEstablished ? .debug : .warning, "etcd watch is interrupted, resuming",
+          level: wasOpen ? .debug : .warning, "etcd watch is interrupted, resuming",
           metadata: ["error": "\(error)"])
-        try await Task.sleep(for: backoff.next())
+        try await delay(for: backoff.next())
       }
     }
   }
 
-  private func check(_ header: Etcdserverpb_ResponseHeader, _ shared: Shared) throws {
-    try shared.state.withLock { state in
-      if let cluster = state.position.cluster, cluster != header.clusterID {
-        throw EtcdError(
-          .historyChanged,
-          "the watch began at cluster \(String(cluster, radix: 16)), and the endpoint now belongs to another")
-      }
-      if header.revision < state.position.seen, header.staleness == nil {
-        throw EtcdError(
-          .historyChanged,
-          "the cluster has gone back from revision \(state.position.seen) to \(header.revision)")
-      }
-      state.position.cluster = header.clusterID
-    }
-  }
-
-  private func stream(_ shared: Shared, _ deliver: @escaping @Sendable ([Etcd.Event]) async -> Bool)
-    async throws
-  {
+  private func stream(
+    _ state: WatchState, in scope: CancellationScope,
+    _ deliver: @escaping @Sendable ([Etcd.Event]) async -> Bool
+  ) async throws {
     var request = Etcdserverpb_WatchRequest()
     request.createRequest = self.request
-    request.createRequest.startRevision = shared.state.withLock { $0.position.next }
-    defer { onConnection(false) }
+    request.createRequest.startRevision = state.position.next
     try await etcd.caller.perform(RPCs.watch, request, timeout: etcd.timeout) { responses in
       while let response = try await responses.next() {
         if response.canceled || response.compactRevision != 0 {
-          throw Self.failure(of: response, next: shared.state.withLock { $0.position.next })
+          throw Self.failure(of: response, next: state.position.next)
         }
+        try responses.establish()
         if response.created {
-          try responses.establish()
-          shared.state.withLock { $0.wasEstablished = true }
-          onConnection(true)
+          try await open(
+            WatchState.Stream(
+              call: responses.stream, scope: scope, acceptsProgressRequests: response.watchID == Self.watchID),
+            in: state)
         }
-        let events = shared.state.withLock { advance(&$0.position, by: response) }
-        if !events.isEmpty, await !deliver(events) { return }
+        var position = state.position
+        let events = position.advance(by: response)
+        if !events.isEmpty {
+          try state.beginDelivery()
+          guard await deliver(decoded(events)) else { return }
+        }
+        state.advance(to: position)
       }
       throw Failure(.interrupted, .unavailable, "the server has ended the watch")
     }
   }
 
-  private func advance(_ position: inout Position, by response: Etcdserverpb_WatchResponse) -> [Etcd.Event] {
-    let events = response.events.filter { $0.kv.modRevision >= position.next }
-    // The header of any other response may be ahead of events that are still to come.
-    let isProgress = response.events.isEmpty && !response.created
-    if let revision = isProgress ? response.header.revision : events.last?.kv.modRevision, revision < .max {
-      (position.next, position.seen) = (max(position.next, revision + 1), max(position.seen, revision))
+  /// The history is checked after the stream is created, because the cluster can be restored while the watch is still reconnecting.
+  private func open(_ stream: WatchState.Stream, in state: WatchState) async throws {
+    do { try state.open(stream, checkedBy: try await reading(notBefore: .now).header) } catch let error
+      as EtcdError
+    {
+      throw Failure(.final, error.code, error.message)
     }
-    return events.indices.map {
+    observer?.noteStream(isOpen: true)
+  }
+
+  private func decoded(_ events: [Mvccpb_Event]) -> [Etcd.Event] {
+    events.indices.map {
       let isLast = $0 == events.count - 1 || events[$0 + 1].kv.modRevision != events[$0].kv.modRevision
       return Etcd.Event(events[$0], isLastOfRevision: isLast, in: etcd.keySpace)
     }

@@ -1,0 +1,71 @@
+import NIOCore
+import NIOPosix
+import Synchronization
+
+/// A thread of the library, which runs tasks, timers and connections. All clients of a process share these threads.
+///
+/// An application can occupy Swift's cooperative thread pool, or SwiftNIO's shared event loops, for longer than a TTL. The library
+/// therefore uses neither. It also avoids `Task.sleep`, whose timer fires on the cooperative pool regardless of the task's executor.
+final class ClientThread: TaskExecutor {
+  /// Runs watches and views.
+  static let watches: ClientThread = ClientThread()
+  /// Renews sessions, so that a backlog of calls or events cannot delay a renewal.
+  static let sessions: ClientThread = ClientThread()
+  /// Ends waits and expires sessions. It does no I/O and no logging, so nothing can make it late.
+  static let deadlines: ClientThread = ClientThread()
+  /// Reads certificate files and calls the application's providers, either of which may block.
+  static let credentials: ClientThread = ClientThread()
+
+  private static let callThreads: [ClientThread] =
+    (0..<min((System.coreCount + 1) / 2, ClientLimits.callThreads)).map { _ in ClientThread() }
+  private static let clientCount: Atomic<Int> = Atomic(0)
+
+  /// Returns the thread for the ordinary calls of a new client.
+  static func forCalls() -> ClientThread {
+    callThreads[clientCount.add(1, ordering: .relaxed).oldValue % callThreads.count]
+  }
+
+  let loop: any EventLoop
+  private let group: MultiThreadedEventLoopGroup
+
+  private init() {
+    group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    loop = group.next()
+  }
+
+  func enqueue(_ job: consuming ExecutorJob) {
+    let job = UnownedJob(job)
+    loop.execute { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+  }
+
+  /// Moves the current task, and the child tasks of `work`, to this thread until `work` returns.
+  func run<Value>(_ work: () async throws -> Value) async rethrows -> Value {
+    try await withTaskExecutorPreference(self, operation: work)
+  }
+
+  /// Runs work that may not react to cancellation. Returns nil if the deadline passes or the current task is cancelled first.
+  func run<Value: Sendable>(
+    until deadline: ContinuousClock.Instant, _ work: @escaping @Sendable () async throws -> Value
+  ) async throws -> Value? {
+    let job = Job(on: self, work)
+    defer { job.cancel() }
+    return try await job.result(until: deadline)?.get()
+  }
+
+  func schedule(at time: ContinuousClock.Instant, _ action: @escaping @Sendable () -> Void) -> Scheduled<Void> {
+    loop.scheduleTask(in: TimeAmount(time - .now), action)
+  }
+}
+
+/// The library's replacement for `Task.sleep`.
+func delay(until deadline: ContinuousClock.Instant) async throws {
+  await Latch().wait(until: deadline)
+  try Task.checkCancellation()
+}
+
+func delay(for duration: Duration) async throws { try await delay(until: .after(duration)) }
+
+extension ContinuousClock.Instant {
+  /// The end of a wait that begins now. The duration is clamped, because it may come from the application.
+  static func after(_ duration: Duration) -> Self { .now + min(max(duration, .zero), ClientLimits.longestWait) }
+}

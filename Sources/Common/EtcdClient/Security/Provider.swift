@@ -1,0 +1,16 @@
+/// A closure of the application that returns the current credentials or certificates.
+struct Provider<Value: Sendable>: Sendable {
+  /// What it provides, for error messages.
+  let subject: String
+  let failure: EtcdError.Code
+  let provide: @Sendable () async throws -> Value
+
+  func value(until deadline: ContinuousClock.Instant) async throws -> Value {
+    var reason = "timed out"
+    do {
+      if let value = try await ClientThread.credentials.run(until: deadline, provide) { return value }
+    } catch { reason = "\(error)" }
+    try Task.checkCancellation()
+    throw EtcdError(failure, "the application could not provide the \(subject): \(reason)")
+  }
+}

@@ -1,0 +1,88 @@
+import SwiftProtobuf
+
+/// Checks regularly that the stream of a watch keeps up with the cluster, and replaces it if it does not.
+///
+/// A stream stays open and silent at a mirror that has lost its cluster. A successful read says nothing about it, because the read may have
+/// failed over, or a load balancer may have sent it elsewhere. So the monitor reads the cluster's revision, and then requires the stream
+/// itself to reach that revision, with events or with answers to progress requests.
+struct WatchMonitor {
+  private let follower: WatchFollower
+  private let state: WatchState
+  /// Doubles with each replacement, because a stream that begins far back may need long for its first response.
+  private var patience: Duration = ClientLimits.patience
+  /// The last revision at which the observer was found to be current without the stream's help.
+  private var comparedRevision: Int64?
+  private var pool: ConnectionPool { follower.etcd.caller.pool }
+
+  init(_ follower: WatchFollower, _ state: WatchState) {
+    self.follower = follower
+    self.state = state
+  }
+
+  /// Runs until the task is cancelled or the cluster's history changes.
+  mutating func run() async throws {
+    var (start, nextStream) = (ContinuousClock.now, state.nextStream)
+    while true {
+      var (position, reachedAt) = (state.position, ContinuousClock.now)
+      await nextStream.wait(until: start + interval)
+      try Task.checkCancellation()
+      (start, nextStream) = (.now, state.nextStream)
+      guard
+        let reading = try? await follower.reading(notBefore: max(reachedAt, start - ClientLimits.sharedReadAge))
+      else { continue }
+      try position.check(reading.header)
+      if let staleness = reading.header.staleness {
+        follower.observer?.noteStaleness(staleness)
+      } else if try await awaitRevision(reading.header.revision) {
+        patience = ClientLimits.patience
+        follower.observer?.noteCurrent(asOf: reading.start)
+      }
+    }
+  }
+
+  private var interval: Duration {
+    let load = Double(pool.streamCount(in: .watches)) / Double(ClientLimits.checkedStreams)
+    return ClientLimits.watchCheckInterval * (follower.observer == nil ? max(1, load) : 1)
+  }
+
+  /// Returns whether all changes up to the revision have been delivered.
+  private mutating func awaitRevision(_ revision: Int64) async throws -> Bool {
+    let start = ContinuousClock.now
+    while state.position.next <= revision {
+      guard let stream = state.stream else { return false }
+      if !stream.acceptsProgressRequests {
+        if await isObserverCurrent(at: revision) { return true }
+        // Nothing shows whether this watch lags, so it just follows the reads when they fail over.
+        if follower.observer == nil, pool.isCurrent(stream.call.connection) { return false }
+      } else if stream.quietSince != nil {
+        await stream.call.send(Etcdserverpb_WatchRequest.with { $0.progressRequest = .init() })
+      }
+      guard .now - start < patience else {
+        if await isObserverCurrent(at: revision) { return true }
+        replaceStream(ifQuietSince: start, behind: revision)
+        return false
+      }
+      try await delay(for: ClientLimits.progressInterval)
+    }
+    return true
+  }
+
+  private mutating func isObserverCurrent(at revision: Int64) async -> Bool {
+    if comparedRevision != revision, await follower.observer?.matchesCluster(at: revision) == true {
+      comparedRevision = revision
+    }
+    return comparedRevision == revision
+  }
+
+  private mutating func replaceStream(ifQuietSince time: ContinuousClock.Instant, behind revision: Int64) {
+    guard let stream = state.takeStream(ifQuietSince: time) else { return }
+    if stream.acceptsProgressRequests || follower.observer != nil {
+      patience = min(patience * 2, ClientLimits.longestWait)
+    }
+    pool.leave(stream.call.connection, after: .reply)
+    stream.scope.cancel(
+      because: EtcdError(
+        .unavailable,
+        "\(stream.call.connection.location): the watch has not reached the cluster's revision \(revision)"))
+  }
+}
