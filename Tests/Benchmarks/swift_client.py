@@ -46,6 +46,16 @@ def measure(client, server, operation, tasks):
     return [float(word) for word in out.split()]
 
 
+def contended_updates(server):
+    for clients in (1, 10, 100):
+        rounds = []
+        for _ in range(ROUNDS):
+            code, out, err = run([PROGRAM, "updates", str(clients), server.endpoint])
+            assert code == 0 and out.split()[:2] == ["100", "100"], out + err
+            rounds.append(float(out.split()[2]))
+        print(f"100 concurrent updates of one key from {clients} clients: median {statistics.median(rounds):.2f} s, slowest {max(rounds):.2f} s")
+
+
 def main():
     server = Server(OURS)
     Client(server.endpoint).call("KV/Put", key=KEY, value=VALUE)
@@ -59,6 +69,7 @@ def main():
             for client, rounds in results.items():
                 rate, p99, cpu = map(statistics.median, zip(*rounds))
                 print(f"| {operation}, {tasks} at a time | {client} | {rate:,.0f} | {p99:.2f} | {cpu:.0f} |", flush=True)
+    contended_updates(server)
 
 
 if __name__ == "__main__":

@@ -46,6 +46,7 @@ STAGES: dict[str, str] = {
     "long-backups": conformance("storage/backups.py long"),
     "long-join": conformance("discovery/join.py ten_generations"),
     "long-client": conformance("clients/swift_client.py long long_go", targets="peers build client-build"),
+    "client-partitions": conformance("clients/swift_partitions.py long", targets="peers build client-build"),
     "client-application": conformance("clients/swift_package.py long"),
     "end-to-end": conformance("versions/end_to_end.py"),
     "no-mutant": "make libraries && Tests/Simulate/mutants.sh none",

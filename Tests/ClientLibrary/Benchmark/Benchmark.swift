@@ -2,6 +2,7 @@
 // Tests/Benchmarks/swift_client.py runs it.
 //
 //   benchmark library|bare|bare-without-timeout get|put TASKS SECONDS PORT
+//   benchmark updates CLIENTS ENDPOINT
 import EtcdClient
 internal import Foundation
 import GRPCCore
@@ -15,6 +16,9 @@ internal import SwiftProtobuf
 
   static func main() async throws {
     let words = CommandLine.arguments
+    if words.count == 4, words[1] == "updates", let count = Int(words[2]), count > 0 {
+      return try await measureContendedUpdates(clientCount: count, endpoint: words[3])
+    }
     guard words.count == 6, let tasks = Int(words[3]), let seconds = Double(words[4]), let port = Int(words[5])
     else { exit(2) }
     let isPut = words[2] == "put"
