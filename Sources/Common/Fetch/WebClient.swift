@@ -6,6 +6,8 @@ import Glibc
 package final class WebClient {
   private let easy: UnsafeMutableRawPointer
   private let proxy: String?
+  /// The last request got no reply, or a server error.
+  private var hasFailed: Bool = false
 
   /// Why no client could be made.
   package struct Missing: Error {
@@ -37,7 +39,9 @@ package final class WebClient {
       (request.body ?? []).withUnsafeBytes { body in
         prepare(request, received, headers)
         if request.body != nil { add(body) }
-        return perform(request, received)
+        let result = perform(request, received)
+        hasFailed = !received.isStopped && ((try? result.get())?.status ?? 500) >= 500
+        return result
       }
     }
   }
@@ -64,11 +68,20 @@ package final class WebClient {
     set(CURLOPT_MAXREDIRS, Limits.Fetch.redirects)
     set(CURLOPT_NOSIGNAL, 1)
     setTimes(request)
+    if hasFailed { changeAddress() }
     sign(request)
     trust()
     if let certificates: Bytes = request.caCertificates { trust(certificates) }
     receive(received)
     if request.silenceTimeout != nil { watchProgress(received) }
+  }
+
+  /// libcurl passes over an address that does not connect, but would always return to one that connects and cannot serve.
+  private func changeAddress() {
+    set(CURLOPT_DNS_SHUFFLE_ADDRESSES, 1)
+    set(CURLOPT_DNS_CACHE_TIMEOUT, 0)
+    set(CURLOPT_FRESH_CONNECT, 1)
+    set(CURLOPT_MAXCONNECTS, 1)  // closes the former connection
   }
 
   private func add(_ body: UnsafeRawBufferPointer) {
