@@ -76,7 +76,10 @@ package final class Balancer: CallRouter {
 
   private func start(_ call: RPC) -> Bool {
     while let index = ring.next() {
-      if call.open(on: channels[index]) { return true }
+      if call.open(on: channels[index]) {
+        call.channel = channels[index]
+        return true
+      }
       retire(index)
     }
     return false

@@ -85,6 +85,13 @@ package final class Channel: CallConnection {
     }
   }
 
+  /// Gives up a server that cannot serve, if the endpoint has another address to try. Open calls continue.
+  func leaveAddress() -> Bool {
+    guard isReady, let connection, connection.avoidAddress() else { return false }
+    connection.drain()
+    return true
+  }
+
   /// Ends without an event; open calls fail.
   package func close() {
     isReady = false
@@ -103,9 +110,15 @@ package final class Channel: CallConnection {
   /// The state of an attempt that is under way; nil without one.
   var pendingFailure: EndpointFailure? {
     guard let connection, !isReady else { return nil }
+    if let failure = connection.rejectedAttempt?.failure {
+      let reason = failure.grpcText(authority: endpoint.authority, wasReady: false)
+      return EndpointFailure(endpoint: endpoint.text, cause: .init(failure), reason: reason)
+    }
+    let addresses = connection.pendingAddresses.map(\.description).sorted().joined(separator: ", ")
+    let silence = addresses.isEmpty ? "no answer yet" : "no answer yet from \(addresses)"
     return connection.isConnected
-      ? EndpointFailure(endpoint: endpoint.text, cause: .silent, reason: "connected, no answer yet")
-      : EndpointFailure(endpoint: endpoint.text, cause: .unreachable, reason: "dial tcp: no answer yet")
+      ? EndpointFailure(endpoint: endpoint.text, cause: .silent, reason: "connected, \(silence)")
+      : EndpointFailure(endpoint: endpoint.text, cause: .unreachable, reason: "dial tcp: \(silence)")
   }
 }
 

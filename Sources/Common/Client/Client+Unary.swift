@@ -115,13 +115,15 @@ private struct RetryingCall {
     if failure.isPastDeadline || next >= Limits.Client.attempts { return done(.failure(failure)) }
     if needsToken(failure, hadToken: hadToken) { return signIn(before: next) }
     // A learner, a witness, or a member without a working disk or the required leader did nothing, and another endpoint may serve. A single
-    // endpoint would refuse again.
+    // endpoint would refuse again, unless it has another address.
     // As etcd 3.5: client/v3/retry_interceptor.go, isSafeRetry.
     if failure.means(.notSupportedForLearner) || failure.means(.notSupportedForWitness)
       || failure.means(.diskFull) || failure.means(.diskHangs)
       || options.requiresLeader && failure.means(.noLeader)
     {
-      return client.router.endpointCount > 1 ? startLater(attempt: next) : done(.failure(failure))
+      // "No leader" also ends a proposal that has timed out.
+      let mayMove = failure.hasOtherAddress && (policy == .repeatable || !failure.means(.noLeader))
+      return client.router.endpointCount > 1 || mayMove ? startLater(attempt: next) : done(.failure(failure))
     }
     let isCutShort = failure.status.code == .deadlineExceeded || failure.status.code == .cancelled
     if isCutShort || policy.allows(failure) { startLater(attempt: next) } else { done(.failure(failure)) }

@@ -36,6 +36,8 @@ package final class RPC {
 
   private unowned let client: Client
   private var call: Call?
+  /// Nil in a proxy, whose probes choose among an endpoint's addresses.
+  weak var channel: Channel?
   private var deframer: GRPCDeframer
   /// Messages, kept until the server replies, so that the call can be repeated.
   private var outbox: [Bytes] = []
@@ -103,6 +105,7 @@ package final class RPC {
 
   private func deadlinePassed() {
     guard let call = call.take() else { return foundNoConnection() }
+    _ = channel?.leaveAddress()
     call.cancel()
     end(RPCFailure(RPCStatus(.deadlineExceeded, "context deadline exceeded"), isPastDeadline: true))
   }
@@ -183,6 +186,7 @@ extension RPC: CallHandler {
     var failure: RPCFailure = RPCFailure(RPCStatus(fault), isPastDeadline: isLate)
     let hint: String? = call.trailers[RPCFailure.hintField] ?? call.headers[RPCFailure.hintField]
     failure.hint = hint.map { String(utf8: PercentEncoding.lenientlyDecoded($0.bytes)) }
+    if isLate || failure.status.blamesServer { failure.hasOtherAddress = channel?.leaveAddress() ?? false }
     end(failure)
   }
 

@@ -10,6 +10,8 @@ package struct RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
   /// The server's advice for people, from the trailer `hintField`; nil without one.
   package var hint: String?
   package static let hintField: String = "x-etcd-hint"
+  /// The next call to this endpoint starts at another address of its name.
+  var hasOtherAddress: Bool = false
 
   package init(_ status: RPCStatus, isPastDeadline: Bool = false, unusable: [EndpointFailure] = []) {
     self.status = status
@@ -34,6 +36,15 @@ package struct RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
   /// True if a retry cannot succeed. As etcd 3.4: clientv3/client.go, isHaltErr.
   package var isFinal: Bool {
     isPastDeadline || (status.code != .unavailable && status.code != .internalError)
+  }
+}
+
+extension RPCStatus {
+  /// The server cannot serve at present, but another member or proxy might.
+  package var blamesServer: Bool {
+    // A client that is above its limits must not evade them, and a new leader is no fault of this server.
+    if message.hasPrefix(Self.tooManyRequests.message) || self == .leaderChanged { return false }
+    return code == .unavailable || message == Self.notSupportedForLearner.message
   }
 }
 

@@ -8,6 +8,8 @@ package struct EventError: Error, Equatable, Sendable, CustomStringConvertible {
   /// `bind`, `connect`, `accept`...; empty when it failed before a system call.
   package var call: String
   package var errno: Int32
+  /// The errors at the other addresses of the same name.
+  private var others: [EventError] = []
 
   package init(_ action: String, call: String, errno: Int32) {
     self.action = action
@@ -15,9 +17,21 @@ package struct EventError: Error, Equatable, Sendable, CustomStringConvertible {
     self.errno = errno
   }
 
+  /// Combines the errors at the addresses of a name. The result counts as a refusal only if no address may hide a running server.
+  package init(dialing errors: [EventError]) {
+    func rank(_ error: EventError) -> Int {
+      [ENETUNREACH, EADDRNOTAVAIL, EAFNOSUPPORT].contains(error.errno) ? 2 : error.errno == ECONNREFUSED ? 1 : 0
+    }
+    // The order is fixed, because a lasting problem is recognized by its text and logged once.
+    let sorted = errors.sorted { (rank($0), $0.action) < (rank($1), $1.action) }
+    self = sorted.first ?? EventError("dial", call: "", errno: EADDRNOTAVAIL)
+    others = Array(sorted.dropFirst())
+  }
+
   /// As Go words it: `listen tcp 127.0.0.1:2379: bind: address already in use`.
   package var description: String {
     let reason = systemText(errno)
-    return call.isEmpty ? "\(action): \(reason)" : "\(action): \(call): \(reason)"
+    let text = call.isEmpty ? "\(action): \(reason)" : "\(action): \(call): \(reason)"
+    return ([text] + others.map(\.description)).joined(separator: "; ")
   }
 }

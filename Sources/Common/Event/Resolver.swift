@@ -127,8 +127,12 @@ package final class Resolver {
     defer { freeaddrinfo(list) }
     guard let first = list?.pointee else { return .success([]) }
     let entries: [addrinfo] = sequence(first: first) { $0.ai_next?.pointee }.filter { $0.ai_addr != nil }
-    return .success(
-      entries.map { SocketAddress(c: UnsafeRawBufferPointer(start: $0.ai_addr, count: Int($0.ai_addrlen))) })
+    let found = entries.map {
+      SocketAddress(c: UnsafeRawBufferPointer(start: $0.ai_addr, count: Int($0.ai_addrlen)))
+    }
+    // A hosts file may list an address twice.
+    var seen: Set<SocketAddress> = []
+    return .success(found.filter { seen.insert($0).inserted })
   }
 
   /// - Parameter flags: those of `getnameinfo`. Blocks the caller, unless they ask for the numeric form.

@@ -68,7 +68,7 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
 
 // To and from C.
 extension SocketAddress {
-  var family: Int32 {
+  package var family: Int32 {
     switch kind {
     case .unix: AF_UNIX
     case .ip(let bytes, _, _): bytes.count == 4 ? AF_INET : AF_INET6

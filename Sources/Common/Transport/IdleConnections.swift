@@ -23,7 +23,10 @@ package final class IdleConnections {
 
   /// Removes the connection that was used last: the others grow old and are closed.
   func remove(for url: EndpointURL) -> OutgoingConnection? {
-    guard let index = entries.lastIndex(where: { $0.isFree && $0.url == url && $0.connection.isAvailable })
+    guard
+      let index = entries.lastIndex(where: {
+        $0.isFree && $0.url == url && $0.connection.isAvailable && !$0.connection.isAddressAvoided
+      })
     else { return nil }
     return entries.remove(at: index).connection
   }

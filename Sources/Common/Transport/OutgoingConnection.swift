@@ -30,7 +30,7 @@ package final class OutgoingConnection {
 
   package struct Settings {
     package var version: ClientConnection.Version
-    /// For the connection to the address; the look-up before it has a limit of its own.
+    /// For the TCP connection, at all addresses together; the look-up before it has a limit of its own.
     package var dialTimeout: TimeSpan
     /// The local address; nil for the system's choice.
     package var source: SocketAddress?
@@ -68,6 +68,8 @@ package final class OutgoingConnection {
   /// `wantFlush` posts it. Made once: a closure per flush would cost an allocation.
   private lazy var postedFlush: () -> Void = { [unownedSelf] in unownedSelf.target?.flush() }
   private var connector: Connector?
+  /// Nil unless the name has several addresses.
+  private var race: ConnectionRace?
   private var socket: Socket?
   /// Nil also while an I/O thread encrypts.
   private var session: TLSSession?
@@ -106,6 +108,16 @@ package final class OutgoingConnection {
     }
   }
 
+  /// Connects to a host that has been looked up already.
+  init(
+    to addresses: [SocketAddress], of host: String, _ settings: Settings, tls: TLSContext?, loop: EventLoop,
+    owner: any OutgoingConnectionOwner
+  ) {
+    (self.host, self.settings, self.tls, self.loop, self.owner) = (host, settings, tls, loop, owner)
+    lastReceived = loop.now
+    connect(addresses)
+  }
+
   deinit {
     unownedSelf.cut()
     close()
@@ -114,7 +126,7 @@ package final class OutgoingConnection {
   // MARK: State
 
   /// The socket is connected; TLS or HTTP may still be to come.
-  package var isConnected: Bool { socket != nil }
+  package var isConnected: Bool { socket != nil || race?.hasConnectedAttempt == true }
   private var isClosed: Bool { failure != nil }
   /// The server's address; nil until the socket is connected.
   package var address: SocketAddress? { socket?.peer }
@@ -123,6 +135,8 @@ package final class OutgoingConnection {
   package private(set) var isEncrypted = false
   /// The validity of the server's certificate; nil without one.
   package var certificate: CertificateValidity? { session?.peerValidity }
+  /// The server has shown a valid certificate, even if the handshake failed afterwards.
+  package var isPeerVerified: Bool { session?.isPeerVerified ?? false }
   package var isAvailable: Bool { isReady && http?.isAvailable == true }
   package var callCount: Int { http?.activeCount ?? 0 }
   /// The calls that the server accepts at a time. Further ones wait.
@@ -140,6 +154,60 @@ package final class OutgoingConnection {
     isReady ? http?.open(request, handler) : nil
   }
 
+  // MARK: Names with several addresses
+
+  package var hasOtherAddresses: Bool { race != nil }
+  /// While connecting: the addresses that have not responded yet, and an attempt that has failed in its handshake.
+  package var pendingAddresses: [SocketAddress] { race?.pendingAddresses ?? [] }
+  package var rejectedAttempt: OutgoingConnection? { race?.rejectedAttempt }
+
+  /// Some connection has failed at this one's address since it was made.
+  package var isAddressAvoided: Bool {
+    guard let wonAt = race?.wonAt, let address else { return false }
+    return FailedAddresses.shared.contains(address, since: wonAt)
+  }
+
+  /// Makes new connections try the name's other addresses first. Returns true if one of those has not just failed too.
+  @discardableResult
+  package func avoidAddress() -> Bool {
+    guard let race, let address else { return false }
+    let now = loop.clock
+    FailedAddresses.shared.add(address, at: now)
+    return race.addresses.contains {
+      !FailedAddresses.shared.contains($0, since: now - Limits.Dial.revisitTime)
+    }
+  }
+
+  private func startRace(_ addresses: [SocketAddress]) {
+    race = ConnectionRace(loop, addresses, timeout: settings.dialTimeout) {
+      [unowned loop, settings, tls, host] address, timeout, owner in
+      var settings = settings
+      (settings.dialTimeout, settings.flushQueue, settings.ioThreads) = (timeout, nil, nil)
+      if settings.version == .http2, tls == nil { settings.awaitsSettings = true }
+      return OutgoingConnection(to: [address], of: host, settings, tls: tls, loop: loop, owner: owner)
+    } done: { [unownedSelf] in
+      unownedSelf.target?.takeOver($0, failure: $1)
+    }
+  }
+
+  private func takeOver(_ attempt: OutgoingConnection, failure: ConnectionFailure?) {
+    (socket, session, http) = (attempt.socket.take(), attempt.session.take(), attempt.http.take())
+    (isEncrypted, didReceive, lastReceived) = (attempt.isEncrypted, attempt.didReceive, loop.now)
+    attempt.close()
+    if let failure { return end(failure) }
+    socket?.delegate = self
+    http?.owner = self
+    becomeReady()
+    wantFlush()
+  }
+
+  /// A server that has never replied counts as failed, unless this side gave up before a reply could be expected.
+  private func avoidAddressIfUnanswered(_ failure: ConnectionFailure) {
+    guard let wonAt = race?.wonAt, !didReceive else { return }
+    if case .closed = failure, loop.clock - wonAt < Limits.Dial.attemptDelay { return }
+    avoidAddress()
+  }
+
   // MARK: Connecting
 
   private func resolved(_ result: Result<[SocketAddress], Resolver.Failure>) {
@@ -151,6 +219,7 @@ package final class OutgoingConnection {
   }
 
   private func connect(_ addresses: [SocketAddress]) {
+    if addresses.count > 1 { return startRace(addresses) }
     connector = Connector(loop, to: addresses, from: settings.source, timeout: settings.dialTimeout) {
       [unownedSelf] outcome in unownedSelf.target?.connectorEnded(outcome)
     }
@@ -215,6 +284,8 @@ package final class OutgoingConnection {
     guard !isClosed else { return }
     self.failure = failure
     isReady = false
+    race?.cancel()
+    avoidAddressIfUnanswered(failure)
     connector?.cancel()
     connector = nil
     socket?.close()

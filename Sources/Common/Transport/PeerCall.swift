@@ -82,7 +82,7 @@ package final class PeerCall {
     self.owner = owner
     self.reusesConnection = reusesConnection
     if let timeout {
-      deadline = Timer(dialer.loop, after: timeout) { [weak self] in self?.end("i/o timeout") }
+      deadline = Timer(dialer.loop, after: timeout) { [weak self] in self?.timeOut() }
     }
     if let readTimeout {
       readTimer = Timer(dialer.loop, every: .seconds(1)) { [weak self] in self?.checkReads(readTimeout) }
@@ -106,6 +106,9 @@ package final class PeerCall {
 
   /// Ends a streamed request's body.
   package func finish() { call?.finish() }
+
+  /// The server is of no use, so later calls try the other addresses of its name first.
+  package func avoidAddress() { connection?.avoidAddress() }
 
   /// Ends the call without a further event.
   package func cancel() {
@@ -138,6 +141,11 @@ package final class PeerCall {
     guard let connection, connection.isConnected, dialer.loop.now - connection.lastReceived > timeout else {
       return
     }
+    timeOut()
+  }
+
+  private func timeOut() {
+    avoidAddress()
     end("i/o timeout")
   }
 
@@ -188,6 +196,7 @@ extension PeerCall: CallHandler {
   package func callBegan(_ call: EtcdHTTP.Call) {
     mayBeStale = false
     hasReply = true
+    if call.status >= 500 { avoidAddress() }
     owner?.peerCallBegan(self, status: call.status, headers: call.headers)
   }
 

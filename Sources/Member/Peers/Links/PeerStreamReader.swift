@@ -49,6 +49,8 @@ final class PeerStreamReader: PeerCallOwner {
   func peerCallBegan(_ call: PeerCall, status: Int, headers: HeaderList) {
     self.status = status
     remoteClusterID = headers["x-etcd-cluster-id"] ?? ""
+    // A stale record may lead to another member or cluster.
+    if status != 200 { call.avoidAddress() }
     switch status {
     case 200:
       guard PeerIdentity.supportsStreams(headers["x-server-version"]) else {
@@ -98,7 +100,7 @@ final class PeerStreamReader: PeerCallOwner {
   func fail(_ reason: String) {
     let isRefused = call?.isRefused ?? false
     let isRejected = call?.isRejected ?? false
-    if isOpen { peer.streamLost(kind) }
+    if isOpen { peer.streamLost(kind) } else { call?.avoidAddress() }
     stop()
     peer.streamFailed(kind, reason, isRefused: isRefused, isRejected: isRejected)
     again = Timer(peer.transport.dialer.loop, after: peer.dialPause) { [weak self] in
