@@ -7,6 +7,8 @@ import EtcdUpstream
 /// The gateway's endpoints: their addresses, and which of them can be reached.
 ///
 /// `EndpointChoice` decides, this class looks up names and makes the probes.
+///
+/// Many properties: each kind of probe keeps its own state and timer.
 final class GatewayEndpoints {
   typealias Endpoint = EndpointChoice.Endpoint
 
@@ -25,6 +27,8 @@ final class GatewayEndpoints {
   private var roleProbes: [String: RoleProbe] = [:]
   /// The last finding of each of them.
   private var findings: [String: RoleProbe.Finding] = [:]
+  /// For a single endpoint without a role probe. It only chooses among the addresses.
+  private var addressProbe: RoleProbe?
   private(set) var history: HistoryChoice<String> = HistoryChoice()
   /// What each endpoint's probe found last.
   private var identities: [String: ClusterIdentity] = [:]
@@ -35,6 +39,8 @@ final class GatewayEndpoints {
   private lazy var historyTimer: Timer = Timer(loop) { [unowned self] in reviewHistory() }
   /// Called with the name of an endpoint whose open connections must end: they lead to another history, or to an unfit member.
   var onAbandon: (String) -> Void = { _ in }
+  /// The same for one of the addresses of an endpoint.
+  var onAbandonAddress: (SocketAddress) -> Void = { _ in }
   /// Failed attempts to connect, by the endpoint's name.
   private(set) var failures: [String: UInt64] = [:]
   /// The gateway listens here, so no endpoint may lead here.
@@ -98,7 +104,7 @@ final class GatewayEndpoints {
   func stop() {
     retryTimer = nil
     (outageTimer, removalTimer) = (nil, nil)
-    (roleDialer, roleProbes) = (nil, [:])
+    (roleDialer, roleProbes, addressProbe) = (nil, [:], nil)
   }
 
   /// Looks up an endpoint's addresses, without the gateway's own.
@@ -109,6 +115,7 @@ final class GatewayEndpoints {
       case .failure(let failure): done(.failure(ProxyFailure("dial tcp: \(failure)")))
       case .success(let found):
         let others = found.filter { target in !self.ownAddresses.contains { $0.leads(to: target) } }
+        probeAddresses(others, of: endpoint)
         done(
           others.isEmpty
             ? .failure(ProxyFailure("\(endpoint.name) is the gateway's own address")) : .success(others))
@@ -121,12 +128,23 @@ final class GatewayEndpoints {
   /// Keeps track of learners and witnesses from now on. Turns the loop until each endpoint has been probed once.
   func probeRoles(tls: @escaping () -> TLSContext?, sendsProxyProtocol: Bool) {
     roleDialer = RoleProbe.Dialer(
-      loop: loop, resolver: resolver, tls: tls, sendsProxyProtocol: sendsProxyProtocol)
+      loop: loop, resolver: resolver, tls: tls, sendsProxyProtocol: sendsProxyProtocol,
+      abandon: { [unowned self] in onAbandonAddress($0) })
     updateRoleProbes()
     while findings.count < roleProbes.count { loop.turn(waits: true) }
   }
 
+  /// Several addresses of one family are likely to be several members.
+  private func probeAddresses(_ addresses: [SocketAddress], of endpoint: Endpoint) {
+    guard addresses.count > 1, addressProbe == nil, roleProbes.isEmpty, let roleDialer,
+      choice.contains(endpoint.name),
+      Set(addresses.map(\.family)).count < addresses.count
+    else { return }
+    addressProbe = RoleProbe(endpoint, roleDialer) { _ in }
+  }
+
   private func updateRoleProbes() {
+    addressProbe = nil
     guard let roleDialer else { return }
     // A single endpoint gets the connections whatever its role, so it is probed only if there is a history to compare it with, or if its
     // address may outlive the name's answer.

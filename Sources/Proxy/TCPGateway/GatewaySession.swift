@@ -15,6 +15,7 @@ final class GatewaySession: Listed {
   var place = -1
   /// The endpoint that the client is connected to.
   private(set) var endpointName: String?
+  private(set) var address: SocketAddress?
 
   private var isClosed = false
   private let traffic = SocketPair.Traffic()
@@ -57,7 +58,7 @@ final class GatewaySession: Listed {
       switch outcome {
       case .connected(let socket):
         gateway.endpoints.reached(endpoint, socket)
-        endpointName = endpoint.name
+        (endpointName, address) = (endpoint.name, socket.peer)
         join(socket)
       case .failed(let error): failed(endpoint, error.description)
       }

@@ -12,6 +12,8 @@ import EtcdWire
 /// The gateway does not read its clients' bytes, so it asks the member itself: learners and witnesses refuse gRPC's health check, and
 /// name their role in the error. The probe keeps its connection open, because another member can take over an address only after that
 /// connection has ended. The gateway is not told which endpoints use TLS, so the probe tries both.
+///
+/// If the endpoint has several addresses, the probe leaves one whose member cannot serve, and so steers new clients away from it.
 final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   enum Finding: Equatable {
     /// An unfit member has no leader, or reports that it cannot serve.
@@ -31,6 +33,8 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     /// Made when an endpoint first needs it.
     let tls: () -> TLSContext?
     let sendsProxyProtocol: Bool
+    /// Closes the connections to an address that cannot serve, while another address of its endpoint can.
+    let abandon: (SocketAddress) -> Void
   }
 
   private let endpoint: EndpointChoice.Endpoint
@@ -44,6 +48,10 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   private var usesTLS: Bool = false
   /// The other choice of `usesTLS` has just failed.
   private var hasTriedOther: Bool = false
+  /// Since when the member of the present connection cannot serve.
+  private var uselessSince: Instant?
+  /// The addresses that the probe has left since it last found a fit voter.
+  private var leftAddresses: Set<SocketAddress> = []
   /// Runs only while an answer is awaited.
   private var timeout: Timer?
   private lazy var next: Timer = Timer(dialer.loop) { [unowned self] in start() }
@@ -62,9 +70,13 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
 
   private func start() {
     timeout = Timer(dialer.loop, after: Limits.Gateway.roleTimeout) { [unowned self] in
+      // A dead address must not hide that the others expect the other scheme.
+      if connection?.rejectedAttempt != nil { usesTLS.toggle() }
+      leaveAddress()
       disconnect()
       finish(.silent, nextAfter: Limits.Gateway.outageCheckInterval)
     }
+    if let uselessSince, dialer.loop.now - uselessSince >= Limits.Fitness.abandonTime { leaveAddress() }
     if let connection, connection.isAvailable { return outgoingReady(connection) }
     disconnect()
     var settings: OutgoingConnection.Settings = .init(.http2, dialTimeout: Limits.Gateway.dialTimeout)
@@ -77,7 +89,7 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
 
   private func disconnect() {
     identityProbe.take()?.cancel()
-    checked = nil
+    (checked, uselessSince) = (nil, nil)
     connection.take()?.close()
   }
 
@@ -86,6 +98,23 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     hasTriedOther = false
     next.once(after: pause)
     report(finding)
+  }
+
+  // MARK: Endpoints with several addresses
+
+  private func leaveAddress() {
+    guard let address = connection?.address, connection?.avoidAddress() == true else { return }
+    if leftAddresses.count < Limits.Dial.failedAddresses { leftAddresses.insert(address) }
+    disconnect()
+  }
+
+  private func reviewAddress(canServe: Bool) {
+    uselessSince = canServe ? nil : uselessSince ?? dialer.loop.now
+    guard canServe, let address = connection?.address else { return }
+    // An address of the other family may belong to the same member, which has recovered.
+    for left in exchange(&leftAddresses, with: []) where left != address && left.family == address.family {
+      dialer.abandon(left)
+    }
   }
 
   // MARK: Events of the connection
@@ -146,6 +175,7 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     let isFit: Bool =
       call.grpcStatus.message != RPCStatus.noLeader.message
       && (try? HealthCheckResponse(decoding: reply.dropFirst(5)))?.status != .notServing
+    reviewAddress(canServe: isFit && role == .voter)
     // A learner may be promoted at any time, and a voter may become unfit.
     finish(
       .role(role, checked?.identity ?? ClusterIdentity(), isFit: isFit),

@@ -51,6 +51,9 @@ final class TCPGateway {
     endpoints.onAbandon = { [weak self] name in
       for session in Array(self?.sessions ?? []) where session.endpointName == name { session.close() }
     }
+    endpoints.onAbandonAddress = { [weak self] address in
+      for session in Array(self?.sessions ?? []) where session.address == address { session.close() }
+    }
   }
 
   var connectionCount: Int { sessions.count }

@@ -101,6 +101,7 @@ package final class HealthProbe: UpstreamWaiter {
   ) {
     timer = nil
     call.take()?.cancel()
+    if health != .healthy { connection?.avoidAddress() }
     var found = EndpointHealth(
       health: health, reason: reason, roundTrip: connection?.roundTrip, role: role,
       isCheap: isCheap || fallback != nil)

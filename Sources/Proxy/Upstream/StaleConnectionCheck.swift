@@ -13,6 +13,8 @@ import EtcdHTTP
 ///   connection does.
 /// - An HTTP/1.1 connection cannot be probed while it carries a request. It is closed if it is silent and the endpoint's name no longer
 ///   resolves to its address. Idle ones are also closed when a request on another one goes unanswered.
+/// - If the name has several addresses, an HTTP/2 connection is also closed if its server still cannot serve after that of a new connection
+///   could. An HTTP/1.1 connection gets no further requests once its address has failed.
 final class StaleConnectionCheck: UpstreamWaiter {
   private unowned let pool: ConnectionPool
   private let dialer: UpstreamDialer
@@ -20,10 +22,11 @@ final class StaleConnectionCheck: UpstreamWaiter {
   private var trialStart: Instant?
   private var trial: ProbeCall?
   /// The last trial that was answered.
-  private var success: (start: Instant, end: Instant)?
+  private var success: (start: Instant, end: Instant, canServe: Bool)?
   private var lastLookup: Instant
 
   private static let reason: String = "the connection is silent, but the endpoint is reachable on a new one"
+  private static let reasonToMove: String = "the server cannot serve, but another address of the endpoint can"
 
   init(_ pool: ConnectionPool, _ dialer: UpstreamDialer) {
     self.pool = pool
@@ -43,6 +46,7 @@ final class StaleConnectionCheck: UpstreamWaiter {
     if let trialStart, now - trialStart >= Limits.HTTPProxy.probeTimeout { endTrial() }
     for connection in connections {
       connection.probeIfQuiet(at: now)
+      moveIfUseless(connection, at: now)
       guard let since = connection.unansweredSince, now - since >= Limits.HTTPProxy.slowRequestTime else {
         continue
       }
@@ -55,6 +59,13 @@ final class StaleConnectionCheck: UpstreamWaiter {
     }
   }
 
+  private func moveIfUseless(_ connection: UpstreamConnection, at now: Instant) {
+    guard let refused = connection.refusedProbes else { return }
+    guard let success, success.canServe, success.start > refused.first else { return startTrial(at: now) }
+    // After an election, the members do not all learn of the leader at the same instant.
+    if refused.last - success.end >= Limits.HTTPProxy.slowRequestTime { connection.close(Self.reasonToMove) }
+  }
+
   private func startTrial(at now: Instant) {
     guard trialStart == nil, pool.retiredAt == nil else { return }
     trialStart = now
@@ -62,9 +73,9 @@ final class StaleConnectionCheck: UpstreamWaiter {
   }
 
   func connected(_ connection: UpstreamConnection) {
-    trial = connection.probe { [weak self] _, result in
+    trial = connection.probe { [weak self, weak connection] _, result in
       guard let self, let trialStart, case .success = result else { return }
-      success = (trialStart, dialer.loop.now)
+      success = (trialStart, dialer.loop.now, connection?.refusedProbes == nil)
     }
   }
 
@@ -82,6 +93,7 @@ final class StaleConnectionCheck: UpstreamWaiter {
   // MARK: HTTP/1.1
 
   private func checkHTTP1(_ connections: [UpstreamConnection], at now: Instant) {
+    for connection in connections where connection.isAddressAvoided { connection.drain() }
     let unanswered: Instant? = connections.filter {
       $0.hasCalls && $0.lastChange > $0.lastReceived && now - $0.lastChange >= Limits.HTTPProxy.slowRequestTime
     }.map(\.lastChange).max()

@@ -5,6 +5,7 @@ import EtcdInternalClient
 import EtcdProxyHistory
 import EtcdTLS
 import EtcdTransport
+import EtcdWire
 
 /// The kind of connection that a request needs.
 package enum Lane: CaseIterable {
@@ -60,7 +61,10 @@ package final class UpstreamConnection: Listed, CallConnection {
   /// Notices an endpoint that takes no more bytes, by looks at the connection from time to time.
   private var sending = ProgressWatch()
   /// The probe of this connection that is under way.
-  private var ownProbe: (call: ProbeCall, sentAt: Instant)?
+  private var ownProbe: ProbeCall?
+  private var lastProbe: Instant = Instant(nanoseconds: 0)
+  /// When the first and the last of consecutive probes were sent that the server has refused.
+  private(set) var refusedProbes: (first: Instant, last: Instant)?
 
   /// - Parameter finding: of a check that has just used up another connection. This one is then not checked.
   init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool, finding: IdentityProbe.Finding? = nil) {
@@ -87,6 +91,8 @@ package final class UpstreamConnection: Listed, CallConnection {
   var loop: EventLoop { dialer.loop }
   var identity: ClusterIdentity { finding?.identity ?? ClusterIdentity() }
   var address: SocketAddress? { connection?.address }
+  var isAddressAvoided: Bool { connection?.isAddressAvoided ?? false }
+  private var hasOtherAddresses: Bool { connection?.hasOtherAddresses ?? false }
   var sentBytes: UInt64 { connection?.sentBytes ?? 0 }
   var lastReceived: Instant { connection?.lastReceived ?? lastChange }
   var hasCalls: Bool { connection?.callCount ?? 0 > 0 }
@@ -166,6 +172,7 @@ package final class UpstreamConnection: Listed, CallConnection {
   /// The connection leads to another history.
   func refuse(_ reason: String) {
     guard !isClosed else { return }
+    avoidAddress()
     isClosed = true
     connection?.close()
     pool.connectionClosed(self, reason, refused: identity)
@@ -174,24 +181,44 @@ package final class UpstreamConnection: Listed, CallConnection {
   // MARK: Probes of HTTP/2 connections
 
   /// Opens a call that needs no permission, disk or quorum. It is not a ping, because members disconnect clients that ping often.
+  ///
+  /// If the endpoint has other addresses, the call also finds out whether the server at this one can serve.
   func probe(_ done: @escaping ProbeCall.Done) -> ProbeCall? {
-    var metadata: HeaderList = HeaderList()
+    var metadata: HeaderList = hasOtherAddresses ? ["hasleader": "true"] : [:]
     dialer.via.add(to: &metadata)
-    return ProbeCall(self, call: HealthProbe.callPath, metadata, done)
+    return ProbeCall(self, call: HealthProbe.callPath, metadata) {
+      [weak self, sentAt = loop.now] call, result in
+      if case .success(let body) = result { self?.noteProbe(RPCStatus(call.grpcStatus), body, sentAt: sentAt) }
+      done(call, result)
+    }
   }
 
+  private func noteProbe(_ status: RPCStatus, _ body: Bytes, sentAt: Instant) {
+    guard hasOtherAddresses,
+      status.blamesServer || (try? HealthCheckResponse(decoding: body.dropFirst(5)))?.status == .notServing
+    else { return refusedProbes = nil }
+    refusedProbes = (refusedProbes?.first ?? sentAt, sentAt)
+    avoidAddress()
+  }
+
+  /// Makes new connections try the endpoint's other addresses first.
+  func avoidAddress() { connection?.avoidAddress() }
+
   /// Probes the connection if nothing has arrived for a second although a call was opened, or for the interval of health probes.
+  /// With other addresses to move to, it is probed every second, because a member without a leader is not quiet.
   func probeIfQuiet(at now: Instant) {
     let patience: TimeSpan =
       lastChange > lastReceived ? Limits.HTTPProxy.slowRequestTime : Limits.HTTPProxy.probeInterval
-    guard ownProbe == nil, now - lastReceived >= patience else { return }
-    ownProbe = probe { [weak self] _, _ in self?.ownProbe = nil }.map { ($0, now) }
+    let isDue = hasOtherAddresses && now - lastProbe >= Limits.HTTPProxy.slowRequestTime
+    guard ownProbe == nil, isDue || now - lastReceived >= patience else { return }
+    lastProbe = now
+    ownProbe = probe { [weak self] _, _ in self?.ownProbe = nil }
   }
 
   /// Since when nothing has arrived although a probe is under way; nil otherwise. While output is backed up, the connection is not read,
   /// and the write timeout or the keepalive applies instead.
   var unansweredSince: Instant? {
-    connection?.hasOutput == false ? ownProbe.map { max($0.sentAt, lastReceived) } : nil
+    connection?.hasOutput == false && ownProbe != nil ? max(lastProbe, lastReceived) : nil
   }
 
   // MARK: Ending
