@@ -275,7 +275,7 @@ let package = Package(
     module(
       "Leasing", "Proxy/Leasing",
       uses: [
-        "Base", "Wire", "Event", "HTTP", "Telemetry", "Services", "Upstream", "Downstream", "Policy",
+        "Base", "Wire", "Event", "HTTP", "Client", "Telemetry", "Services", "Upstream", "Downstream", "Policy",
         "Forwarding", "Sharing",
       ]),
     module(

@@ -122,7 +122,8 @@ private struct RetryingCall {
       || options.requiresLeader && failure.means(.noLeader)
     {
       // "No leader" also ends a proposal that has timed out.
-      let mayMove = failure.hasOtherAddress && (policy == .repeatable || !failure.means(.noLeader))
+      let mayMove =
+        failure.hasOtherAddress && (policy == .repeatable || failure.isUnsent || !failure.means(.noLeader))
       return client.router.endpointCount > 1 || mayMove ? startLater(attempt: next) : done(.failure(failure))
     }
     let isCutShort = failure.status.code == .deadlineExceeded || failure.status.code == .cancelled

@@ -152,7 +152,8 @@ extension RPC {
     guard !isOver else { return }
     end(
       RPCFailure(
-        status, isPastDeadline: status.code == .deadlineExceeded, unusable: client.router.endpointFailures))
+        status, isPastDeadline: status.code == .deadlineExceeded, unusable: client.router.endpointFailures,
+        isUnsent: true))
   }
 }
 
@@ -186,6 +187,7 @@ extension RPC: CallHandler {
     var failure: RPCFailure = RPCFailure(RPCStatus(fault), isPastDeadline: isLate)
     let hint: String? = call.trailers[RPCFailure.hintField] ?? call.headers[RPCFailure.hintField]
     failure.hint = hint.map { String(utf8: PercentEncoding.lenientlyDecoded($0.bytes)) }
+    failure.isUnsent = call.headers.has(GRPC.unsentField, "true")
     if isLate || failure.status.blamesServer { failure.hasOtherAddress = channel?.leaveAddress() ?? false }
     end(failure)
   }

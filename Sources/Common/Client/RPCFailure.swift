@@ -10,10 +10,15 @@ package struct RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
   /// The server's advice for people, from the trailer `hintField`; nil without one.
   package var hint: String?
   package static let hintField: String = "x-etcd-hint"
+  /// The call found no connection, or the server has stated that it did not execute it.
+  package var isUnsent: Bool
   /// The next call to this endpoint starts at another address of its name.
   var hasOtherAddress: Bool = false
 
-  package init(_ status: RPCStatus, isPastDeadline: Bool = false, unusable: [EndpointFailure] = []) {
+  package init(
+    _ status: RPCStatus, isPastDeadline: Bool = false, unusable: [EndpointFailure] = [], isUnsent: Bool = false
+  ) {
+    self.isUnsent = isUnsent
     self.status = status
     self.isPastDeadline = isPastDeadline
     self.unusable = unusable

@@ -54,12 +54,13 @@ extension Exchange {
   }
 
   /// Ends the call with an error. Sends only trailers when no head was sent yet.
-  package func replyError(_ fault: GRPC.Fault) {
+  package func replyError(_ fault: GRPC.Fault, isUnsent: Bool = false) {
     guard let server, !didFinish else { return }
     var fields = HeaderList()
     if !didSendHead { fields.add("content-type", "application/grpc") }
     fields.add("grpc-status", String(fault.code))
     fields.add("grpc-message", String(utf8: PercentEncoding.grpcMessage(fault.message)))
+    if isUnsent { fields.add(GRPC.unsentField, "true") }
     if didSendHead {
       server.finish(self, .fields(fields))
     } else {
@@ -76,8 +77,8 @@ extension Exchange {
     server.respondHeadOnly(self, 200, fields)
   }
 
-  package func replyError(_ code: Int, _ message: String) {
-    replyError(GRPC.Fault(code: code, message: message))
+  package func replyError(_ code: Int, _ message: String, isUnsent: Bool = false) {
+    replyError(GRPC.Fault(code: code, message: message), isUnsent: isUnsent)
   }
 }
 

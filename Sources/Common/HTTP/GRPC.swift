@@ -13,6 +13,10 @@ package enum GRPC {
     }
   }
 
+  /// A trailer of ours: the failed call was neither executed nor passed on, so even a write may be sent again. Its status alone may not
+  /// show that.
+  package static let unsentField: String = "x-etcd-unsent"
+
   /// How a member with `--listen-client-http-urls` refuses a request at the wrong port. Proxies recognize these texts.
   package static let onlyGRPC: String =
     "this port serves gRPC only; HTTP has the ports of --listen-client-http-urls\n"

@@ -178,17 +178,23 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   /// Cancels the request at its member too. The member is not to blame.
   func cancel() { end {} }
 
-  func fail(_ status: RPCStatus) {
+  func fail(_ status: RPCStatus, isUnsent: Bool = false) {
     // As the member's own answer to an HTTP client that is above its limits.
     if isTranslated, status.code == .unavailable, status.message.hasPrefix(RPCStatus.tooManyRequests.message) {
       exchange.replyFields.add("retry-after", "1")
     }
-    end { if let context { context.server.fail(status) } else { exchange.fail(status) } }
+    end {
+      if let context {
+        context.server.fail(status, isUnsent: isUnsent)
+      } else {
+        exchange.fail(status, isUnsent: isUnsent)
+      }
+    }
   }
 
   /// Ends the request with an error of the proxy itself, after which clients try another endpoint.
-  func fail(_ httpStatus: Int, _ text: String) {
-    if isGRPC { return fail(RPCStatus(.unavailable, "etcdproxy: \(text)")) }
+  func fail(_ httpStatus: Int, _ text: String, isUnsent: Bool = false) {
+    if isGRPC { return fail(RPCStatus(.unavailable, "etcdproxy: \(text)"), isUnsent: isUnsent) }
     end {
       reply.hasBegun
         ? exchange.reset(.cancel) : ProxyReplies.message(exchange, httpStatus, "httpproxy: \(text)")
@@ -255,7 +261,9 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   }
 
   func attemptFailed(_ reason: String) { forwarder.attemptFailed(self, reason) }
-  func refused(_ refusal: MemberRoute.Refusal) { if !isOver { forwarder.refuse(self, refusal) } }
+  func refused(_ refusal: MemberRoute.Refusal) {
+    if !isOver { forwarder.refuse(self, refusal, isUnsent: !route.mayHaveArrived) }
+  }
 
   /// Has a member probed that has not replied in time. Call it every second.
   func tick(at now: Instant) {
@@ -430,7 +438,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     let isReset = if case .reset = failure { isGRPC } else { false }
     if reply.hasBegun || isReset || failure == .notProcessed && !hasWholeBody && exchange.isHTTP2 {
       attemptFailed(failure == .notProcessed ? failure.text : "\(failure)")
-      return isOwnCall || isTranslated ? fail(RPCStatus(failure)) : end { breakOff(failure) }
+      return isOwnCall || isTranslated
+        ? fail(RPCStatus(failure), isUnsent: failure == .notProcessed) : end { breakOff(failure) }
     }
     let isSafe =
       context.map { ReadOnlyRules.isSafe(call: $0.server.method.path) } ?? ReadOnlyRules.isSafe(exchange)

@@ -135,7 +135,7 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   }
 
   /// No member's reply will come.
-  func refuse(_ request: ForwardedRequest, _ reason: MemberRoute.Refusal) {
+  func refuse(_ request: ForwardedRequest, _ reason: MemberRoute.Refusal, isUnsent: Bool) {
     let exchange = request.exchange
     let lacksHTTP = !request.isGRPC && members.servesOnlyGRPC
     if lacksHTTP, exchange.path == "/health" {
@@ -155,9 +155,9 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
         (.failedSendingRequest, 503, "all \(limit) connections to the cluster are in use")
       }
     metrics?.dropped(exchange.method, dropped)
-    if request.isOwnCall { return request.fail(reason.status) }
+    if request.isOwnCall { return request.fail(reason.status, isUnsent: isUnsent) }
     log(.info, "httpproxy: \(text)")
-    request.fail(status, text)
+    request.fail(status, text, isUnsent: isUnsent)
   }
 
   private static let adviceWithoutHTTP: String =

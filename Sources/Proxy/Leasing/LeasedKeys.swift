@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDownstream
 import EtcdForwarding
 import EtcdHTTP
+import EtcdInternalClient
 import EtcdPolicy
 import EtcdServices
 import EtcdSharing
@@ -49,7 +50,7 @@ package final class LeasedKeys: AnswerSource {
     let writer = LeasingWriter(hub, write, caller: caller) { result in
       switch result {
       case .success(let reply): call.send(reply)
-      case .failure(let status): call.server.fail(status)
+      case .failure(let failure): call.server.fail(failure.status, isUnsent: failure.isUnsent)
       }
     }
     call.answer = writer

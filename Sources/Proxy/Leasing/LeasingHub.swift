@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
+import EtcdInternalClient
 import EtcdPolicy
 import EtcdSharing
 import EtcdUpstream
@@ -106,7 +107,7 @@ final class LeasingHub {
       guard case .success(let reply) = result, reply.responses.count == 2,
         case .responseRange(let range)? = reply.responses[0].response, let revision = reply.header?.revision
       else {
-        if case .failure(let status) = result, status.message == RPCStatus.leaseNotFound.message {
+        if case .failure(let failure) = result, failure.means(.leaseNotFound) {
           session.leaseIsGone(lease)
         }
         perform(table.acquired(key, in: lease, born: nil, nil, revision: 0, at: link.loop.now))
@@ -185,26 +186,28 @@ final class LeasingHub {
   /// - Parameter caller: the client's token; empty for an anonymous call.
   func txn(
     _ request: TxnRequest, caller: HeaderList = HeaderList(),
-    _ done: @escaping (Result<TxnResponse, RPCStatus>) -> Void
+    _ done: @escaping (Result<TxnResponse, RPCFailure>) -> Void
   ) {
     call("/etcdserverpb.KV/Txn", request, caller, header: { $0.header }, done)
   }
 
   private func range(_ request: RangeRequest, _ done: @escaping (Result<RangeResponse, RPCStatus>) -> Void) {
-    call("/etcdserverpb.KV/Range", request, [:], header: { $0.header }, done)
+    call("/etcdserverpb.KV/Range", request, [:], header: { $0.header }, { done($0.mapError(\.status)) })
   }
 
   private func call<Reply: WireMessage>(
     _ path: String, _ request: some WireMessage, _ caller: HeaderList,
     header: @escaping (Reply) -> ResponseHeader?,
-    _ done: @escaping (Result<Reply, RPCStatus>) -> Void
+    _ done: @escaping (Result<Reply, RPCFailure>) -> Void
   ) {
-    link.client.callOnce(path, request, metadata: caller, timeout: Limits.Leasing.callTimeout) {
+    let options = RPCOptions(deadline: link.loop.now + Limits.Leasing.callTimeout, metadata: caller)
+    link.client.attempt(EtcdRPC.method(path), request.encoded(), options) {
       [weak self] result in
       done(
         result.flatMap { bytes in
           guard let reply = try? Reply(decoding: bytes) else {
-            return .failure(RPCStatus(.internalError, "grpc: failed to unmarshal the received message"))
+            return .failure(
+              RPCFailure(RPCStatus(.internalError, "grpc: failed to unmarshal the received message")))
           }
           if let header = header(reply) { self?.saw(header) }
           return .success(reply)
@@ -254,7 +257,7 @@ final class LeasingHub {
       if case .success = result {
         for (key, born) in batch { table.returned(key, born: born) }
       } else if lease == table.session, lease != 0 {
-        if case .failure(let status) = result { _ = reduceBatch(status) }
+        if case .failure(let failure) = result { _ = reduceBatch(failure.status) }
         returning = batch + returning
         returnTimer = Timer(link.loop, after: Limits.Leasing.retryInterval) { [weak self] in
           self?.returnTimer = nil

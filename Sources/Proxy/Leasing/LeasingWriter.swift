@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
+import EtcdInternalClient
 import EtcdWire
 
 /// Carries out one write. It is tried again each time that other owners have given back keys that it changes.
@@ -11,7 +12,7 @@ final class LeasingWriter: PendingAnswer {
   /// The client's token.
   private let caller: HeaderList
   private let deadline: Instant
-  private var done: ((Result<Bytes, RPCStatus>) -> Void)?
+  private var done: ((Result<Bytes, RPCFailure>) -> Void)?
   private var wait: LeasingWait?
   private var timer: Timer?
   private var rounds = 0
@@ -23,7 +24,7 @@ final class LeasingWriter: PendingAnswer {
   /// Calls `done` once, never before `init` returns. Does not call it after `giveUp`.
   init(
     _ hub: LeasingHub, _ write: GuardedWrite, caller: HeaderList,
-    _ done: @escaping (Result<Bytes, RPCStatus>) -> Void
+    _ done: @escaping (Result<Bytes, RPCFailure>) -> Void
   ) {
     self.hub = hub
     self.write = write
@@ -35,7 +36,8 @@ final class LeasingWriter: PendingAnswer {
   func begin() {
     guard hub.startWrite() else {
       return hub.link.loop.post { [self] in
-        end(.failure(RPCStatus(.resourceExhausted, "too many writes wait for the owners of their keys")))
+        let status = RPCStatus(.resourceExhausted, "too many writes wait for the owners of their keys")
+        end(.failure(RPCFailure(status, isUnsent: true)))
       }
     }
     isCounted = true
@@ -53,7 +55,7 @@ final class LeasingWriter: PendingAnswer {
     timer = nil
   }
 
-  private func end(_ result: Result<Bytes, RPCStatus>) {
+  private func end(_ result: Result<Bytes, RPCFailure>) {
     guard let done else { return }
     giveUp()
     done(result)
@@ -65,7 +67,9 @@ final class LeasingWriter: PendingAnswer {
     leaveWait()
     timer = nil
     guard done != nil else { return }
-    guard hub.link.loop.now < deadline else { return end(.failure(.contextDeadlineExceeded)) }
+    guard hub.link.loop.now < deadline else {
+      return end(.failure(RPCFailure(.contextDeadlineExceeded, isUnsent: true)))
+    }
     rounds += 1
     write.toBeListed.isEmpty ? commit(listed: 0) : list(write.toBeListed[...])
   }
@@ -108,7 +112,7 @@ final class LeasingWriter: PendingAnswer {
     hub.txn(TxnRequest(success: operations), caller: caller) { [self] result in
       guard done != nil else { return }
       switch result {
-      case .failure(let status): hub.reduceBatch(status) ? next() : end(.failure(status))
+      case .failure(let failure): hub.reduceBatch(failure.status) ? next() : end(.failure(failure))
       case .success(let reply): onReply(reply)
       }
     }
@@ -116,8 +120,8 @@ final class LeasingWriter: PendingAnswer {
 
   // MARK: The write itself
 
-  private static let misfit: RPCStatus = RPCStatus(
-    .internalError, "etcdproxy: a member's reply does not fit its transaction")
+  private static let misfit: RPCFailure = RPCFailure(
+    RPCStatus(.internalError, "etcdproxy: a member's reply does not fit its transaction"))
 
   private func commit(listed: Int64) {
     let wait = listen(for: write.isWide ? [] : write.single)
@@ -126,9 +130,9 @@ final class LeasingWriter: PendingAnswer {
     // The table learns the outcome even if the client is gone.
     hub.txn(plan.request, caller: caller) { [self, hub, write] result in
       switch result {
-      case .failure(let status):
+      case .failure(let failure):
         hub.end(ticket, .unknown)
-        end(.failure(status))
+        end(.failure(failure))
       case .success(let reply):
         switch plan.outcome(of: reply) {
         case .malformed:

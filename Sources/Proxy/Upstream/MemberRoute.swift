@@ -54,6 +54,8 @@ package final class MemberRoute: UpstreamWaiter {
   /// When the request began to wait for a connected member; nil while it does not.
   var waitingSince: Instant?
   package private(set) var attempts: Int = 0
+  /// A failed attempt may have reached its member.
+  package private(set) var mayHaveArrived: Bool = false
   /// The member of the present attempt, and the connection once there is one.
   package private(set) var pool: ConnectionPool?
   package private(set) var connection: UpstreamConnection?
@@ -167,6 +169,7 @@ package final class MemberRoute: UpstreamWaiter {
   /// - Parameter onlyReads: sending the request twice has the same effect as sending it once.
   package func callFailed(_ failure: CallFailure, isWhole: Bool, onlyReads: Bool) {
     let hasLeft: Bool = connection?.sentBytes != before.sentBytes && failure != .notProcessed
+    if hasLeft { mayHaveArrived = true }
     let isReplayable: Bool = isWhole && (onlyReads || !hasLeft)
     switch failure {
     case .reset: fail(failure.text, isBlamed: false, isReplayable: isWhole && onlyReads, isFinal: true)

@@ -162,7 +162,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       return
     }
     head.origin?.value += 1
-    if let refusal = status?.refusal(of: exchange, head.method) { call.fail(refusal) }
+    if let refusal = status?.refusal(of: exchange, head.method) { call.fail(refusal, isUnsent: true) }
   }
 
   /// Opens a call over gRPC, JSON or a WebSocket. Nil if the request is invalid, and has been answered.

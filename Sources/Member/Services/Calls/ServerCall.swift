@@ -191,13 +191,14 @@ package final class ServerCall: Listed {
     didFinish(.ok, sent: bytes)
   }
 
-  package func fail(_ status: RPCStatus) {
+  /// - Parameter isUnsent: see `GRPC.unsentField`.
+  package func fail(_ status: RPCStatus, isUnsent: Bool = false) {
     guard !isFinished else { return }
     let status = status.forClient(version: exchange.headers["client-api-version"])
     if let json {
       json.fail(status, for: self)
     } else {
-      exchange.replyError(Int(status.code.rawValue), status.message)
+      exchange.replyError(Int(status.code.rawValue), status.message, isUnsent: isUnsent)
     }
     didFinish(status.code, sent: nil)
   }
