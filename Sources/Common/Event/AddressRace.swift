@@ -10,7 +10,6 @@ package final class AddressRace<Attempt: AnyObject> {
   package typealias Start = (SocketAddress, _ timeout: TimeSpan) -> Attempt
   private typealias Entry = (address: SocketAddress, attempt: Attempt, since: Instant)
 
-  private unowned let loop: EventLoop
   private let start: Start
   private let startedAt: Instant
   private let timeout: TimeSpan
@@ -24,7 +23,7 @@ package final class AddressRace<Attempt: AnyObject> {
 
   /// - Parameter timeout: no attempt starts after it, and each one gets what is left of it.
   package init(_ loop: EventLoop, _ addresses: [SocketAddress], timeout: TimeSpan, start: @escaping Start) {
-    (self.loop, self.timeout, self.start, startedAt) = (loop, timeout, start, loop.clock)
+    (self.timeout, self.start, startedAt) = (timeout, start, EventLoop.clock)
     untried = FailedAddresses.shared.ordered(addresses, at: startedAt)[...]
     let share = TimeSpan(nanoseconds: timeout.nanoseconds / Int64(addresses.count + 1))
     headStart = min(Limits.Dial.attemptDelay, share)
@@ -34,7 +33,7 @@ package final class AddressRace<Attempt: AnyObject> {
 
   package var pending: [(address: SocketAddress, attempt: Attempt)] { running.map { ($0.address, $0.attempt) } }
   package var failed: [Attempt] { failures.map(\.attempt) }
-  private var timeLeft: TimeSpan { timeout - (loop.clock - startedAt) }
+  private var timeLeft: TimeSpan { timeout - (EventLoop.clock - startedAt) }
 
   /// Ends the race. The addresses that the winner has overtaken count as failed.
   package func won(_ attempt: Attempt) { end(blaming: running.prefix { $0.attempt !== attempt }) }
@@ -43,18 +42,18 @@ package final class AddressRace<Attempt: AnyObject> {
   package func lost(_ attempt: Attempt) -> Bool {
     guard let index = running.firstIndex(where: { $0.attempt === attempt }) else { return false }
     let address = running.remove(at: index).address
-    FailedAddresses.shared.add(address, at: loop.clock)
+    FailedAddresses.shared.add(address, at: EventLoop.clock)
     failures.removeAll { $0.address == address }
-    failures.append((address, attempt, loop.clock))
+    failures.append((address, attempt, EventLoop.clock))
     if !untried.isEmpty, timeLeft > .zero { startNext() }
     if running.isEmpty { timer = nil }
     return running.isEmpty
   }
 
-  package func cancel() { end(blaming: running.filter { loop.clock - $0.since >= headStart }) }
+  package func cancel() { end(blaming: running.filter { EventLoop.clock - $0.since >= headStart }) }
 
   private func end(blaming slow: [Entry]) {
-    for entry in slow { FailedAddresses.shared.add(entry.address, at: loop.clock) }
+    for entry in slow { FailedAddresses.shared.add(entry.address, at: EventLoop.clock) }
     (running, failures, timer) = ([], [], nil)
   }
 
@@ -63,14 +62,14 @@ package final class AddressRace<Attempt: AnyObject> {
     guard running.count < Limits.Dial.parallelAttempts, let address = untried.popFirst() ?? dueForRetry else {
       return
     }
-    running.append((address, start(address, timeLeft), loop.clock))
+    running.append((address, start(address, timeLeft), EventLoop.clock))
   }
 
   private var dueForRetry: SocketAddress? {
     // An attempt without time to finish would replace the address's real error by a timeout.
     guard timeLeft >= headStart else { return nil }
     return failures.first { failure in
-      loop.clock - failure.since >= Limits.Dial.retryInterval
+      EventLoop.clock - failure.since >= Limits.Dial.retryInterval
         && !running.contains { $0.address == failure.address }
     }?.address
   }

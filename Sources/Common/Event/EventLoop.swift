@@ -44,7 +44,9 @@ package final class EventLoop {
   }
 
   /// The monotonic clock, read now. For work that limits how long it holds the loop.
-  package var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
+  package var clock: Instant { Self.clock }
+  /// The same for code that may run after its loop is gone, as closing a connection does when a tool exits.
+  package static var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
 
   /// The wall clock in nanoseconds since 1970, read now.
   package var wallNanoseconds: Int64 { cshim_realtime_now() }

@@ -13,7 +13,6 @@ final class ConnectionRace: OutgoingConnectionOwner {
 
   let addresses: [SocketAddress]
   private(set) var wonAt: Instant?
-  private unowned let loop: EventLoop
   private var race: AddressRace<OutgoingConnection>?
   private let done: Done
 
@@ -21,7 +20,7 @@ final class ConnectionRace: OutgoingConnectionOwner {
     _ loop: EventLoop, _ addresses: [SocketAddress], timeout: TimeSpan, start: @escaping Start,
     done: @escaping Done
   ) {
-    (self.loop, self.addresses, self.done) = (loop, addresses, done)
+    (self.addresses, self.done) = (addresses, done)
     race = AddressRace(loop, addresses, timeout: timeout) { [unowned self] in start($0, $1, self) }
   }
 
@@ -34,7 +33,7 @@ final class ConnectionRace: OutgoingConnectionOwner {
 
   func outgoingReady(_ attempt: OutgoingConnection) {
     race.take()?.won(attempt)
-    wonAt = loop.clock
+    wonAt = EventLoop.clock
     done(attempt, nil)
   }
 

@@ -171,7 +171,7 @@ package final class OutgoingConnection {
   @discardableResult
   package func avoidAddress() -> Bool {
     guard let race, let address else { return false }
-    let now = loop.clock
+    let now = EventLoop.clock
     FailedAddresses.shared.add(address, at: now)
     return race.addresses.contains {
       !FailedAddresses.shared.contains($0, since: now - Limits.Dial.revisitTime)
@@ -204,7 +204,7 @@ package final class OutgoingConnection {
   /// A server that has never replied counts as failed, unless this side gave up before a reply could be expected.
   private func avoidAddressIfUnanswered(_ failure: ConnectionFailure) {
     guard let wonAt = race?.wonAt, !didReceive else { return }
-    if case .closed = failure, loop.clock - wonAt < Limits.Dial.attemptDelay { return }
+    if case .closed = failure, EventLoop.clock - wonAt < Limits.Dial.attemptDelay { return }
     avoidAddress()
   }
 
