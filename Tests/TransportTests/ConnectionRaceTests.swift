@@ -45,6 +45,7 @@ import Testing
     try server.listen(
       EndpointURL(parsing: "http://\(all[1])"), context: ServerContext(handler: Echo()), tls: nil)
     server.start()
+    loop.onTurnEnd = { [unowned server] in server.flush() }
     defer { server.close() }
     let connection = connect(all, .http2)
     #expect(connection.isAvailable && connection.address == all[1])
