@@ -15,6 +15,9 @@ package final class PageFetch: ChannelOwner {
   /// Set to nil after the call.
   private var done: ((CallOutcome<Bytes>) -> Void)?
   private var call: Call?
+  /// The same GET at another address of the name. Without TLS, only a request shows that a server is paused.
+  private var hedge: PageFetch?
+  private var hedgeTimer: Timer?
 
   /// Calls `done` once, after `init` has returned. `token`: of a user; empty for none.
   package init(
@@ -26,6 +29,8 @@ package final class PageFetch: ChannelOwner {
     let tls = try Client.context(settings, endpoint, protocols: ["http/1.1"])
     self.done = done
     resolver = Resolver(loop)
+    // Other headers may hold a signature, which is not to be sent twice.
+    let mayHedge = method == "GET" && headers.isEmpty && tls == nil
     var headers = headers
     headers.add("connection", "close")
     if !token.isEmpty { headers.add("authorization", token) }
@@ -36,6 +41,17 @@ package final class PageFetch: ChannelOwner {
     channel = Channel(0, endpoint, loop, resolver, tls: tls, version: .http1, owner: self)
     timer = Timer(loop, after: timeout) { [weak self] in self?.end(.noAnswer("i/o timeout")) }
     channel?.connect()
+    guard mayHedge else { return }
+    hedgeTimer = Timer(loop, every: Limits.Dial.retryInterval) { [weak self, unowned loop] in
+      guard let self, hedge == nil, call?.didReceiveHead == false, channel?.leaveAddress() == true else {
+        return
+      }
+      hedge = try? PageFetch(loop, settings, endpoint.text, path, token: token, timeout: timeout) {
+        [weak self] page in
+        if case .noAnswer = page { return }
+        self?.end(page)
+      }
+    }
   }
 
   package func channelReady(_ channel: Channel) {
@@ -50,6 +66,7 @@ package final class PageFetch: ChannelOwner {
     let done: ((CallOutcome<Bytes>) -> Void)? = done.take()
     call = nil
     timer?.cancel()
+    (hedge, hedgeTimer) = (nil, nil)
     channel?.close()
     done?(page)
   }

@@ -147,6 +147,8 @@ def paused_member():
     members, check_failover = start_at_first_member()
     members[0].process.send_signal(signal.SIGSTOP)
     check_puts("all.test", "past a paused member")
+    result = ctl("all.test:2379", "events")
+    score.check("etcdctl reads an HTTP endpoint past a paused member", "m1 started" in result[1], result)
     check_failover("past a paused member")
 
 
