@@ -55,6 +55,21 @@ import Testing
     #expect(group.pledge(of: "b") == ["a", "b", "c"])
   }
 
+  @Test func `forcing ends a pledge only if the coordinator is gone, and not while it is starting`() {
+    func force(seconds: Int, reply: Survey.Reply) -> [String]? {
+      for _ in 0..<seconds {
+        group.now = group.now + .seconds(1)
+        group.candidates["b"]!.allow(.forced, now: group.now)
+        let survey = Survey(of: .empty(at: "b", answer: ["a", "b"]), replies: ["a": reply], now: group.now)
+        _ = group.candidates["b"]!.step(survey, now: group.now)
+      }
+      return group.pledge(of: "b")
+    }
+    #expect(force(seconds: 2, reply: .silent("refused")) == ["a", "b", "c"])
+    #expect(force(seconds: 20, reply: .busy) == ["a", "b", "c"])
+    #expect(force(seconds: 20, reply: .silent("refused")) == nil)
+  }
+
   @Test func `a pledge ends when the coordinator has given up`() {
     group.step("a", seeing: "b")
     group.step("b", seeing: "a")

@@ -18,7 +18,8 @@ extension Candidate {
     let all = (others.map(\.presence) + [presence(now: now)]).sorted { precedes($0.name, $1.name) }
     let isForced = all.contains { $0.consent == .forced }
     if let pledge = record.membership, let coordinator = pledge.seats.first, coordinator.id != record.id {
-      guard isVoid(pledge, others, isForced: isForced, now: now) else {
+      let isGone = hasLostCoordinator(coordinator, survey, others, now: now)
+      guard isVoid(pledge, others, isForced: isForced && isGone, now: now) else {
         return .wait(
           Finding(
             join: .pledged(coordinator: coordinator.name),
@@ -27,6 +28,7 @@ extension Candidate {
       }
       record.membership = nil
     }
+    coordinatorMissingSince = nil
     if let reason = doubt(survey, all, isForced: isForced, now: now) ?? disagreement(all, others) {
       record.membership = nil
       return .wait(reason)
@@ -86,6 +88,17 @@ extension Candidate {
     }
     record.events = ["bootstrapped the cluster of \(ClusterFacts.list(seats.map(\.name)))"]
     return .start
+  }
+
+  /// A coordinator stops replying as a candidate when it commits. The consent to a forced bootstrap still stands then, and must not end
+  /// the pledges to that same bootstrap, or its cluster would never have a quorum.
+  private mutating func hasLostCoordinator(
+    _ coordinator: Seat, _ survey: Survey, _ others: [Survey.Sighting], now: Instant
+  ) -> Bool {
+    let isMissing =
+      !others.contains { $0.presence.id == coordinator.id } && survey.busyAddresses(now: now).isEmpty
+    coordinatorMissingSince = isMissing ? coordinatorMissingSince ?? now : nil
+    return coordinatorMissingSince.map { now - $0 > Limits.Join.replyLifetime * 2 } == true
   }
 
   /// Whether the coordinator has given up this membership, or has lost its volume before anybody followed it.

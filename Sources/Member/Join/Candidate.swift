@@ -27,6 +27,7 @@ package struct Candidate {
   var pledgedAt: Instant
   /// Since when the coordinator of the pledge has been known to have lost its volume.
   var orphanedSince: Instant?
+  var coordinatorMissingSince: Instant?
 
   package init(_ base: Presence, stored: JoinRecord, size: Int, needsConsent: Bool, seed: UInt64, now: Instant)
   {
