@@ -16,6 +16,7 @@ SPLIT = [
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
+    "several_addresses", "unsent_writes",
     "acceptance", "v2", "http_pages", "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines",
     "tcp_gateway", "certificates", "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate",
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",
@@ -25,6 +26,7 @@ WHOLE = [
 
 # Scripts and cases of the lists above that `make test` leaves to `make proof`, because they take long or repeat a feature in another setting.
 DEFERRED = [
+    "several_addresses",
     "large_stores", "release_files row_index", "pipeline backpressure", "pipeline limits", "pipeline namespace", "member_flags",
     "proxy_operation", "proxy_saved_state", "config_examples", "credential_files", "phases", "transfers", "aged_stores", "restore_times",
     "console", "etcdutl", "etcdctl_v2",

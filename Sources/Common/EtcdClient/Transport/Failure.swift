@@ -76,7 +76,7 @@ struct Failure: Error {
     let text = status.message
     if let (kind, code) = Self.known.first(where: { text.hasSuffix($0.text) })?.meaning {
       self.init(kind, code, text)
-    } else if status.isUnsent || Self.refusals.contains(where: text.hasPrefix) {
+    } else if Self.refusals.contains(where: text.hasPrefix) {
       self.init(.refused, .unavailable, text)
     } else if text.hasSuffix("etcdserver: no leader") {
       self.init(isPrompt ? .refused : .interrupted, .unavailable, text)
@@ -96,6 +96,7 @@ struct Failure: Error {
         if Self.lostStreams.contains(where: text.hasPrefix) { symptom = .brokenConnection }
       }
     }
+    if kind == .interrupted, status.isUnsent { kind = .refused }
   }
 
   private static let known: [(text: String, meaning: (Kind, EtcdError.Code))] = [
