@@ -46,7 +46,7 @@ enum ClientLimits {
   static let withdrawalTime: Duration = .milliseconds(500)
   /// A lock's own key is watched after this time, so a lock that is held only briefly needs no stream.
   static let lockWatchDelay: Duration = .milliseconds(50)
-  /// How long the closure of an update may hold up the other updates of its key. It may be waiting for one of them.
+  /// How long one attempt of an update may hold up the other updates of its key. Its closure may be waiting for one of them.
   static let updateTurn: Duration = .seconds(1)
   /// The longest pause of an update after a conflict with another client.
   static let conflictPause: Duration = .seconds(2)
@@ -56,6 +56,10 @@ enum ClientLimits {
   static let watchCheckInterval: Duration = .seconds(2)
   /// With more streams than this, the interval of watches grows in proportion, which bounds their cost. That of views does not.
   static let checkedStreams: Int = 200
+  /// The watches of a client that connect at the same time. Thousands at once would time out behind each other, and all start over.
+  static let openingWatches: Int = 32
+  /// A connection that receives this much, which is one full HTTP/2 frame, is making progress. Pings add up to far less.
+  static let transferBytes: Int = 16_384
   /// The checks that begin within this time share one read.
   static let sharedReadAge: Duration = .milliseconds(500)
   /// The time between progress requests. It is longer than the 100 ms after which Go etcd serves a lagging watcher.

@@ -3,7 +3,7 @@ import Testing
 
 extension Faults {
   @Suite(.serialized) struct ContentionTests {
-    @Test func `100 concurrent updates need about two attempts each`() async throws {
+    @Test func `100 concurrent updates take turns instead of conflicting`() async throws {
       try await Deployment.run { deployment in
         let attempts = Locked(0)
         try await withThrowingDiscardingTaskGroup { group in
@@ -17,7 +17,7 @@ extension Faults {
           }
         }
         #expect(try await deployment.etcd.get("count", as: Int.self) == 100)
-        #expect(attempts.value < 250)
+        #expect(attempts.value < 190)
       }
     }
 

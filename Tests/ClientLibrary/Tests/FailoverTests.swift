@@ -104,6 +104,21 @@ extension Faults {
       }
     }
 
+    @Test func `a large response on a slow link is not requested again`() async throws {
+      try await Deployment.run { deployment in
+        try await deployment.etcd.put("key", [UInt8](repeating: 0, count: 1_400_000))
+        try await Balancer.run(deployment.endpoints) { balancer in
+          let etcd = try Deployment.connect(to: balancer.endpoint)
+          _ = try await etcd.get("other")
+          let connections = balancer.connectionCount
+          // The balancer passes on at most 64 KiB at a time.
+          balancer.latency.update { $0 = .milliseconds(150) }
+          #expect(try await etcd.get("key") != nil)
+          #expect(balancer.connectionCount == connections)
+        }
+      }
+    }
+
     @Test func `a slow server still serves reads, and gets a write once`() async throws {
       try await Deployment.run { deployment in
         try await Balancer.run(deployment.endpoints) { balancer in

@@ -49,6 +49,38 @@ extension Faults {
       }
     }
 
+    @Test func `the lease is renewed until the last holder has stopped`() async throws {
+      try await Deployment.run { deployment in
+        let (etcd, isInside) = (deployment.etcd, Locked(false))
+        let holder = try await etcd.withSession(ttl: .seconds(8)) { session in
+          let holder = Task {
+            try await session.withLock("lock") { _ in
+              isInside.update { $0 = true }
+              try await Task { try await Task.sleep(for: .seconds(11)) }.value
+              isInside.update { $0 = false }
+            }
+          }
+          try await eventually { isInside.value }
+          return holder
+        }
+        try await etcd.withSession(ttl: .seconds(60)) {
+          try await $0.withLock("lock") { _ in #expect(!isInside.value) }
+        }
+        await expectError(.sessionExpired) { try await holder.value }
+      }
+    }
+
+    @Test func `closing the client ends its sessions`() async throws {
+      try await Deployment.run { deployment in
+        await expectError(.closed) {
+          try await deployment.etcd.withSession(ttl: .seconds(3_600)) { _ in
+            await deployment.etcd.close()
+            try await waitForCancellation()
+          }
+        }
+      }
+    }
+
     /// Occupies the cooperative thread pool, which on Linux grows slowly while its threads are blocked.
     static func blockAllThreads(for time: Duration) async {
       let end = ContinuousClock.now + time

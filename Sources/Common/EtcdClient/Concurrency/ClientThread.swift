@@ -7,6 +7,13 @@ import Synchronization
 /// An application can occupy Swift's cooperative thread pool, or SwiftNIO's shared event loops, for longer than a TTL. The library
 /// therefore uses neither. It also avoids `Task.sleep`, whose timer fires on the cooperative pool regardless of the task's executor.
 final class ClientThread: TaskExecutor {
+  private struct Backlog {
+    var jobs: Int = 0
+    /// When `jobs` last became positive.
+    var since: ContinuousClock.Instant = .now
+    var earlierTime: Duration = .zero
+  }
+
   /// Runs watches and views.
   static let watches: ClientThread = ClientThread()
   /// Renews sessions, so that a backlog of calls or events cannot delay a renewal.
@@ -27,15 +34,35 @@ final class ClientThread: TaskExecutor {
 
   let loop: any EventLoop
   private let group: MultiThreadedEventLoopGroup
+  private let backlog: Mutex<Backlog> = Mutex(Backlog())
 
   private init() {
     group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     loop = group.next()
   }
 
+  /// A clock for judging whether a server is slow. It runs at a tenth of the speed while this thread has work, because the delay is then
+  /// probably the client's own, and a failover would only add to it.
+  var waitingClock: ContinuousClock.Instant {
+    backlog.withLock { backlog in
+      let now = ContinuousClock.now
+      return now - (backlog.earlierTime + (backlog.jobs > 0 ? now - backlog.since : .zero)) * 9 / 10
+    }
+  }
+
   func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
-    loop.execute { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    backlog.withLock { backlog in
+      if backlog.jobs == 0 { backlog.since = .now }
+      backlog.jobs += 1
+    }
+    loop.execute { [self] in
+      job.runSynchronously(on: asUnownedTaskExecutor())
+      backlog.withLock { backlog in
+        backlog.jobs -= 1
+        if backlog.jobs == 0 { backlog.earlierTime += .now - backlog.since }
+      }
+    }
   }
 
   /// Moves the current task, and the child tasks of `work`, to this thread until `work` returns.

@@ -1,29 +1,28 @@
 import NIOCore
 
-/// Decides when an update tries again after a conflict.
+/// Decides when an update makes its next attempt.
 ///
-/// It first queues behind the other updates of this client. Any further conflict is then with another client, and is followed by a random
-/// exponential backoff. That is scaled by the measured round trip, so it adapts to a slow network or an overloaded cluster.
+/// The updates of one client take turns, so a conflict is usually with another client. It is followed by a random exponential backoff,
+/// which is scaled by the measured round trip, so that it adapts to a slow network or an overloaded cluster.
 struct Contention: Sendable {
   let deadline: ContinuousClock.Instant
+  let turn: TurnQueue<Etcd.Bytes>.Turn
   private let etcd: Etcd
   private let key: Etcd.Bytes
-  /// The key with its namespace.
-  private let storedKey: Etcd.Bytes
-  private var turn: Latch?
+  private let hasQueued: Bool
   private var conflicts: Int = 0
-  private var roundTrip: Duration = .zero
-  private var queue: UpdateQueue { etcd.caller.updates }
 
   init(_ etcd: Etcd, key: Etcd.Bytes) throws {
     self.etcd = etcd
     self.key = key
-    storedKey = Etcd.Bytes(try etcd.keySpace.encode(key))
     deadline = .after(etcd.timeout)
+    turn = etcd.caller.updates.join(Etcd.Bytes(try etcd.keySpace.encode(key)))
+    hasQueued = !turn.start.isOpen
   }
 
-  mutating func firstEntry() async throws -> Etcd.KeyValue? {
-    if queue.isContended(storedKey) { try await awaitTurn() }
+  func firstEntry() async throws -> Etcd.KeyValue? {
+    await turn.start.wait(until: deadline)
+    try Task.checkCancellation()
     return try await read()
   }
 
@@ -31,49 +30,32 @@ struct Contention: Sendable {
   mutating func entry(afterConflictWith newer: Etcd.KeyValue?, roundTrip: Duration) async throws -> Etcd
     .KeyValue?
   {
-    self.roundTrip = roundTrip
     conflicts += 1
-    if turn == nil {
-      try await awaitTurn()
-    } else if conflicts % 3 == 0 {
-      // An update that always reads first would always lose against a client that updates in a tight loop.
-      return newer
-    } else {
-      let window = min(roundTrip * (1 << min(conflicts, 10)), ClientLimits.conflictPause, (deadline - .now) / 3)
-      try await delay(for: window * Double.random(in: 0...1))
-    }
+    // An update that always reads first would always lose against a client that updates in a tight loop.
+    if conflicts % 3 == 0 { return newer }
+    let window = min(roundTrip * (1 << min(conflicts, 10)), ClientLimits.conflictPause, (deadline - .now) / 3)
+    try await delay(for: window * Double.random(in: 0...1))
     return try await read()
   }
 
-  /// Passes the turn on if the application's closure takes long. Cancel the result when the closure returns.
-  func limitTurn() -> Scheduled<Void>? {
-    turn.map { _ in ClientThread.deadlines.schedule(at: .after(ClientLimits.updateTurn)) { end() } }
+  /// Passes the turn on if an attempt takes long. Cancel the result when the attempt ends.
+  func limitTurn() -> Scheduled<Void> {
+    ClientThread.deadlines.schedule(at: .after(ClientLimits.updateTurn), turn.end)
   }
 
   /// Throws unless a write can probably be confirmed in time. Giving up before the write leaves no doubt about the outcome.
   func checkTime() throws {
-    guard .now + max(roundTrip * 2, min(ClientLimits.writeTime, etcd.timeout / 10)) < deadline else {
-      throw timeout
+    guard .now + min(ClientLimits.writeTime, etcd.timeout / 10) >= deadline else { return }
+    if conflicts > 0 {
+      throw EtcdError(.unavailable, "other clients kept changing \"\(key)\" until the timeout")
     }
-  }
-
-  func end() { if let turn { queue.leave(storedKey, turn) } }
-
-  private mutating func awaitTurn() async throws {
-    turn = queue.join(storedKey)
-    await turn?.wait(until: deadline)
-    try Task.checkCancellation()
+    throw EtcdError(
+      .unavailable,
+      "no time was left to write \"\(key)\"" + (hasQueued ? " after this client's earlier updates of it" : ""))
   }
 
   private func read() async throws -> Etcd.KeyValue? {
-    if turn != nil { try checkTime() }
+    try checkTime()
     return try await etcd.timeout(deadline - .now).get(key)
-  }
-
-  private var timeout: EtcdError {
-    EtcdError(
-      .unavailable,
-      turn == nil
-        ? "no time was left to write \"\(key)\"" : "other clients kept changing \"\(key)\" until the timeout")
   }
 }

@@ -18,15 +18,15 @@ extension Etcd {
     _ change: (KeyValue?) async throws -> Value
   ) async throws -> Value {
     var contention = try Contention(self, key: key.etcdBytes)
-    defer { contention.end() }
+    defer { contention.turn.end() }
     var current = try await contention.firstEntry()
     while true {
       let limit = contention.limitTurn()
       let value = try await change(current)
-      limit?.cancel()
       try contention.checkTime()
       let start = ContinuousClock.now
       let result = try await swap(key.etcdBytes, from: current, to: value.etcdBytes, until: contention.deadline)
+      limit.cancel()
       if result.succeeded { return value }
       current = try await contention.entry(afterConflictWith: result.entries.first, roundTrip: .now - start)
     }

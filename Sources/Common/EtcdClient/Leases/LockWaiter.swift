@@ -108,7 +108,7 @@ struct LockWaiter: Sendable {
   }
 
   private func awaitDeletion(of key: Etcd.Bytes, createdAt created: Int64, after revision: Int64) async throws {
-    var follower = try WatchFollower(etcd, .key(key), only: .deletions)
+    var follower = try WatchFollower(etcd, .key(key), for: .lock, only: .deletions)
     follower.start = .after(revision)
     while true {
       do { return try await follower.run { _ in false } } catch let error as EtcdError

@@ -52,19 +52,27 @@ extension Etcd {
       return (session, jobs)
     }
 
-    /// Revoking the lease frees its locks, so that waits until their holders have stopped. If they do not stop, or if the revocation fails,
-    /// the lease expires by itself.
-    fileprivate func close(ttl: Duration) async {
+    /// Ending the lease frees its locks, so the renewals continue until their holders have stopped. The caller does not wait for that
+    /// indefinitely, because a holder may be waiting for the caller. If the revocation fails, the lease expires by itself.
+    fileprivate func close(ttl: Duration, stopping jobs: [Job<Void>]) async {
       // Revoking is worth the full timeout only while it frees keys and locks early.
-      let time = min(etcd.timeout, .now < lifetime.expiry ? ttl : ClientLimits.cleanupTime)
-      if await lifetime.idle.wait(until: .after(time)) { try? await etcd.timeout(time).leases.revoke(lease) }
+      let time = min(etcd.timeout, isAlive ? ttl : ClientLimits.cleanupTime)
+      lifetime.end()
+      let revocation = Job(on: .sessions) { [self] in
+        await lifetime.idle.wait()
+        for job in jobs { job.cancel() }
+        try await etcd.using(.sessions).timeout(time).leases.revoke(lease)
+      }
+      await uncancelled { [self] in
+        if await lifetime.idle.wait(until: .after(time)) { await revocation.result() }
+      }
     }
 
     private func keepRenewing() async throws {
       do {
         while true {
           // The first renewal is due after a third of the TTL, which leaves time to try other endpoints.
-          try await delay(for: (lifetime.expiry - .now) / 3)
+          await etcd.caller.pool.closing.wait(until: .after((lifetime.expiry - .now) / 3))
           try await renew()
         }
       } catch let error as EtcdError { lifetime.end(because: error) }
@@ -73,8 +81,8 @@ extension Etcd {
     private func renew() async throws {
       var backoff = Backoff()
       while true {
-        try lifetime.checkAlive()
         let start = ContinuousClock.now
+        if start >= lifetime.expiry { try lifetime.checkAlive() }
         // The call ends a little before the session, so that its error can explain the end.
         let timeout = min((lifetime.expiry - start) * 0.9, max(etcd.timeout, ClientLimits.backgroundTimeout))
         do {
@@ -112,12 +120,10 @@ extension Etcd {
   {
     let (session, jobs) = try await ClientThread.sessions.run { try await Session.open(self, ttl: ttl) }
     let result = await Result(awaiting: { try await session.lifetime.run { try await body(session) } })
-    session.lifetime.end()
-    for job in jobs { job.cancel() }
     if case .failure(EtcdError.Code.sessionExpired) = result {
       Counter(label: "etcd_client_sessions_expired_total").increment()
     }
-    await uncancelled { await session.close(ttl: ttl) }
+    await session.close(ttl: ttl, stopping: jobs)
     return try result.get()
   }
 }

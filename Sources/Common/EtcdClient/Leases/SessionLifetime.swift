@@ -45,7 +45,7 @@ final class SessionLifetime: Sendable {
   func extend(by ttl: Duration, requestedAt start: ContinuousClock.Instant) {
     state.withLock { state in
       // A session that has been seen to be dead must not come back.
-      guard ending(of: state) == nil else { return }
+      guard .now < state.expiry else { return }
       (state.expiry, state.lastError) = (max(state.expiry, Self.expiry(of: ttl, from: start)), nil)
     }
   }

@@ -8,7 +8,8 @@ struct Location: Hashable, Sendable, CustomStringConvertible {
   var address: SocketAddress?
 
   var description: String {
-    (address?.ipv4?.host ?? address?.ipv6?.host).map { "\(endpoint) (\($0))" } ?? endpoint.description
+    if case .name = endpoint.address, address == nil { return "\(endpoint) (no address from DNS)" }
+    return (address?.ipv4?.host ?? address?.ipv6?.host).map { "\(endpoint) (\($0))" } ?? endpoint.description
   }
 }
 

@@ -19,6 +19,7 @@ final class AttemptProgress: Sendable {
   }
 
   private let state: Mutex<Stage> = Mutex(.connecting)
+  private let hasHeaders: Atomic<Bool> = Atomic(false)
   private let permit: Permit
   private let isWrite: Bool
   private let lastSendTime: ContinuousClock.Instant
@@ -33,6 +34,9 @@ final class AttemptProgress: Sendable {
   var isEstablished: Bool { stage == .established }
   var isSent: Bool { ![.connecting, .abandoned].contains(stage) }
   var holdsPermit: Bool { isWrite ? isSent : isEstablished }
+  var hasResponseBegun: Bool { hasHeaders.load(ordering: .relaxed) }
+
+  func noteResponse() { hasHeaders.store(true, ordering: .relaxed) }
 
   /// False if the request must not be sent.
   func beginSending() -> Bool {

@@ -18,6 +18,8 @@ struct Call<Request: Message, Response: Message, Value: Sendable> {
     let token: String?
     let progress: AttemptProgress
     let task: Task<Void, Never>
+    /// On the thread's `waitingClock`.
+    let start: ContinuousClock.Instant
   }
 
   private enum Event: Sendable {
@@ -119,9 +121,10 @@ struct Call<Request: Message, Response: Message, Value: Sendable> {
       pool.streamEnded(on: connection, hasSucceeded: (try? result.get()) != nil)
       events.continuation.yield(.ended(progress, result.mapError { Failure($0, progress.stage) }))
     }
-    pending.append(Attempt(connection: connection, token: token, progress: progress, task: task))
+    pending.append(
+      Attempt(connection: connection, token: token, progress: progress, task: task, start: thread.waitingClock))
     (first, newest) = (first ?? connection, pending.last)
-    wakeTime = plan.hedgeTime(among: pool.choices(for: route))
+    wakeTime = min(.now + plan.hedgeDelay(among: pool.choices(for: route)), plan.deadline)
   }
 
   private mutating func handle(_ failure: Failure, of attempt: Attempt) async throws {
@@ -156,14 +159,25 @@ struct Call<Request: Message, Response: Message, Value: Sendable> {
       // Maintenance can take long, and no other member can do it.
       _ = refreshToken(of: sent)
       (newest, wakeTime) = (nil, plan.deadline)
-    } else if let newest, plan.canWaitLonger, pool.isServing(newest.connection, within: plan.patience) {
-      // The call is probably in a queue, which a second attempt would only make longer.
-      wakeTime = plan.hedgeTime(among: pool.choices(for: route))
+    } else if let time = newest.flatMap(extraTime) {
+      wakeTime = min(.now + time, plan.deadline)
     } else {
       if let slow = newest.take() { await failOver(from: slow) }
       wakeTime = plan.deadline
       if .now < plan.lastSendTime, !pending.contains(where: \.progress.holdsPermit) { try await beginAttempt() }
     }
+  }
+
+  /// Nil if the attempt counts as slow. Otherwise it is held up by something that a second attempt would only make worse.
+  private func extraTime(for attempt: Attempt) -> Duration? {
+    let rest = attempt.start + plan.hedgeDelay(among: pool.choices(for: route)) - thread.waitingClock
+    if rest > plan.patience / 10 { return rest }
+    if pending.contains(where: { $0.progress.hasResponseBegun && $0.connection.inflow.isReceiving }) {
+      return plan.patience
+    }
+    let isQueued =
+      attempt.connection.inflow.isReceiving || pool.isServing(attempt.connection, within: plan.patience)
+    return isQueued && plan.canWaitLonger ? plan.patience : nil
   }
 
   private mutating func failOver(from slow: Attempt) async {

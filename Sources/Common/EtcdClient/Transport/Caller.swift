@@ -12,7 +12,9 @@ final class Caller: Sendable {
   let pool: ConnectionPool
   let authenticator: Authenticator?
   let revisions: RevisionProbe = RevisionProbe()
-  let updates: UpdateQueue = UpdateQueue()
+  /// By key. This only avoids conflicts: the compare-and-swap keeps updates correct when they overlap.
+  let updates: TurnQueue<Etcd.Bytes> = TurnQueue(width: 1)
+  let openingWatches: TurnQueue<WatchFollower.Purpose> = TurnQueue(width: ClientLimits.openingWatches)
   private let discovery: EndpointDiscovery
   private let refresher: Mutex<Task<Void, Never>?> = Mutex(nil)
 

@@ -15,6 +15,7 @@ final class Connection: Sendable {
   let endpoint: Endpoint
   let lane: Route.Lane
   let openedAt: ContinuousClock.Instant = .now
+  let inflow: InflowMeter = InflowMeter()
   private let resolver: SingleAddressResolver
   private let transport: Transport
 
@@ -42,8 +43,8 @@ final class Connection: Sendable {
       time: ClientLimits.pingInterval, timeout: ClientLimits.pingTimeout, allowWithoutCalls: false)
     // Coalescing would delay every lone request by a timer.
     config.connection.flushCoalescing = nil
-    config.channelDebuggingCallbacks.onCreateTCPConnection = {
-      Self.prepare($0, for: endpoint, tls: tls ?? Etcd.TLS())
+    config.channelDebuggingCallbacks.onCreateTCPConnection = { [inflow] in
+      Self.prepare($0, for: endpoint, tls: tls ?? Etcd.TLS(), inflow: inflow)
     }
     do {
       transport = try Transport(
@@ -57,7 +58,9 @@ final class Connection: Sendable {
 
   /// The library adds TLS itself, because grpc-swift has no setting for signature algorithms, and would keep the first certificates when it
   /// reconnects.
-  private static func prepare(_ channel: any Channel, for endpoint: Endpoint, tls: Etcd.TLS) -> EventLoopFuture<
+  private static func prepare(
+    _ channel: any Channel, for endpoint: Endpoint, tls: Etcd.TLS, inflow: InflowMeter
+  ) -> EventLoopFuture<
     Void
   > {
     let setup = channel.eventLoop.makePromise(of: TLSSetup?.self)
@@ -69,7 +72,7 @@ final class Connection: Sendable {
       setup.succeed(nil)
     }
     return setup.futureResult.flatMapThrowing { setup in
-      try channel.pipeline.syncOperations.addHandler(PingPacer(), position: .first)
+      try channel.pipeline.syncOperations.addHandlers([inflow, PingPacer()], position: .first)
       if let setup { try channel.pipeline.syncOperations.addHandler(setup.makeHandler(), position: .first) }
     }
   }
@@ -124,7 +127,7 @@ struct Responses<Response: Message> {
   mutating func next() async throws -> Response? {
     while let part = try await parts.next() {
       switch part {
-      case .metadata: continue
+      case .metadata: progress.noteResponse()
       case .message(let bytes): return try ProtobufDeserializer().deserialize(bytes)
       case .status(let status, let trailers):
         if status.code == .ok { return nil }

@@ -29,7 +29,6 @@ final class ConnectionPool: Sendable {
     var lanes: [Route.Lane: LaneState] = [:]
     var slots: [Slot] = []
     var paces: [Route: ReconnectionPace] = [:]
-    var isClosed: Bool = false
 
     func place(of connection: Connection) -> Int? { slots.firstIndex { $0.connection === connection } }
     func isInUse(_ connection: Connection) -> Bool {
@@ -54,6 +53,7 @@ final class ConnectionPool: Sendable {
   }
 
   let tls: Etcd.TLS?
+  let closing: Latch = Latch()
   private let addresses: AddressBook
   private let callThread: ClientThread = .forCalls()
   private let state: Mutex<State> = Mutex(State())
@@ -65,7 +65,7 @@ final class ConnectionPool: Sendable {
   }
 
   var endpoints: [Endpoint] { state.withLock { $0.endpoints } }
-  var isClosed: Bool { state.withLock { $0.isClosed } }
+  var isClosed: Bool { closing.isOpen }
 
   func thread(of lane: Route.Lane) -> ClientThread {
     switch lane {
@@ -100,7 +100,7 @@ final class ConnectionPool: Sendable {
   /// Every connection that this returns must be passed to both `release` and `streamEnded`.
   func acquire(_ route: Route) throws(EtcdError) -> Connection {
     try state.withLock { state throws(EtcdError) in
-      guard !state.isClosed else { throw .closed }
+      guard !isClosed else { throw .closed }
       guard let endpoint = route.target ?? state.lanes[route.lane]?.current else {
         throw EtcdError(.unreachable, "no endpoint is known")
       }
@@ -143,8 +143,8 @@ final class ConnectionPool: Sendable {
   /// Returns the tasks of the connections, which end when these are closed.
   @discardableResult
   func close() -> [Task<Void, Never>] {
+    closing.open()
     let tasks = state.withLock { state in
-      state.isClosed = true
       defer { state.slots = [] }
       return state.slots.map(\.task)
     }

@@ -180,6 +180,8 @@ struct Failure: Error {
 
   private static func describe(_ error: any Error) -> String {
     let text = (error as? RPCError)?.message ?? "\(error)"
+    // SwiftNIO calls every failure to connect a reset.
+    if text.contains("Connection refused") { return "Connection refused" }
     // BoringSSL appends the place in its source code.
     return String(text.split(separator: " at /", maxSplits: 1).first ?? "")
   }

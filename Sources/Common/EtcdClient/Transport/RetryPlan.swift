@@ -16,6 +16,7 @@ struct RetryPlan {
   private var backoff: Backoff = Backoff()
   private var attempts: Int = 0
   private var slowAttempts: Int = 0
+  private var hasSentSlowAttempt: Bool = false
   private var tokenRenewals: Int = 0
   /// The latest failure at each address, in the order in which the addresses failed.
   private var failures: [(location: Location, failure: Failure)] = []
@@ -33,15 +34,17 @@ struct RetryPlan {
   /// Whether half of the time would still be left for a failover after another wait.
   var canWaitLonger: Bool { .now + patience < start + (deadline - start) / 2 }
 
-  /// When an attempt that begins now counts as slow.
-  func hedgeTime(among choices: Choices) -> ContinuousClock.Instant {
-    min(.now + max(patience, choices.addresses > 1 ? .zero : ClientLimits.shortestPatience), deadline)
+  /// The time after which an attempt counts as slow. At first, it is short enough to try every address before the deadline.
+  func hedgeDelay(among choices: Choices) -> Duration {
+    guard choices.addresses > 1 else { return max(patience, ClientLimits.shortestPatience) }
+    guard (1..<choices.addresses).contains(slowAttempts), !hasSentSlowAttempt else { return patience }
+    return min(patience, max((deadline - start - patience) / choices.addresses, ClientLimits.shortestPatience))
   }
 
   /// The request itself may be expensive, so the time doubles with each copy that is sent. Connecting is cheap, so it otherwise doubles only
   /// after all addresses have been tried.
   mutating func noteSlowAttempt(wasSent: Bool, among choices: Choices) {
-    slowAttempts += 1
+    (slowAttempts, hasSentSlowAttempt) = (slowAttempts + 1, hasSentSlowAttempt || wasSent)
     if wasSent || slowAttempts % max(choices.addresses, ClientLimits.assumedBackends) == 0 {
       patience = min(patience * 2, ClientLimits.longestWait)
     }

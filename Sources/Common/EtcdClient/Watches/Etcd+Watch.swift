@@ -89,7 +89,7 @@ extension Etcd {
     async throws -> Feed<Event>
   {
     guard revision ?? 1 > 0 else { throw EtcdError(.invalidArgument, "a revision must be positive") }
-    var follower = try WatchFollower(self, range, only: filter, includesPrevious: includesPrevious)
+    var follower = try WatchFollower(self, range, for: .watch, only: filter, includesPrevious: includesPrevious)
     try await follower.begin(at: revision)
     return Feed { [follower] send in
       try await follower.run { events in

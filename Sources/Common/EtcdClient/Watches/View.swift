@@ -104,7 +104,7 @@ extension Etcd {
     }
 
     private func follow() async throws {
-      var follower = try WatchFollower(etcd, range)
+      var follower = try WatchFollower(etcd, range, for: .view)
       follower.start = .after(snapshot.revision)
       follower.observer = self
       try await follower.run { [self] events in
@@ -174,12 +174,12 @@ extension Etcd.View: WatchObserver {
   }
 
   /// If no key is newer than the snapshot, only deletions can be missing, and they would change the count.
-  func matchesCluster(at revision: Int64) async -> Bool {
+  func matchesCluster(at revision: Int64) async throws -> Bool {
     let (last, count) = state.withLock { ($0.snapshot.revision, $0.snapshot.entries.count) }
     guard last < revision else { return true }
     let newer = Etcd.ReadOptions(
       revision: revision, limit: 1, keysOnly: true, modRevisions: last + 1...revision)
-    guard let result = try? await etcd.read(range, options: newer) else { return false }
+    let result = try await etcd.read(range, options: newer)
     return result.entries.isEmpty && result.count == count
   }
 }

@@ -17,23 +17,29 @@ protocol WatchObserver: Sendable {
   /// A mirror has served a read during an outage.
   func noteStaleness(_ staleness: Duration)
   /// Compares the copy with the cluster. This is expensive, and only for streams that do not report their progress.
-  func matchesCluster(at revision: Int64) async -> Bool
+  func matchesCluster(at revision: Int64) async throws -> Bool
 }
 
 /// Runs a watch across connections and members. `WatchPosition` tracks where to resume, and `WatchMonitor` detects a stalled stream.
 struct WatchFollower: Sendable {
+  /// Each kind queues separately to connect, so that many watches cannot delay a view or a lock.
+  enum Purpose { case watch, view, lock }
+
   /// Go's gRPC proxy ignores this ID, which is how it is recognized. It also ignores progress requests, and its old releases crash on one.
   private static let watchID: Int64 = 1
 
   var start: WatchPosition = .after(0)
   var observer: (any WatchObserver)?
   let etcd: Etcd
+  private let purpose: Purpose
   private var request: Etcdserverpb_WatchCreateRequest = Etcdserverpb_WatchCreateRequest()
 
   init(
-    _ etcd: Etcd, _ range: Etcd.KeyRange, only filter: Etcd.EventFilter = .all, includesPrevious: Bool = false
+    _ etcd: Etcd, _ range: Etcd.KeyRange, for purpose: Purpose, only filter: Etcd.EventFilter = .all,
+    includesPrevious: Bool = false
   ) throws {
     self.etcd = etcd
+    self.purpose = purpose
     (request.key, request.rangeEnd) = try etcd.keySpace.encode(range)
     (request.prevKv, request.progressNotify, request.watchID) = (includesPrevious, true, Self.watchID)
     request.filters = filter == .puts ? [.nodelete] : filter == .deletions ? [.noput] : []
@@ -95,6 +101,9 @@ struct WatchFollower: Sendable {
     _ state: WatchState, in scope: CancellationScope,
     _ deliver: @escaping @Sendable ([Etcd.Event]) async -> Bool
   ) async throws {
+    let turn = etcd.caller.openingWatches.join(purpose)
+    defer { turn.end() }
+    await turn.start.wait()
     var request = Etcdserverpb_WatchRequest()
     request.createRequest = self.request
     request.createRequest.startRevision = state.position.next
@@ -105,6 +114,7 @@ struct WatchFollower: Sendable {
         }
         try responses.establish()
         if response.created {
+          turn.end()
           try await open(
             WatchState.Stream(
               call: responses.stream, scope: scope, acceptsProgressRequests: response.watchID == Self.watchID),

@@ -10,8 +10,8 @@ struct WatchMonitor {
   private let state: WatchState
   /// Doubles with each replacement, because a stream that begins far back may need long for its first response.
   private var patience: Duration = ClientLimits.patience
-  /// The last revision at which the observer was found to be current without the stream's help.
-  private var comparedRevision: Int64?
+  /// The last comparison of the observer with the cluster. It stands until either of them changes.
+  private var comparison: (revision: Int64, next: Int64, isCurrent: Bool)?
   private var pool: ConnectionPool { follower.etcd.caller.pool }
 
   init(_ follower: WatchFollower, _ state: WatchState) {
@@ -24,7 +24,7 @@ struct WatchMonitor {
     var (start, nextStream) = (ContinuousClock.now, state.nextStream)
     while true {
       var (position, reachedAt) = (state.position, ContinuousClock.now)
-      await nextStream.wait(until: start + interval)
+      await nextStream.wait(until: state.stream == nil && follower.observer == nil ? nil : start + interval)
       try Task.checkCancellation()
       (start, nextStream) = (.now, state.nextStream)
       guard
@@ -47,31 +47,40 @@ struct WatchMonitor {
 
   /// Returns whether all changes up to the revision have been delivered.
   private mutating func awaitRevision(_ revision: Int64) async throws -> Bool {
-    let start = ContinuousClock.now
+    let (start, waitStart) = (ContinuousClock.now, ClientThread.watches.waitingClock)
     while state.position.next <= revision {
       guard let stream = state.stream else { return false }
-      if !stream.acceptsProgressRequests {
-        if await isObserverCurrent(at: revision) { return true }
+      if stream.acceptsProgressRequests {
+        if stream.quietSince != nil {
+          await stream.call.send(Etcdserverpb_WatchRequest.with { $0.progressRequest = .init() })
+        }
+      } else if follower.observer == nil, pool.isCurrent(stream.call.connection) {
         // Nothing shows whether this watch lags, so it just follows the reads when they fail over.
-        if follower.observer == nil, pool.isCurrent(stream.call.connection) { return false }
-      } else if stream.quietSince != nil {
-        await stream.call.send(Etcdserverpb_WatchRequest.with { $0.progressRequest = .init() })
+        return false
       }
-      guard .now - start < patience else {
-        if await isObserverCurrent(at: revision) { return true }
+      let waited = ClientThread.watches.waitingClock - waitStart
+      // A mirror of Go etcd before 3.4.25 and 3.5.8 accepts progress requests, but may not be able to advance.
+      if !stream.acceptsProgressRequests || waited > ClientLimits.patience / 2,
+        await isObserverCurrent(at: revision)
+      {
+        return true
+      }
+      // The data may be for other streams, so it only extends the wait.
+      guard waited < patience * (stream.call.connection.inflow.isReceiving ? 10 : 1) else {
         replaceStream(ifQuietSince: start, behind: revision)
         return false
       }
-      try await delay(for: ClientLimits.progressInterval)
+      try await delay(for: max(ClientLimits.progressInterval, (.now - start) / 4))
     }
     return true
   }
 
   private mutating func isObserverCurrent(at revision: Int64) async -> Bool {
-    if comparedRevision != revision, await follower.observer?.matchesCluster(at: revision) == true {
-      comparedRevision = revision
-    }
-    return comparedRevision == revision
+    let next = state.position.next
+    if let comparison, comparison.revision == revision, comparison.next == next { return comparison.isCurrent }
+    guard let isCurrent = try? await follower.observer?.matchesCluster(at: revision) else { return false }
+    comparison = (revision, next, isCurrent)
+    return isCurrent
   }
 
   private mutating func replaceStream(ifQuietSince time: ContinuousClock.Instant, behind revision: Int64) {
