@@ -186,6 +186,22 @@ import Testing
     #expect(count == 3)
   }
 
+  @Test func `a token is replaced when the server holds calls with it`() throws {
+    let server = try LocalServer(loop) { exchange, _, _ in
+      if exchange.headers["token"] == nil {
+        exchange.replyUnary(AuthenticateResponse(token: "new.5").encoded())
+      }
+    }
+    var settings = ClientSettings(endpoints: [server.endpoint])
+    (settings.user, settings.password) = ("u", "p")
+    let client = try Client(loop, settings)
+    client.signIn(deadline: nil) { _ in client.token = "old.900" }
+    turn { client.token == "old.900" }
+    client.call(EtcdRPC.put, PutRequest(), deadline: loop.now + .milliseconds(50)) { _ in }
+    turn { client.token == "new.5" }
+    #expect(client.token == "new.5")
+  }
+
   @Test func `a watch whose token has run out is made again with another`() throws {
     var issued = 0
     let server = try LocalServer(loop) { exchange, path, _ in

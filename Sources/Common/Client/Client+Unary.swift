@@ -73,6 +73,18 @@ extension Client {
     }
   }
 
+  /// Gets a new token in the background, after a call has timed out. Go etcd holds a call until it has applied the Raft index in the call's
+  /// token, which after a restore may be never. The old token stays in use meanwhile, because authentication needs a quorum.
+  fileprivate func replaceUnansweredToken() {
+    guard settings.canSignIn, !token.isEmpty, nextTokenReplacement.map({ now >= $0 }) ?? true else { return }
+    nextTokenReplacement = now + Limits.Client.tokenReplacementTime
+    let query = AuthenticateRequest(name: settings.user, password: settings.password)
+    attempt(EtcdRPC.authenticate.method, query.encoded(), RPCOptions(deadline: nextTokenReplacement)) {
+      [self] in
+      if let reply = try? AuthenticateResponse(decoding: $0.get()) { token = reply.token }
+    }
+  }
+
   /// True if a call that failed with `failure` should be retried with a new token. Clients known by their certificate have no
   /// token to renew, but `authOldRevision` means that users changed during the call, so it may be repeated.
   ///
@@ -112,6 +124,7 @@ private struct RetryingCall {
     let isBound = failure.status.code == .resourceExhausted && options.receiveBytes < Limits.Client.receiveBytes
     if !isBound { client.settings.onFailedAttempt(client.target, attempt, failure) }
     let next = attempt + 1
+    if failure.isPastDeadline, !failure.isUnsent { client.replaceUnansweredToken() }
     if failure.isPastDeadline || next >= Limits.Client.attempts { return done(.failure(failure)) }
     if needsToken(failure, hadToken: hadToken) { return signIn(before: next) }
     // A learner, a witness, or a member without a working disk or the required leader did nothing, and another endpoint may serve. A single

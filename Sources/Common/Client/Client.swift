@@ -16,6 +16,7 @@ package final class Client {
   private var random: SeededRandom
   /// Sent with each call once signed in.
   package var token = ""
+  var nextTokenReplacement: Instant?
 
   package init(_ router: any CallRouter) {
     self.router = router

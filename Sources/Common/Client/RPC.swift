@@ -131,7 +131,7 @@ extension RPC {
     var metadata: HeaderList = options.metadata
     metadata.add("client-api-version", etcdAPIVersion)
     if options.requiresLeader { metadata.add("hasleader", "true") }
-    if !client.token.isEmpty { metadata.add("token", client.token) }
+    if !client.token.isEmpty, method != EtcdRPC.authenticate.method { metadata.add("token", client.token) }
     let timeout: TimeSpan? = options.deadline.map { max(.zero, $0 - client.now) }
     guard let opened = connection.open(method.path, timeout: timeout, metadata: metadata, self) else {
       return false

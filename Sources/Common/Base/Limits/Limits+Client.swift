@@ -5,6 +5,8 @@ extension Limits {
     package static var sendBytes: Int { 2 * 1024 * 1024 }
     /// Largest reply.
     package static var receiveBytes: Int { Int(Int32.max) }
+    /// Checking a password is expensive, so calls that time out cause at most one check in this time.
+    package static var tokenReplacementTime: TimeSpan { .seconds(5) }
     /// Time for one attempt to connect, TLS handshake included. As grpc-go: minConnectTimeout.
     package static var connectTimeout: TimeSpan { .seconds(20) }
     /// Longest wait between attempts to connect. As grpc-go: backoff.DefaultConfig.
