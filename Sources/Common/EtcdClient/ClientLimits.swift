@@ -55,7 +55,7 @@ enum ClientLimits {
   /// A watch or a view checks at this interval that its stream has caught up with the cluster.
   static let watchCheckInterval: Duration = .seconds(2)
   /// With more streams than this, the interval of watches grows in proportion, which bounds their cost. That of views does not.
-  static let checkedStreams: Int = 200
+  static let checkedStreams: Int = 50
   /// The watches of a client that connect at the same time. Thousands at once would time out behind each other, and all start over.
   static let openingWatches: Int = 32
   /// A connection that receives this much, which is one full HTTP/2 frame, is making progress. Pings add up to far less.

@@ -24,7 +24,12 @@ struct WatchMonitor {
     var (start, nextStream) = (ContinuousClock.now, state.nextStream)
     while true {
       var (position, reachedAt) = (state.position, ContinuousClock.now)
-      await nextStream.wait(until: state.stream == nil && follower.observer == nil ? nil : start + interval)
+      if follower.observer != nil {
+        await nextStream.wait(until: start + ClientLimits.watchCheckInterval)
+      } else {
+        if state.stream == nil { await nextStream.wait() }
+        try await awaitScaledInterval()
+      }
       try Task.checkCancellation()
       (start, nextStream) = (.now, state.nextStream)
       guard
@@ -40,9 +45,13 @@ struct WatchMonitor {
     }
   }
 
-  private var interval: Duration {
+  /// The streams are counted only after the first interval, because they may all have been reconnecting. The random part spreads their checks.
+  private func awaitScaledInterval() async throws {
+    try await delay(for: ClientLimits.watchCheckInterval)
     let load = Double(pool.streamCount(in: .watches)) / Double(ClientLimits.checkedStreams)
-    return ClientLimits.watchCheckInterval * (follower.observer == nil ? max(1, load) : 1)
+    if load > 1 {
+      try await delay(for: ClientLimits.watchCheckInterval * (load - 1) * Double.random(in: 0...2))
+    }
   }
 
   /// Returns whether all changes up to the revision have been delivered.
@@ -70,7 +79,7 @@ struct WatchMonitor {
         replaceStream(ifQuietSince: start, behind: revision)
         return false
       }
-      try await delay(for: max(ClientLimits.progressInterval, (.now - start) / 4))
+      try await delay(for: max(ClientLimits.progressInterval, (.now - start) / 2))
     }
     return true
   }
