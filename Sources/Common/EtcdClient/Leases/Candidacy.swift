@@ -48,7 +48,8 @@ struct Candidacy: Sendable {
   /// Returns whether the key still existed; nil if that is not known in time.
   func withdraw() async -> Bool? {
     hasWithdrawn.open()
-    guard session.isAlive else {
+    // The lease of a session that has ended lasts until its slowest holder has stopped, so the key is deleted then too.
+    guard .now < session.lifetime.expiry else {
       creation.cancel()
       return nil
     }
