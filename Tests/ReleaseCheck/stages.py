@@ -47,6 +47,9 @@ STAGES: dict[str, str] = {
     "long-join": conformance("discovery/join.py ten_generations"),
     "long-client": conformance("clients/swift_client.py long long_go", targets="peers build client-build"),
     "client-partitions": conformance("clients/swift_partitions.py long", targets="peers build client-build"),
+    # The library's tests use a debug build, and the optimizer has bugs of its own.
+    "client-optimized": ("make peers build && swift build --package-path Tests/ClientLibrary -c release -debug-info-format none --product benchmark"
+                         " && /usr/bin/python3 Tests/Benchmarks/swift_client.py"),
     "client-application": conformance("clients/swift_package.py long"),
     "end-to-end": conformance("versions/end_to_end.py"),
     "no-mutant": "make libraries && Tests/Simulate/mutants.sh none",

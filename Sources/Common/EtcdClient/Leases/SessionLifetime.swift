@@ -25,7 +25,8 @@ final class SessionLifetime: Sendable {
   var expiry: ContinuousClock.Instant { state.withLock { $0.expiry } }
   var isAlive: Bool { state.withLock { ending(of: $0) == nil } }
 
-  func checkAlive() throws(EtcdError) { if let ending = state.withLock({ ending(of: $0) }) { throw ending } }
+  /// With a typed `throws`, Swift 6.3 crashes while it optimizes the callers.
+  func checkAlive() throws { if let ending = state.withLock({ ending(of: $0) }) { throw ending } }
 
   /// Runs `body`, and cancels it if the session ends first. It then throws the reason, whatever `body` returns.
   func run<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {

@@ -32,7 +32,7 @@ struct WatchPosition: Sendable {
   /// the future, and silently skip all changes until it reaches the old revision again.
   ///
   /// - Parameter header: of a linearizable read that began after this position was reached.
-  mutating func check(_ header: Etcdserverpb_ResponseHeader) throws(EtcdError) {
+  mutating func check(_ header: Etcdserverpb_ResponseHeader) throws {
     if let cluster, cluster != header.clusterID {
       throw EtcdError(
         .historyChanged,
