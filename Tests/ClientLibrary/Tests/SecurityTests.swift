@@ -67,6 +67,10 @@ extension Faults {
           current.update { $0 = .init(user: "alice", password: "new") }
           try await etcd.put("key", "1")
           try await eventually { view.snapshot["key"]?.value == "1" }
+          // The view is now alone, so the call of its stream is the one that renews the token.
+          try await member.restart()
+          try await admin.update("key") { _ in "restarted" }
+          try await eventually { view.snapshot["key"]?.value == "restarted" }
           current.update { $0 = .init(user: "bob", password: "old") }
           try await admin.auth.deleteUser("alice")
           try await etcd.put("key", "2")

@@ -132,9 +132,11 @@ struct Call<Request: Message, Response: Message, Value: Sendable> {
     try Task.checkCancellation()
     // Another attempt decides the call.
     if pending.contains(where: \.progress.holdsPermit) || attempt.progress.stage == .expired { return }
+    // The token of an established stream may be hours old, even if this call has renewed it.
+    let isRenewed = plan.hasRenewedToken && !attempt.progress.isEstablished
     let failure =
       authenticator?.review(
-        failure, token: attempt.token, isRenewed: plan.hasRenewedToken, isStream: rpc.isLongLived) ?? failure
+        failure, token: attempt.token, isRenewed: isRenewed, isStream: rpc.isLongLived) ?? failure
     report(failure, of: attempt)
     if attempt.progress.holdsPermit || failure.kind == .needsToken {
       await stopAttempts()
