@@ -67,8 +67,8 @@ extension Faults {
           try await Deployment.run { healthy in
             if Deployment.root != nil { try await healthy.admin.auth.disable() }
             balancer.backends.update { $0 += healthy.endpoints }
-            try await etcd.withSession(ttl: .seconds(60)) { _ in }
-            #expect(try await etcd.leases.list().isEmpty)
+            let lease = try await etcd.leases.grant(ttl: .seconds(600)).id
+            #expect(try await healthy.cluster.client.leases.list().contains(lease))
           }
         }
       }

@@ -11,7 +11,7 @@ extension Faults {
     func `the locks and elections of other tasks end with the session`(ending: Ending) async throws {
       try await Deployment.run { deployment in
         try await Balancer.run(deployment.endpoints) { link in
-          let (shared, inside, mayReturn) = (Locked<Etcd.Session?>(nil), Locked(0), Locked(false))
+          let (shared, inside, mayReturn) = (Locked<Etcd.Session?>(nil), Locked<Set<String>>([]), Locked(false))
           let owner = Task {
             try await Deployment.connect(to: link.endpoint).withSession(ttl: .seconds(15)) { session in
               shared.update { $0 = session }
@@ -20,18 +20,20 @@ extension Faults {
           }
           try await eventually { shared.value != nil }
           let session = shared.value!
-          @Sendable func hold() async throws {
-            inside.update { $0 += 1 }
+          @Sendable func hold(_ name: String) async throws {
+            inside.update { _ = $0.insert(name) }
             try? await waitForCancellation()
             // The lease must not be revoked while a holder is still stopping.
             if ending != .expiry { try await Task { try await Task.sleep(for: .milliseconds(500)) }.value }
-            inside.update { $0 -= 1 }
+            inside.update { $0.remove(name) }
           }
           var users = [
-            Task { try await session.withLock("lock") { _ in try await hold() } },
-            Task { try await session.withLeadership(of: "election", value: "") { _ in try await hold() } },
+            Task { try await session.withLock("lock") { _ in try await hold("lock") } },
+            Task {
+              try await session.withLeadership(of: "election", value: "") { _ in try await hold("election") }
+            },
           ]
-          try await eventually { inside.value == 2 }
+          try await eventually { inside.value.count == 2 }
           users.append(Task { try await session.withLock("lock") { _ in _ = Issue.record("two holders") } })
           switch ending {
           case .expiry:
@@ -40,8 +42,10 @@ extension Faults {
           case .return: mayReturn.update { $0 = true }
           case .cancellation: owner.cancel()
           }
-          try await deployment.admin.withSession(ttl: .seconds(60)) {
-            try await $0.withLock("lock") { _ in #expect(inside.value == 0) }
+          try await deployment.admin.withSession(ttl: .seconds(60)) { next in
+            for name in ["lock", "election"] {
+              try await next.withLock(name) { _ in #expect(!inside.value.contains(name)) }
+            }
           }
           for user in users { await expectError(.sessionExpired) { try await user.value } }
           _ = await owner.result
