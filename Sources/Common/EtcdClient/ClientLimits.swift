@@ -10,8 +10,8 @@ enum ClientLimits {
   static let reconnectionInterval: Duration = .milliseconds(250)
   /// The least and the most time that a new connection gets before a timeout replaces it.
   static let connectionTime: ClosedRange<Duration> = .milliseconds(300)...(.seconds(4))
-  /// A write is not sent with less time left than this, or than a tenth of its timeout.
-  static let writeTime: Duration = .milliseconds(250)
+  /// A write is not sent when less than this is left of its timeout.
+  static func writeTime(of timeout: Duration) -> Duration { min(.milliseconds(250), timeout / 10) }
   /// The timeout of work that all copies of a client share, such as refreshing the token.
   static let backgroundTimeout: Duration = .seconds(10)
   /// Checking a password is expensive, so unanswered calls cause at most one check in this time.

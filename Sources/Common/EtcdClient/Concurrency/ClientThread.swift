@@ -18,7 +18,7 @@ final class ClientThread: TaskExecutor {
   static let watches: ClientThread = ClientThread()
   /// Renews sessions, so that a backlog of calls or events cannot delay a renewal.
   static let sessions: ClientThread = ClientThread()
-  /// Ends waits and expires sessions. It does no I/O and no logging, so nothing can make it late.
+  /// Ends waits and expires sessions. It does no I/O and no logging, which could delay an expiry.
   static let deadlines: ClientThread = ClientThread()
   /// Reads certificate files and calls the application's providers, either of which may block.
   static let credentials: ClientThread = ClientThread()
@@ -68,15 +68,6 @@ final class ClientThread: TaskExecutor {
   /// Moves the current task, and the child tasks of `work`, to this thread until `work` returns.
   func run<Value>(_ work: () async throws -> Value) async rethrows -> Value {
     try await withTaskExecutorPreference(self, operation: work)
-  }
-
-  /// Runs work that may not react to cancellation. Returns nil if the deadline passes or the current task is cancelled first.
-  func run<Value: Sendable>(
-    until deadline: ContinuousClock.Instant, _ work: @escaping @Sendable () async throws -> Value
-  ) async throws -> Value? {
-    let job = Job(on: self, work)
-    defer { job.cancel() }
-    return try await job.result(until: deadline)?.get()
   }
 
   func schedule(at time: ContinuousClock.Instant, _ action: @escaping @Sendable () -> Void) -> Scheduled<Void> {

@@ -42,7 +42,7 @@ struct SRVLookup: Sendable {
 
   /// Asks each server up to twice, because a datagram may be lost.
   func run(timeout: Duration) async throws -> [SRVRecord] {
-    let deadline = ContinuousClock.now + min(timeout, ClientLimits.longestWait)
+    let deadline = ContinuousClock.Instant.after(timeout)
     var reason = "timed out"
     for server in servers + servers where .now < deadline {
       let limit = min(.now + ClientLimits.dnsTimeout, deadline)

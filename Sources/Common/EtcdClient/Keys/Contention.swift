@@ -45,7 +45,7 @@ struct Contention: Sendable {
 
   /// Throws unless a write can probably be confirmed in time. Giving up before the write leaves no doubt about the outcome.
   func checkTime() throws {
-    guard .now + min(ClientLimits.writeTime, etcd.timeout / 10) >= deadline else { return }
+    guard .now + ClientLimits.writeTime(of: etcd.timeout) >= deadline else { return }
     if conflicts > 0 {
       throw EtcdError(.unavailable, "other clients kept changing \"\(key)\" until the timeout")
     }

@@ -6,9 +6,12 @@ struct Provider<Value: Sendable>: Sendable {
   let provide: @Sendable () async throws -> Value
 
   func value(until deadline: ContinuousClock.Instant) async throws -> Value {
+    // The closure may ignore cancellation, so it runs as a job that this task can stop waiting for.
+    let job = Job(on: .credentials, provide)
+    defer { job.cancel() }
     var reason = "timed out"
     do {
-      if let value = try await ClientThread.credentials.run(until: deadline, provide) { return value }
+      if let value = try await job.result(until: deadline)?.get() { return value }
     } catch { reason = "\(error)" }
     try Task.checkCancellation()
     throw EtcdError(failure, "the application could not provide the \(subject): \(reason)")

@@ -183,22 +183,25 @@ struct Call<Request: Message, Response: Message, Value: Sendable> {
   }
 
   private mutating func failOver(from slow: Attempt) async {
-    report(.timeout(slow.progress.stage), of: slow)
-    if let refresh = refreshToken(of: slow), rpc.kind != .write {
+    if let refresh = reportSilence(of: slow), rpc.kind != .write {
       await refresh.result(until: min(.now + plan.patience / 2, plan.deadline))
     }
     plan.noteSlowAttempt(wasSent: slow.progress.isSent, among: pool.choices(for: route))
   }
 
   private mutating func timeOut() async throws -> Never {
-    if let newest {
-      report(.timeout(newest.progress.stage), of: newest)
-      _ = refreshToken(of: newest)
-    }
+    if let newest { reportSilence(of: newest) }
     for attempt in await stopAttempts() {
       try plan.record(.timeout(attempt.progress.stage), at: attempt.connection.location, hasCredentials: false)
     }
     throw plan.summary
+  }
+
+  /// Either the server or the token may be the cause, so this replaces both. Returns the refresh of the token, if there is one.
+  @discardableResult
+  private func reportSilence(of attempt: Attempt) -> Job<Void>? {
+    report(.timeout(attempt.progress.stage), of: attempt)
+    return refreshToken(of: attempt)
   }
 
   private func refreshToken(of unanswered: Attempt) -> Job<Void>? {
@@ -229,8 +232,7 @@ struct Call<Request: Message, Response: Message, Value: Sendable> {
       // No event may be delivered after the call has returned.
       if attempt.progress.isEstablished { await attempt.task.value }
       if Task.isCancelled, !rpc.isLongLived, pool.isSilent(afterCancellationOn: attempt.connection) {
-        report(.timeout(attempt.progress.stage), of: attempt)
-        _ = refreshToken(of: attempt)
+        reportSilence(of: attempt)
       }
       pool.release(attempt.connection)
     }

@@ -30,8 +30,7 @@ final class Caller: Sendable {
     discovery = try EndpointDiscovery(endpoints.source, hasTLS: tls != nil)
     pool = ConnectionPool(discovery.seeds, tls: tls, addresses: addresses)
     guard discovery.isDynamic else { return }
-    let interval = min(
-      max(options.refreshInterval, ClientLimits.shortestRefreshInterval), ClientLimits.longestWait)
+    let interval = max(options.refreshInterval, ClientLimits.shortestRefreshInterval)
     // The task holds the client only during a refresh, so that a client that is dropped without `close` is still released.
     let task = Task.detached(executorPreference: ClientThread.watches) { [weak self] in
       while let succeeded = await self?.refreshEndpoints(timeout: options.timeout) {

@@ -58,7 +58,7 @@ final class ConnectionPool: Sendable {
   private let callThread: ClientThread = .forCalls()
   private let state: Mutex<State> = Mutex(State())
 
-  init(_ endpoints: [Endpoint], tls: Etcd.TLS?, addresses: AddressBook = AddressBook()) {
+  init(_ endpoints: [Endpoint], tls: Etcd.TLS?, addresses: AddressBook) {
     self.tls = tls
     self.addresses = addresses
     replaceEndpoints(by: endpoints)
@@ -194,14 +194,15 @@ extension ConnectionPool {
   }
 
   /// Moves the other lanes away from an address, after this lane has found a better one. They need not each run into the same failure.
-  func follow(_ leader: Route.Lane, awayFrom failed: Connection, openedBefore time: ContinuousClock.Instant) {
+  func follow(_ successful: Route.Lane, awayFrom failed: Connection, openedBefore time: ContinuousClock.Instant)
+  {
     state.withLock { state in
-      let better = state.lanes[leader]?.current
+      let better = state.lanes[successful]?.current
       for lane in Route.Lane.allCases
       where state.lanes[lane]?.current == failed.endpoint && better != failed.endpoint {
         state.lanes[lane] = LaneState(current: better)
       }
-      state.retire { $0.lane != leader && $0.location == failed.location && $0.openedAt < time }
+      state.retire { $0.lane != successful && $0.location == failed.location && $0.openedAt < time }
     }
   }
 }

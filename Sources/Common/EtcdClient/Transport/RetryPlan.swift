@@ -26,7 +26,7 @@ struct RetryPlan {
     let timeout = min(max(timeout, .zero), ClientLimits.longestWait)
     self.isWrite = isWrite
     deadline = start + timeout
-    lastSendTime = deadline - (isWrite ? min(ClientLimits.writeTime, timeout / 10) : .zero)
+    lastSendTime = deadline - (isWrite ? ClientLimits.writeTime(of: timeout) : .zero)
     patience = min(ClientLimits.patience, timeout / (isUrgent ? 8 : 3))
   }
 

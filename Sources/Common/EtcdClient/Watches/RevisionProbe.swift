@@ -28,7 +28,7 @@ final class RevisionProbe: Sendable {
     return try await etcd.caller.perform(RPCs.range, request, in: .watches, timeout: etcd.timeout) {
       responses in
       let header = try await responses.single().header
-      // Only this mirror may be cut off, so the next read tries another one.
+      // Other mirrors may still reach the cluster, so the next read fails over.
       if header.staleness != nil { etcd.caller.pool.leave(responses.stream.connection, after: .reply) }
       return Reading(header: header, start: start)
     }

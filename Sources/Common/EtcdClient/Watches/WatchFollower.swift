@@ -45,7 +45,7 @@ struct WatchFollower: Sendable {
     request.filters = filter == .puts ? [.nodelete] : filter == .deletions ? [.noput] : []
   }
 
-  /// Fixes the start of an application's watch, and checks that the user may read its first key.
+  /// Sets the start of an application's watch, and checks that the user may read its first key.
   mutating func begin(at revision: Int64?) async throws {
     let header = try await RevisionProbe.read(etcd, key: request.key).header
     let next = revision ?? header.revision + 1

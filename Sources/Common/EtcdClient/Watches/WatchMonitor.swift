@@ -8,7 +8,7 @@ import SwiftProtobuf
 struct WatchMonitor {
   private let follower: WatchFollower
   private let state: WatchState
-  /// Doubles with each replacement, because a stream that begins far back may need long for its first response.
+  /// Doubles with each replacement, because a stream that begins far back may take a long time to respond.
   private var patience: Duration = ClientLimits.patience
   /// The last comparison of the observer with the cluster. It stands until either of them changes.
   private var comparison: (revision: Int64, next: Int64, isCurrent: Bool)?
@@ -74,7 +74,7 @@ struct WatchMonitor {
       {
         return true
       }
-      // The data may be for other streams, so it only extends the wait.
+      // Incoming data may be a large event, but it may also belong to other streams, so the longer wait is still bounded.
       guard waited < patience * (stream.call.connection.inflow.isReceiving ? 10 : 1) else {
         replaceStream(ifQuietSince: start, behind: revision)
         return false
