@@ -13,12 +13,13 @@ package struct ClientPortSettings: Sendable {
   package var maxRequestsPerSecondPerClient = 0
   package var enableConsole = true
   package var threads = ThreadSettings()
+  package var tracing: TracingSettings = TracingSettings()
 
   package init() {}
 
   /// Why the settings cannot be used; nil if they can.
   var fault: String? {
-    guard let text = trustedProxies.first(where: { AddressBlock($0) == nil }) else { return nil }
+    guard let text = trustedProxies.first(where: { AddressBlock($0) == nil }) else { return tracing.fault }
     return "invalid trusted-proxies \(goQuoted(text)): expected an IP address or a network such as 10.0.0.0/8"
   }
 }

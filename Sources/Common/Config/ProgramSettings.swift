@@ -65,7 +65,9 @@ extension Settings: ProgramSettings {
   package static var commandName: String { "etcd" }
   package static var allFlags: [Flag<Settings>] { MemberFlag.all.map(\.flag) }
   package var logging: Settings { self }
-  package var guardedFlags: Set<String> { ["proxy-namespace", "proxy-namespace-isolation"] }
+  package var guardedFlags: Set<String> {
+    ["proxy-namespace", "proxy-namespace-isolation", "proxy-tenants-file"]
+  }
 
   package mutating func adopt(_ flag: Flag<Settings>, from new: Settings) {
     flag.copy(from: new, to: &self)

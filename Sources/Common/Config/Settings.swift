@@ -134,6 +134,9 @@ package struct Settings: ClientPortOwner {
   // Security
   package var clientTLS = TLSFiles()
   package var peerTLS = TLSFiles()
+  /// Common names of the client certificates that may name another user as the caller.
+  package var identityProxies: [String] = []
+  package var identityProxiesMayBeRoot: Bool = false
   /// Years that a certificate of `--auto-tls` is valid.
   package var selfSignedYears = 0
   /// IANA names, best first. Empty: the TLS library chooses.

@@ -38,7 +38,7 @@ extension ConfigReader {
     let features = settings.proxyFeatures
     if let fault = features.preference.faultOfNames ?? features.fault(flagPrefix: "proxy-") ?? settings.drain
       .fault(flagPrefix: "proxy-")
-      ?? settings.clientPorts.fault ?? settings.backup.fault
+      ?? settings.clientPorts.fault ?? settings.backup.fault ?? settings.faultOfIdentity
     {
       throw .verifying(fault)
     }

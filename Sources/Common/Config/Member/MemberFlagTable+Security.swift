@@ -28,6 +28,13 @@ extension MemberFlag {
       file: .client("allowed-hostname"),
       "Comma-separated host names. A client certificate must be valid for one of them."),
     MemberFlag(
+      "identity-proxies", .list(\.identityProxies), "", .security,
+      "Comma-separated common names of proxy certificates that may act for certificate users and serve tenants. Requires --client-cert-auth. Not in Go etcd."
+    ),
+    MemberFlag(
+      "identity-proxies-allow-root", .bool(\.identityProxiesMayBeRoot), "false", .security,
+      "Let the proxies in --identity-proxies also act for users with the root role. Not in Go etcd."),
+    MemberFlag(
       "trusted-ca-file", .text(\.clientTLS.trustedCAFile), "", .security, file: .client("trusted-ca-file"),
       "CA certificates (PEM) used to verify clients. Setting this flag makes client certificates mandatory. Reloaded when the file changes."
     ),

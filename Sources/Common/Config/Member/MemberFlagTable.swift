@@ -6,9 +6,14 @@ extension MemberFlag {
   package static let all: [MemberFlag] =
     memberFlags + backupFlags + socketFlags + clusteringFlags + joinFlags + registryFlags + securityFlags
     + servingFlags
-    + Settings.clientPortFlags.map { MemberFlag($0, .clientPorts) } + proxyFlags + experimentalFlags
+    + Settings.clientPortFlags.map { MemberFlag($0, .clientPorts) } + tracingFlags + proxyFlags
+    + experimentalFlags
     + unbuiltFlags + startupFlags
     + ignoredFlags
+
+  private static let tracingFlags: [MemberFlag] = Settings.tracingFlags { name, kind, standard, help in
+    MemberFlag("experimental-" + name, kind, standard, .clientPorts, nameSince36: name, help)
+  }
 
   private static let memberFlags: [MemberFlag] = [
     MemberFlag(
@@ -361,6 +366,12 @@ extension MemberFlag {
     MemberFlag(
       "proxy-namespace-isolation", .bool(\.proxyFeatures.isolatesNamespace), "false", .proxy,
       ProxyFeatures.helpOfIsolation + " Not in Go etcd."),
+    MemberFlag(
+      "proxy-forward-identity", .bool(\.proxyFeatures.forwardsIdentity), "false", .proxy,
+      ProxyFeatures.helpOfIdentity + " Not in Go etcd."),
+    MemberFlag(
+      "proxy-tenants-file", .text(\.proxyFeatures.tenantsFile), "", .proxy,
+      ProxyFeatures.helpOfTenants + " Not in Go etcd."),
     MemberFlag(
       "proxy-advertise-self", .bool(\.proxyFeatures.advertisesSelf), "false", .proxy,
       ProxyFeatures.helpOfAdvertising + " Not in Go etcd."),

@@ -104,6 +104,8 @@ extension GRPCProxySettings {
         "TTL of the proxy's registration, in seconds."),
       Flag("namespace", .text(\.features.namespace), "", ProxyFeatures.helpOfNamespace),
       Flag("namespace-isolation", .bool(\.features.isolatesNamespace), "false", ProxyFeatures.helpOfIsolation),
+      Flag("forward-identity", .bool(\.features.forwardsIdentity), "false", ProxyFeatures.helpOfIdentity),
+      Flag("tenants-file", .text(\.features.tenantsFile), "", ProxyFeatures.helpOfTenants),
       Flag("advertise-self", .bool(\.features.advertisesSelf), "false", ProxyFeatures.helpOfAdvertising),
       Flag("endpoint-weights", .list(\.features.preference.weightTexts), "", EndpointSettings.helpOfWeights),
       Flag(
@@ -165,7 +167,9 @@ extension GRPCProxySettings {
       Flag(
         "max-concurrent-streams", .uint32(\.maxConcurrentStreams), "4294967295",
         "Maximum number of concurrent streams per client connection."),
-    ] + laterFlags + clientPortFlags + processFlags
+    ] + laterFlags + clientPortFlags + tracing + processFlags
+
+  private static let tracing: [Flag<Self>] = tracingFlags { Flag($0, $1, $2, $3) }
 
   /// Since 3.5.
   private static let laterFlags: [Flag<GRPCProxySettings>] = [
@@ -221,6 +225,7 @@ extension GRPCProxySettings {
     return tlsConflict(settings)
       ?? settings.faultOfEndpoints(weights)
       ?? settings.features.fault(flagPrefix: "") ?? settings.clientPorts.fault
+      ?? settings.features.faultOfIdentity(flagPrefix: "", trustedCAFile: settings.clientTLS.trustedCAFile)
   }
 
   /// As etcd 3.5: etcdmain/grpc_proxy.go, checkArgs.

@@ -8,6 +8,10 @@ package struct ProxyFeatures: Sendable, Equatable {
   package var namespace = ""
   /// Clients of the namespace see only its own leases, and cannot administer the cluster.
   package var isolatesNamespace: Bool = false
+  /// Members get the name in each client's certificate, and apply the permissions of that user.
+  package var forwardsIdentity: Bool = false
+  /// Maps callers to isolated namespaces. Empty: all clients share `namespace`.
+  package var tenantsFile: String = ""
   /// Every member list names the proxy instead of the members.
   package var advertisesSelf: Bool = false
   /// Prefix of the keys by which proxies own other keys. Empty: they own none.
@@ -21,25 +25,43 @@ package struct ProxyFeatures: Sendable, Equatable {
 
   /// The proxy has to look into gRPC calls.
   package var handlesCalls: Bool {
-    sharesCalls || !namespace.isEmpty || !leasingPrefix.isEmpty || ordersReads || mirror.isOn
+    sharesCalls || changesCalls || ordersReads || mirror.isOn
   }
 
   /// A call must not reach a member as it came: it would miss the namespace, or bypass the owner of a key.
-  package var changesCalls: Bool { !namespace.isEmpty || !leasingPrefix.isEmpty }
+  package var changesCalls: Bool { !namespace.isEmpty || !leasingPrefix.isEmpty || hasTenants }
   /// A client that followed the real member list would leave an isolated namespace.
-  package var hidesMembers: Bool { advertisesSelf || isolatesNamespace }
+  package var hidesMembers: Bool { advertisesSelf || isolatesNamespace || hasTenants }
+  package var hasTenants: Bool { !tenantsFile.isEmpty }
 
   /// Why the features cannot be used; nil if they can.
   func fault(flagPrefix: String) -> String? {
     if isolatesNamespace, namespace.isEmpty {
       return "--\(flagPrefix)namespace-isolation requires --\(flagPrefix)namespace"
     }
+    if hasTenants, !namespace.isEmpty {
+      return
+        "--\(flagPrefix)tenants-file cannot be used with --\(flagPrefix)namespace; each tenant has its own prefix"
+    }
+    if hasTenants, !leasingPrefix.isEmpty {
+      return
+        "--\(flagPrefix)tenants-file cannot be used with a leasing prefix, whose records would be outside every quota"
+    }
     return mirror.fault(flagPrefix: flagPrefix)
+  }
+
+  func faultOfIdentity(flagPrefix: String, trustedCAFile: String) -> String? {
+    guard forwardsIdentity, trustedCAFile.isEmpty else { return nil }
+    return "--\(flagPrefix)forward-identity requires --trusted-ca-file, to verify the clients' certificates"
   }
 
   static let helpOfNamespace = "Prefix added to all keys in all requests."
   static let helpOfIsolation: String =
     "Hide the leases of other namespaces, and reject cluster-wide operations: compaction, snapshots, maintenance, membership and user changes, and the v2 API."
+  static let helpOfIdentity: String =
+    "Forward the common name of each client's certificate, so that members apply that user's permissions. The members must list this proxy in --identity-proxies."
+  static let helpOfTenants: String =
+    "YAML file that maps certificate names and users to isolated namespaces with limits. Other callers are refused. SIGHUP reloads it."
   static let helpOfAdvertising: String =
     "Return this proxy's advertised URLs as the member list over gRPC, JSON and the v2 API, so that clients that follow the list stay behind the proxy."
   static let helpOfOrdering =

@@ -34,7 +34,7 @@ extension ProxySettings {
 
   package var guardedFlags: Set<String> {
     Set(
-      ["readonly", "namespace", "namespace-isolation"]
+      ["readonly", "namespace", "namespace-isolation", "tenants-file"]
         + (discoveryDomain.isEmpty && join.target == nil ? ["endpoints"] : []))
   }
 
