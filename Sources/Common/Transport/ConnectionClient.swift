@@ -27,6 +27,8 @@ struct ConnectionClient {
   /// Counts a request. Returns false, after a reply to it, if it is above the limits.
   func admits(_ exchange: Exchange, at now: Instant) -> Bool {
     guard let (limits, client) = sender(of: exchange, now) else { return true }
+    // A proxy needs these most when its clients have used up its limits. Members bound them separately.
+    if LedgerRoute(exchange) != nil { return true }
     guard let reason = limits.refusal(of: client, at: now) else {
       exchange.report.isCounted = true
       return true

@@ -14,6 +14,7 @@ package final class ClientServices {
   private let deferredMessages: DeferredMessages
   private let watch: WatchService
   package let defragmenter: Defragmenter
+  package let ledger: LedgerService
   let locks: LockDispatcher
   private let elections: ElectionService
   /// The auth store's generation when the calls of Lock and Election were last checked.
@@ -47,6 +48,7 @@ package final class ClientServices {
     locks = LockDispatcher(member, requests, authorizer, renewals, watch.internalWatches)
     elections = ElectionService(status: member.status, dispatcher: locks)
     defragmenter = Defragmenter(member, requests, storage)
+    ledger = LedgerService(member, authorizer)
     all = [
       KVService(
         requests: requests, status: member.status, responder: responder, store: state.store, rights: rights,

@@ -148,9 +148,16 @@ final class Member {
         }.merging(orders.pages(isPeerPort: true)) { $1 })
     ) { [hashes] in hashes.add(at: $0, $1) }
     let joinPages = join?.clientPages(requireRoot: requests.authorizer.requireRoot) ?? [:]
+    let clientPages = pages.client(
+      v2API,
+      with: joinPages.merging(orders.pages(isPeerPort: false)) { $1 }.merging(
+        LedgerEndpoint.pages(services.ledger)
+      ) { $1 })
+    // `--host-whitelist` does not apply to gRPC.
+    clientPages.isExempt = { LedgerRoute($0) != nil }
     try ports.listen(
       services,
-      clientPages: pages.client(v2API, with: joinPages.merging(orders.pages(isPeerPort: false)) { $1 }),
+      clientPages: clientPages,
       peerPages: peerPort,
       metricsPages: pages.metrics(), tls)
     recorder?.started(isForced: isForced)

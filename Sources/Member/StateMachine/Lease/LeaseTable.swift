@@ -12,7 +12,7 @@ struct LeaseTable<Value> {
   var count: Int { parts.reduce(0) { $0 + $1.count } }
 
   /// The top byte of the product depends on all bits of the ID.
-  private static func part(of id: LeaseID) -> Int {
+  static func part(of id: LeaseID) -> Int {
     Int((UInt64(bitPattern: id.rawValue) &* 0x9E37_79B9_7F4A_7C15) >> 56)
   }
 }

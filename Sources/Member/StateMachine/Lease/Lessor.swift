@@ -63,6 +63,8 @@ package final class Lessor {
   package var options: LessorOptions
   package private(set) var isPrimary = false
   package internal(set) var counters = LeaseCounters()
+  /// Nil until `continueCensus`. Grants and revocations keep it up to date.
+  package var census: LeaseCensus?
 
   /// Reads the leases of the backend.
   package init(backend: any Backend, options: LessorOptions) {
@@ -87,6 +89,7 @@ package final class Lessor {
     backend = other.backend
     swap(&leases, &other.leases)
     digest = other.digest
+    census = nil
   }
 
   // MARK: Replicated requests
@@ -104,6 +107,7 @@ package final class Lessor {
     persist(LeaseRecord(id: id.rawValue, ttl: ttl))
     if isPrimary { setExpiry(of: id, from: now, now: now) }
     counters.granted += 1
+    census?.add(1, for: id)
     return lease.grantedTTL
   }
 
@@ -114,6 +118,7 @@ package final class Lessor {
     revoking.remove(id)
     backend.delete(.lease, Lessor.rowKey(id))
     counters.revoked += 1
+    census?.add(-1, for: id)
     // The queues would keep revoked leases until their deadlines, which may be days away.
     expiries.weed(seed: counters.revoked) { leases[$0.id]?.queuedAt == $0.at }
     checkpoints.weed(seed: counters.revoked) { leases[$0.id] != nil }

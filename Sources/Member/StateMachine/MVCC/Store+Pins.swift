@@ -6,9 +6,9 @@ import EtcdWatchers
 
 extension Store {
   /// Keeps the rows of `revision`. Returns the number for `unpin`.
-  func pin(_ revision: Int64) -> Int { pins.insert(revision) }
+  package func pin(_ revision: Int64) -> Int { pins.insert(revision) }
 
-  func unpin(_ pin: Int) { pins.remove(at: pin) }
+  package func unpin(_ pin: Int) { pins.remove(at: pin) }
 
   /// True if a reader below `revision` is not done yet.
   func isPinned(below revision: Int64) -> Bool {
