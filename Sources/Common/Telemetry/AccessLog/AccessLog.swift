@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
+import EtcdTransport
 
 /// Writes a line for each request of a client when it is over (`--access-log`).
 ///
@@ -31,6 +32,8 @@ package final class AccessLog {
   }
 
   package func record(_ exchange: Exchange, from client: SocketAddress, certificateName: String) {
+    // Proxies with tenants send these continuously.
+    if let route = LedgerRoute(exchange), route != .compact, exchange.grpcStatus == 0 { return }
     var entry = AccessLogEntry(exchange, from: client, now: loop.clock, wallNanoseconds: loop.wallNanoseconds)
     if entry.user.isEmpty { entry.user = certificateName }
     line.removeAll(keepingCapacity: true)

@@ -361,6 +361,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   }
 
   private func refuseUnknown(_ exchange: Exchange) {
+    if LedgerRoute(exchange) != nil, let accessRules { return accessRules.requestBegan(exchange) }
     exchange.refuseUnknownMethod { service in
       EtcdWire.Method.all.contains { $0.service == service && routes[Key($0.path)] != nil }
     }
