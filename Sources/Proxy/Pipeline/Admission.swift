@@ -6,6 +6,7 @@ import EtcdHTTP
 import EtcdPolicy
 import EtcdServices
 import EtcdTelemetry
+import EtcdTransport
 import EtcdUpstream
 import EtcdWire
 
@@ -45,6 +46,11 @@ final class Admission {
   }
 
   private func admitsGRPC(_ exchange: Exchange, _ route: CallRoute?) -> Bool {
+    if route == nil, LedgerRoute(exchange) != nil {
+      return refuse {
+        exchange.replyError(9, "etcdproxy: a proxy with tenants must connect directly to the members")
+      }
+    }
     if isReadOnly, route?.readOnlyVerdict ?? .refuse == .refuse { return refuse { refuseWrite(exchange) } }
     guard settings.features.handlesCalls || isReadOnly && route?.readOnlyVerdict == .inspect else {
       return true
