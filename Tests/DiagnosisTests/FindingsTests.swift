@@ -186,6 +186,17 @@ import Testing
     #expect(cluster.findings().map(\.subject) == [.quota])
   }
 
+  @Test func `a large store needs a compaction only if it is overdue and mostly history`() {
+    var cluster = healthyCluster()
+    cluster.members[0].facts?.store?.inUseBytes = 600_000_000
+    cluster.members[0].facts?.store?.keyCount = 100
+    #expect(cluster.lines == [])
+    cluster.members[0].facts?.store?.isCompactionOverdue = true
+    #expect(cluster.findings().map(\.subject) == [.quota])
+    cluster.members[0].facts?.store?.keyCount = 8_000
+    #expect(cluster.lines == [])
+  }
+
   @Test func `members that tell little, as those of Go etcd, cause no findings by that`() {
     var cluster = healthyCluster()
     for index in cluster.members.indices {

@@ -20,7 +20,7 @@ extension ClusterFacts {
       remedies: [member?.facts?.disk?.isFull == true ? .freeDiskSpace : spaceRecovery])
   }
 
-  private var spaceRecovery: Remedy { .run(.recoverSpace(hasRecentDeletions: !deletions().isEmpty)) }
+  var spaceRecovery: Remedy { .run(.recoverSpace(hasRecentDeletions: !deletions().isEmpty)) }
 
   private func corrupt(_ name: String, _ member: Member?) -> Symptom {
     let isDamaged = member?.facts?.isStoreDamaged == true

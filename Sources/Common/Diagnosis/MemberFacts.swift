@@ -68,6 +68,11 @@ package struct StoreFacts: Hashable, Sendable {
   package var inUseBytes: Int64 = 0
   /// 0: no quota. Nil: unknown.
   package var quotaBytes: Int64?
+  package var keyCount: Int64?
+  /// Automatic compaction is off, and the store has not been compacted for a long time, or ever.
+  package var isCompactionOverdue: Bool?
+  /// The quoted prefix of the tenant that needs the oldest history. Only while a compaction is overdue.
+  package var oldestTenant: String?
   package init() {}
 }
 
@@ -144,7 +149,8 @@ extension StoreFacts: JSONRecord {
   package static var fields: [JSONField<Self>] {
     [
       JSONField("sizeBytes", \.sizeBytes), JSONField("inUseBytes", \.inUseBytes),
-      JSONField("quotaBytes", \.quotaBytes),
+      JSONField("quotaBytes", \.quotaBytes), JSONField("keyCount", \.keyCount),
+      JSONField("isCompactionOverdue", \.isCompactionOverdue), JSONField("oldestTenant", \.oldestTenant),
     ]
   }
 }

@@ -14,6 +14,9 @@ enum Threshold {
   static let clockDifference = Limits.Peer.clockDifference
   /// Less empty space than this is not worth a defragmentation.
   static let emptyBytes: Int64 = 100 * 1_000 * 1_000
+  /// A store that nobody compacts is reported from this many revisions and this size on, or from a quarter of a smaller quota.
+  static let uncompactedRevisions: Int64 = 1_000
+  static let uncompactedBytes: Int64 = 500 * 1_000 * 1_000
   /// The write-ahead log prepares files of 64 MB, and keeps five.
   static let freeDisk: Int64 = 500 * 1_000 * 1_000
   /// The log and the snapshots of a witness stay below this.

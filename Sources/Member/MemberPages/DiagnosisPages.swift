@@ -12,7 +12,14 @@ struct DiagnosisPages {
   let events: EventPages?
 
   func install(in table: inout PageTable) {
-    table["/diagnosis"] = authorizer.rootPage { request in survey.facts { Self.reply(request, $0.json) } }
+    table["/diagnosis"] = authorizer.rootPage { request in
+      let isConfined = Self.isConfined(request)
+      survey.facts { facts in
+        var facts = facts
+        if isConfined { facts.store?.oldestTenant = nil }
+        Self.reply(request, facts.json)
+      }
+    }
     table["/diagnosis/cluster"] = authorizer.rootPage(cluster)
     // Like the metrics, this needs no user, so that a package upgrade can check whether the member may stop.
     table[MemberStatus.clusterPath] = .get { request in
@@ -21,9 +28,14 @@ struct DiagnosisPages {
     }
   }
 
+  /// Events and tenants' prefixes name keys, and a proxy with a namespace shows only its own.
+  private static func isConfined(_ request: PageRequest) -> Bool {
+    request.exchange.headers.contains("x-etcd-namespace")
+  }
+
   private func cluster(_ request: PageRequest) {
-    // Events name keys, and a proxy with a name space shows only its own.
-    let events: EventPages? = request.exchange.headers.contains("x-etcd-namespace") ? nil : events
+    let isConfined = Self.isConfined(request)
+    let events: EventPages? = isConfined ? nil : events
     var found: ClusterFacts?
     var pending: Int = events == nil ? 1 : 2
     let finish: () -> Void = {
@@ -34,6 +46,9 @@ struct DiagnosisPages {
         return PlainText.reply(request.exchange, 403, "authentication is on, and a witness knows no users\n")
       }
       facts.events = events?.newest ?? []
+      for index in facts.members.indices where isConfined {
+        facts.members[index].facts?.store?.oldestTenant = nil
+      }
       Self.reply(request, facts.json)
     }
     let isAccepted: Bool = survey.run {

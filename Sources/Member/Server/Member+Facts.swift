@@ -99,6 +99,9 @@ extension Member {
     facts.sizeBytes = driver.store.sizeBytes
     facts.inUseBytes = driver.store.sizeInUseBytes
     facts.quotaBytes = settings.quotaBytes ?? 0
+    facts.keyCount = Int64(stateMachine.store.keyCount)
+    facts.isCompactionOverdue = requests.compactions.isOverdue
+    if requests.compactions.isOverdue { facts.oldestTenant = services.ledger.oldestTenant.map { goQuoted($0) } }
     return facts
   }
 

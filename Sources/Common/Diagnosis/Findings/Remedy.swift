@@ -48,7 +48,7 @@ package indirect enum Remedy: Hashable, Sendable {
   case fasterDisk(isWitness: Bool)
   case speedUpDisks([String])
   case inspectDisk(directory: String)
-  case raiseQuota
+  case raiseQuota, compactTenant, compactAutomatically
   case fixBackups, awaitBackup, speedUpBackups, testRestore
   case encryptBackups([String])
   case removeUnencryptedBackups

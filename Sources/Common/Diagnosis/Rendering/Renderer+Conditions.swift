@@ -91,6 +91,9 @@ extension Renderer {
     case .nearQuota(let percent, let quota):
       return
         "\(form("uses", "use")) \(upTo)\(percent)% of the quota of \(sizeText(quota)). At 100%, writes are refused"
+    case .uncompacted(let revisions, let bytes, let tenant):
+      return "the store has grown to \(sizeText(bytes)) with \(revisions) revisions, and is not being compacted"
+        + (tenant.map { ": the tenant with the prefix \($0) holds it back" } ?? "")
     case .fragmented(let unused, let size):
       return
         "\(has) \(form("a fragmented store", "fragmented stores")): \(upTo)\(sizeText(unused)) of \(sizeText(size)) are unused"

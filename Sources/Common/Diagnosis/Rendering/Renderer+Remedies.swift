@@ -83,6 +83,11 @@ extension Renderer {
       text = "check the disk of \(directory) for errors, starting with the kernel log of its host"
     case .raiseQuota:
       text = "if the current keys need the space, delete some or raise --quota-backend-bytes on all members"
+    case .compactTenant:
+      text =
+        "compact as that tenant, through its proxy. If the tenant was removed, delete the keys under its prefix"
+    case .compactAutomatically:
+      text = "to limit the history of all keys, restart each member with --auto-compaction-retention=1h"
     case .fixBackups: text = "fix the cause of that error. Backups are retried automatically"
     case .awaitBackup:
       text = "wait until the backup location has been checked, or the first snapshot has been written"

@@ -31,6 +31,8 @@ final class Compactions {
   private let pause: Timer
   /// When a compaction began to wait for readers; nil if none waits.
   private var waitsSince: Instant?
+  /// The compacted revision, and when this process first saw it.
+  private var latest: (revision: Int64, seenAt: Instant)?
 
   init(
     _ member: MemberContext, storage: any StoreMaintenance, _ hashes: CompactionHashes, _ responder: Responder,
@@ -51,8 +53,15 @@ final class Compactions {
     pause = Timer(loop) {}
   }
 
+  /// True if nobody seems to compact the store.
+  var isOverdue: Bool {
+    guard automatic == nil, let latest, latest.revision == store.compactRevision else { return false }
+    return latest.revision <= 0 || loop.now - latest.seenAt >= Limits.Ledger.overdueTime
+  }
+
   /// Proposes an automatic compaction when one is due. Call it with every tick.
   func tick(now: Instant) {
+    if latest?.revision != store.compactRevision { latest = (store.compactRevision, now) }
     // A leader's snapshot may have replaced the store in the middle of a compaction.
     if !store.isCompacting { finished(through: store.compactRevision) }
     guard status.isLeader, let revision = automatic?.due(now: now, revision: store.currentRevision) else {
