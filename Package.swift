@@ -388,7 +388,8 @@ let package = Package(
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "V2Tree", "Watchers",
         "StateMachine",
-        "Services", "Monitoring", "Interfaces", "API", "MemoryNetwork", "MemoryMember",
+        "Services", "Monitoring", "Interfaces", "API", "MemoryNetwork", "MemoryMember", "Storage",
+        "MemoryStore",
       ]),
     tests(
       "PeersTests",
