@@ -81,7 +81,7 @@ private final class TestDispatcher: ExchangeHandler, CallOwner {
   }
   func sent(_ call: ServerCall, bytes: Int) {}
   func finished(_ call: ServerCall, _ code: StatusCode, sent bytes: Int?) { codes.append(code) }
-  let acceptsCertificateUsers = false
+  let certificateUsers: CertificateUsers = CertificateUsers()
 }
 
 /// One HTTP/1.1 connection to a dispatcher, without a socket.

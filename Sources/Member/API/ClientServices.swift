@@ -73,16 +73,16 @@ package final class ClientServices {
   ) -> CallDispatcher {
     dispatcher(
       pages: pages, gateway: member.settings.enableGateway ? Gateway(messageLimit: messageLimit) : nil,
-      acceptsCertificateUsers: member.settings.clientTLS.requiresClientCertificate, serving: requests)
+      certificateUsers: authorizer.certificateUsers, serving: requests)
   }
 
   /// The peer port serves the same calls. As etcd 3.4 and 3.5: embed/etcd.go, servePeers.
   package func peerDispatcher(pages: any ExchangeHandler) -> CallDispatcher {
-    dispatcher(pages: pages, gateway: nil, acceptsCertificateUsers: false)
+    dispatcher(pages: pages, gateway: nil, certificateUsers: CertificateUsers())
   }
 
   private func dispatcher(
-    pages: any ExchangeHandler, gateway: Gateway?, acceptsCertificateUsers: Bool,
+    pages: any ExchangeHandler, gateway: Gateway?, certificateUsers: CertificateUsers,
     serving requests: CallDispatcher.Requests = .all
   ) -> CallDispatcher {
     let dispatcher = CallDispatcher(
@@ -91,7 +91,7 @@ package final class ClientServices {
       metrics: member.metrics.calls, loop: member.loop,
       options: .init(
         messageLimit: messageLimit, measuresCalls: member.settings.metrics == "extensive",
-        acceptsCertificateUsers: acceptsCertificateUsers,
+        certificateUsers: certificateUsers,
         slowCalls: SlowCallLog(member.settings.warningUnaryRequestDuration, member.log, at: member.loop.now) {
           [unowned status = member.status] in status.leaderID == 0
         }, requests: requests))

@@ -3,6 +3,7 @@ import EtcdHTTP
 import EtcdInterfaces
 import EtcdPeers
 import EtcdStateMachine
+import EtcdTelemetry
 import EtcdTransport
 
 /// Replies with a page of every member: this one's own, and those that the others serve on their peer ports.
@@ -29,8 +30,10 @@ final class ClusterPages {
     }
     waiting[path] = [exchange]
     // The others check the user's rights again: their pages are open to whoever reaches the peer port.
-    var user = HeaderList()
-    if let field = exchange.headers["authorization"] { user.add("authorization", field) }
+    let user: HeaderList =
+      exchange.headers["authorization"].map { ["authorization": $0] } ?? [
+        IdentityFields.claim: IdentityFields.ownRequest
+      ]
     var found: [MemberID: Result<Bytes, PeerFetchFailure>] = [own: .success(page)]
     transport.fetchFromOthers(PeerPage(path, headers: user, timeout: Limits.Page.clusterPageTimeout)) {
       member, result in

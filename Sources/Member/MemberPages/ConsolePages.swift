@@ -50,15 +50,19 @@ final class ConsolePages {
       cluster.reply(request.exchange, path: path, own: keys.clients(of: leases))
     }
     table["/console/deleted"] = .get(keys.deleted)
+    table["/console/user"] = .get { [self] request in
+      let user: String = authorizer.consoleUser(of: request.exchange) ?? ""
+      Self.reply(request.exchange, JSONValue(["user": .string(user)]).serialized())
+    }
   }
 
   /// The peer port, where other members ask for their consoles.
   func installForPeers(in table: inout PageTable) {
-    table["/console/activity"] = authorizer.rootPage { [self] request in
+    table["/console/activity"] = authorizer.peerPage { [self] request in
       Self.reply(request.exchange, activity(since: Self.since(request)))
     }
-    table["/console/load"] = authorizer.rootPage { [self] in Self.reply($0.exchange, load) }
-    table["/console/clients"] = authorizer.rootPage { [self] request in
+    table["/console/load"] = authorizer.peerPage { [self] in Self.reply($0.exchange, load) }
+    table["/console/clients"] = authorizer.peerPage { [self] request in
       Self.reply(request.exchange, keys.clients(of: ConsoleKeyPages.leases(of: request)))
     }
   }

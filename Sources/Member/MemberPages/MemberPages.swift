@@ -9,6 +9,7 @@ import EtcdMonitoring
 import EtcdPeers
 import EtcdRecovery
 import EtcdReplica
+import EtcdServices
 import EtcdStateMachine
 import EtcdTelemetry
 import EtcdTransport
@@ -149,7 +150,9 @@ package struct MemberPages {
       "cluster": .string(member.status.clusterID.hex), "member": .string(member.status.id.hex),
       "history": member.history.current?.json,
     ])
-    request.exchange.respond(200, ["content-type": "application/json"], body: json.serialized() + "\n".bytes)
+    var headers: HeaderList = authorizer.certificateUsers.listingFields(for: request.exchange)
+    headers.add("content-type", "application/json")
+    request.exchange.respond(200, headers, body: json.serialized() + "\n".bytes)
   }
 
   /// Metrics and health, which the client port and the metrics port have in common.

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdHTTP
+import EtcdServices
 import EtcdStateMachine
 import EtcdTelemetry
 import EtcdWire
@@ -70,7 +71,9 @@ extension Authorizer {
     guard isEnabled else { return serve() }
     let exchange = request.exchange
     let field = exchange.headers["authorization"]
-    if field == nil, hasRootCertificate(exchange) { return serve() }
+    do throws(RPCStatus) {
+      if field == nil, try hasRootCertificate(exchange) { return serve() }
+    } catch { return PlainText.reply(exchange, 403, "\(error.message)\n") }
     if let field, let user = credential(ofToken: field, for: exchange) {
       do throws(RPCStatus) { try stateMachine.auth.checkAdmin(user) } catch {
         // Another user can open the page, another password cannot.
@@ -90,17 +93,11 @@ extension Authorizer {
     }
   }
 
-  /// A certificate counts only if its holder has made the request. A proxy presents its own certificate for every client, and a browser
-  /// presents the user's for every web page, not always with an `Origin` header.
-  private func hasRootCertificate(_ exchange: Exchange) -> Bool {
-    let headers = exchange.headers
-    let isForwarded =
-      headers.contains("grpcgateway-accept") || headers.contains("via") || headers.contains("x-forwarded-for")
-      || headers.contains("forwarded")
-    guard acceptsCertificateUsers, !isForwarded, !AccessControl.isBrowser(exchange),
-      let name = exchange.connection?.certificateName
-    else { return false }
-    let auth = stateMachine.auth
-    return (try? auth.checkAdmin(Credential(user: name, revision: auth.revision))) != nil
+  private func hasRootCertificate(_ exchange: Exchange) throws(RPCStatus) -> Bool {
+    guard let user = try credential(ofCertified: certificateUsers.identity(of: exchange)) else { return false }
+    if (try? stateMachine.auth.checkAdmin(user)) != nil { return true }
+    // The console would answer status 401 with its sign-in dialog.
+    if exchange.asksForCertificateUser { throw .permissionDenied }
+    return false
   }
 }

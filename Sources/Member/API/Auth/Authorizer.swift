@@ -12,8 +12,10 @@ package final class Authorizer: RightsChecks {
   let stateMachine: StateMachine
   let tokens: TokenProvider
   let passwords: PasswordPool
-  /// `--client-cert-auth`.
-  let acceptsCertificateUsers: Bool
+  package let certificateUsers: CertificateUsers
+  /// `--identity-proxies-allow-root`.
+  let proxiesMayBeRoot: Bool
+  let verifiesPeers: Bool
   private let loop: EventLoop
   /// Nil unless tokens are signed.
   private var signedTokens: TokenVerifier?
@@ -22,7 +24,11 @@ package final class Authorizer: RightsChecks {
     stateMachine = member.stateMachine
     self.tokens = tokens
     passwords = PasswordPool(keys: tokens.signingKeys, member.completions)
-    acceptsCertificateUsers = member.settings.clientTLS.requiresClientCertificate
+    let settings = member.settings
+    certificateUsers = CertificateUsers(
+      isEnabled: settings.clientTLS.requiresClientCertificate, proxies: settings.identityProxies)
+    proxiesMayBeRoot = settings.identityProxiesMayBeRoot
+    verifiesPeers = !settings.peerTLS.trustedCAFile.isEmpty
     loop = member.loop
     signedTokens = tokens.key.map { TokenVerifier($0) }
   }
@@ -36,14 +42,11 @@ package final class Authorizer: RightsChecks {
   /// As etcd 3.4.45: etcdserver/v3_server.go and auth/store.go, AuthInfoFromCtx.
   func credential(of call: ServerCall) throws(RPCStatus) -> Credential? {
     guard isEnabled else { return nil }
-    switch call.identity {
-    case .none: return nil
-    case .certificate(let name): return Credential(user: name, revision: auth.revision)
-    case .token(let token):
-      guard let found = credential(ofToken: token, for: call.exchange) else { throw .invalidAuthToken }
-      if !call.isFinished { call.exchange.noteUser(found.user) }
-      return found
-    }
+    let identity = call.identity
+    guard case .token(let token) = identity else { return try credential(ofCertified: identity) }
+    guard let found = credential(ofToken: token, for: call.exchange) else { throw .invalidAuthToken }
+    if !call.isFinished { call.exchange.noteUser(found.user) }
+    return found
   }
 
   /// Nil if the token is not valid. Each new signature counts as work of the connection, so that a client with forged tokens slows only
@@ -102,16 +105,20 @@ package final class Authorizer: RightsChecks {
     return user
   }
 
-  package func currentUser(of call: ServerCall) -> Credential? {
+  /// Nil unless the call's certificate or token is valid now.
+  private func currentUser(of call: ServerCall) -> Credential? {
     guard let user = try? credential(of: call), user.revision >= auth.revision else { return nil }
     return user
   }
 
-  /// The present permissions of the caller of a long-running call. `user` is who was authenticated for it, and is filled in if the
-  /// call began while authentication was off.
-  func standingAccess(of user: inout Credential?, _ call: ServerCall) -> StandingAccess {
+  package func standingAccess(of user: inout Credential?, _ call: ServerCall) -> StandingAccess {
     if user == nil { user = currentUser(of: call) }
-    return auth.standingAccess(of: user)
+    let access = auth.standingAccess(of: user)
+    // The user may have been granted the root role since the call began.
+    if isEnabled, !proxiesMayBeRoot, access == .unrestricted, case .forwarded = call.identity {
+      return .refused(.forwardedRoot)
+    }
+    return access
   }
 
   /// The header of a proposal, with the name of its caller.

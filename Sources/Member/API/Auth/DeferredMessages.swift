@@ -99,7 +99,7 @@ final class DeferredMessages: MessageDeferral {
     _ message: UnsafeRawBufferPointer, _ call: ServerCall, after refusal: RPCStatus
   ) -> Bool {
     guard authorizer.isEnabled, !status.isLeader, call.method.kind == .unary, !call.didRetry,
-      [.permissionDenied, .userEmpty, .userNotFound].contains(refusal)
+      [.permissionDenied, .userEmpty, .userNotFound, .forwardedRoot].contains(refusal)
     else { return false }
     call.didRetry = true
     let message = Bytes(message)

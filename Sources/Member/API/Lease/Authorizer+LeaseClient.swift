@@ -15,7 +15,7 @@ extension Authorizer {
     // The certificate of a forwarded call is the proxy's.
     let certificate: String? = forwardedFor == nil ? exchange.connection?.certificateName : nil
     return LeaseClients.Client(
-      name: user ?? certificate ?? "",
+      name: user ?? call.forwardedUser ?? certificate ?? "",
       address: connection.map { $0.socket.peer.port == 0 ? "" : $0.socket.peer.description } ?? "",
       forwardedFor: forwardedFor ?? (exchange.headers.contains("via") ? "" : nil))
   }

@@ -35,9 +35,7 @@ struct OrderGate {
       PlainText.notFound(exchange)
       return false
     }
-    guard ["origin", "via", "forwarded", "x-forwarded-for"].contains(where: exchange.headers.contains) else {
-      return true
-    }
+    guard exchange.isForwarded || exchange.headers.contains("origin") else { return true }
     PlainText.reply(
       exchange, 403, "recovery commands must go directly to a member, not through a proxy or a browser\n")
     return false

@@ -21,10 +21,13 @@ struct RequestSender {
 
   init(_ applied: AppliedEntry) {
     user = ClusterEvent.name(applied.entry.request?.header?.username ?? "")
-    guard let exchange: Exchange = (applied.caller as? any ClientCaller)?.call.exchange,
-      let connection: Connection = exchange.connection?.owner as? Connection
+    guard let call: ServerCall = (applied.caller as? any ClientCaller)?.call,
+      let connection: Connection = call.exchange.connection?.owner as? Connection
     else { return }
-    if user.isEmpty { user = ClusterEvent.name(exchange.connection?.certificateName ?? "") }
+    let exchange: Exchange = call.exchange
+    if user.isEmpty {
+      user = ClusterEvent.name(call.forwardedUser ?? exchange.connection?.certificateName ?? "")
+    }
     address = connection.clientAddress.isEmpty ? "a unix socket" : "\(connection.socket.peer)"
     forwardedFor = ClusterEvent.name(exchange.headers["x-forwarded-for"] ?? "")
   }

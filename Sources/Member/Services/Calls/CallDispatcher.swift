@@ -16,18 +16,17 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     var messageLimit: Int
     /// `--metrics=extensive`: measures how long calls take.
     var measuresCalls = false
-    /// See `CallOwner`. True on a client port that requires certificates.
-    var acceptsCertificateUsers = false
+    var certificateUsers: CertificateUsers
     var slowCalls: SlowCallLog?
     var requests = Requests.all
 
     package init(
-      messageLimit: Int, measuresCalls: Bool = false, acceptsCertificateUsers: Bool = false,
+      messageLimit: Int, measuresCalls: Bool = false, certificateUsers: CertificateUsers = CertificateUsers(),
       slowCalls: SlowCallLog? = nil, requests: Requests = .all
     ) {
       self.messageLimit = messageLimit
       self.measuresCalls = measuresCalls
-      self.acceptsCertificateUsers = acceptsCertificateUsers
+      self.certificateUsers = certificateUsers
       self.slowCalls = slowCalls
       self.requests = requests
     }
@@ -116,13 +115,16 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   }
 
   private var isAuthenticationOn: Bool { rights?.enforced != nil }
-  var acceptsCertificateUsers: Bool { options.acceptsCertificateUsers }
+  var certificateUsers: CertificateUsers { options.certificateUsers }
 
   // MARK: Requests
 
   package func requestBegan(_ exchange: Exchange) {
+    if certificateUsers.hasProxies { certificateUsers.noteForwardedUser(of: exchange) }
     guard exchange.isGRPC else {
-      if options.requests == .grpc { return PlainText.reply(exchange, 421, GRPC.onlyGRPC) }
+      if options.requests == .grpc {
+        return PlainText.reply(exchange, 421, GRPC.onlyGRPC, certificateUsers.listingFields(for: exchange))
+      }
       return beginOther(exchange)
     }
     if let known = exchange.headNote as? KnownHead, known.dispatcher === self {
@@ -334,11 +336,10 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     return (method, JSONTranscoder(gateway, isSocket: isSocket))
   }
 
-  /// A client expects to be the user that its certificate names, but the gateway ignores certificates. So such a client is
+  /// A client expects to be the user that its certificate names. Where the gateway ignores the certificate, such a client is
   /// refused. As etcd 3.4: embed/serve.go, accessController, which also refuses clients with a password or a token.
   private func ignoresCertificate(of exchange: Exchange) -> Bool {
-    isAuthenticationOn && acceptsCertificateUsers && !(exchange.certificateName ?? "").isEmpty
-      && !Gateway.hasOwnCredentials(exchange)
+    isAuthenticationOn && certificateUsers.ignoresCertificate(ofJSON: exchange)
   }
 
   private static let certificateIsIgnored =

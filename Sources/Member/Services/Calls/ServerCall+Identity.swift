@@ -6,6 +6,10 @@ package enum ClaimedIdentity {
   case token(String)
   /// The common name of the client's certificate.
   case certificate(String)
+  /// The same, as a proxy in `--identity-proxies` reports it.
+  case forwarded(String)
+  /// A sender that is not listed has named a user.
+  case forged
 }
 
 extension ServerCall {
@@ -18,16 +22,14 @@ extension ServerCall {
     return identity
   }
 
-  /// A JSON gateway's certificate names no user, neither for ours nor for one in front of us, which adds a header of its own.
-  /// As etcd 3.4: auth/store.go, AuthInfoFromTLS.
   private var presentedIdentity: ClaimedIdentity {
-    let headers = exchange.headers
-    if let token = headers.token { return .token(token) }
-    guard json == nil, owner.acceptsCertificateUsers, !headers.contains("grpcgateway-accept"),
-      let name = exchange.certificateName
-    else { return .none }
-    return .certificate(name)
+    if let token = exchange.headers.token { return .token(token) }
+    let users = owner.certificateUsers
+    return json == nil ? users.identity(of: exchange) : users.identity(ofJSON: exchange)
   }
+
+  /// The user that a listed proxy names, even while authentication is off.
+  package var forwardedUser: String? { isFinished ? nil : owner.certificateUsers.forwardedUser(of: exchange) }
 }
 
 extension Exchange {

@@ -227,8 +227,7 @@ package final class ServerCall: Listed {
 /// Opens calls and receives their events: the dispatcher of a listener.
 protocol CallOwner: AnyObject {
   var loop: EventLoop { get }
-  /// A client certificate names the user of its calls. False on the peer port, where it names a member.
-  var acceptsCertificateUsers: Bool { get }
+  var certificateUsers: CertificateUsers { get }
   /// Delivers one request message to the call's service.
   func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall)
   /// Lets the client send `count` more bytes, unless they belong to a message that is not complete.

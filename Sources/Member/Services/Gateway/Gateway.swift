@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdHTTP
+import EtcdTelemetry
 import EtcdWire
 
 /// The JSON gateway: `/v3/...` by POST, each path a method of gRPC, JSON in and out.
@@ -77,6 +78,8 @@ package final class Gateway {
     for index in 0..<headers.count {
       let name = headers.name(at: index)
       if plainNames.contains(name) { continue }
+      // Proxies forward this spelling from their clients, so it must not become a claim.
+      if name == claimAsMetadata { continue }
       let isMetadata = name.hasPrefix(metadataPrefix.description)
       fields.add(
         isMetadata ? String(name.dropFirst(metadataPrefix.utf8CodeUnitCount)) : name, headers.value(at: index))
@@ -84,6 +87,7 @@ package final class Gateway {
     return fields
   }
 
+  private static let claimAsMetadata: String = "grpc-metadata-" + IdentityFields.claim
   private static let plainNames: [String] = ["token", "hasleader", "client-api-version"]
 
   /// True if the request authenticates with a password or carries a token. Its sender does not rely on a client certificate to be

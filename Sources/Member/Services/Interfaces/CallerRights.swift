@@ -26,8 +26,9 @@ package protocol RightsChecks: AnyObject {
   func requireRights(toRead query: ReadQuery, _ call: ServerCall) throws(RPCStatus)
   /// Returns the user, whose permissions are checked again while the watcher lives.
   func requireRights(toWatch request: WatchCreateRequest, _ call: ServerCall) throws(RPCStatus) -> Credential
-  /// The user of a call that began while authentication was off; nil unless its certificate or token is valid now.
-  func currentUser(of call: ServerCall) -> Credential?
+  /// The present permissions of the caller of a long-running call. `user` is who was authenticated for it, and is filled in if the
+  /// call began while authentication was off.
+  func standingAccess(of user: inout Credential?, _ call: ServerCall) -> StandingAccess
 }
 
 /// Holds messages back until this server has caught up with the users that its clients know already. Used only while

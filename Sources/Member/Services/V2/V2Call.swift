@@ -7,6 +7,8 @@ import EtcdV2Tree
 package enum V2Caller: Hashable, Sendable {
   case guest
   case user(String)
+  /// A user that a proxy has named, and who must not have the role root.
+  case nonRootUser(String)
   /// A v3 user with the role root.
   case root(Credential)
 }

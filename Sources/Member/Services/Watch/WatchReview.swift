@@ -82,8 +82,7 @@ final class WatchReview {
     guard let stream = call.state as? WatchStreamState else { return nil }
     guard stream.generation != rights.users.generation else { return stream }
     stream.generation = rights.users.generation
-    if stream.user == nil { stream.user = rights.enforced?.currentUser(of: call) }
-    let access: StandingAccess = rights.users.standingAccess(of: stream.user)
+    let access: StandingAccess = rights.enforced?.standingAccess(of: &stream.user, call) ?? .unrestricted
     if access != stream.access { stream.unchecked = access == .unrestricted ? [] : hub.watchIDs(of: stream.id) }
     stream.access = access
     return stream

@@ -5,7 +5,9 @@ import EtcdHTTP
 import EtcdInterfaces
 import EtcdServices
 import EtcdStateMachine
+import EtcdTelemetry
 import EtcdV2Tree
+import EtcdWire
 
 /// Identifies the caller of a v2 page, and checks its rights. The name comes from basic authentication, else from the client's
 /// certificate; a caller without a name is a guest. As etcd 3.4: v2http/client_auth.go.
@@ -27,6 +29,8 @@ struct V2Authorizer {
     /// The password does not belong to the name.
     case impostor
     case busy
+    /// The sender may not act for the user that it names.
+    case refused(RPCStatus)
   }
 
   private var isV3Enabled: Bool { api.member.stateMachine.auth.isEnabled }
@@ -42,12 +46,13 @@ struct V2Authorizer {
       let roles: [String]
       switch caller {
       case .busy: return call.refuse(503, "etcdserver: too many requests")
+      case .refused(let status): return call.refuse(403, status.message)
       case .root(let user):
         call.caller = .root(user)
         return done(true)
       case .impostor: return done(false)
       case .nobody: (call.caller, roles) = (.guest, needsName ? [] : [V2Role.guest.name])
-      case .user(let user): (call.caller, roles) = (.user(user.name), user.roles ?? [])
+      case .user(let user): (call.caller, roles) = (standingCaller(user, call), user.roles ?? [])
       }
       let isAllowed = roles.contains { name in
         (try? store.role(name))?.allows(key, isWrite: isWrite, recursive: recursive) ?? false
@@ -63,6 +68,7 @@ struct V2Authorizer {
     caller(of: call) { [self] caller in
       switch caller {
       case .busy: return call.refuse(503, "etcdserver: too many requests")
+      case .refused(let status): return call.refuse(403, status.message)
       case .root: return serve()
       case .nobody, .impostor: break
       case .user(let user):
@@ -97,16 +103,16 @@ struct V2Authorizer {
     caller(of: call) { caller in
       switch caller {
       case .nobody: done(.guest)
-      case .user(let user): done(.user(user.name))
+      case .user(let user): done(standingCaller(user, call))
       case .root(let user): done(.root(user))
-      case .impostor, .busy: done(nil)
+      case .impostor, .busy, .refused: done(nil)
       }
     }
   }
 
   private func caller(of call: V2Call, _ done: @escaping (Caller) -> Void) {
     guard let field = call.exchange.headers["authorization"], !field.isEmpty else {
-      return done(certifiedUser(call).map { .user($0) } ?? .nobody)
+      return done(certifiedCaller(call))
     }
     guard let credentials = BasicCredentials(field) else {
       log(.warning, "auth: malformed basic auth encoding")
@@ -139,10 +145,23 @@ struct V2Authorizer {
     }
   }
 
-  private func certifiedUser(_ call: V2Call) -> V2User? {
-    guard store.isEnabled, api.member.settings.clientTLS.requiresClientCertificate,
-      let name = call.exchange.connection?.certificateName
-    else { return nil }
-    return try? store.user(name)
+  private func certifiedCaller(_ call: V2Call) -> Caller {
+    switch passwords.certificateUsers.identity(ofV2: call.exchange) {
+    case .none, .token: return .nobody
+    case .forged: return .refused(.forgedIdentity)
+    case .certificate(let name), .forwarded(let name):
+      guard store.isEnabled, !name.isEmpty, let user = try? store.user(name) else { return .nobody }
+      let isRoot = user.roles?.contains(V2Role.root.name) == true
+      return isRoot && !mayBeRoot(call) ? .refused(.forwardedRoot) : .user(user)
+    }
+  }
+
+  private func mayBeRoot(_ call: V2Call) -> Bool {
+    passwords.proxiesMayBeRoot || call.exchange.headers.claimedUser == nil
+  }
+
+  /// The caller whose roles are checked again while a watch is open.
+  private func standingCaller(_ user: V2User, _ call: V2Call) -> V2Caller {
+    mayBeRoot(call) ? .user(user.name) : .nonRootUser(user.name)
   }
 }

@@ -76,6 +76,9 @@ final class V2WatchReview {
     switch caller {
     case .guest: names = [V2Role.guest.name]
     case .user(let name): names = (try? api.auth.user(name))?.roles ?? []
+    case .nonRootUser(let name):
+      let granted: [V2Role] = roles(of: .user(name))
+      return granted.contains { $0.name == V2Role.root.name } ? [] : granted
     case .root(let user):
       let v3: AuthStore = api.member.stateMachine.auth
       return v3.isEnabled && v3.standingAccess(of: user) == .unrestricted ? [.root] : []
