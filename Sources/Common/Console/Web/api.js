@@ -20,6 +20,8 @@ export class Failure extends Error {
 export const session = {
   user: sessionStorage.getItem('user') ?? '',
   token: sessionStorage.getItem('token') ?? '',
+  /** The user that the browser's client certificate names, if there is one. A token takes precedence. */
+  certificateUser: '',
   /** Called when a request needs a sign-in. */
   onNeeded: () => {},
 }
@@ -38,11 +40,29 @@ export function signOut() {
   sessionStorage.clear()
 }
 
+// A browser presents its certificate for any web page. Servers use it only with this header, which other origins cannot send.
+const useCertificate = { 'x-etcd-use-certificate': 'true' }
+let certificateCheck
+
+/** Sets `session.certificateUser`. The server is asked once, and again only if it could not answer. */
+export function checkCertificate() {
+  if (location.protocol !== 'https:') return Promise.resolve()
+  return certificateCheck ??= fetch('console/user', { cache: 'no-store', headers: useCertificate, ...patience() })
+    .then(async reply => {
+      if (reply.ok) session.certificateUser = (await reply.json()).user
+      else if (reply.status === 503) certificateCheck = null
+    })
+    .catch(() => { certificateCheck = null })
+}
+
 // Requests. Paths are relative, so that the console also works below a path of another server.
 
 async function request(path, options = {}) {
   const headers = { ...options.headers }
+  // The proxy's own state is needed most when no member answers.
+  if (!session.token && path !== 'console/proxy') await checkCertificate()
   if (session.token) headers.authorization = session.token
+  else if (session.certificateUser) Object.assign(headers, useCertificate)
   let reply
   try {
     reply = await fetch(path, { cache: 'no-store', credentials: 'same-origin', ...options, headers })
@@ -55,7 +75,7 @@ async function request(path, options = {}) {
   const text = await reply.text()
   let problem = {}
   try { problem = JSON.parse(text) } catch { /* The pages reply in plain text. */ }
-  // The common name of a client certificate is no user for JSON calls, so this request was anonymous.
+  // The common name of the client certificate did not count as a user, so this request was anonymous.
   if (text.startsWith('CommonName of client')) problem.message = 'etcdserver: user name is empty'
   const failure = new Failure(problem.message ?? problem.error ?? (text.trim().slice(0, 300) || reply.statusText), reply.status, problem.code)
   // The refusal of a request from before a sign-in says nothing about the new session.
@@ -242,8 +262,10 @@ export async function watch(range, startRevision, signal, changed) {
 
 /** What the signed-in user may do with keys: a list of ranges, or null for everything. */
 export async function rights() {
-  if (!session.token) return null
-  const { roles = [] } = await call('auth/user/get', { name: session.user })
+  await checkCertificate()
+  const name = session.token ? session.user : session.certificateUser
+  if (!name) return null
+  const { roles = [] } = await call('auth/user/get', { name })
   if (roles.includes('root')) return null
   const lists = await Promise.all(roles.map(role => call('auth/role/get', { role })))
   return lists.flatMap(list => list.perm ?? []).map(({ key, range_end, permType }) => ({

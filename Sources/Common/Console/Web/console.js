@@ -1,6 +1,6 @@
 // The console of etcd: finds the view for the address, keeps it up to date while somebody looks, and signs users in.
 
-import { session, signIn, signOut } from './api.js'
+import { checkCertificate, session, signIn, signOut } from './api.js'
 import { Events } from './events.js'
 import { Keys } from './keys.js'
 import { Leases } from './leases.js'
@@ -97,8 +97,10 @@ function drawSession(hasUsers) {
   if (!hasUsers) return
   show(document.getElementById('session'), session.token
     ? [h('span.quiet', null, session.user), h('button.plain', { type: 'button', onclick: () => { signOut(); location.reload() } }, 'Sign out')]
-    : h('button', { type: 'button', onclick: () => dialog.showModal() }, 'Sign in'))
+    : [...session.certificateUser ? [h('span.quiet', null, session.certificateUser)] : [],
+      h('button', { type: 'button', onclick: () => dialog.showModal() }, 'Sign in')])
 }
 
 drawSession(Boolean(session.token))
+checkCertificate().then(() => drawSession(Boolean(session.certificateUser)))
 open()
