@@ -11,6 +11,22 @@ import Testing
     func rightsReplied(_ verdict: ReadRights.Verdict) { heard(verdict) }
   }
 
+  @Test func `a certificate user's verdict is not shared with other users or with a token of the same text`() {
+    let (rights, now) = (ReadRights(), Instant(nanoseconds: 0))
+    func read(token: String = "", user: String = "") -> ReadRights.Verdict? {
+      rights.check("a".bytes, [], token: token.bytes, user: user.bytes, now: now, Caller { _ in })
+    }
+    #expect(read(user: "ann") == nil)
+    for probe in rights.removeProbes() {
+      let status: RPCStatus = probe.user == "ann".bytes ? .futureRevision : .userEmpty
+      rights.replied(status, to: probe.number, now: now)
+    }
+    #expect(read(user: "ann") == .allowed)
+    #expect(read(user: "bob") == nil)
+    #expect(read(token: "ann") == nil)
+    #expect(read() == nil)
+  }
+
   @Test func `reads allowed while authentication was off are not remembered once it is on`() {
     let rights = ReadRights()
     rights.remembers = true

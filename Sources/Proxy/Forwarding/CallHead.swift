@@ -21,20 +21,27 @@ package final class CallHead {
   /// The client wants this stream to end while there is no leader.
   package let requiresLeader: Bool
   package let token: String?
+  /// The name in the client's certificate, if the proxy forwards it. Nil for a call with a token, which takes precedence.
+  package let user: String?
   /// The `TokenRefresher.round` in which the token was last noted.
   var tokenRound: Int = 0
   /// The headers for a member, as far as they are the same for all calls. They are kept once a second call has needed them.
   var forwardedFields: HeaderList?
   var wasForwarded: Bool = false
 
-  package init(_ exchange: Exchange, _ route: CallRoute, _ encoding: Encoding, _ rules: NamespaceRules) {
+  package init(
+    _ exchange: Exchange, _ route: CallRoute, _ encoding: Encoding, _ rules: NamespaceRules,
+    forwardsIdentity: Bool = false
+  ) {
     (self.route, self.encoding, self.rules) = (route, encoding, rules)
     prefix = rules.namespace.prefix
     namespaceRefusal = rules.refusal(of: route.method)
     let metadata =
       encoding == .grpc ? exchange.headers : Gateway.metadata(of: exchange, isSocket: encoding == .webSocket)
-    isAnonymous = !metadata.namesCaller
-    token = isAnonymous ? nil : metadata.token
+    let namesCaller = metadata.namesCaller
+    token = namesCaller ? metadata.token : nil
+    user = forwardsIdentity && token == nil ? ForwardedUser.ofCall(exchange, route) : nil
+    isAnonymous = !namesCaller && user == nil
     requiresLeader = route.method.kind != .unary && metadata.has("hasleader", "true")
   }
 }

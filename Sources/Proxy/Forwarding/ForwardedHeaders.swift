@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdHTTP
 import EtcdServices
+import EtcdTelemetry
 import EtcdTransport
 import EtcdUpstream
 import EtcdWire
@@ -23,15 +24,17 @@ final class ForwardedHeaders {
 
   /// Calls `use` with the client's request, rewritten for a member.
   func withRequest<R>(
-    of forwarded: ForwardedRequest, to member: ConnectionPool, body: Request.Body, _ use: (Request) -> R
+    of forwarded: ForwardedRequest, on connection: UpstreamConnection, body: Request.Body, _ use: (Request) -> R
   ) -> R {
     let (exchange, isGRPC) = (forwarded.exchange, forwarded.isGRPC)
+    let member = connection.pool
     let decoded = forwarded.context?.server.method
     writeFields(of: forwarded)
     exchange.forwardTimeout(to: &request.headers)
     if member.url.scheme.isSecure {
-      if tls.hasCommonName || CertificateName.emptyNameMatters(to: forwarded.head, exchange) {
-        CertificateName.disclaim(&request.headers, target: !isGRPC && tls.hasCommonName ? exchange.target : nil)
+      let isTakenForUser = tls.hasCommonName && !connection.isListed
+      if isTakenForUser || CertificateName.emptyNameMatters(to: forwarded.head, exchange) {
+        CertificateName.disclaim(&request.headers, target: !isGRPC && isTakenForUser ? exchange.target : nil)
       }
       // Without this field, the JSON gateway of a Go member acts as the user in the member's own certificate.
       if !isGRPC, !request.headers.contains("accept") { request.headers.add("accept", "*/*") }
@@ -50,6 +53,13 @@ final class ForwardedHeaders {
     return use(request)
   }
 
+  /// The certificate user for whom the request is sent.
+  func user(of forwarded: ForwardedRequest) -> String? {
+    guard tls.forwardsIdentity else { return nil }
+    if let head = forwarded.head { return head.user }
+    return ForwardedUser.ofOther(forwarded.exchange)
+  }
+
   private func writeFields(of forwarded: ForwardedRequest) {
     if let known = forwarded.head?.forwardedFields {
       request.headers.removeAll()
@@ -57,6 +67,8 @@ final class ForwardedHeaders {
     }
     if forwarded.isTranslated { translateFields(of: forwarded.exchange) } else { copyFields(of: forwarded) }
     via.add(to: &request.headers)
+    // A client's own claim was not copied; see `IdentityFields`.
+    if let user = user(of: forwarded) { request.headers.addClaim(ofUser: user) }
     if let head = forwarded.head, exchange(&head.wasForwarded, with: true) {
       head.forwardedFields = request.headers
     }

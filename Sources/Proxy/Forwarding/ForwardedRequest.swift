@@ -222,6 +222,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     return isGRPC ? isUpload ? .uploads : .calls : isUpload || opensWebSocket ? .http1 : .pages
   }
 
+  var namesUser: Bool { forwarder.headers.user(of: self) != nil }
+
   /// As etcd 3.4: api/v3rpc/util.go, isRPCSupportedForLearner.
   var isServedByLearner: Bool {
     guard let route = head?.route else { return !isGRPC }
@@ -242,9 +244,9 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   func open(on connection: UpstreamConnection) -> Bool {
     call = forwarder.headers.withRequest(
-      of: self, to: connection.pool, body: upload.hasBody ? .streamed : .none
+      of: self, on: connection, body: upload.hasBody ? .streamed : .none
     ) {
-      connection.open($0, self)
+      connection.forward($0, self)
     }
     guard let call else { return false }
     exchange.noteUpstream(connection.pool.url.authority)

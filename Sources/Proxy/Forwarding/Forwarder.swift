@@ -150,11 +150,14 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
       case .noEndpoints, .unreachable: (.zeroEndpoints, 503, "zero endpoints currently available")
       case .allFailed(let count):
         (.failedGettingResponse, 502, "unable to get response from \(count) endpoint(s)")
+      case .notListed(let text): (.failedSendingRequest, 502, text)
       case .loop: (.failedGettingResponse, 508, ViaMark.refusal)
       case .noConnection(let limit):
         (.failedSendingRequest, 503, "all \(limit) connections to the cluster are in use")
       }
     metrics?.dropped(exchange.method, dropped)
+    // Clients would retry the usual code, and hide the text.
+    if case .notListed = reason, request.isGRPC { return request.fail(reason.status, isUnsent: isUnsent) }
     if request.isOwnCall { return request.fail(reason.status, isUnsent: isUnsent) }
     log(.info, "httpproxy: \(text)")
     request.fail(status, text, isUnsent: isUnsent)

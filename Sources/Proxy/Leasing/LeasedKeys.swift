@@ -45,7 +45,7 @@ package final class LeasedKeys: AnswerSource {
   private func write(_ request: GuardedWrite.Request, _ call: ProxyCall) -> Bool {
     let write = GuardedWrite(request, hub.keys)
     if write.writesNothing { return false }
-    var caller = call.exchange.headers.callerFields
+    var caller = call.callerFields
     ForwardedFields.addClients(call.exchange.headers, call.exchange.clientAddress, to: &caller)
     let writer = LeasingWriter(hub, write, caller: caller) { result in
       switch result {

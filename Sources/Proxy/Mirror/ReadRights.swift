@@ -8,8 +8,9 @@ package protocol RightsCaller: AnyObject {
 
 /// What clients may read through the mirror, as the cluster says.
 ///
-/// With authentication on, the mirror sends a member a probe with the client's own token: a linearizable range at a revision that will never
-/// be. It fails with *permission denied*, or because of the revision. The second means that the client may read. The reply counts from the
+/// With authentication on, the mirror sends a member a probe with the client's own token or forwarded user: a linearizable range at a
+/// revision that will never be.
+/// It fails with *permission denied*, or because of the revision. The second means that the client may read. The reply counts from the
 /// moment of the request, so a right that is taken away has no effect after `Limits.Mirror.rightTime`.
 ///
 /// While everybody may read everything without a token, authentication is off, and no other read needs a check.
@@ -25,16 +26,19 @@ package final class ReadRights {
   package struct Probe {
     package let number: UInt64
     package let token: Bytes
+    /// The name in the client's certificate; empty unless the proxy forwards it.
+    package let user: Bytes
     package let range: RangeRequest
   }
 
   private struct Read: Hashable {
     var token: Bytes
+    var user: Bytes = []
     var key: Bytes
     var rangeEnd: Bytes
     /// All keys without a token. It is allowed only while authentication is off.
     static let open = Read(token: [], key: [0], rangeEnd: [0])
-    var byteCount: Int { token.count + key.count + rangeEnd.count }
+    var byteCount: Int { token.count + user.count + key.count + rangeEnd.count }
   }
 
   private struct Check {
@@ -103,12 +107,13 @@ package final class ReadRights {
     return true
   }
 
-  /// The verdict if it is known. Otherwise nil, and `caller` hears it later. `token` is empty for a client without one.
+  /// The verdict if it is known. Otherwise nil, and `caller` hears it later. `token` and `user` are empty for an anonymous client.
   package func check(
-    _ key: Bytes, _ rangeEnd: Bytes, token: Bytes, now: Instant, _ caller: @autoclosure () -> any RightsCaller
+    _ key: Bytes, _ rangeEnd: Bytes, token: Bytes, user: Bytes = [], now: Instant,
+    _ caller: @autoclosure () -> any RightsCaller
   ) -> Verdict? {
     if allowEverything(now: now) { return .allowed }
-    let read = Read(token: token, key: key, rangeEnd: rangeEnd)
+    let read = Read(token: token, user: user, key: key, rangeEnd: rangeEnd)
     if isOutage, remembers { return isRemembered(read) ? .allowed : .passOn }
     if checks[.open]?.isValid(now: now) != true { probe(.open, now: now) }
     if let check = checks[read], check.isValid(now: now) { return check.verdict }
@@ -132,7 +137,7 @@ package final class ReadRights {
     probed[lastNumber] = read
     let range = RangeRequest(
       key: read.key, rangeEnd: read.rangeEnd, limit: 1, revision: .max, countOnly: true)
-    probes.append(Probe(number: lastNumber, token: read.token, range: range))
+    probes.append(Probe(number: lastNumber, token: read.token, user: read.user, range: range))
   }
 
   /// The reply to a probe. Nil for a success.

@@ -9,6 +9,7 @@ import EtcdPolicy
 import EtcdProxyHistory
 import EtcdStateMachine
 import EtcdStorage
+import EtcdTelemetry
 import EtcdUpstream
 import EtcdWire
 
@@ -351,7 +352,8 @@ package final class MirrorHost {
   /// Sends the questions that `rights` has.
   func sendProbes() {
     for probe in rights.removeProbes() {
-      let metadata: HeaderList = probe.token.isEmpty ? [:] : ["token": String(utf8: probe.token)]
+      var metadata: HeaderList = probe.token.isEmpty ? [:] : ["token": String(utf8: probe.token)]
+      if !probe.user.isEmpty { metadata.addClaim(ofUser: String(utf8: probe.user)) }
       judging.probe(probe.range, metadata: metadata, timeout: Limits.Mirror.rightTime) {
         [unownedSelf] refusal in
         guard let host = unownedSelf.target else { return }

@@ -67,7 +67,8 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   private func checkPermission(_ call: ProxyCall, _ query: ReadQuery) -> ReadRights.Verdict? {
     let (key, end) =
       if case .range(let range) = query { (range.key, range.rangeEnd) } else { call.namespace.into([0], [0]) }
-    return host.rights.check(key, end, token: call.head.token?.bytes ?? [], now: host.now, call)
+    return host.rights.check(
+      key, end, token: call.head.token?.bytes ?? [], user: call.head.user?.bytes ?? [], now: host.now, call)
   }
 
   fileprivate func continueRead(_ call: ProxyCall, _ verdict: ReadRights.Verdict) {

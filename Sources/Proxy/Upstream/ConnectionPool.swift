@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdProxyHistory
+import EtcdTelemetry
 
 /// Waits for a connection to an endpoint.
 protocol UpstreamWaiter: AnyObject {
@@ -257,7 +258,11 @@ package final class ConnectionPool {
       guard let self else { return }
       recheck.check = nil
       guard let found, found.identity.isKnown else { return }
-      for connection in connections where connection.finding?.mayChange == true { connection.finding = found }
+      for connection in connections where connection.finding?.mayChange == true {
+        var renewed = found
+        renewed.listing = connection.finding?.listing
+        connection.finding = renewed
+      }
       dialer.history.choice.report(found.identity, at: url)
       closeForeignConnections()
       dialer.history.review()

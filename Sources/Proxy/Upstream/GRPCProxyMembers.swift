@@ -74,7 +74,8 @@ package final class GRPCProxyMembers {
 
   /// - Parameter isUsed: the files are read now, so that a mistake shows.
   private func upstreamTLS(isUsed: Bool) throws -> UpstreamTLS {
-    let files: UpstreamTLS = UpstreamTLS(endpoints: tls ?? TLSSettings(), log)
+    let files: UpstreamTLS = UpstreamTLS(endpoints: tls ?? TLSSettings(), features: settings.features, log)
+    if files.forwardsIdentity { try files.checkFiles() }
     guard isUsed else { return files }
     // OpenShift gives a proxy that only serves metrics a certificate with a common name. Metrics can be fetched with it; gRPC
     // connections are still refused, and the log says why.
@@ -210,7 +211,7 @@ package final class GRPCProxyMembers {
     var tls = TLSSettings(
       certFile: files.certificateFile, keyFile: files.keyFile, trustedCAFile: files.trustedCAFile)
     // Members take a common name for a user, and every client of the proxy would get that user's rights.
-    tls.requiresEmptyCN = true
+    tls.requiresEmptyCN = !settings.features.needsListing
     tls.insecureSkipVerify = settings.skipsVerification
     if settings.skipsVerification {
       log(

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
 import EtcdWire
@@ -9,6 +10,8 @@ package protocol RoutedRequest: AnyObject {
   var lane: Lane { get }
   /// A learner can answer the request. Asked only when no voter is available.
   var isServedByLearner: Bool { get }
+  /// The request is made for a certificate user, so only a member that lists this proxy may get it.
+  var namesUser: Bool { get }
   /// Sends the request from its beginning. Returns false if the connection accepts no new calls.
   func open(on connection: UpstreamConnection) -> Bool
   func attemptFailed(_ reason: String)
@@ -18,6 +21,7 @@ package protocol RoutedRequest: AnyObject {
 
 extension RoutedRequest {
   package var isServedByLearner: Bool { false }
+  package var namesUser: Bool { false }
   package func attemptFailed(_ reason: String) {}
 }
 
@@ -37,11 +41,14 @@ package final class MemberRoute: UpstreamWaiter {
     case noConnection(limit: Int)
     /// The request has waited in vain for a connected member.
     case unreachable(RPCStatus)
+    /// No available member accepts a forwarded user, for this reason.
+    case notListed(String)
 
     /// As gRPC's own clients would report it.
     package var status: RPCStatus {
       switch self {
       case .unreachable(let status): status
+      case .notListed(let reason): RPCStatus(.failedPrecondition, "etcdproxy: " + reason)
       case .loop: RPCStatus(.unavailable, ViaMark.refusal)
       case .noEndpoints, .allFailed, .noConnection: RPCStatus(.connectionLost)
       }
@@ -74,6 +81,8 @@ package final class MemberRoute: UpstreamWaiter {
   private var tried: [Director.ID] = []
   private var lastResorts: Int = 0
   private var foundLoop: Bool = false
+  /// The members that do not accept the request's user, and the reason of the last one.
+  private var unlisted: (members: [Director.ID], reason: String)?
 
   package init(
     _ members: UpstreamMembers, wait: ClientSettings.ConnectWait? = nil, onlyMember: Director.ID? = nil
@@ -91,6 +100,7 @@ package final class MemberRoute: UpstreamWaiter {
     guard attempts < Limits.HTTPProxy.attempts else { return refuse(refusal) }
     let lane = request.lane
     guard let pool = pick(for: request, lane) else {
+      if let reason = unlisted?.reason { return members.loop.post { self.refuse(.notListed(reason)) } }
       return wait == nil ? refuse(refusal) : members.waiting.add(self)
     }
     attempts += 1
@@ -100,9 +110,11 @@ package final class MemberRoute: UpstreamWaiter {
   }
 
   private func pick(for request: any RoutedRequest, _ lane: Lane) -> ConnectionPool? {
-    if let onlyMember { return members.connectedPool(onlyMember) }
+    if let onlyMember { return unlisted == nil ? members.connectedPool(onlyMember) : nil }
     func pick(without excluded: [Director.ID]) -> ConnectionPool? {
-      members.pick(without: excluded, amongConnected: wait != nil) { request.isServedByLearner }
+      members.pick(without: unlisted.map { excluded + $0.members } ?? excluded, amongConnected: wait != nil) {
+        request.isServedByLearner
+      }
     }
     if let pool = pick(without: tried) {
       guard pool.refuses(lane) else { return pool }
@@ -124,12 +136,25 @@ package final class MemberRoute: UpstreamWaiter {
 
   func connected(_ connection: UpstreamConnection) {
     guard let request else { return }
+    if connection.forwardsIdentity, !connection.isListed, request.namesUser { return skip(connection, request) }
     self.connection = connection
     before = (connection.sentBytes, connection.isUsed)
     sentAt = members.now
     if !request.open(on: connection) {
       fail("the connection cannot be used", isBlamed: false, isReplayable: true)
     }
+  }
+
+  /// Tries the other members, since some may have been upgraded already. Nothing was sent, so this is no attempt.
+  private func skip(_ connection: UpstreamConnection, _ request: any RoutedRequest) {
+    unlisted = ((unlisted?.members ?? []) + [connection.pool.id], connection.identityRefusal)
+    attempts -= 1
+    if !connection.lane.isHTTP2 {
+      // Posted, because the next waiter may skip it too.
+      members.loop.post { if connection.isAvailable { connection.pool.connectionFreed(connection) } }
+    }
+    leaveMember()
+    send(request)
   }
 
   func couldNotConnect(_ reason: String) { fail(reason, isBlamed: true, isReplayable: true) }

@@ -1,6 +1,8 @@
 import EtcdBase
 import EtcdEvent
+import EtcdHTTP
 import EtcdInternalClient
+import EtcdTelemetry
 
 /// Gives the calls of a `Client` their routes, so that a proxy's own calls use the same members as those of its clients.
 package final class OwnCalls: CallRouter {
@@ -15,6 +17,7 @@ package final class OwnCalls: CallRouter {
     let lane: Lane
 
     init(_ rpc: RPC, _ lane: Lane) { (self.rpc, self.lane) = (rpc, lane) }
+    var namesUser: Bool { rpc.options.metadata.claimedUser != nil }
     func open(on connection: UpstreamConnection) -> Bool { rpc.open(on: connection) }
     func refused(_ refusal: MemberRoute.Refusal) { rpc.unreachable(refusal.status) }
   }

@@ -4,6 +4,7 @@ import EtcdHTTP
 import EtcdInternalClient
 import EtcdProxyHistory
 import EtcdTLS
+import EtcdTelemetry
 import EtcdTransport
 import EtcdWire
 
@@ -69,6 +70,7 @@ package final class UpstreamConnection: Listed, CallConnection {
   /// - Parameter finding: of a check that has just used up another connection. This one is then not checked.
   init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool, finding: IdentityProbe.Finding? = nil) {
     self.finding = finding
+    self.finding?.listing = nil
     self.lane = lane
     self.dialer = dialer
     self.pool = pool
@@ -89,6 +91,7 @@ package final class UpstreamConnection: Listed, CallConnection {
     return dialer.tls.explained(error, lane.isHTTP2 ? .back2 : .back1)
   }
   var loop: EventLoop { dialer.loop }
+  var forwardsIdentity: Bool { dialer.tls.forwardsIdentity }
   var identity: ClusterIdentity { finding?.identity ?? ClusterIdentity() }
   var address: SocketAddress? { connection?.address }
   var isAddressAvoided: Bool { connection?.isAddressAvoided ?? false }
@@ -105,7 +108,13 @@ package final class UpstreamConnection: Listed, CallConnection {
       && largeReplies < Limits.HTTPProxy.largeRepliesPerConnection
   }
 
+  /// Opens a request that the proxy has composed.
   package func open(_ request: Request, _ handler: any CallHandler) -> Call? {
+    forward(dialer.tls.needsListing ? markedAsOwn(request) : request, handler)
+  }
+
+  /// Opens a client's request.
+  package func forward(_ request: Request, _ handler: any CallHandler) -> Call? {
     guard let call = connection?.open(request, handler) else { return nil }
     isUsed = true
     lastChange = dialer.loop.now

@@ -11,6 +11,10 @@ import EtcdTransport
 package final class UpstreamTLS {
   /// nil where no URL to listen on is `https`.
   package let downstream: TLSContext?
+  /// `--forward-identity`.
+  package let forwardsIdentity: Bool
+  /// The certificate for endpoints is meant to have a common name, which members list in `--identity-proxies`.
+  let needsListing: Bool
   private let endpointSettings: TLSSettings
   /// nil where the endpoints are given, so that no peer is called.
   private let peerSettings: TLSSettings?
@@ -22,11 +26,14 @@ package final class UpstreamTLS {
 
   package init(_ settings: Settings, _ log: Log) throws {
     self.log = log
+    (forwardsIdentity, needsListing) = (
+      settings.proxyFeatures.forwardsIdentity, settings.proxyFeatures.needsListing
+    )
     downstream = try makeTLS(settings, log, automaticIn: settings.dataDirectory + "/proxy/clientCerts")
     let files = settings.proxyUsesPeerFiles ? settings.peerTLS : settings.clientTLS
     var endpoints: TLSSettings = Self.client(files, settings, trustsAll: settings.clientTLS.isAutomatic)
-    // Calls that clients share cannot be marked as anonymous.
-    endpoints.requiresEmptyCN = settings.proxyFeatures.handlesCalls
+    // Calls that clients share are marked as anonymous only by a proxy that needs a common name.
+    endpoints.requiresEmptyCN = settings.proxyFeatures.handlesCalls && !needsListing
     endpoints.sharedName = settings.join.target?.dnsName ?? ""
     endpointSettings = endpoints
     var peers = Self.client(settings.peerTLS, settings, trustsAll: settings.peerTLS.isAutomatic)
@@ -40,7 +47,8 @@ package final class UpstreamTLS {
   }
 
   /// For endpoints that are given. Their files are read by `checkFiles`, or when they are needed.
-  init(endpoints: TLSSettings, _ log: Log) {
+  init(endpoints: TLSSettings, features: ProxyFeatures = ProxyFeatures(), _ log: Log) {
+    (forwardsIdentity, needsListing) = (features.forwardsIdentity, features.needsListing)
     self.log = log
     downstream = nil
     endpointSettings = endpoints
@@ -53,7 +61,12 @@ package final class UpstreamTLS {
       _ = try context(.back2)
     }
     if let peerSettings, Self.namesFiles(peerSettings) { _ = try context(.peers) }
-    if hasCommonName {
+    if forwardsIdentity, !hasCommonName {
+      throw ProxyFailure(
+        "to forward identities, the proxy needs a client certificate with a common name that the members list in --identity-proxies"
+      )
+    }
+    if hasCommonName, !needsListing {
       log(
         .warning,
         "proxy: the certificate \(endpointSettings.certFile) has a Common Name, which members would take for the user of every client. "

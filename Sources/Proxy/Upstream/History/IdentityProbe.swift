@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdHTTP
 import EtcdProxyHistory
+import EtcdTelemetry
 import EtcdWire
 
 /// Asks the process at the other end of one connection for its `ClusterIdentity`. No step needs a permission or a quorum.
@@ -21,6 +22,8 @@ package final class IdentityProbe: CallHandler {
     var closesConnection: Bool = false
     /// The member says that this port serves only gRPC.
     var refusesHTTP: Bool = false
+    /// Nil if the endpoint does not know `--identity-proxies`. It holds only for the connection that was asked.
+    var listing: IdentityFields.Listing?
   }
 
   /// Marks the request. A proxy answers it with the identity that it serves, and does not forward it.
@@ -103,6 +106,7 @@ package final class IdentityProbe: CallHandler {
       return EndpointRole(refusal: call.grpcStatus.message) == nil ? finish(finding) : next()
     }
     finding.closesConnection = call.headers.has("connection", "close")
+    finding.listing = call.headers[IdentityFields.listing].flatMap { IdentityFields.Listing(rawValue: $0) }
     finding.refusesHTTP = call.status == 421 && body.elementsEqual(GRPC.onlyGRPC.utf8)
     guard call.status == 200, let json = try? JSONValue(parsing: body),
       json["cluster"] != nil || call.headers.contains(Self.field)
