@@ -88,7 +88,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     guard let route = usual ?? exchange.calledMethod.map({ routes[$0.id] }) else { return nil }
     let encoding: CallHead.Encoding? =
       exchange.isGRPC ? .grpc : exchange.method == .post ? .json : exchange.opensWebSocket ? .webSocket : nil
-    return encoding.map { CallHead(exchange, route, $0, rules) }
+    return encoding.map { CallHead(exchange, route, $0, rules, forwardsIdentity: members.tls.forwardsIdentity) }
   }
 
   private func begin(_ exchange: Exchange, _ head: CallHead) {
