@@ -137,6 +137,9 @@ let package = Package(
     module("Transport", "Common/Transport", uses: ["Base", "Platform", "Config", "Event", "TLS", "HTTP"]),
     module(
       "Lifecycle", "Common/Lifecycle", uses: ["Base", "Platform", "Config", "Event", "Telemetry", "CShim"]),
+    module(
+      "Tracing", "Common/Tracing",
+      uses: ["Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Telemetry"]),
     module("Fetch", "Common/Fetch", uses: ["Base", "CLibcurl"]),
     module(
       "Discovery", "Discovery",
@@ -161,7 +164,7 @@ let package = Package(
       "Services", "Member/Services",
       uses: [
         "Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Storage", "V2Tree", "Watchers",
-        "StateMachine",
+        "StateMachine", "Tracing",
       ]),
     module(
       "Backup", "Member/Backup",
@@ -174,20 +177,20 @@ let package = Package(
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Raft",
-        "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "CShim", "Times",
+        "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "CShim", "Times", "Tracing",
       ]),
     module(
       "Interfaces", "Member/Interfaces",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Storage", "V2Tree", "StateMachine", "Replica",
-        "Services", "Monitoring", "Recovery",
+        "Services", "Monitoring", "Recovery", "Tracing",
       ]),
     module(
       "API", "Member/API",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery",
         "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces",
-        "Recovery", "CCrypt",
+        "Recovery", "CCrypt", "Tracing",
       ]),
     module(
       "Transfer", "Member/Transfer",
@@ -232,7 +235,7 @@ let package = Package(
         "Discovery", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Backup",
         "Monitoring",
         "Interfaces", "API", "Peers", "Transfer", "MemberPages", "Bootstrap", "Recovery", "JoinHost",
-        "JoinSecret", "Lifecycle", "CShim", "Times",
+        "JoinSecret", "Lifecycle", "CShim", "Times", "Tracing",
       ]),
     module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
     module("ProxyHistory", "Proxy/ProxyHistory", uses: ["Base"]),
@@ -257,7 +260,7 @@ let package = Package(
       "Forwarding", "Proxy/Forwarding",
       uses: [
         "Base", "Wire", "Event", "HTTP", "Client", "Telemetry", "Transport", "Services", "Upstream",
-        "Downstream", "Policy",
+        "Downstream", "Policy", "Tracing",
       ]),
     module(
       "Mirroring", "Proxy/Mirroring",
@@ -288,13 +291,13 @@ let package = Package(
       "ProxyServer", "Proxy/ProxyServer",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Mirror",
-        "Upstream", "Downstream", "Forwarding", "Pipeline", "Lifecycle",
+        "Upstream", "Downstream", "Forwarding", "Pipeline", "Lifecycle", "Tracing",
       ]),
     program(
       "etcd", "Member/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
-        "Peers", "JoinHost", "TCPGateway", "ProxyServer", "Lifecycle", "CLI", "OfflineCommands",
+        "Peers", "JoinHost", "TCPGateway", "ProxyServer", "Lifecycle", "CLI", "OfflineCommands", "Tracing",
       ]),
     module(
       "CLI", "Member/Tools/CLI",

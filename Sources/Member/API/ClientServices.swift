@@ -94,7 +94,7 @@ package final class ClientServices {
         certificateUsers: certificateUsers,
         slowCalls: SlowCallLog(member.settings.warningUnaryRequestDuration, member.log, at: member.loop.now) {
           [unowned status = member.status] in status.leaderID == 0
-        }, requests: requests))
+        }, requests: requests, tracer: member.tracer))
     dispatchers.append(dispatcher)
     return dispatcher
   }

@@ -4,6 +4,7 @@ import EtcdEvent
 import EtcdMonitoring
 import EtcdRecovery
 import EtcdStateMachine
+import EtcdTracing
 
 /// What most parts of a member are made with. A part keeps only the properties that it uses.
 package struct MemberContext {
@@ -18,11 +19,14 @@ package struct MemberContext {
   package let longWork: LongWork
   package let loop: EventLoop
   package let log: Log
+  /// Nil without tracing.
+  package let tracer: Tracer?
 
   /// `status` and `proposer` must outlive all parts.
   package init(
     _ settings: Settings, _ stateMachine: StateMachine, status: any ReplicaStatus, proposer: any Proposer,
-    history: HistoryKeeper, metrics: Metrics, longWork: LongWork, loop: EventLoop, log: Log
+    history: HistoryKeeper, metrics: Metrics, longWork: LongWork, loop: EventLoop, log: Log,
+    tracer: Tracer? = nil
   ) {
     self.settings = settings
     self.stateMachine = stateMachine
@@ -35,5 +39,6 @@ package struct MemberContext {
     self.longWork = longWork
     self.loop = loop
     self.log = log
+    self.tracer = tracer
   }
 }

@@ -88,6 +88,7 @@ extension Member {
     proveCurrent(now: began)
     while let entry = driver.replica.applyNext(now: now) {
       applied(entry)
+      driver.traces?.applied(id: entry.applied.requestID, since: began)
       entry.caller?.applied(entry.applied.result)
       let end: Instant = loop.clock
       costs.record(entry.applied, entry.entry, changes: stateMachine.changes, took: end - began)

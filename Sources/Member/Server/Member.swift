@@ -17,6 +17,7 @@ import EtcdStateMachine
 import EtcdStorage
 import EtcdTLS
 import EtcdTelemetry
+import EtcdTracing
 import EtcdTransfer
 import EtcdTransport
 import EtcdWire
@@ -58,18 +59,20 @@ final class Member {
   init(
     _ start: MemberStart, _ settings: Settings, _ tokens: TokenProvider, _ tls: MemberTLS,
     _ phases: PhaseTracker, seed: UInt64,
-    wake: Wake, backupKeys: BackupKeyFile? = nil,
+    wake: Wake, backupKeys: BackupKeyFile? = nil, spans: SpanQueue? = nil,
     loop: EventLoop, log: Log
   ) {
     let state: StateMachine = start.stateMachine
     let metrics: Metrics = Metrics()
+    metrics.spans = spans
     let longWork: LongWork = LongWork(Completions(wake))
     driver = ReplicaDriver(
       start, settings, wake: wake, longWork: longWork, metrics: metrics, loop: loop, log: log)
     let own: OwnRequests = OwnRequests(driver.replica, loop: loop)
     context = MemberContext(
       settings, state, status: driver, proposer: own, history: driver.replica.history, metrics: metrics,
-      longWork: longWork, loop: loop, log: log
+      longWork: longWork, loop: loop, log: log,
+      tracer: spans.map { Tracer($0, samplesPerMillion: settings.clientPorts.tracing.samplesPerMillion) }
     )
     costs = CostLog(metrics, seed: seed, settings: settings, loop: loop, log: log)
     changeLog = ChangeLog(driver.replica, log: log)
@@ -92,7 +95,7 @@ final class Member {
       context, driver, hashes, recorder, keys: backupKeys, replayedThrough: start.raftLog.lastIndex)
     requests = Requests(
       own, responder, authorizer, WriteAdmission(context),
-      Compactions(context, storage: driver, hashes.ofCompactions, responder, costs))
+      Compactions(context, storage: driver, hashes.ofCompactions, responder, costs), driver.traces)
     services = ClientServices(
       context, requests: requests, leader: peers.leader, changes: members, storage: driver, authorizer,
       responder, hashes)

@@ -15,6 +15,7 @@ import EtcdPlatform
 import EtcdRecovery
 import EtcdStorage
 import EtcdTelemetry
+import EtcdTracing
 import EtcdTransport
 import Glibc
 
@@ -55,8 +56,10 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
   let wake: Wake = Wake()
   let member: Member
   let accessLog: AccessLog?
+  let exporter: SpanExporter?
   do {
     accessLog = try AccessLog.open(settings.clientPorts, loop, log.named("embed"))
+    exporter = try SpanExporter(settings.clientPorts.tracing, log: log.named("embed"))
     var reporter: StatusThread?
     defer { reporter?.cancel() }
     // The member's own TLS depends on the SRV records, and its errors are reported after theirs.
@@ -96,6 +99,7 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
     }
     member = Member(
       start, settings, tokens, tls, phases, seed: seed, wake: wake, backupKeys: backupKeys,
+      spans: exporter?.queue,
       loop: loop,
       log: log.named("etcdserver"))
     member.ports.clients.onRequestEnd = accessLog?.record
@@ -127,6 +131,7 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
   signals.started()
   member.run(wake)
   accessLog?.close()
+  exporter?.close()
   if settings.logFormat == .zap {
     log.named("embed")(.info, "closed etcd server", LogField("name", settings.name))
   }

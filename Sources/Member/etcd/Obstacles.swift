@@ -6,6 +6,7 @@ import EtcdProxyServer
 import EtcdServer
 import EtcdStorage
 import EtcdTCPGateway
+import EtcdTracing
 import EtcdTransport
 
 /// Every reason why a start with some settings would fail. `--check-config`, a reload and an upgrade all use it.
@@ -23,10 +24,13 @@ struct Obstacles {
     warn(settings.warnings)
     do {
       switch settings {
-      case let settings as Settings: check(settings)
+      case let settings as Settings:
+        check(settings)
+        _ = try SpanExporter.collector(in: settings.clientPorts.tracing)
       case let settings as GRPCProxySettings:
         check(CertificateUses(settings), logs: [settings.clientPorts.accessLog])
         check(ports: try checkGRPCProxy(settings), isProxy: true)
+        _ = try SpanExporter.collector(in: settings.clientPorts.tracing)
       case let settings as GatewaySettings:
         check(CertificateUses(settings), logs: [])
         check(ports: try checkGateway(settings), isProxy: true)

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdTelemetry
+import EtcdTracing
 
 // The way of a member's metrics:
 //
@@ -31,6 +32,7 @@ package struct MetricFamily: Sendable {
       page.begin(family.name, family.kind, family.help)
       family.write(snapshot, &page)
     }
+    snapshot.counters.spans?.appendMetrics(to: &page)
     return page.bytes
   }
 

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdServices
 import EtcdTelemetry
+import EtcdTracing
 
 /// Counters of this member: plain fields, used on the loop's thread only.
 ///
@@ -18,6 +19,8 @@ package final class Metrics {
   var applies: [Histogram] = AppliedKind.allCases.map { _ in Histogram(.apply) }
   var ranges = Histogram(.apply)
   var failedRanges: Histogram = Histogram(.apply)
+  /// Nil without tracing.
+  package var spans: SpanQueue?
   // Health pages.
   package var healthSuccesses: UInt64 = 0
   package var healthFailures: UInt64 = 0

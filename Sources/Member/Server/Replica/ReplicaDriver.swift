@@ -47,9 +47,10 @@ final class ReplicaDriver {
   private let loop: EventLoop
   private let log: Log
   private let metrics: Metrics
-  /// An empty output whose memory is used again.
-  private var spareOutput = ReplicaOutput()
-  private var readyReads: [Reads.Waiting] = []
+  /// Nil without tracing.
+  let traces: WriteTraces?
+  /// Empty values whose memory is used again.
+  private var spare: (output: ReplicaOutput, reads: [Reads.Waiting]) = (ReplicaOutput(), [])
   private var loneWrites = LoneWrites()
   private var snapshotEncoding = TimeSpan.zero
   private var onDefragmented: ((Result<Void, BackendError>) -> Void)?
@@ -88,6 +89,7 @@ final class ReplicaDriver {
     self.loop = loop
     self.log = log
     self.metrics = metrics
+    traces = settings.clientPorts.tracing.isEnabled ? WriteTraces() : nil
     logThread = LogThread(
       wal: start.wal, snapshots: files.snapshots, disk: files.disk,
       log: settings.isWitness ? log.named("wal").quiet : log.named("wal"),
@@ -105,6 +107,7 @@ final class ReplicaDriver {
     let deadline: Instant = loop.clock + Limits.Replica.applyTimePerTurn
     while replica.advance(now: now) {
       carryOut(handler)
+      traces?.committed(through: committedIndex)
       apply(now, deadline)
       // The rest of a burst is applied in the next turn, so that reads and connections are served in between.
       if loop.clock > deadline {
@@ -112,9 +115,9 @@ final class ReplicaDriver {
         break
       }
     }
-    replica.removeReadyReads(into: &readyReads)
-    for read in readyReads { read.caller.canRead() }
-    readyReads.removeAll(keepingCapacity: true)
+    replica.removeReadyReads(into: &spare.reads)
+    for read in spare.reads { read.caller.canRead() }
+    spare.reads.removeAll(keepingCapacity: true)
     replica.settleWaiters(now: now)
     if replica.continueDeletions() { loop.post {} }
     carryOut(handler)
@@ -127,8 +130,9 @@ final class ReplicaDriver {
   @inline(never) private func carryOutOnce(_ handler: Handler) {
     // A local one: a caller may stop the member, which carries out what is left.
     var output = ReplicaOutput()
-    swap(&output, &spareOutput)
+    swap(&output, &spare.output)
     swap(&output, &replica.output)
+    traces?.observe(output, isLeader: replica.isLeader)
     write(output.diskTasks)
     if !output.messages.isEmpty { handler(.send(output.messages)) }
     for failure in output.failures {
@@ -137,7 +141,7 @@ final class ReplicaDriver {
     }
     for event in output.events { handle(event, handler) }
     output.removeAll()
-    swap(&output, &spareOutput)
+    swap(&output, &spare.output)
   }
 
   private func write(_ tasks: [DiskTask]) {
@@ -208,6 +212,7 @@ final class ReplicaDriver {
       metrics.syncTimes.add(work.syncTime)
       loneWrites.synced(work.syncTime, at: loop.clock)
     }
+    traces?.written(through: batch, work)
     replica.written(through: batch, taskCount: taskCount, byteCount: work.bytes)
   }
 

@@ -17,10 +17,11 @@ final class Requests: ClientRequests {
   private let own: OwnRequests
   private let replica: Replica
   private let loop: EventLoop
+  private let traces: WriteTraces?
 
   init(
     _ own: OwnRequests, _ responder: Responder, _ authorizer: Authorizer, _ admission: WriteAdmission,
-    _ compactions: Compactions
+    _ compactions: Compactions, _ traces: WriteTraces?
   ) {
     self.own = own
     replica = own.replica
@@ -29,6 +30,7 @@ final class Requests: ClientRequests {
     self.authorizer = authorizer
     self.admission = admission
     self.compactions = compactions
+    self.traces = traces
   }
 
   var refusesWrites: Bool { admission.refusesWrites }
@@ -75,6 +77,7 @@ final class Requests: ClientRequests {
     try own.requireReaders(body)
     try admission.admit(cost: Quota.cost(body))
     try replica.propose(request, by: caller, now: loop.now)
+    if let trace = call.trace { traces?.proposed(body, id: id, trace) }
   }
 
   // MARK: Reads

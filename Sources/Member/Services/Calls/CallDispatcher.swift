@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdTelemetry
+import EtcdTracing
 import EtcdTransport
 import EtcdWire
 
@@ -19,16 +20,19 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     var certificateUsers: CertificateUsers
     var slowCalls: SlowCallLog?
     var requests = Requests.all
+    /// Nil without tracing, and at a proxy, whose spans begin before its calls are decoded.
+    var tracer: Tracer?
 
     package init(
       messageLimit: Int, measuresCalls: Bool = false, certificateUsers: CertificateUsers = CertificateUsers(),
-      slowCalls: SlowCallLog? = nil, requests: Requests = .all
+      slowCalls: SlowCallLog? = nil, requests: Requests = .all, tracer: Tracer? = nil
     ) {
       self.messageLimit = messageLimit
       self.measuresCalls = measuresCalls
       self.certificateUsers = certificateUsers
       self.slowCalls = slowCalls
       self.requests = requests
+      self.tracer = tracer
     }
   }
 
@@ -204,6 +208,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       exchange: exchange, method: method, service: service, began: loop.now, deadline: deadline,
       messageLimit: options.messageLimit, json: json, owner: self)
     exchange.userData = call
+    if let tracer = options.tracer { call.trace = tracer.begin(exchange, method, on: loop) }
     if deadline != nil { timedCalls.add(call) }
     if requiresLeader { leaderBoundCalls[ObjectIdentifier(call)] = call }
     metrics?.lines[method.id].started += 1
@@ -263,6 +268,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     if let metrics {
       metrics.lines[call.method.id].received += 1
       metrics.receivedBytes += UInt64(message.count)
+      call.trace?.received(message, call.method)
     }
     do throws(RPCStatus) {
       if isAuthenticationOn, try deferral?.deferUntilTokenIsKnown(message, call) == true { return }
@@ -375,6 +381,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     guard let metrics else { return }
     metrics.sentBytes += UInt64(bytes)
     metrics.lines[call.method.id].sent += 1
+    if let trace = call.trace, call.method.kind == .bidi { trace.endOperation() }
   }
 
   func finished(_ call: ServerCall, _ code: StatusCode, sent bytes: Int?) {
@@ -382,6 +389,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     if call.method.kind != .unary, !leaderBoundCalls.isEmpty { leaderBoundCalls[ObjectIdentifier(call)] = nil }
     guard let metrics else { return }
     if let bytes { sent(call, bytes: bytes) }
+    if call.trace != nil { call.trace.take()?.end(code) }
     let line = call.method.id
     let index = Int(code.rawValue)
     metrics.lines[line].handled[(0...16).contains(index) ? index : 2] += 1

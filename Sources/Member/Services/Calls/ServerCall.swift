@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
+import EtcdTracing
 import EtcdWire
 
 /// One call from its first header to its status, over gRPC or through the JSON gateway. It is the `userData` of its exchange.
@@ -43,6 +44,8 @@ package final class ServerCall: Listed {
   package unowned(unsafe) var responder: Responder?
   /// Nil on a member.
   package var context: (any CallContext)?
+  /// Nil unless the call is sampled.
+  package var trace: CallTrace?
   /// Request bytes whose flow-control window stays closed; nil unless the requests are paused.
   var pausedBytes: Int?
   unowned let owner: any CallOwner
@@ -195,6 +198,7 @@ package final class ServerCall: Listed {
   package func fail(_ status: RPCStatus, isUnsent: Bool = false) {
     guard !isFinished else { return }
     let status = status.forClient(version: exchange.headers["client-api-version"])
+    trace?.error = status
     if let json {
       json.fail(status, for: self)
     } else {
