@@ -8,6 +8,12 @@ package protocol AnswerSource: ProxyState {
   ///
   /// - Parameter message: the request, valid during the call. It is empty for a stream, whose requests go to `ProxyCall.answer`.
   func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool
+  /// Names the source in the span of a call that ends there. By default, the span says `proxy`, or `refusal` after an error.
+  var traceName: String? { get }
+}
+
+extension AnswerSource {
+  package var traceName: String? { nil }
 }
 
 /// A part of a proxy that keeps something about the cluster, or requests of clients.

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdHTTP
 import EtcdServices
 import EtcdTelemetry
+import EtcdTracing
 import EtcdTransport
 import EtcdUpstream
 import EtcdWire
@@ -30,6 +31,7 @@ final class ForwardedHeaders {
     let member = connection.pool
     let decoded = forwarded.context?.server.method
     writeFields(of: forwarded)
+    forwarded.trace?.span.inject(into: &request.headers, isGRPC: isGRPC)
     exchange.forwardTimeout(to: &request.headers)
     if member.url.scheme.isSecure {
       let isTakenForUser = tls.hasCommonName && !connection.isListed
@@ -99,7 +101,7 @@ final class ForwardedHeaders {
     request.headers.removeAll()
     request.headers.append(grpcFields)
     request.headers.append(headers) { name in
-      HeaderList.isCallerField(name)
+      HeaderList.isCallerField(name) || TraceContext.isField(name)
         || Self.metadata.contains { $0.count == name.count && $0.elementsEqual(name) }
     }
     ForwardedFields.addClients(headers, exchange.clientAddress, to: &request.headers)

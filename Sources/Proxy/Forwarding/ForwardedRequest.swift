@@ -4,6 +4,7 @@ import EtcdHTTP
 import EtcdInternalClient
 import EtcdPolicy
 import EtcdServices
+import EtcdTracing
 import EtcdTransport
 import EtcdUpstream
 import EtcdWire
@@ -32,6 +33,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   var place: Int = -1
 
   let head: CallHead?
+  /// Nil unless the call is sampled.
+  let trace: CallTrace?
   /// It lists this request until its end.
   private unowned(unsafe) let forwarder: Forwarder
   private let route: MemberRoute
@@ -76,6 +79,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   init(_ exchange: Exchange, _ head: CallHead?, _ context: ProxyCall?, _ forwarder: Forwarder) {
     (self.exchange, self.head, self.context) = (exchange, head, context)
     self.forwarder = forwarder
+    trace = forwarder.traces?[exchange]
     isGRPC = exchange.isGRPC || context != nil
     // A health check must fail at once.
     isOwnCall = isGRPC && forwarder.staysConnected && head?.route.kind != .health
@@ -91,6 +95,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   /// - Parameter frame: the whole body of a decoded unary call. Any other body is still to come, if there is one.
   func start(frame: Bytes?) {
     forwarder.add(self)
+    trace?.answerer = ProxyTraces.nobody
     if let frame {
       (upload.resendable, upload.isComplete) = (frame, true)
     } else if context == nil, exchange.didReceiveAll, exchange.receivedBytes == 0 {
@@ -250,6 +255,10 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     }
     guard let call else { return false }
     exchange.noteUpstream(connection.pool.url.authority)
+    if let span = trace?.span {
+      span.set("etcd.proxy.endpoint", connection.pool.url.authority)
+      span.addEvent("Send to endpoint")
+    }
     if let bytes = upload.resendable {
       call.send(bytes)
       // The message of a decoded unary call counts against its connection's memory, so it may stay.
@@ -347,6 +356,10 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   private func sendHead(_ call: EtcdHTTP.Call, isWholeReply: Bool) {
     guard let pool = route.pool, !reply.hasBegun else { return }
     (upload.resendable, reply.hasBegun) = (nil, true)
+    if let trace {
+      trace.answerer = "member"
+      trace.span.set("etcd.proxy.member", call.headers[ConnectionPool.memberField] ?? pool.memberName)
+    }
     forwarder.metrics?.handled(exchange.method, status: call.status, took: forwarder.members.now - startedAt)
     forwarder.headers.withReply(call.headers, from: pool) { fields in
       if isTranslated {
@@ -450,6 +463,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   /// The reply, or its rest, will not come. Ends it as the member itself would have ended it.
   private func breakOff(_ failure: CallFailure) {
+    trace?.error = RPCStatus(failure)
     // The member has not looked at the request. The proxy cannot send it again, but the client can.
     if failure == .notProcessed { return exchange.reset(.refusedStream) }
     if case .reset(let code) = failure, isGRPC { return exchange.reset(code) }

@@ -18,6 +18,8 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   let staysConnected: Bool
   /// Nil where the proxy does not export them.
   var metrics: ForwarderMetrics?
+  /// Nil without tracing.
+  package var traces: ProxyTraces?
   private let tokens: TokenRefresher
   /// As etcd's package `proxy/httpproxy`.
   private let log: Log

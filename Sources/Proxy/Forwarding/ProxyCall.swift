@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdHTTP
 import EtcdPolicy
 import EtcdServices
+import EtcdTracing
 import EtcdWire
 
 /// The context of a call whose messages the proxy decodes. Every stage and every source works on it.
@@ -55,6 +56,7 @@ package final class ProxyCall: CallContext {
     defer { decodedTxn = nil }
     do throws(RPCStatus) {
       while !server.isFinished {
+        server.trace?.answerer = head.route.sources[nextSource].traceName
         nextSource += 1
         if try head.route.sources[nextSource - 1].serve(self, message) { return }
       }
