@@ -24,6 +24,8 @@ package final class LeasedKeys: AnswerSource {
 
   package func start() { hub.start() }
 
+  package var traceName: String? { "leasing" }
+
   package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
     switch call.kind {
     case .put: return write(.put(try message.decoded(PutRequest.self)), call)
@@ -47,6 +49,7 @@ package final class LeasedKeys: AnswerSource {
     if write.writesNothing { return false }
     var caller = call.callerFields
     ForwardedFields.addClients(call.exchange.headers, call.exchange.clientAddress, to: &caller)
+    call.addTraceContext(to: &caller)
     let writer = LeasingWriter(hub, write, caller: caller) { result in
       switch result {
       case .success(let reply): call.send(reply)

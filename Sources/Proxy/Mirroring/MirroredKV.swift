@@ -25,6 +25,8 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
 
   private var mirror: Mirror { host.mirror }
 
+  package var traceName: String? { "mirror" }
+
   package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
     guard message.count <= Limits.Mirror.requestBytes else { return false }
     let query: ReadQuery =

@@ -69,6 +69,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
   // MARK: The head of a request
 
   package func requestBegan(_ exchange: Exchange) {
+    sources.forwarder.traces?.begin(exchange)
     if let admitted = exchange.headNote as? CallHead, !admission.forbids(admitted) {
       return begin(exchange, admitted)
     }
@@ -101,6 +102,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     guard let server = decoder.open(exchange, head.route.method, for: self, requiresLeader: head.requiresLeader)
     else { return }
     exchange.requestOwner = .decoder
+    if let traces = sources.forwarder.traces { server.trace = traces[exchange] }
     let call = ProxyCall(server, head)
     if let refusal = admission.refusal(of: head) { return server.fail(refusal) }
     if let onEnd { call.onEnd = onEnd }

@@ -6,6 +6,7 @@ import EtcdForwarding
 import EtcdHTTP
 import EtcdPipeline
 import EtcdTelemetry
+import EtcdTracing
 import EtcdTransport
 import EtcdUpstream
 
@@ -34,7 +35,8 @@ final class HTTPProxy: EngineCommand {
     try self.init(loop, settings, http, members, seed: seed, log: log)
     guard threadCount > 1 else { return }
     let threads = ProxyThreads(
-      loop, count: threadCount, members, http, engine.pipeline.pages.metrics, settings, seed: seed, log: log)
+      loop, count: threadCount, members, http, engine.pipeline.pages.metrics, settings,
+      spans: engine.exporter?.queue, seed: seed, log: log)
     engine.threads = threads
     members.onChange = { endpoints in threads.post { $0?.members.install(endpoints) } }
     members.history.onDecision = { decision in threads.post { $0?.members.history.adopt(decision) } }
@@ -54,7 +56,7 @@ final class HTTPProxy: EngineCommand {
       connectionLimit: http.connectionLimit, log: .silent)
     members.askForProbe = start.askForProbe
     members.history.isFollower = true
-    try self.init(loop, settings, http, members, seed: start.seed, log: start.log)
+    try self.init(loop, settings, http, members, spans: start.spans, seed: start.seed, log: start.log)
     try listen()
     engine.start()
   }
@@ -72,12 +74,13 @@ final class HTTPProxy: EngineCommand {
 
   private init(
     _ loop: EventLoop, _ settings: Settings, _ http: HTTPServer, _ members: UpstreamMembers,
-    seed: UInt64, log: Log
+    spans: SpanQueue? = nil, seed: UInt64, log: Log
   ) throws {
     self.settings = settings
     self.members = members
     (self.seed, self.log) = (seed, log)
-    engine = try ProxyEngine(http, members, Self.pipeline(settings), settings.clientPorts, seed: seed, log: log)
+    engine = try ProxyEngine(
+      http, members, Self.pipeline(settings), settings.clientPorts, spans: spans, seed: seed, log: log)
   }
 
   private static func pipeline(_ settings: Settings) -> PipelineSettings {

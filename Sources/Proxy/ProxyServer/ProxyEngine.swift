@@ -8,6 +8,7 @@ import EtcdLifecycle
 import EtcdMirror
 import EtcdPipeline
 import EtcdTelemetry
+import EtcdTracing
 import EtcdTransport
 import EtcdUpstream
 import EtcdWire
@@ -18,6 +19,8 @@ final class ProxyEngine {
   let server: DownstreamServer
   let pipeline: RequestPipeline
   private var accessLog: AccessLog?
+  /// Only on the main thread of a proxy with tracing.
+  let exporter: SpanExporter?
   /// Only with the plain HTTP proxy.
   var threads: ProxyThreads?
 
@@ -29,9 +32,10 @@ final class ProxyEngine {
   private var isServing: Bool = false
   private let log: Log
 
+  /// - Parameter spans: the queue of the main thread's exporter, for the other threads.
   init(
     _ http: HTTPServer, _ members: UpstreamMembers, _ settings: PipelineSettings, _ ports: ClientPortSettings,
-    seed: UInt64, log: Log
+    spans: SpanQueue? = nil, seed: UInt64, log: Log
   ) throws {
     (loop, self.members, forwardsPages, self.log) = (members.loop, members, settings.forwardsPages, log)
     self.ports = ports
@@ -39,12 +43,29 @@ final class ProxyEngine {
     if BridgeChannel.toParent != nil { settings.mirrorDirectory = nil }
     pipeline = try RequestPipeline(members, settings, seed: seed, log: log)
     accessLog = try AccessLog.open(ports, loop, log)
-    http.onRequestEnd = accessLog?.record
+    exporter = spans == nil ? try SpanExporter(ports.tracing, log: log) : nil
     server = DownstreamServer(loop, http)
     pipeline.pages.metrics.add { [unowned self] in
       pipeline.sources.forwarder.appendMetrics(to: &$0, clientCount: server.http.connectionCount)
     }
     loop.onTurnEnd = { [unowned self] in flush() }
+    if let exporter { pipeline.pages.metrics.add(exporter.queue.appendMetrics) }
+    if let queue = spans ?? exporter?.queue {
+      pipeline.sources.forwarder.traces = ProxyTraces(
+        Tracer(queue, samplesPerMillion: ports.tracing.samplesPerMillion), loop)
+    }
+    recordRequests()
+  }
+
+  /// Passes each finished request to the access log and to tracing.
+  private func recordRequests() {
+    guard let traces = pipeline.sources.forwarder.traces else {
+      return server.http.onRequestEnd = accessLog?.record
+    }
+    server.http.onRequestEnd = { [accessLog] in
+      accessLog?.record($0, from: $1, certificateName: $2)
+      traces.end($0)
+    }
   }
 
   // MARK: Start
@@ -107,7 +128,8 @@ final class ProxyEngine {
   func openAccessLog(_ new: ClientPortSettings) throws {
     guard (new.accessLog, new.accessLogFormat) != (ports.accessLog, ports.accessLogFormat) else { return }
     exchange(&accessLog, with: try AccessLog.open(new, loop, log))?.close()
-    (ports, server.http.onRequestEnd) = (new, accessLog?.record)
+    ports = new
+    recordRequests()
   }
 
   func reopenLogs() {
@@ -136,6 +158,7 @@ final class ProxyEngine {
     server.http.close()
     pipeline.sources.close()
     accessLog?.close()
+    exporter?.close()
   }
 }
 

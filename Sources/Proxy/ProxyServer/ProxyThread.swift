@@ -4,6 +4,7 @@ import EtcdDownstream
 import EtcdEvent
 import EtcdPlatform
 import EtcdTelemetry
+import EtcdTracing
 import EtcdTransport
 import EtcdUpstream
 
@@ -16,6 +17,7 @@ final class ProxyThread {
     let settings: Settings
     let via: ViaMark
     let limits: ClientLimits?
+    let spans: SpanQueue?
     let threadCount: Int
     let seed: UInt64
     let log: Log
@@ -85,7 +87,7 @@ final class ProxyThreads {
 
   init(
     _ loop: EventLoop, count: Int, _ members: UpstreamMembers, _ http: HTTPServer, _ metrics: MetricsPage,
-    _ settings: Settings, seed: UInt64, log: Log
+    _ settings: Settings, spans: SpanQueue?, seed: UInt64, log: Log
   ) {
     self.members = members
     let wake = Wake()
@@ -94,7 +96,7 @@ final class ProxyThreads {
     threads = (1..<count).map { index in
       ProxyThread(
         .init(
-          settings: settings, via: members.via, limits: http.clientLimits, threadCount: count,
+          settings: settings, via: members.via, limits: http.clientLimits, spans: spans, threadCount: count,
           seed: seed &+ UInt64(index), log: log,
           askForProbe: { url in tasks.post { $0.members.probeSoon(url) } },
           collectMetrics: { done in tasks.post { $0.page?.collect(done) } }))

@@ -22,6 +22,8 @@ package final class CachedReads: AnswerSource, WatchOwner {
 
   package init(_ link: ClusterLink, _ watches: SharedWatches) { (self.link, self.watches) = (link, watches) }
 
+  package var traceName: String? { "cache" }
+
   package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
     let written: [KeyRange]
     switch call.kind {

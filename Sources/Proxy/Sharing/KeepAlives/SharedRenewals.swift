@@ -10,6 +10,8 @@ package final class SharedRenewals: AnswerSource {
 
   package init(_ link: ClusterLink) { hubs = [false, true].map { KeepAliveHub(link, requiresLeader: $0) } }
 
+  package var traceName: String? { "shared_renewal" }
+
   package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) -> Bool {
     guard call.head.isAnonymous else { return false }
     call.answer = DownstreamKeepAlive(call, hubs[call.head.requiresLeader ? 1 : 0])

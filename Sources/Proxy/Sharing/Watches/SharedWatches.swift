@@ -47,6 +47,8 @@ package final class SharedWatches: AnswerSource {
 
   // MARK: Clients
 
+  package var traceName: String? { "shared_watch" }
+
   package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) -> Bool {
     guard call.head.isAnonymous else { return false }
     // In an outage a gRPC client waits, because it would not repeat a refused watch. An HTTP client expects a status.
