@@ -13,9 +13,11 @@ struct ExportWarnings {
   mutating func failed(_ reason: String, at now: Instant) {
     guard !isFailing, lastWarning.map({ now - $0 >= Limits.Tracing.warningInterval }) ?? true else { return }
     (isFailing, lastWarning) = (true, now)
+    let reason = String(utf8: reason.utf8.prefix(Limits.Tracing.textBytes))
+    let text = "cannot export spans to the tracing collector"
     log(
-      .warning, "cannot export spans to the tracing collector", LogField("address", address),
-      LogField("reason", String(reason.prefix(Limits.Tracing.textBytes))))
+      .warning, "\(text) at \(address): \(reason)",
+      zap: ZapLine(.warning, text, LogField("address", address), LogField("reason", reason)))
   }
 
   /// - Parameter overflowed: all spans so far that found the queue full.

@@ -389,6 +389,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     if call.method.kind != .unary, !leaderBoundCalls.isEmpty { leaderBoundCalls[ObjectIdentifier(call)] = nil }
     guard let metrics else { return }
     if let bytes { sent(call, bytes: bytes) }
+    // A proxy has returned above: `ProxyTraces` ends its spans.
     if call.trace != nil { call.trace.take()?.end(code) }
     let line = call.method.id
     let index = Int(code.rawValue)
