@@ -11,7 +11,7 @@ package enum CommandTable {
       .version(of: "etcdctl"),
       .lease,
       .member, .snapshot, .backup, .auth, .user, .role, .makeMirror, .migrate, .lock, .elect, .check, .doctor,
-      .space, .events, .undelete, .cluster,
+      .space, .events, .undelete, .cluster, .tenant,
       .help,
       .completion(for: "etcdctl"), .downgrade,
     ])
