@@ -6,12 +6,25 @@ import { Keys } from './keys.js'
 import { Leases } from './leases.js'
 import { Locks } from './locks.js'
 import { Overview } from './overview.js'
+import { servesTenants, Tenants } from './tenants.js'
 import { capital, h, show } from './text.js'
 
 const main = document.getElementById('main')
 const dialog = document.getElementById('sign-in')
 const form = dialog.querySelector('form')
 let view = null
+let hasTenants = false
+
+// A proxy with tenants refuses the views of the whole cluster to every caller, so the console starts with the tenants instead.
+const tenantsCheck = servesTenants().then(found => {
+  if (!found) return
+  hasTenants = true
+  for (const link of document.querySelectorAll('nav a')) link.hidden = !['#/tenants', '#/keys/', '#/leases'].includes(link.hash)
+  drawSession(true)
+  if (view instanceof Overview) open()
+})
+// Other proxies forward the check, which must not hold up the page during an outage.
+await Promise.race([tenantsCheck, new Promise(resolve => setTimeout(resolve, 500))])
 
 // Views. Each has `polls`, which run at once and then as often as they say, but only while the page is visible.
 
@@ -26,9 +39,10 @@ function open() {
     ['leases', () => new Leases(main)],
     ['locks', () => new Locks(main, argument)],
     ['events', () => new Events(main)],
+    ['tenants', () => new Tenants(main)],
   ])
-  view = views.get(name)?.() ?? new Overview(main)
-  const section = view instanceof Keys ? 'keys' : view instanceof Overview ? '' : name
+  view = views.get(name)?.() ?? (hasTenants ? new Tenants(main) : new Overview(main))
+  const section = view instanceof Keys ? 'keys' : view instanceof Tenants ? 'tenants' : view instanceof Overview ? '' : name
   for (const link of document.querySelectorAll('nav a')) {
     const isHere = link.getAttribute('href').split('/')[1] === section
     if (isHere) link.setAttribute('aria-current', 'page')

@@ -3,7 +3,7 @@
 import { call, page, patience, proxyState } from './api.js'
 import { eventList } from './events.js'
 import { Plot } from './plots.js'
-import { capital, count, duration, fromBase64, h, keyText, plural, quoted, rate, refusal, show, size, span, spell, toFolder } from './text.js'
+import { bar, capital, count, duration, fromBase64, h, keyText, plural, quoted, rate, refusal, show, size, span, spell, toFolder } from './text.js'
 
 // Seldom enough to cost a busy member next to nothing.
 const secondsOfState = 5
@@ -342,7 +342,6 @@ async function publicFacts(reason) {
 
 const percent = part => part < 0.01 ? 'less than 1 %' : `${Math.round(part * 100)} %`
 const figure = (label, kind, ...content) => h(`td.number${kind ? `.${kind}` : ''}`, { 'data-label': label }, content)
-const bar = (part, title) => h(`span.bar${part > 0.95 ? '.problem' : part > 0.8 ? '.warning' : ''}`, { '--part': Math.min(1, part), title })
 
 /** Adds a row for what these leave of the total, unless that is next to nothing. */
 function withRest(rows, total) {

@@ -179,6 +179,9 @@ function morph(old, wanted) {
   morphChildren(old, wanted)
 }
 
+/** Shows the used fraction of a limit. */
+export const bar = (part, title) => h(`span.bar${part > 0.95 ? '.problem' : part > 0.8 ? '.warning' : ''}`, { '--part': Math.min(1, part), title })
+
 /** A key as a person reads it, whatever it holds. */
 export const keyText = (bytes, empty = '(all keys)') =>
   bytes.length ? h('bdi.key', null, spell(bytes)) : h('span.quiet', null, empty)

@@ -45,6 +45,9 @@ static const uint8_t locks_js[] = {
 static const uint8_t events_js[] = {
 #embed "../../Console/Web/events.js"
 };
+static const uint8_t tenants_js[] = {
+#embed "../../Console/Web/tenants.js"
+};
 
 #define SCRIPT "text/javascript; charset=utf-8"
 static const struct cshim_file files[] = {
@@ -62,6 +65,7 @@ static const struct cshim_file files[] = {
   {"deleted.js", SCRIPT, deleted_js, sizeof deleted_js},
   {"locks.js", SCRIPT, locks_js, sizeof locks_js},
   {"events.js", SCRIPT, events_js, sizeof events_js},
+  {"tenants.js", SCRIPT, tenants_js, sizeof tenants_js},
 };
 
 size_t cshim_console_count(void) { return sizeof files / sizeof files[0]; }
