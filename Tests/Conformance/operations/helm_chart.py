@@ -49,7 +49,21 @@ BAD_VALUES = {
     "auth.rbac.rootPassword=a,auth.rbac.existingSecret=b": "only one", "auth.rbac.create=false,auth.rbac.users[0].name=a": "need auth.rbac.create",
     "auth.rbac.users[0].name=root": "defined by the chart", "auth.rbac.users[0].name=A_b": "needs existingSecret",
     "auth.rbac.users[0].name=a,auth.rbac.users[0].roles[0]=b": "not in auth.rbac.roles",
-    "auth.rbac.roles[0].name=a,auth.rbac.roles[0].permissions[0].type=read": "permissions"}
+    "auth.rbac.roles[0].name=a,auth.rbac.roles[0].permissions[0].type=read": "permissions",
+    "identity.allowRoot=true": "needs identity.proxyCommonName", "identity.proxyCommonName=root": "name of a user",
+    "proxies.readonly.enabled=true,proxies.readonly.forwardIdentity=true": "needs identity.proxyCommonName",
+    "tracing.enabled=true": "needs tracing.address", "tracing.address=http://collector:4317": "address",
+    "tracing.samplesPerMillion=1000001": "samplesPerMillion"}
+# Changes to the manual's example of tenants.
+BAD_TENANTS = {
+    "tenancy.enabled=false": "needs tenancy.enabled", "proxies.readwrite.enabled=false": "needs an enabled proxy",
+    "autoCompactionRetention=0": "never compacts", "autoCompactionRetention=0h": "never compacts",
+    "proxies.readwrite.requireClientCertificate=false": "requireClientCertificate=true", "proxies.readwrite.forwardIdentity=false": "has no password",
+    "tenancy.tenants[0].max-bytes=much": "max-bytes", "tenancy.tenants[0].maxKeys=1": "maxKeys", "tenancy.tenants[1].name=blue": "listed twice",
+    "tenancy.tenants[0].users={nobody}": "not in auth.rbac.users", "tenancy.tenants[0].users={dashboard}": "belongs to both",
+    "tenancy.tenants[1].same-keys-as=red": "a tenant with a prefix", "tenancy.tenants[1].same-keys-as=blue-readers": "a tenant with a prefix",
+    "auth.rbac.users[2].name=b,tenancy.tenants[2].name=b,tenancy.tenants[2].users={b},tenancy.tenants[2].prefix=/b": "overlap",
+    "auth.rbac.roles[0].name=tenant-blue": "defined by the chart", "tenancy.tenants[1].max-keys=1": "cannot set"}
 
 
 def package(score):
@@ -77,8 +91,7 @@ def templates(score):
     rendered = str(list(render({"auth": {"rbac": {key: yaml.safe_load(re.sub("(?m)^    # ", "", text)) for text, key in examples}}}).values()))
     score.check("the examples in values.yaml reach the file for auth apply", all(word in rendered for word in ("range-end", "audit", "no-password")))
 
-    manual = pathlib.Path(ROOT, "docs/helm.md").read_text()
-    gitops = yaml.safe_load(re.search(r"## Use Argo CD.*?```yaml\n(.*?)```", manual, re.S)[1])
+    gitops = charts.example("Use Argo CD")
     first, later = render(gitops), render({**gitops, "initialClusterState": "existing"})
     score.equal("the manual's values for Argo CD always render the same objects", render(gitops), first)
     score.equal("the first sync bootstraps, and later ones resize first",
@@ -88,11 +101,48 @@ def templates(score):
     path.write_text(json.dumps(rules))
     score.equal("promtool accepts the rules", run(["promtool", "check", "rules", path])[0], 0)
     job = 'job="%s"' % objects["ServiceMonitor", "etcd"]["spec"]["endpoints"][0]["relabelings"][-1]["replacement"]
-    service = '{namespace="default",service="etcd-metrics"}'
+    service = 'namespace="default",service="etcd-metrics"'
     for rule in rules["groups"][0]["rules"]:
         score.check(rule["alert"] + " selects only this release", (job in rule["expr"] or service in rule["expr"]) and "job=~" not in rule["expr"])
-        rule["expr"] = rule["expr"].replace(job, 'job=~".*etcd.*"').replace(service, "")
+        rule["expr"] = rule["expr"].replace(job, 'job=~".*etcd.*"').replace("{%s}" % service, "").replace(service + ",", "")
     score.equal("the rules are otherwise the shipped ones", rules, yaml.safe_load(pathlib.Path(alerts.RULES).read_text()))
+
+
+def tenants(score):
+    values = charts.example("Tenants")
+    for setting, reason in BAD_TENANTS.items():
+        code, text = helm("template", packed(), "--set", setting, values=values)
+        score.check(setting + " is refused", code == 1 and reason in text, text[-500:])
+    values.update(tls={"source": "cert-manager"}, tracing={"enabled": True, "address": "[::1]:4317", "samplesPerMillion": 1000000})
+    values["identity"]["allowRoot"] = True
+    values["proxies"]["readonly"] = {"enabled": True, "podAnnotations": {"note": "kept"}}
+    objects = render(values)
+    score.equal("the proxies' certificate has the name", objects["Certificate", "etcd-proxy"]["spec"]["commonName"], "etcd-proxy")
+    score.equal("the tenants file has the values", yaml.safe_load(objects["ConfigMap", "etcd-tenants"]["data"]["tenants.yaml"]),
+                {"admins": ["root"], "tenants": values["tenancy"]["tenants"]})
+    accounts = yaml.safe_load(objects["ConfigMap", "etcd-users"]["data"]["auth.yaml"])
+    roles = {role["name"]: role["permissions"] for role in accounts["roles"]}
+    score.equal("each user has its tenant's permissions", [(user["name"], *roles[role]) for user in accounts["users"][1:] for role in user["roles"]],
+                [("apiserver-blue", {"type": "readwrite", "prefix": "/blue/"}), ("dashboard", {"type": "read", "prefix": "/blue/"})])
+    pods, file = pod_templates(objects), "--proxy-tenants-file=/etc/etcd/tenants/tenants.yaml"
+    for name, own in {"etcd": ["--identity-proxies=etcd-proxy", "--identity-proxies-allow-root"], "etcd-readonly": [file],
+                      "etcd-readwrite": ["--proxy-forward-identity", file]}.items():
+        tracing = ["address=[::1]:4317", "service-name=" + name, "instance-id=default/$(POD_NAME)", "sampling-rate=1000000"]
+        score.equal("the flags of " + name, [flag for flag in pods[name]["spec"]["containers"][0]["args"] if re.search("identity|tenants|tracing", flag)],
+                    [*own, "--enable-distributed-tracing", *("--distributed-tracing-" + flag for flag in tracing)])
+    score.equal("a proxy keeps its own annotations", [name for name, pod in pods.items() if "note" in pod["metadata"].get("annotations", {})],
+                ["etcd-readonly"])
+    score.equal("members can reach the proxies", objects["NetworkPolicy", "etcd-readwrite"]["spec"]["ingress"][-1]["from"],
+                [{"podSelector": objects["StatefulSet", "etcd"]["spec"]["selector"]}])
+    values["tenancy"]["tenants"][0]["max-keys"] = 5
+    score.equal("a new limit replaces only the proxies' pods", [name for name, pod in pod_templates(render(values)).items() if pod != pods[name]],
+                ["etcd-readonly", "etcd-readwrite"])
+    values["tenancy"]["tenants"] = []
+    score.check("removing the last tenant does not open the proxies", file in str(render(values)["Deployment", "etcd-readwrite"]))
+
+
+def pod_templates(objects):
+    return {name: item["spec"]["template"] for (kind, name), item in objects.items() if kind in ("StatefulSet", "Deployment")}
 
 
 def has_bootstrap(names):
@@ -197,4 +247,4 @@ def without_lookup(score, release):
 
 if __name__ == "__main__":
     charts.need_helm()
-    Score("helm_chart").run([package, templates, releases])
+    Score("helm_chart").run([package, templates, tenants, releases])

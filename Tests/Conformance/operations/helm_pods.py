@@ -10,12 +10,11 @@ import re
 import shlex
 import time
 
-import yaml
 from cryptography import x509
 
 from support import charts, containers, pki
 from support.fleet import GATEWAY, PATIENCE_SECONDS, enter
-from support.lib import OURCTL, ROOT, Score, run, scratch, until, value
+from support.lib import OURCTL, Score, run, scratch, until, value
 from support.object_store import ObjectStore
 from support.pods import Node
 
@@ -26,10 +25,9 @@ MIRROR_READS = "etcd_proxy_mirror_reads_total"
 class Installation(charts.Release):
     """A release with the values of the manual's example, and these changes."""
 
-    def __init__(self, plane, node, namespace, *settings):
-        values = yaml.safe_load(re.search(r"```yaml\n(.*?)```", pathlib.Path(ROOT, "docs/helm.md").read_text(), re.S)[1])
+    def __init__(self, plane, node, namespace, *settings, example="Install"):
         settings = ["minReadySeconds=0", "extraArgs={--bcrypt-cost=4}", "proxies.readonly.replicaCount=1", "proxies.readwrite.replicaCount=1", *settings]
-        super().__init__(plane, namespace, values, "--wait", "--set=" + ",".join(settings))
+        super().__init__(plane, namespace, charts.example(example), "--wait", "--set=" + ",".join(settings))
         self.node, self.written = node, []
 
     @property
@@ -249,6 +247,40 @@ def existing_secrets(score):
     two.check(score, "beside the restored cluster", 2)
 
 
+def tenants(score):
+    """The manual's example, with tracing to a collector that is absent."""
+    release = Installation(*start(), "shop", "replicaCount=1", "proxies.readonly.enabled=true", "proxies.readonly.mirror.enabled=true",
+                           "tracing.enabled=true", "tracing.address=127.0.0.1:4317", "tracing.samplesPerMillion=1000000", example="Tenants")
+    notes = release.apply("install", "--set=tenancy.tenants[0].max-keys=1,networkPolicy.allowExternal=true")
+    score.check("the notes warn that the members are reachable", "bypass their limits" in notes, notes)
+    authority, pair = pathlib.Path(scratch("ca")), scratch("pair")
+    authority.write_bytes(b"".join(release.secrets()["etcd-client-ca"].values()))
+    code, _, err = run(["openssl", "req", "-x509", "-newkey", "ed25519", "-noenc", "-subj", "/CN=apiserver-blue", "-CA", authority,
+                        "-addext", "basicConstraints=CA:FALSE", "-keyout", pair, "-out", pair])
+    assert code == 0, err
+
+    def put(key):
+        return release.client("etcd-readwrite", "--cert", pair, "--key", pair, "put", key, "navy", user=None, has_certificate=False)
+
+    def lists(text):
+        return until(lambda: text in member.exec("etcdctl", "tenant", "list", "--endpoints", release.url("etcd-readwrite"))[1], PATIENCE_SECONDS)
+
+    member, = release.members
+    score.check("root lists the tenants from a member's pod", lists("0 of 1 ("))
+    score.equal("a certificate user writes", put("color"), (0, "OK\n"))
+    score.equal("below its prefix", release.ctl("get", "--prefix", "/"), "/blue/color\nnavy\n")
+    score.equal("a password user reads the same keys", release.client("etcd-readonly", "get", "color", user="dashboard"), (0, "color\nnavy\n"))
+    fails(score, "other callers are refused", release.client("etcd-readwrite", "get", "color", user=None), "no tenant")
+    score.check("the usage is measured", lists("1 of 1 ("))
+    fails(score, "the quota holds", put("second"), "tenant quota exceeded")
+    former, = release.node.find(release, "readwrite")
+    release.apply("upgrade")
+    assert until(lambda: former not in release.node.find(release, "readwrite"), PATIENCE_SECONDS)
+    score.check("an upgrade raises the limit", lists("1 of 1000000 ("))
+    score.equal("and the write succeeds", put("second"), (0, "OK\n"))
+    score.equal("no member restarted, and no pod crashed", (release.members, release.node.faults), ([member], []))
+
+
 def issue(request, authority):
     names = [*map(x509.DNSName, request.get("dnsNames", [])), *(x509.IPAddress(ipaddress.ip_address(text)) for text in request.get("ipAddresses", []))]
     usage = [usage for text, usage in zip(("server auth", "client auth"), pki.BOTH) if text in request["usages"]]
@@ -260,4 +292,4 @@ if __name__ == "__main__":
     charts.need_helm()
     containers.need_image()
     enter()
-    Score("helm_pods").run([lifecycle, upgrades, without_backups, existing_secrets])
+    Score("helm_pods").run([lifecycle, upgrades, without_backups, existing_secrets, tenants])

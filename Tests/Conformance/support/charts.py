@@ -4,6 +4,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import sys
 
 import yaml
@@ -48,6 +49,11 @@ def render(values=None, name="etcd"):
     code, text = helm("template", name, packed(), values=values)
     assert code == 0, text
     return by_name(text)
+
+
+def example(heading):
+    """The values in this section of the manual."""
+    return yaml.safe_load(re.search(r"## %s.*?```yaml\n(.*?)```" % heading, pathlib.Path(ROOT, "docs/helm.md").read_text(), re.S)[1])
 
 
 def by_name(text):

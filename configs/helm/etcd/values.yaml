@@ -138,6 +138,8 @@ proxies:
     replicaCount: 2
     # If false, clients need only the CA certificate and a password.
     requireClientCertificate: true
+    # Let clients authenticate with the common name of their certificate. Needs identity.proxyCommonName.
+    forwardIdentity: false
     mirror:
       enabled: false
       # If empty, all keys are mirrored.
@@ -156,6 +158,28 @@ proxies:
       type: ClusterIP
       annotations: {}
   readwrite: *proxy
+
+identity:
+  # The common name of the proxies' certificate. If it is set, the members let the proxies act for users and serve tenants.
+  proxyCommonName: ""
+  # Let the proxies also act for users with the root role.
+  allowRoot: false
+
+# Confine the clients of all proxies to their tenants. Needs identity.proxyCommonName and autoCompactionRetention.
+tenancy:
+  enabled: false
+  # The users who can see the usage of all tenants.
+  admins: [root]
+  # The entries of the tenants file, which docs/tenants.md describes. A change replaces the proxies' pods.
+  tenants: []
+
+# OpenTelemetry spans from members and proxies.
+tracing:
+  enabled: false
+  # HOST:PORT of a collector that receives OTLP over gRPC without TLS.
+  address: ""
+  # For requests without a trace context. Other requests follow their caller's decision.
+  samplesPerMillion: 0
 
 # The jobs that bootstrap the cluster, resize it, and apply the users.
 jobs:

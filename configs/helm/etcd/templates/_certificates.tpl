@@ -1,5 +1,6 @@
 {{/*
-The certificates, whoever issues them. Members treat a common name as a user, so only root's has one.
+The certificates, whoever issues them. Members treat a common name as a user, so only root's has one, and the proxies' if
+the members must recognize them.
 Only the peer certificate is valid for the join name, which the peer port requires.
 */}}
 {{- define "etcd.certificates" -}}
@@ -22,6 +23,9 @@ server:
 proxy:
   ca: client
   usages: [server auth, client auth]
+  {{- with .Values.identity.proxyCommonName }}
+  commonName: {{ quote . }}
+  {{- end }}
   dnsNames: {{ toJson $proxies }}
   ipAddresses: [127.0.0.1]
 root:

@@ -98,6 +98,16 @@ readinessProbe:
 - --peer-trusted-ca-file=/etc/etcd/peer/ca.crt
 {{- end }}
 
+{{/* Argument: the suffix of the component's name. The container must define POD_NAME. */}}
+{{- define "etcd.tracingArgs" -}}
+{{- $ := first . -}}
+- --enable-distributed-tracing
+- {{ print "--distributed-tracing-address=" (required "tracing.enabled needs tracing.address" $.Values.tracing.address) | quote }}
+- --distributed-tracing-service-name={{ include "etcd.fullname" $ }}{{ last . }}
+- --distributed-tracing-instance-id={{ $.Release.Namespace }}/$(POD_NAME)
+- --distributed-tracing-sampling-rate={{ int $.Values.tracing.samplesPerMillion }}
+{{- end }}
+
 {{/* Unlike a password, a certificate identifies root before authentication is enabled, without a quorum, and after a restore. */}}
 {{- define "etcd.rootEnv" -}}
 - {name: ETCDCTL_CACERT, value: /etc/etcd/root/ca.crt}

@@ -1,5 +1,5 @@
 {{/*
-All users and roles: root, those of the values, and one of each for every mirror.
+All users and roles: root, those of the values, one of each for every mirror, and a role for every tenant.
 A user with a password has its `secret` and `key`, and also the `suffix` of the Secret's name if the chart creates it.
 */}}
 {{- define "etcd.accounts" -}}
@@ -18,7 +18,23 @@ A user with a password has its `secret` and `key`, and also the `suffix` of the 
     {{- $users = append $users (dict "name" $name "roles" (list $name) "existingSecret" $proxy.mirror.existingSecret) }}
   {{- end }}
 {{- end }}
+{{- $prefixes := dict }}
+{{- range .Values.tenancy.tenants }}
+  {{- $_ := set $prefixes .name .prefix }}
+{{- end }}
+{{- $tenantRoles := dict }}
+{{- range .Values.tenancy.tenants }}
+  {{- $name := print "tenant-" .name }}
+  {{- $permission := dict "type" (empty .readonly | ternary "readwrite" "read") "prefix" (.prefix | default (get $prefixes (get . "same-keys-as"))) }}
+  {{- $roles = append $roles (dict "name" $name "permissions" (list $permission)) }}
+  {{- range .users }}
+    {{- $_ := set $tenantRoles . $name }}
+  {{- end }}
+{{- end }}
 {{- range $users }}
+  {{- if hasKey $tenantRoles .name }}
+    {{- $_ := set . "roles" (append (.roles | default list) (get $tenantRoles .name) | uniq) }}
+  {{- end }}
   {{- $_ := set . "key" (.existingSecretPasswordKey | default "password") }}
   {{- if .existingSecret }}
     {{- $_ = set . "secret" .existingSecret }}

@@ -44,6 +44,15 @@ spec:
             - --enable-v2=false
             - --auto-compaction-mode={{ .Values.autoCompactionMode }}
             - --auto-compaction-retention={{ toJson .Values.autoCompactionRetention | trimAll "\"" }}
+            {{- with .Values.identity.proxyCommonName }}
+            - --identity-proxies={{ . }}
+            {{- end }}
+            {{- if .Values.identity.allowRoot }}
+            - --identity-proxies-allow-root
+            {{- end }}
+            {{- if .Values.tracing.enabled }}
+            {{- include "etcd.tracingArgs" (list $ "") | nindent 12 }}
+            {{- end }}
             {{- with $backup }}
             - {{ print "--backup-dir=" (.s3.url | default "/var/backups/etcd") | quote }}
             - --backup-interval={{ .interval }}

@@ -32,9 +32,10 @@ spec:
 {{- end }}
 {{- if .Values.metrics.prometheusRule.enabled }}
 {{- $rules := .Files.Get "files/alerts.yml" | replace `job=~".*etcd.*"` (printf "job=%q" $job) }}
-{{- /* The rules without a selector also cover proxies. */}}
-{{- $selector := printf `{namespace=%q,service="%s-metrics"}` .Release.Namespace (include "etcd.fullname" .) }}
-{{- $rules = regexReplaceAll `(expr: etcd_\w+) ` $rules (print "${1}" $selector " ") }}
+{{- /* The rules that cover proxies select no job. Their metrics come with and without other labels. */}}
+{{- $selector := printf `namespace=%q,service="%s-metrics"` .Release.Namespace (include "etcd.fullname" .) }}
+{{- $rules = regexReplaceAll `(etcd_(?:proxy|config)_\w+)\{` $rules (print "${1}{" $selector ",") }}
+{{- $rules = regexReplaceAll `(etcd_(?:proxy|config)_\w+)([^\w{])` $rules (print "${1}{" $selector "}${2}") }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

@@ -21,6 +21,12 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "etcd.releaseSelector" $ | nindent 14 }}
+    {{- else if $.Values.tenancy.enabled }}
+    {{- /* For `etcdctl tenant list` in a member's pod, which has root's certificate. */}}
+    - ports: [{port: 2379}]
+      from:
+        - podSelector:
+            matchLabels: {{- include "etcd.selector" (list $ "member") | nindent 14 }}
     {{- end }}
     {{- with $.Values.networkPolicy.extraIngress }}
     {{- toYaml . | nindent 4 }}

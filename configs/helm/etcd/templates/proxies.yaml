@@ -1,3 +1,14 @@
+{{- $annotations := dict }}
+{{- if .Values.tenancy.enabled }}
+{{- /* Nothing in a pod could send SIGHUP, so a new tenants file takes effect through a rolling update. */}}
+{{- $_ := set $annotations "checksum/tenants" (toJson .Values.tenancy | sha256sum) }}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "etcd.metadata" (list $ "-tenants" "tenants") | nindent 2 }}
+data:
+  tenants.yaml: |
+    {{- pick .Values.tenancy "admins" "tenants" | toYaml | nindent 4 }}
+{{- end }}
 {{- range $kind, $proxy := .Values.proxies }}
 {{- if .enabled }}
 ---
@@ -9,7 +20,7 @@ spec:
   selector:
     matchLabels: {{- include "etcd.selector" (list $ $kind) | nindent 6 }}
   template:
-    {{- include "etcd.pod" (list $ $kind $proxy) | nindent 4 }}
+    {{- include "etcd.pod" (list $ $kind (dict "podAnnotations" (merge dict $annotations (.podAnnotations | default dict)))) | nindent 4 }}
       {{- include "etcd.placement" (list $ $kind $proxy) | nindent 6 }}
       containers:
         - name: proxy
@@ -30,10 +41,22 @@ spec:
             - {{ print "--proxy-mirror=" (join "," .mirror.prefixes | default "all" | replace "$" "$$") | quote }}
             - --proxy-stale={{ .mirror.stale }}
             {{- end }}
+            {{- if .forwardIdentity }}
+            - --proxy-forward-identity
+            {{- end }}
+            {{- if $.Values.tenancy.enabled }}
+            - --proxy-tenants-file=/etc/etcd/tenants/tenants.yaml
+            {{- end }}
+            {{- if $.Values.tracing.enabled }}
+            {{- include "etcd.tracingArgs" (list $ (print "-" $kind)) | nindent 12 }}
+            {{- end }}
             {{- range .extraArgs }}
             - {{ quote . }}
             {{- end }}
           env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
             {{- /* Without --trusted-ca-file, this CA verifies the members. */}}
             - {name: SSL_CERT_FILE, value: /etc/etcd/proxy/ca.crt}
             {{- if and .mirror.enabled $.Values.auth.rbac.create }}
@@ -52,8 +75,15 @@ spec:
             - {name: state, mountPath: /var/lib/etcd}
             - {name: proxy, mountPath: /etc/etcd/proxy, readOnly: true}
             - {name: peer, mountPath: /etc/etcd/peer, readOnly: true}
+            {{- if $.Values.tenancy.enabled }}
+            - {name: tenants, mountPath: /etc/etcd/tenants, readOnly: true}
+            {{- end }}
       volumes:
         - {name: state, emptyDir: {}}
+        {{- if $.Values.tenancy.enabled }}
+        - name: tenants
+          configMap: {name: {{ include "etcd.fullname" $ }}-tenants}
+        {{- end }}
         {{- include "etcd.tlsVolumes" (list $ "proxy" "peer") | trim | nindent 8 }}
 {{- end }}
 {{- end }}

@@ -4,6 +4,14 @@
   {{- fail (printf "%q is not a valid name for a Service: set fullnameOverride" $name) }}
 {{- end }}
 
+{{- include "etcd.validateIdentity" . }}
+{{- if .Values.tenancy.enabled }}
+  {{- include "etcd.validateTenancy" . }}
+  {{- include "etcd.validateTenants" .Values.tenancy.tenants }}
+{{- else if .Values.tenancy.tenants }}
+  {{- fail "tenancy.tenants needs tenancy.enabled=true" }}
+{{- end }}
+
 {{- $rbac := .Values.auth.rbac }}
 {{- if and (not $rbac.create) (or $rbac.users $rbac.roles $rbac.rootPassword $rbac.existingSecret) }}
   {{- fail "users, roles and the root password need auth.rbac.create=true" }}
