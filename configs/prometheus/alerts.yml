@@ -391,3 +391,38 @@ groups:
           runbook_url: docs/alerts.md#etcdproxycertificateendsnow
           summary: "A certificate of the proxy {{ $labels.instance }} expires within a day or has expired."
           description: Port {{ $labels.port }}, certificate "{{ $labels.certificate }}". After it expires, new connections fail.
+
+      - alert: etcdTenantNearQuota
+        expr: max without (instance, pod) (etcd_proxy_tenant_usage / etcd_proxy_tenant_limit) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcdtenantnearquota
+          summary: "Tenant {{ $labels.tenant }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.resource }}."
+          description: At the limit, the proxies reject requests that need more. `etcdctl tenant list` shows the usage.
+
+      - alert: etcdTenantQuotaExceeded
+        expr: sum without (instance, pod, reason) (increase(etcd_proxy_tenant_rejected_total{reason="quota"}[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcdtenantquotaexceeded
+          summary: "Requests of tenant {{ $labels.tenant }} were rejected because of its quota."
+          description: The tenant can still read and delete keys. `etcdctl tenant list` shows which limit it has reached.
+
+      - alert: etcdTenantOverloaded
+        expr: sum without (instance, pod, reason) (increase(etcd_proxy_tenant_rejected_total{reason="overload"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcdtenantoverloaded
+          summary: "Requests of tenant {{ $labels.tenant }} keep being rejected because its queue is full."
+          description: The tenant sends more than its write limit or its share of the cluster's capacity allows.
+
+      - alert: etcdTenantUsageUnknown
+        expr: etcd_proxy_tenant_usage_current == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdtenantusageunknown
+          summary: "The proxy {{ $labels.instance }} cannot get its tenants' usage from the members."
+          description: Writes that count against a quota fail. `etcdctl tenant list` at this proxy prints the reason.

@@ -217,3 +217,43 @@ tests:
           - {labels: '{alertname="etcdConfigReloadFailed",instance="proxy"}', value: 1}
           - {labels: '{alertname="etcdProxyCertificateEndsSoon",instance="proxy"}', value: 1}
           - {labels: '{alertname="etcdProxyCertificateEndsNow",instance="proxy"}', value: 1}
+
+  - name: a tenant near a limit is named once, however many proxies report it
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'etcd_proxy_tenant_usage{job="front",instance="p1",tenant="blue",resource="bytes"}', values: 85x20}
+      - {series: 'etcd_proxy_tenant_limit{job="front",instance="p1",tenant="blue",resource="bytes"}', values: 100x20}
+      - {series: 'etcd_proxy_tenant_usage{job="front",instance="p2",tenant="blue",resource="bytes"}', values: 85x20}
+      - {series: 'etcd_proxy_tenant_limit{job="front",instance="p2",tenant="blue",resource="bytes"}', values: 100x20}
+      - {series: 'etcd_proxy_tenant_usage{job="front",instance="p1",tenant="blue",resource="keys"}', values: 80x20}
+      - {series: 'etcd_proxy_tenant_limit{job="front",instance="p1",tenant="blue",resource="keys"}', values: 100x20}
+      - {series: 'etcd_proxy_tenant_usage{job="front",instance="p1",tenant="unlimited",resource="bytes"}', values: 9000x20}
+      - {series: 'etcd_proxy_tenant_usage{job="front",instance="p1",tenant="green",resource="watches"}', values: 0x20}
+      - {series: 'etcd_proxy_tenant_limit{job="front",instance="p1",tenant="green",resource="watches"}', values: 10x20}
+      - {series: 'etcd_proxy_tenant_usage{job="front",instance="p2",tenant="green",resource="watches"}', values: 9x20}
+      - {series: 'etcd_proxy_tenant_limit{job="front",instance="p2",tenant="green",resource="watches"}', values: 10x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance, tenant, resource) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdTenantNearQuota",tenant="blue",resource="bytes"}', value: 1}
+          - {labels: '{alertname="etcdTenantNearQuota",tenant="green",resource="watches"}', value: 1}
+
+  - name: rejections and unknown usage alert, but a short burst does not
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'etcd_proxy_tenant_rejected_total{job="front",instance="p1",tenant="full",reason="quota"}', values: 0x17 1 1 1}
+      - {series: 'etcd_proxy_tenant_rejected_total{job="front",instance="p1",tenant="recovered",reason="quota"}', values: 0 7x19}
+      - {series: 'etcd_proxy_tenant_rejected_total{job="front",instance="p1",tenant="flood",reason="overload"}', values: 0+5x20}
+      - {series: 'etcd_proxy_tenant_rejected_total{job="front",instance="p1",tenant="burst",reason="overload"}', values: 0x16 900x3}
+      - {series: 'etcd_proxy_tenant_usage_current{job="front",instance="p1"}', values: 1x17 0 0 0}
+      - {series: 'etcd_proxy_tenant_usage_current{job="front",instance="p2"}', values: 0x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance, tenant, resource) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdTenantQuotaExceeded",tenant="full"}', value: 1}
+          - {labels: '{alertname="etcdTenantOverloaded",tenant="flood"}', value: 1}
+          - {labels: '{alertname="etcdTenantUsageUnknown",instance="p2"}', value: 1}

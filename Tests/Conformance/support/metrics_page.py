@@ -22,6 +22,8 @@ INDIRECT_LABELS = {
     r"betweenPeers": ["Local", "Remote"],
     r" in labeled ": ["method"],
     r"expiryOf:": ["certificate", "port"],
+    r'"etcd_proxy_tenant_(?!usage_current)': ["tenant"],
+    r'"etcd_proxy_tenant_(usage|limit)"': ["resource"],
 }
 # Heading, introduction and source files.
 SECTIONS = [
@@ -47,6 +49,7 @@ SECTIONS = [
      ["RequestPipeline", "CachedReads", "SharedWatches", "SharedRenewals", "LeasedKeys", "MemberMetrics"]),
     ("Readonly proxy", "Exported by an HTTP or gRPC proxy in readonly mode.", ["Admission"]),
     ("Mirror", "Exported by an HTTP or gRPC proxy that has a [mirror](mirror.md).", ["MirrorMetrics"]),
+    ("Tenants", "Exported by an HTTP or gRPC proxy that has [tenants](tenants.md).", ["Tenants+Reports"]),
     ("TCP gateway", "The gateway serves metrics only if `--metrics-addr` is set.", ["RunGateway"]),
 ]
 INTRODUCTION = """# Metrics reference
