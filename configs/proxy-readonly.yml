@@ -29,3 +29,9 @@ proxy-read-timeout: 0
 #  cert-file: peer.pem
 #  key-file: peer-key.pem
 #  trusted-ca-file: peer-ca.pem
+
+# To let clients authenticate with their certificates, or to confine them to tenants, set the following. Replace
+# proxy.pem and its key with a certificate from pki/named-certificate.sh, and list its name in the members'
+# --identity-proxies. See docs/identity.md and tenants/tenants.yml.
+#proxy-forward-identity: true
+#proxy-tenants-file: tenants.yml

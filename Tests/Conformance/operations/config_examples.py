@@ -8,10 +8,12 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 from pathlib import Path
 
+from support import alerts
 from support.clusters import PATIENT_ETCDCTL
 from support.fronts import FrontProcess, fetch
 from support.lib import OURCTL, OURS, ROOT, Score, need, run, scratch, until
@@ -22,10 +24,15 @@ SETTING: re.Pattern = re.compile(r"^( *)#(?= *(?:- )?(?!usage:)([a-z][\w-]*(?=:(
 COMMAND: re.Pattern = re.compile(r"^#   +([a-z]+ .*?)(?:  .*)?$", re.M)
 # The settings, and the programs of the commands, that the cases below run. Add a check to a case before you add a name here.
 COVERED: dict[str, str] = {
-    "proxy-readonly.yml": "client-transport-security cert-file key-file trusted-ca-file peer-transport-security cert-file key-file trusted-ca-file",
+    "proxy-readonly.yml": "client-transport-security cert-file key-file trusted-ca-file peer-transport-security cert-file key-file trusted-ca-file "
+                          "proxy-forward-identity proxy-tenants-file",
+    "tenants/proxy.yml": "enable-distributed-tracing distributed-tracing-address distributed-tracing-service-name sh for etcd",
+    "tenants/users.yml": "etcdctl",
     "etcd.env": "ETCD_WAL_DIR ETCD_QUOTA_BACKEND_BYTES ETCD_AUTO_COMPACTION_MODE ETCD_AUTO_COMPACTION_RETENTION ETCD_SNAPSHOT_COUNT "
                 "ETCD_HEARTBEAT_INTERVAL ETCD_ELECTION_TIMEOUT ETCD_CERT_FILE ETCD_KEY_FILE ETCD_TRUSTED_CA_FILE ETCD_CLIENT_CERT_AUTH "
-                "ETCD_LOGGER ETCD_LOG_LEVEL ETCD_LOG_OUTPUTS ETCD_LISTEN_METRICS_URLS",
+                "ETCD_IDENTITY_PROXIES ETCD_IDENTITY_PROXIES_ALLOW_ROOT ETCD_LOGGER ETCD_LOG_LEVEL ETCD_LOG_OUTPUTS ETCD_LISTEN_METRICS_URLS "
+                "ETCD_ENABLE_DISTRIBUTED_TRACING ETCD_DISTRIBUTED_TRACING_ADDRESS ETCD_DISTRIBUTED_TRACING_INSTANCE_ID "
+                "ETCD_DISTRIBUTED_TRACING_SAMPLING_RATE",
     "etcd-join.env": "ETCD_JOIN_REPLACE_AFTER",
     "etcd.conf.yml": "log-output debug log-package-levels ca-file ca-file etcd etcd",
     "kubernetes/etcd.yaml": "kubectl",
@@ -60,14 +67,25 @@ def enter_new_directory() -> None:
     os.chdir(shutil.copytree(certificates(), scratch("work")))
 
 
-def start(score: Score, *flags: str, env: dict[str, str] | None = None) -> FrontProcess:
+def start(score: Score, *flags: str, env: dict[str, str] | None = None, port: int = 2379) -> FrontProcess:
     code, _, err = run([OURS, *flags, "--check-config"], env=env)
     score.check("--check-config accepts every setting", code == 0 and not re.search("key usage|unknown|unrecognized", err), err)
-    return FrontProcess([OURS, *flags], 2379, env=env)
+    return FrontProcess([OURS, *flags], port, env=env)
 
 
 def succeeds(*words: str) -> bool:
     return until(lambda: run([OURCTL, *words])[0] == 0, 60)
+
+
+def add_tenant_files() -> None:
+    shutil.copytree(CONFIGS / "tenants", ".", dirs_exist_ok=True)
+    for command in commands("tenants/proxy.yml")[:2]:
+        code, _, err = run(["sh", "-ec", command], env={"CONFIGS": str(CONFIGS)})
+        assert code == 0, err
+
+
+def as_user(user: str, port: int) -> list[str]:
+    return [f"--endpoints=https://127.0.0.1:{port}", "--cacert=ca.pem", f"--cert={user}.pem", f"--key={user}-key.pem"]
 
 
 def coverage(score: Score) -> None:
@@ -82,25 +100,65 @@ def readonly_proxy(score: Score) -> None:
     client, peer = "https://127.0.0.1:12379", "https://127.0.0.1:12380"
     FrontProcess([OURS, *f"""--name=m1 --initial-cluster=m1={peer} --listen-peer-urls={peer} --initial-advertise-peer-urls={peer}
         --listen-client-urls={client} --advertise-client-urls={client}
-        --cert-file=server.pem --key-file=server-key.pem --trusted-ca-file=ca.pem --client-cert-auth
+        --cert-file=server.pem --key-file=server-key.pem --trusted-ca-file=ca.pem --client-cert-auth --identity-proxies=etcd-proxy
         --peer-cert-file=peer.pem --peer-key-file=peer-key.pem --peer-trusted-ca-file=peer-ca.pem --peer-client-cert-auth""".split()], 12379)
     assert succeeds(f"--endpoints={client}", *CLIENT[1:], "put", "a", "1")
-    Path("proxy.yml").write_text(uncommented("proxy-readonly.yml").replace("http://", "https://"))
+    text: str = uncommented("proxy-readonly.yml").replace("http://", "https://")
+    Path("proxy.yml").write_text(text.partition("proxy-forward-identity")[0])
     proxy: FrontProcess = start(score, "--config-file=proxy.yml")
     score.check("client.pem reads through the proxy", until(lambda: run([OURCTL, *CLIENT, "get", "a"])[1] == "a\n1\n"), proxy.tail())
     score.check("and cannot write", "readonly" in run([OURCTL, *CLIENT, "put", "a", "2"])[2])
     score.check("a client needs a certificate", run(["curl", "-sf", "--cacert", "ca.pem", "https://127.0.0.1:2379/version"])[0])
 
+    proxy.kill()
+    add_tenant_files()
+    assert succeeds(*as_user("root", 12379), "auth", "apply", "users.yml") and succeeds(*as_user("root", 12379), "put", "/blue/a", "blue")
+    Path("proxy.yml").write_text(text.replace("file: proxy", "file: etcd-proxy"))
+    proxy = start(score, "--config-file=proxy.yml")
+    score.check("a tenant reads with its certificate", until(lambda: run([OURCTL, *as_user("dashboard", 2379), "get", "a"])[1] == "a\nblue\n"), proxy.tail())
+
+
+def start_member(score: Score) -> FrontProcess:
+    text: str = re.sub("/data/etcd(/pki)?", os.getcwd(), uncommented("etcd.env")).replace("CLIENT_URLS=http:", "CLIENT_URLS=https:")
+    return start(score, env=variables(text))
+
 
 def member_variables(score: Score) -> None:
     enter_new_directory()
-    text: str = re.sub("/data/etcd(/pki)?", os.getcwd(), uncommented("etcd.env")).replace("CLIENT_URLS=http:", "CLIENT_URLS=https:")
-    member: FrontProcess = start(score, env=variables(text))
+    member: FrontProcess = start_member(score)
     score.check("client.pem writes", succeeds(*CLIENT, "put", "a", "1"), member.tail())
     score.check("a client needs a certificate", run(["curl", "-sf", "--cacert", "ca.pem", "https://127.0.0.1:2379/version"])[0])
     score.check("the WAL has its own directory", list(Path("wal").glob("*.wal")))
     score.check("the log is JSON", '{"level":"info"' in member.tail(), member.tail())
     score.equal("the metrics port answers", fetch("http://127.0.0.1:2381/metrics")[0], 200)
+
+
+def tenants(score: Score) -> None:
+    def ctl(user: str, *words: str) -> str:
+        return "".join(run([OURCTL, *as_user(user, 23790), *words])[1:])
+
+    enter_new_directory()
+    add_tenant_files()
+    for name, reason in (("ca", "already exists"), ("ca-key", "already exists"), ("a/b", "only letters")):
+        score.check(f"no certificate is issued for {name}", reason in run(["sh", CONFIGS / "pki/named-certificate.sh", name])[2])
+    start_member(score)
+    assert succeeds(*commands("tenants/users.yml")[0].split()[1:])
+    Path("proxy.yml").write_text(uncommented("tenants/proxy.yml"))
+    proxy: FrontProcess = start(score, *commands("tenants/proxy.yml")[2].split()[1:], port=23790)
+    assert succeeds(*as_user("root", 23790), "tenant", "list"), proxy.tail()
+    score.equal("two tenants write the same key", [ctl("apiserver-" + name, "put", "a", name) for name in ("blue", "green")], ["OK\n"] * 2)
+    score.equal("the readers see blue's value", ctl("dashboard", "get", "a"), "a\nblue\n")
+    score.check("and cannot write", "readonly" in ctl("dashboard", "put", "a", "2"))
+    for user, names in (("root", ["blue", "blue-readers", "green"]), ("apiserver-green", ["green"])):
+        score.equal(f"the tenants that {user} can list", [line.split(",")[0] for line in ctl(user, "tenant", "list").splitlines()[1:]], names)
+    score.check("another certificate lists none", "use --user or --cert" in ctl("client", "tenant", "list"))
+
+    Path("tenants.yml").write_text(Path("tenants.yml").read_text().replace("256MiB", "15"))
+    proxy.process.send_signal(signal.SIGHUP)
+    score.check("SIGHUP applies a new limit", until(lambda: "13 B of 15 B" in ctl("root", "tenant", "list")), proxy.tail())
+    if not shutil.which("promtool"):
+        return print("SKIPPED: promtool of prometheus is missing")
+    score.equal("the metrics port feeds the alert", alerts.firing(fetch("http://127.0.0.1:23791/metrics")[1]), {"etcdTenantNearQuota"})
 
 
 def join_variables(score: Score) -> None:
@@ -137,4 +195,4 @@ if __name__ == "__main__":
     if not os.environ.get("INSIDE") and "--list" not in sys.argv:
         sys.exit(within())
     os.environ.update(PATIENT_ETCDCTL)
-    Score("config_examples").run([coverage, readonly_proxy, member_variables, join_variables, sample_file, kubernetes_secret])
+    Score("config_examples").run([coverage, readonly_proxy, member_variables, tenants, join_variables, sample_file, kubernetes_secret])
