@@ -8,8 +8,10 @@ HANDSHAKE = [("Connection", "Upgrade"), ("Upgrade", "websocket"), ("Sec-WebSocke
 
 
 class JSONSocket:
-    def __init__(self, port, path, fields=(), host="127.0.0.1"):
+    def __init__(self, port, path, fields=(), host="127.0.0.1", tls=None):
         self.socket = socket.create_connection(("127.0.0.1", port), 20)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.socket.sendall(request_text("GET", path, fields=HANDSHAKE + list(fields), host=host))
         self.input = self.socket.makefile("rb")
         self.status = Reply(b"".join(iter(lambda: self.input.readline() or b"\r\n", b"\r\n")), b"").status
