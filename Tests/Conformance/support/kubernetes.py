@@ -202,10 +202,10 @@ class Kubernetes:
     """An API server on these endpoints of etcd. No kubelet runs, so pods are scheduled but never started."""
     CONTROLLERS = "namespace-controller,serviceaccount-controller,deployment-controller,replicaset-controller"
 
-    def __init__(self, endpoints: str) -> None:
+    def __init__(self, endpoints: str, *flags: str) -> None:
         self.endpoints, self.api = endpoints, Api(free_port())
         self.controllers: list[Program] = []
-        self.start_server()
+        self.start_server(*flags)
 
     def start_server(self, *flags: str) -> None:
         self.server = Program("kube-apiserver", [
