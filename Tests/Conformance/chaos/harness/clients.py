@@ -105,7 +105,7 @@ class Trespasser(Client):
     def step(self):
         if self.endpoint.is_readonly:
             self.expect_refusal("KV/Put", PREFIX + "refused")
-        if self.cluster.plan.users:
+        if self.cluster.plan.users and not self.endpoint.has_namespace:
             self.expect_refusal("KV/Range", "private", serializable=self.random.random() < 0.5)
         self.successes += 1
 

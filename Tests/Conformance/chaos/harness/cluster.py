@@ -8,10 +8,11 @@ import time
 from harness.bucket import Bucket
 from harness.certificates import Certificates
 from harness.clients import put
+from harness.collector import Collector
 from harness.connection import Connection, Failed
 from harness.history import PREFIX, Get, Operation, Violation
 from harness.network import Network
-from harness.processes import LEASING_PREFIX, PASSWORD, PATIENCE_SECONDS, Front, Member
+from harness.processes import LEASING_PREFIX, PASSWORD, PATIENCE_SECONDS, TENANTS, Front, Member
 from support.lib import NEWER, run, scratch
 
 
@@ -24,11 +25,14 @@ class Cluster:
         os.mkdir(self.backup_folder)
         self.secret_file = scratch("secret")
         pathlib.Path(self.secret_file).write_text(os.urandom(32).hex())
+        self.tenants_file = scratch("tenants")
+        pathlib.Path(self.tenants_file).write_text(TENANTS)
         self.bucket = Bucket(self.backup_folder, plan.bucket) if plan.bucket else None
         self.backup_target = self.bucket.target if self.bucket else self.backup_folder
         if self.bucket:
             os.environ.update(self.bucket.env)
         self.timeline, self.violations, self.processes = [], [], []
+        self.collector = Collector(self.violations) if plan.tracing else None
         # These belong to the current timeline; see workload.py.
         self.history, self.auditor, self.clients = None, None, []
         self.backed_up_from = self.backed_up_through = 0

@@ -23,7 +23,7 @@ def fetch(endpoint, path, body=None, headers=(), timeout=10):
     """The body of a successful HTTP response."""
     tls = endpoint.cluster.certificates
     try:
-        connection = (http.client.HTTPSConnection("127.0.0.1", endpoint.port, timeout=timeout, context=tls.ssl_context()) if tls
+        connection = (http.client.HTTPSConnection("127.0.0.1", endpoint.port, timeout=timeout, context=tls.ssl_context(endpoint.client_name)) if tls
                       else http.client.HTTPConnection("127.0.0.1", endpoint.port, timeout=timeout))
         with contextlib.closing(connection):
             connection.request("POST" if body else "GET", path, body, dict(headers))
@@ -64,9 +64,9 @@ class Connection:
         cluster = self.endpoint.cluster
         try:
             if not self.client:
-                credentials = cluster.certificates and cluster.certificates.grpc_credentials()
+                credentials = cluster.certificates and cluster.certificates.grpc_credentials(self.endpoint.client_name)
                 self.client = Client("127.0.0.1:%d" % self.endpoint.port, credentials, [("grpc.enable_http_proxy", 0)])
-            if self.user and cluster.plan.users and not self.metadata:
+            if self.user and cluster.plan.users and not (self.metadata or self.endpoint.client_name):
                 self.metadata = [("token", self.client.call("Auth/Authenticate", name=self.user, password=PASSWORD, timeout=self.timeout).token)]
             yield self.client
         except grpc.RpcError as error:
@@ -83,8 +83,11 @@ class Connection:
         with self.connected() as client:
             request, response = client.types(method)
         body = json_format.MessageToJson(request(**fields), preserving_proto_field_name=True)
-        text = fetch(self.endpoint, "/v3/kv/" + JSON_PATHS[method], body, [("Authorization", token) for _, token in self.metadata], self.timeout)
-        return json_format.Parse(text, response(), ignore_unknown_fields=True)
+        return json_format.Parse(self.fetch("/v3/kv/" + JSON_PATHS[method], body), response(), ignore_unknown_fields=True)
+
+    def fetch(self, path, body=None):
+        with self.connected():
+            return fetch(self.endpoint, path, body, [("Authorization", token) for _, token in self.metadata], self.timeout)
 
     def call_lock(self, method, **fields):
         with self.connected() as client:

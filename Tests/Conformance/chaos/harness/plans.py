@@ -29,6 +29,11 @@ class Plan:
     joins: bool = False
     tls: bool = False
     users: bool = False
+    # Proxies forward the names in certificates, and their clients have no token. Needs `tls` and `users`.
+    identity: bool = False
+    # The clients of the proxies are a tenant. Needs `tls`.
+    tenants: bool = False
+    tracing: bool = False
     backups: bool = False
     # With a quirk from bucket.py or "plain", the backups go to S3.
     bucket: str = ""
@@ -142,6 +147,10 @@ def from_seed(seed):
         plan.config_files = dice.random() < 0.2
     plan.socket_activation = dice.random() < 0.2
     plan.joins = seed % 2 == 1 and members > 2 and not (plan.go_member or plan.from_go or upgrades)
+    if plan.tls and not (plan.go_member or upgrades):
+        plan.identity, plan.tenants = seed % 4 in (1, 3), seed % 4 in (2, 3)
+        plan.users |= plan.identity
+    plan.tracing = seed % 3 != 1
     steps = catalog(plan)
     plan.steps = dice.choices(list(steps), [weight for _, weight in steps.values()], k=STEPS_PER_RUN)
     # The upgrade comes first, because the last release has known bugs.

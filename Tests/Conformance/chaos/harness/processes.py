@@ -6,12 +6,16 @@ import subprocess
 from harness import launch
 from harness.history import PREFIX, Violation
 from harness.machine import Machine
-from support.lib import NEWER, free_port, scratch, started
+from support.lib import NEWER, OURS, free_port, scratch, started
 
 # How long anything may take that must happen eventually.
 PATIENCE_SECONDS = 90
 PASSWORD = "secret"
 LEASING_PREFIX = "owners/"
+# The limits are never reached, but make each write depend on the measured usage.
+TENANTS = """tenants:
+  - {name: app, users: [app], prefix: %s, max-bytes: 1GiB, max-keys: 1000000, max-leases: 10000, max-watches: 100, write-bytes-per-second: 10MiB}
+""" % PREFIX
 
 # The command and the flags of each kind of proxy.
 FRONTS = {
@@ -33,7 +37,9 @@ GO_STOP_SECONDS = 20
 
 
 class Process:
-    is_readonly = is_leasing = has_namespace = is_witness = False
+    is_readonly = is_leasing = has_namespace = has_tenants = is_witness = False
+    # The common name in the certificate of its clients. If there is one, they need no token.
+    client_name = ""
     listener = None
 
     def __init__(self, cluster, name, binary):
@@ -66,7 +72,8 @@ class Process:
         return self.process is not None and self.process.poll() is None
 
     def command(self, flags):
-        return [self.binary, *self.arguments(), *flags]
+        traces = self.cluster.collector and self.binary == OURS and self.name != "gateway"
+        return [self.binary, *self.arguments(), *(self.cluster.collector.flags if traces else []), *flags]
 
     def start(self, *flags):
         with open(self.log, "ab") as log:
@@ -143,6 +150,8 @@ class Member(Process):
                  "--listen-peer-urls", self.cluster.url(self.peer_port), "--bcrypt-cost", "4", *self.flags]
         if tls := self.cluster.certificates:
             flags += [*tls.server_flags(), "--client-cert-auth", *tls.server_flags("--peer-"), "--peer-client-cert-auth"]
+        if (self.cluster.plan.identity or self.cluster.plan.tenants) and not self.is_go:
+            flags += ["--identity-proxies", "proxy"]
         return flags
 
 
@@ -151,20 +160,31 @@ class Front(Process):
 
     def __init__(self, cluster, name, binary):
         super().__init__(cluster, name, binary)
-        self.is_readonly, self.is_leasing, self.has_namespace = "readonly" in name, "leasing" in name, "namespace" in name
+        self.is_readonly, self.is_leasing = "readonly" in name, "leasing" in name
+        plan, can_identify = cluster.plan, name != "gateway" and not self.is_leasing
+        self.forwards_identity = plan.identity and can_identify
+        self.has_tenants = plan.tenants and can_identify and "namespace" not in name
+        self.has_namespace = self.has_tenants or "namespace" in name
+        if self.forwards_identity or self.has_tenants and not plan.users:
+            self.client_name = "app"
 
     def arguments(self):
         command, flags = FRONTS[self.name]
-        tls = self.cluster.certificates
+        tls, dashes = self.cluster.certificates, "--proxy-" if command == "http" else "--"
+        name = "proxy" if self.forwards_identity or self.has_tenants else ""
+        if self.forwards_identity:
+            flags = [*flags, dashes + "forward-identity"]
+        if self.has_tenants:
+            flags = [*flags, dashes + "tenants-file", self.cluster.tenants_file]
         if "mirror" in self.name and self.cluster.plan.users:
-            flags = [*flags, "--proxy-mirror-user" if command == "http" else "--mirror-user", "root:" + PASSWORD]
+            flags = [*flags, dashes + "mirror-user", "root:" + PASSWORD]
         if command == "http":
             return [*flags, "--data-dir", self.data, "--listen-client-urls", self.url,
                     *(self.cluster.join_flags or ["--initial-cluster", self.cluster.initial]),
-                    "--proxy-refresh-interval", "2000", *(tls.server_flags() + tls.server_flags("--peer-") if tls else [])]
+                    "--proxy-refresh-interval", "2000", *(tls.server_flags(name=name) + tls.server_flags("--peer-") if tls else [])]
         start = ["start", "--listen-addr", "127.0.0.1:%d" % self.port, "--endpoints", ",".join(member.client_url for member in self.cluster.data_members)]
         if self.cluster.plan.joins:
             start[-2:] = [*self.cluster.join_flags, *(tls.server_flags("--peer-") if tls else [])]
         if command == "gateway":
             return ["gateway", *start, "--retry-delay", "2s", *(["--cert", tls.pair_file, "--key", tls.pair_file] if tls else [])]
-        return ["grpc-proxy", *start, *flags, "--data-dir", self.data, *(tls.server_flags() + tls.client_flags() if tls else [])]
+        return ["grpc-proxy", *start, *flags, "--data-dir", self.data, *(tls.server_flags() + tls.client_flags(name) if tls else [])]

@@ -31,6 +31,11 @@ def execute(cluster):
         if cluster.violations:
             return
         cluster.note(name)
+        if cluster.collector:
+            # It is up during the last step, so that the exporters have time to reconnect.
+            states = ["up"] if number == len(plan.steps) - 1 else cluster.collector.STATES
+            cluster.collector.become(random.Random("%d %d collector" % (plan.seed, number)).choice(states))
+            cluster.note("  the collector is " + cluster.collector.state)
         step, _ = plans.catalog(plan)[name]
         step(cluster, random.Random("%d %d" % (plan.seed, number)))
         cluster.note("  recovery")
@@ -38,6 +43,8 @@ def execute(cluster):
         workload.read_everywhere(cluster)
         cluster.hold(0.5)
     cluster.note("final checks")
+    if cluster.collector:
+        cluster.wait("spans at the collector", lambda: cluster.collector.has_spans, "tracing")
     restores.finish_timeline(cluster, random.Random(plan.seed))
     cluster.supervise()
 
@@ -63,6 +70,8 @@ def main(plan, folder):
     cluster.note("end")
     for process in cluster.processes:
         process.kill()
+    if cluster.collector:
+        cluster.collector.close()
     if cluster.history:
         workload.check_history(cluster)
     violations = cluster.violations + liveness.logged_crashes(cluster)

@@ -1,9 +1,10 @@
 """Begins and ends the history of one timeline."""
 import itertools
+import json
 
 from harness import clients, liveness
 from harness.checkers import CHECKERS
-from harness.connection import Connection
+from harness.connection import Connection, Failed
 from harness.history import PREFIX, Get, History, Log, Operation
 
 
@@ -22,6 +23,19 @@ def read_everywhere(cluster):
                 cluster.wait("a read at %s" % endpoint, lambda: connection.perform(cluster.history, Operation([Get(PREFIX)])))
                 steps = [Get(PREFIX + "probe"), Get(PREFIX + "guarded")]
                 cluster.wait("a JSON transaction at %s" % endpoint, lambda: connection.perform(cluster.history, Operation(steps), as_json=True))
+
+
+def check_usage(cluster, front):
+    """After all faults, a proxy must report exactly what its tenant stores."""
+    def is_exact():
+        with Connection(front, timeout=10) as connection:
+            reported, = json.loads(connection.fetch("/proxy/tenants"))["tenants"]
+        _, pairs = read_all(cluster, cluster.members[0])
+        stored = {"isMeasured": True, "keys": len(pairs), "bytes": sum(len(pair.key) + len(pair.value) for pair in pairs), "watches": 0, "queued": 0}
+        if not stored.items() <= reported.items():
+            raise Failed("%s instead of %s" % (reported, stored))
+        return True
+    cluster.wait("the tenant's usage at %s" % front, is_exact, "usage")
 
 
 def begin_history(cluster):
@@ -49,6 +63,9 @@ def finish(cluster):
     liveness.check_clients(cluster, cluster.clients)
     clients.stop(cluster.clients)
     read_everywhere(cluster)
+    for front in cluster.fronts:
+        if front.has_tenants:
+            check_usage(cluster, front)
     liveness.check_copies(cluster)
     log, revision = cluster.history.log, cluster.wait_serving(cluster.members[0])
     cluster.wait("the events up to revision %d" % revision, lambda: log.revision >= revision or not cluster.auditor.is_alive(), "watches")
