@@ -151,12 +151,16 @@ class JSON(TenantCaller):
     def connect(self):
         return http.client.HTTPSConnection("127.0.0.1", self.front.port, timeout=PATIENCE, context=tls_context(self.user))
 
+    @functools.cached_property
+    def connection(self):
+        """Carries everything but streams, because a handshake costs much more than a request."""
+        return self.connect()
+
     def page(self, path, method="GET", body=None):
         """The status and the text."""
-        with contextlib.closing(self.connect()) as connection:
-            connection.request(method, path, body, self.fields)
-            response = connection.getresponse()
-            return response.status, response.read().decode(errors="replace")
+        self.connection.request(method, path, body and body.encode(), self.fields)
+        response = self.connection.getresponse()
+        return response.status, response.read().decode(errors="replace")
 
     def open(self, method, metadata=(), **fields):
         request, reply = types(method)
@@ -168,6 +172,10 @@ class JSON(TenantCaller):
         raise Refused(14, "the connection was closed")
 
     def values(self, path, body):
+        if not path.endswith(("/watch", "/observe")):
+            self.opened.append(lambda: None)
+            yield from map(json.loads, self.page(path, "POST", json.dumps(body))[1].splitlines())
+            return
         connection = self.connect()
         self.opened.append(connection.close)
         connection.request("POST", path, json.dumps(body).encode(), self.fields)
