@@ -282,16 +282,24 @@ let package = Package(
         "Forwarding", "Sharing",
       ]),
     module(
+      "Tenancy", "Proxy/Tenancy",
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "Services", "Upstream",
+        "Downstream",
+        "Policy", "Forwarding",
+      ]),
+    module(
       "Pipeline", "Proxy/Pipeline",
       uses: [
         "Base", "Wire", "Config", "Event", "HTTP", "Console", "Client", "Telemetry", "Transport", "Services",
         "ProxyHistory", "Upstream", "Downstream", "Policy", "Forwarding", "Mirroring", "Sharing", "Leasing",
+        "Tenancy",
       ]),
     module(
       "ProxyServer", "Proxy/ProxyServer",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Mirror",
-        "Upstream", "Downstream", "Forwarding", "Pipeline", "Lifecycle", "Tracing",
+        "Upstream", "Downstream", "Forwarding", "Pipeline", "Lifecycle", "Tracing", "Tenancy",
       ]),
     program(
       "etcd", "Member/etcd",
@@ -428,7 +436,7 @@ let package = Package(
       uses: [
         "Base", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery", "StateMachine",
         "Upstream", "Downstream", "Policy", "TCPGateway", "Forwarding", "Sharing", "Leasing", "Pipeline",
-        "ProxyServer", "ProxyHistory", "MemoryNetwork",
+        "ProxyServer", "ProxyHistory", "Tenancy", "MemoryNetwork",
       ]),
     tests(
       "MirrorTests",

@@ -15,6 +15,9 @@ package final class LiveConfiguration {
   private var apply: (any ProgramSettings, @escaping () -> Void) throws -> Void = { $1() }
   /// Another SIGHUP arrived during a reload, which may have read the file too early for it.
   private var isOutdated: Bool = false
+  /// Reloads a file that a flag names, and calls back when it is done.
+  private var reloadOtherFile: (EventLoop, @escaping () -> Void) -> Void = { $1() }
+  private var isOtherFileValid: Bool = true
 
   /// A change of one of these flags opens the log anew.
   private static let logOutputFlags: Set<String> = [
@@ -39,22 +42,54 @@ package final class LiveConfiguration {
     }
   }
 
+  /// Has each reload begin with another file, which is accepted or rejected on its own.
+  ///
+  /// - Parameter subject: names the content in the log.
+  package func alsoReload<Content: Sendable>(
+    _ subject: String, read: @escaping @Sendable () throws -> Content, apply: @escaping (Content) -> Void
+  ) {
+    reloadOtherFile = { [unowned self] loop, done in
+      Self.runOffLoop({ Result { try read() } }, loop) { [self] content in
+        do {
+          apply(try content.get())
+          isOtherFileValid = true
+          log(.notice, "\(subject) reloaded")
+        } catch {
+          isOtherFileValid = false
+          log(.error, "\(subject) not reloaded: \(error). The previous \(subject) stay in effect")
+        }
+        if settings.configFile.isEmpty { ReloadStatus.reloadSucceeded.set(isOtherFileValid) }
+        done()
+      }
+    }
+  }
+
   /// Reads and checks the configuration on another thread, because files and DNS may block.
   func validate(on loop: EventLoop, _ done: @escaping (ConfigurationChecks.Finding) -> Void) {
+    Self.runOffLoop({ [checks, settings] in checks.run(replacing: settings) }, loop, done)
+  }
+
+  private static func runOffLoop<Finding: Sendable>(
+    _ work: @escaping @Sendable () -> Finding, _ loop: EventLoop, _ done: @escaping (Finding) -> Void
+  ) {
     let wake = Wake()
-    let findings = Mailbox<ConfigurationChecks.Finding> { wake.signal() }
+    let findings = Mailbox<Finding> { wake.signal() }
     // The closure keeps the watch until the finding arrives.
     var watch: WakeWatch?
     watch = wake.watch(on: loop) {
       for finding in findings.takeAll() { withExtendedLifetime(watch.take()) { done(finding) } }
     }
-    _ = Thread(name: "check-config") { [checks, settings] in findings.post(checks.run(replacing: settings)) }
+    _ = Thread(name: "check-config") { findings.post(work()) }
   }
 
   func reload(on loop: EventLoop) {
-    // Flags and variables cannot change, and a log level that was set at run time must stay.
-    guard !settings.configFile.isEmpty else { return }
     if exchange(&isReloading, with: true) { return isOutdated = true }
+    reloadOtherFile(loop) { [self] in reloadSettings(on: loop) }
+  }
+
+  private func reloadSettings(on loop: EventLoop) {
+    // Flags and variables cannot change, and a log level that was set at run time must stay.
+    guard !settings.configFile.isEmpty else { return finish(refusal: nil, loop) }
     validate(on: loop) { [self] finding in
       switch finding.verdict {
       case .invalid(let reason), .conflict(let reason): finish(refusal: reason, loop)
@@ -91,7 +126,7 @@ package final class LiveConfiguration {
 
   private func report(_ applied: [SettingChange], ignored: [SettingChange]) {
     func list(_ changes: [SettingChange]) -> String { changes.map(\.text).joined(separator: ", ") }
-    ReloadStatus.reloadSucceeded.set(true)
+    ReloadStatus.reloadSucceeded.set(isOtherFileValid)
     ReloadStatus.needsRestart.set(!ignored.isEmpty)
     if !ignored.isEmpty {
       log(.warning, "these changes are ignored until a restart or SIGUSR2: \(list(ignored))")

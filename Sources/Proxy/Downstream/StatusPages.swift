@@ -31,9 +31,13 @@ package final class StatusPages: ExchangeHandler {
     self.profiles = profiles
   }
 
-  package func serves(_ exchange: Exchange) -> Bool {
+  /// The request is for metrics or a profile.
+  package func showsAllClients(_ exchange: Exchange) -> Bool {
     Self.isMetrics(exchange) || exchange.isPage(Self.ownMetricsPath) || servesProfile(exchange)
-      || ProbePages.serves(exchange)
+  }
+
+  package func serves(_ exchange: Exchange) -> Bool {
+    showsAllClients(exchange) || ProbePages.serves(exchange)
       || health != nil && (exchange.isPage(Self.healthPath) || exchange.isPage(Self.ownHealthPath))
   }
 

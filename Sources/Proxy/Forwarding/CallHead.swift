@@ -12,10 +12,13 @@ package final class CallHead {
 
   package let route: CallRoute
   package let encoding: Encoding
-  package let rules: NamespaceRules
-  let prefix: Bytes
+  package private(set) var rules: NamespaceRules
+  private(set) var prefix: Bytes
+  /// The caller's `TenantUser`, and the `Tenants.round` in which it was found.
+  package private(set) var tenantUser: AnyObject?
+  package private(set) var tenantRound: Int = 0
   /// Why the namespace does not allow the method; nil if it does.
-  package let namespaceRefusal: RPCStatus?
+  package private(set) var namespaceRefusal: RPCStatus?
   /// Only anonymous calls share answers. A member judges each of the others by its user's permissions.
   package let isAnonymous: Bool
   /// The client wants this stream to end while there is no leader.
@@ -44,4 +47,12 @@ package final class CallHead {
     isAnonymous = !namesCaller && user == nil
     requiresLeader = route.method.kind != .unary && metadata.has("hasleader", "true")
   }
+
+  package func assign(to user: AnyObject, _ rules: NamespaceRules, round: Int) {
+    (tenantUser, tenantRound, self.rules, prefix) = (user, round, rules, rules.namespace.prefix)
+    namespaceRefusal = rules.refusal(of: route.method)
+  }
+
+  /// The caller has no namespace at all.
+  package func refuse(_ status: RPCStatus) { namespaceRefusal = status }
 }

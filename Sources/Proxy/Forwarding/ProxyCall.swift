@@ -20,6 +20,7 @@ package final class ProxyCall: CallContext {
   package var onEnd: (() -> Void)?
   package let hiddenKeyBytes: Int
   private lazy var rewriting: Rewriting = head.rules.rewriting(of: server.method)
+  private var restoredBytes: Int = 0
   private var nextSource: Int = 0
   private var decodedTxn: TxnRequest?
 
@@ -42,6 +43,9 @@ package final class ProxyCall: CallContext {
     guard let rewritten = try rewriting.request?(message) else { return try deliver(message) }
     try rewritten.span.bytes.withUnsafeBytes { message throws(RPCStatus) in try deliver(message) }
   }
+
+  /// Adds a change to the later messages of a call in a namespace. It sees absolute keys.
+  package func addRewriting(_ inner: Rewriting) { rewriting = rewriting.around(inner) }
 
   /// A stream has its source before its first request.
   private func deliver(_ message: UnsafeRawBufferPointer) throws(RPCStatus) {
@@ -78,8 +82,12 @@ package final class ProxyCall: CallContext {
   /// A reply with absolute keys, or some whole fields of one, as the client must see it.
   func restored(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes {
     guard hiddenKeyBytes > 0, let restore = rewriting.reply else { return Bytes(message) }
+    restoredBytes += message.count
     return try restore(message)
   }
+
+  /// The size of the reply so far, including what the client has not read yet of a member's reply.
+  package var replyBytes: Int { max(restoredBytes, exchange.sentBytes) }
 
   /// Sends the reply to a unary call, or one message of a stream. It has absolute keys.
   package func send(_ message: Bytes) {

@@ -8,7 +8,7 @@ package enum RequestOwner: Int {
   case forwarder = -1
   case decoder = -2
   case v2Mirror = -3
-  case hostCheck = -4
+  case held = -4
 }
 
 extension Exchange {

@@ -7,6 +7,7 @@ import EtcdPolicy
 import EtcdServices
 import EtcdTelemetry
 import EtcdTransport
+import EtcdTenancy
 import EtcdUpstream
 import EtcdWire
 
@@ -32,7 +33,10 @@ final class Admission {
   func admits(_ exchange: Exchange, _ head: CallHead?, _ rules: NamespaceRules) -> Bool {
     // First, because the proxy's own probe must learn that it came back, and not that it was refused.
     guard !members.via.isIn(exchange.headers) else { return refuse { members.via.refuse(exchange) } }
-    return exchange.isGRPC ? admitsGRPC(exchange, head?.route) : admitsHTTP(exchange, head?.route, rules)
+    guard exchange.isGRPC ? admitsGRPC(exchange, head?.route) : admitsHTTP(exchange, head?.route, rules) else {
+      return false
+    }
+    return head.map(forbids) != true || refuse { refuseWrite(exchange) }
   }
 
   /// The rules whose errors are sent in the call's own encoding, such as in a message of a WebSocket.
@@ -106,6 +110,7 @@ final class Admission {
     }
     let path = exchange.path
     if path == "/version" || path == History.path { return true }
+    if settings.features.hasTenants, exchange.isPage(Tenants.path) { return true }
     guard settings.hasConsole, exchange.method == .get || exchange.method == .head else { return false }
     return path.hasPrefix("/console/")
       || ["/", "/status/cluster", "/diagnosis/cluster", "/diagnosis/events", "/diagnosis/revision"].contains(
@@ -122,11 +127,15 @@ final class Admission {
     return ReadOnlyRules.isReading(page: exchange.target) || status.servesProfile(exchange)
   }
 
-  /// True for a write that was admitted before a reload made the proxy readonly.
-  func forbids(_ head: CallHead) -> Bool { isReadOnly && head.route.readOnlyVerdict == .refuse }
+  /// True for a write of a readonly tenant, and for one that was admitted before a reload made the proxy readonly.
+  func forbids(_ head: CallHead) -> Bool {
+    head.route.readOnlyVerdict == .refuse && (isReadOnly || head.rules.forbidsWrites)
+  }
 
   /// The call may read or write, so its message decides.
-  func inspects(_ head: CallHead) -> Bool { isReadOnly && head.route.readOnlyVerdict == .inspect }
+  func inspects(_ head: CallHead) -> Bool {
+    head.route.readOnlyVerdict == .inspect && (isReadOnly || head.rules.forbidsWrites)
+  }
 
   /// Returns the message encoded anew, so that a member cannot read it differently. Nil if it writes, and the call has been refused.
   func inspect(_ message: UnsafeRawBufferPointer, of call: ProxyCall) throws(RPCStatus) -> Bytes? {
@@ -157,6 +166,7 @@ final class Admission {
 
   /// Says where to write. The URLs are fit for `--endpoints`.
   private var hint: String {
+    guard isReadOnly else { return "the caller's tenant is readonly; write as a user of another tenant" }
     if settings.features.changesCalls {
       return "write through a proxy with the same settings that is not readonly"
     }

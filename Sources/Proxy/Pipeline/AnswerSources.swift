@@ -1,17 +1,20 @@
 import EtcdBase
 import EtcdConfig
+import EtcdEvent
 import EtcdForwarding
 import EtcdLeasing
 import EtcdMirroring
 import EtcdPolicy
 import EtcdSharing
 import EtcdTelemetry
+import EtcdTenancy
 import EtcdUpstream
 
 /// The sources of answers that a proxy's features call for, and the order in which they are asked.
 package final class AnswerSources {
   package let link: ClusterLink
   package let forwarder: Forwarder
+  package let tenants: Tenants?
   let memberList: ProxyMemberList
   private(set) var mirrorHost: MirrorHost?
   private(set) var v2Mirror: MirroredV2Keys?
@@ -28,13 +31,14 @@ package final class AnswerSources {
     self.link = link
     forwarder = Forwarder(link, staysConnected: features.handlesCalls, hasMetrics: settings.forwardsPages)
     memberList = ProxyMemberList(link, settings)
+    tenants = features.hasTenants ? Tenants(try .read(features.tenantsFile), link) : nil
     link.members.history.onReset = { [unowned self] in dropState(.historyChanged) }
     guard features.handlesCalls else { return }
     if features.mirror.isOn, let directory = settings.mirrorDirectory {
       let host = try MirrorHost(features.mirror, directory: directory, link, within: namespace)
       (mirrorHost, mirror) = (host, MirroredKV(host, link))
       // Mirrored prefixes are those of v3.
-      if features.mirror.mirrorsAll, settings.forwardsPages, !features.isolatesNamespace {
+      if features.mirror.mirrorsAll, settings.forwardsPages, !features.isolatesNamespace, tenants == nil {
         v2Mirror = MirroredV2Keys(host, link, next: forwarder)
       }
     }
@@ -65,7 +69,7 @@ package final class AnswerSources {
       case .memberList: [memberList]
       case .health, .other: []
       }
-    return local.compactMap(\.self) + [forwarder]
+    return ([tenants?.source] + local).compactMap(\.self) + [forwarder]
   }
 
   /// Whether a source needs the messages of a call that could otherwise pass as bytes. The cache needs only the writes: translating a
@@ -83,7 +87,8 @@ package final class AnswerSources {
   /// before the watches, or its keys would be given back one by one to a cluster in which others may own them.
   private lazy var all: [any ProxyState] = {
     let all: [(any ProxyState)?] = [
-      link.order, memberList, mirror, leasing, watches, cache, renewals, authentication, v2Mirror, forwarder,
+      link.order, memberList, tenants, mirror, leasing, watches, cache, renewals, authentication, v2Mirror,
+      forwarder,
     ]
     return all.compactMap(\.self)
   }()
@@ -102,6 +107,7 @@ package final class AnswerSources {
 
   package func start() {
     mirrorHost?.start()
+    tenants?.tick(at: link.loop.now)
     authentication?.start()
     memberList.start()
     leasing?.start()
@@ -134,6 +140,7 @@ package final class AnswerSources {
   }
 
   func appendMetrics(to text: inout MetricsText) {
+    tenants?.appendMetrics(to: &text)
     cache?.appendMetrics(to: &text)
     watches?.appendMetrics(to: &text)
     renewals?.appendMetrics(to: &text)

@@ -6,6 +6,7 @@ import EtcdForwarding
 import EtcdHTTP
 import EtcdMirroring
 import EtcdTelemetry
+import EtcdTenancy
 import EtcdUpstream
 import EtcdWire
 
@@ -18,13 +19,14 @@ package final class LocalPages {
   package let metricsPort: StatusPages
   private let members: UpstreamMembers
   private let memberList: ProxyMemberList
+  private let tenants: Tenants?
   /// The proxy has the page itself, so that it can say that no member answers.
   private let console: ConsolePage
   private let hasConsole: Bool
   var isReadOnly: Bool
 
   init(_ link: ClusterLink, _ settings: PipelineSettings, _ sources: AnswerSources) {
-    (members, memberList) = (link.members, sources.memberList)
+    (members, memberList, tenants) = (link.members, sources.memberList, sources.tenants)
     (hasConsole, isReadOnly) = (settings.hasConsole, settings.features.isReadOnly)
     console = ConsolePage(isOn: hasConsole)
     metrics = MetricsPage(link.loop)
@@ -34,9 +36,13 @@ package final class LocalPages {
       link, metrics, sources.mirrorHost, hasOwnHealth: settings.hasOwnHealth, profiles: nil)
   }
 
-  /// Returns false if the request is for a member.
-  func serve(_ exchange: Exchange) -> Bool {
-    if status.serves(exchange) {
+  /// Returns false if the request is for a member. A request that has to wait begins again at `handler`.
+  func serve(_ exchange: Exchange, orLater handler: any ExchangeHandler) -> Bool {
+    if let tenants, exchange.isPage(Tenants.path) {
+      tenants.sendList(exchange, orLater: handler)
+    } else if let tenants, status.showsAllClients(exchange), tenants.hidesMetrics(from: exchange) {
+      PlainText.reply(exchange, 403, "etcdproxy: this endpoint concerns all tenants; use etcdctl tenant list\n")
+    } else if status.serves(exchange) {
       status.requestBegan(exchange)
     } else if exchange.isPage(Self.configPath) {
       sendConfig(exchange)

@@ -10,7 +10,7 @@ import EtcdUpstream
 /// A member checks the `Host` of HTTP requests to prevent DNS rebinding, but not that of gRPC calls. A proxy that translates JSON into
 /// gRPC, or answers from its mirror, would bypass that check. So it sends a member `GET /version` with the client's `Host`, and
 /// remembers for a short time whether the member refused it. This works with Go members too.
-final class MemberHostCheck: ExchangeHandler {
+final class MemberHostCheck {
   private struct Verdict {
     /// Nil if no member has ever answered for this host.
     var isAllowed: Bool?
@@ -45,9 +45,7 @@ final class MemberHostCheck: ExchangeHandler {
       if known?.isAllowed == true { lastAllowed = (exchange.authority, until) }
       return admits(exchange, host, known?.isAllowed)
     }
-    let request = HeldRequest(exchange, handler)
-    (exchange.userData, exchange.requestOwner) = (request, .hostCheck)
-    checks[host]?.waiting.append(request)
+    checks[host]?.waiting.append(HeldRequest(exchange, handler))
     return false
   }
 
@@ -82,9 +80,7 @@ final class MemberHostCheck: ExchangeHandler {
     }
     let verdict: Bool? = isAllowed ?? verdicts[host]?.isAllowed
     verdicts[host] = Verdict(isAllowed: verdict, checkedAt: members.now, isOutage: isAllowed == nil)
-    for request in checks.removeValue(forKey: host)?.waiting ?? [] where !request.isCancelled {
-      request.resume()
-    }
+    for request in checks.removeValue(forKey: host)?.waiting ?? [] { request.resume() }
   }
 
   /// Without a verdict, a mirror must go on serving. Only a request that could be DNS rebinding is refused then: one from a browser,
@@ -102,45 +98,5 @@ final class MemberHostCheck: ExchangeHandler {
       "No member is reachable to confirm that the host name \(goQuoted(host)) is allowed. To serve browsers under this name "
         + "regardless, add it to the proxy's --host-whitelist.\n")
     return false
-  }
-
-  // MARK: Held requests
-
-  func requestBegan(_ exchange: Exchange) {}
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
-    (exchange.userData as? HeldRequest)?.received(bytes)
-  }
-  func requestEnded(_ exchange: Exchange) { (exchange.userData as? HeldRequest)?.hasEnded = true }
-  func requestCancelled(_ exchange: Exchange) { (exchange.userData as? HeldRequest)?.cancel() }
-  func exchangeDrained(_ exchange: Exchange) {}
-  func awaitsBody(_ exchange: Exchange) -> Bool { false }
-}
-
-/// A request that waits before its handler sees it. Its flow-control window stays closed, which bounds the body that is held.
-private final class HeldRequest {
-  var hasEnded: Bool = false
-  private(set) var isCancelled: Bool = false
-  private let exchange: Exchange
-  private let handler: any ExchangeHandler
-  private var body: Bytes = []
-
-  init(_ exchange: Exchange, _ handler: any ExchangeHandler) {
-    (self.exchange, self.handler) = (exchange, handler)
-  }
-
-  func cancel() { (isCancelled, body) = (true, []) }
-
-  func received(_ bytes: UnsafeRawBufferPointer) {
-    body += bytes
-    exchange.noteGathered(body.count)
-  }
-
-  func resume() {
-    (exchange.userData, exchange.requestOwner) = (nil, .pages)
-    exchange.noteGathered(0)
-    handler.requestBegan(exchange)
-    if !body.isEmpty, !exchange.isClosed { body.withUnsafeBytes { handler.requestBody(exchange, $0) } }
-    // An accepted WebSocket has opened the request again.
-    if hasEnded, exchange.didReceiveAll, !exchange.isClosed { handler.requestEnded(exchange) }
   }
 }

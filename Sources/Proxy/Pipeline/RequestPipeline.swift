@@ -7,6 +7,7 @@ import EtcdMirroring
 import EtcdPolicy
 import EtcdServices
 import EtcdTelemetry
+import EtcdTenancy
 import EtcdTransport
 import EtcdUpstream
 import EtcdWire
@@ -29,8 +30,9 @@ package final class RequestPipeline: ExchangeHandler, Service {
   private let routes: [CallRoute]
   /// The same by the usual spellings of their paths in the JSON gateway.
   private let gatewayRoutes: [Key: CallRoute]
-  /// The namespace of all clients. Later stages take it from the call.
+  /// The namespace of all clients but tenants. Later stages take it from the call.
   private let rules: NamespaceRules
+  private let tenants: Tenants?
   private let handlesCalls: Bool
   private let changesCalls: Bool
   private var decodesAllJSON: Bool
@@ -44,6 +46,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     self.members = members
     rules = NamespaceRules(features)
     sources = try AnswerSources(link, settings, rules.namespace)
+    tenants = sources.tenants
     pages = LocalPages(link, settings, sources)
     admission = Admission(members, settings, pages.status, log: log)
     hostCheck = MemberHostCheck(members, settings.access)
@@ -70,11 +73,14 @@ package final class RequestPipeline: ExchangeHandler, Service {
 
   package func requestBegan(_ exchange: Exchange) {
     sources.forwarder.traces?.begin(exchange)
-    if let admitted = exchange.headNote as? CallHead, !admission.forbids(admitted) {
+    if let admitted = exchange.headNote as? CallHead, admitted.tenantRound == tenants?.round ?? 0,
+      !admission.forbids(admitted)
+    {
       return begin(exchange, admitted)
     }
     if normalizesPaths, !exchange.isGRPC { exchange.normalizeTarget() }
     let head = identify(exchange)
+    if let tenants, let head, !tenants.identify(head, exchange, orLater: self) { return }
     guard admission.admits(exchange, head, rules) else { return }
     guard let head else { return beginOther(exchange) }
     // Admission must see each health probe of another proxy.
@@ -104,7 +110,9 @@ package final class RequestPipeline: ExchangeHandler, Service {
     exchange.requestOwner = .decoder
     if let traces = sources.forwarder.traces { server.trace = traces[exchange] }
     let call = ProxyCall(server, head)
-    if let refusal = admission.refusal(of: head) { return server.fail(refusal) }
+    if let refusal = admission.refusal(of: head) {
+      return server.fail(refusal, isUnsent: refusal.code == .unavailable)
+    }
     if let onEnd { call.onEnd = onEnd }
     if server.method.kind.streamsRequests { call.passOn(UnsafeRawBufferPointer(start: nil, count: 0)) }
   }
@@ -120,14 +128,14 @@ package final class RequestPipeline: ExchangeHandler, Service {
 
   /// An HTTP request that is no call, or a call of a method that only a later release knows.
   private func beginOther(_ exchange: Exchange) {
-    if !exchange.isGRPC, pages.serve(exchange) { return }
+    if !exchange.isGRPC, pages.serve(exchange, orLater: self) { return }
     if changesCalls, exchange.isForGateway {
       // Only for the gateway's own error. A later member may know the path.
       decoder.refuseAtGateway(exchange)
     } else if let mirror = sources.v2Mirror, mirror.mayServe(exchange) {
       if hostCheck.admits(exchange, orLater: self) { mirror.requestBegan(exchange) }
     } else {
-      sources.forwarder.forward(exchange, nil, hasNamespace: !rules.namespace.isEmpty)
+      sources.forwarder.forward(exchange, nil, hasNamespace: rules.hasNamespace)
     }
   }
 
@@ -161,7 +169,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     switch exchange.requestOwner {
     case .forwarder: sources.forwarder
     case .decoder: decoder
-    case .hostCheck: hostCheck
+    case .held: exchange.userData as? HeldRequest ?? pages.status
     case .v2Mirror: sources.v2Mirror ?? pages.status
     case .pages: pages.status
     }
@@ -191,6 +199,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
   /// Call it every second.
   package func tick(at now: Instant) {
     sources.forwarder.tick(at: now)
+    tenants?.tick(at: now)
     decoder.endExpiredCalls(now: now)
     // Other proxies end a stream when they lose its member.
     guard handlesCalls else { return }

@@ -5,9 +5,11 @@ import EtcdWire
 package struct EncodedRange {
   private static var keyTag: UInt8 { 1 << 3 | 2 }
   private static var endTag: UInt8 { 2 << 3 | 2 }
+  private static var revisionTag: UInt8 { 4 << 3 }
   private static var serializableTag: UInt8 { 7 << 3 }
 
   private var isSerializable: Bool = false
+  private var revision: Int64 = 0
   private var key: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0)
   private var end: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0)
   /// The fields after the keys, which are all numbers.
@@ -26,6 +28,7 @@ package struct EncodedRange {
         guard tag > Self.endTag, tag < 0x80, tag & 7 == 0 else { return nil }
         let (_, value) = (try reader.tag(), try reader.varint())
         if tag == Self.serializableTag { isSerializable = value != 0 }
+        if tag == Self.revisionTag { revision = Int64(bitPattern: value) }
       }
     } catch { return nil }
   }
@@ -33,6 +36,14 @@ package struct EncodedRange {
   package static func isSerializable(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
     if let range = EncodedRange(message) { return range.isSerializable }
     return try message.decoded(RangeRequest.self).serializable
+  }
+
+  package static func extent(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> (
+    isSingle: Bool, revision: Int64
+  ) {
+    if let range = EncodedRange(message) { return (range.end.isEmpty, range.revision) }
+    let range = try message.decoded(RangeRequest.self)
+    return (range.rangeEnd.isEmpty, range.revision)
   }
 
   /// Calls `use` with the request in a namespace, which needs no allocation. Returns false instead if the request must be decoded for that,

@@ -13,6 +13,8 @@ package struct Namespace: Sendable {
     leases = isIsolated ? NamespaceLeases(prefix) : nil
   }
 
+  init(tenant prefix: Bytes) { (self.prefix, leases) = (prefix, NamespaceLeases(tenant: prefix)) }
+
   package var isEmpty: Bool { prefix.isEmpty }
 
   // MARK: Keys
@@ -133,7 +135,9 @@ extension Namespace {
   private func keyRewriting(of method: EtcdWire.Method) -> Rewriting {
     switch method.path {
     case "/etcdserverpb.KV/Range":
-      return Rewriting(RangeRequest.self, RangeResponse.self, { into(&$0) }, { out(&$0) })
+      var rewriting = Rewriting.checking(RangeRequest.self) { into(&$0) }
+      rewriting.reply = { reply throws(RPCStatus) in try EncodedRangeReply.removing(prefix, from: reply) }
+      return rewriting
     case "/etcdserverpb.KV/RangeStream":
       return Rewriting(RangeRequest.self, RangeStreamResponse.self, { into(&$0) }, { out(&$0) })
     case "/etcdserverpb.KV/Put":
@@ -188,8 +192,12 @@ extension Namespace {
 extension UnsafeRawBufferPointer {
   /// Throws with grpc's text if the message cannot be decoded.
   package func decoded<Message: WireMessage>(_: Message.Type) throws(RPCStatus) -> Message {
-    do throws(DecodeError) { return try Message(decoding: self) } catch {
-      throw RPCStatus(.internalError, "grpc: failed to unmarshal the received message \(error)")
-    }
+    do throws(DecodeError) { return try Message(decoding: self) } catch { throw RPCStatus(undecodable: error) }
+  }
+}
+
+extension RPCStatus {
+  init(undecodable error: DecodeError) {
+    self.init(.internalError, "grpc: failed to unmarshal the received message \(error)")
   }
 }

@@ -9,15 +9,22 @@ import EtcdWire
 /// the same leases, also after a restart, and treats all others as if they did not exist. Changing this layout would orphan running
 /// leases.
 package struct NamespaceLeases: Sendable {
-  private static let randomBits: Int64 = 40
-  private let tag: Int64
+  private let randomBits: Int64
+  /// The upper bits of all its lease IDs.
+  package let tag: Int64
 
-  init(_ namespace: Bytes) {
+  init(_ namespace: Bytes) { self.init(namespace, randomBits: 40) }
+
+  /// A tenant's checksum has 31 bits. With 23, one in 17 files with a thousand tenants would contain a collision.
+  package init(tenant prefix: Bytes) { self.init(prefix, randomBits: 32) }
+
+  private init(_ namespace: Bytes, randomBits: Int64) {
+    self.randomBits = randomBits
     // Never zero, so that the small IDs that people choose by hand belong to no namespace.
-    tag = Int64(CRC32C.of(namespace) % ((1 << 23) - 1)) + 1
+    tag = Int64(CRC32C.of(namespace)) % (Int64.max >> randomBits) + 1
   }
 
-  package func owns(_ id: Int64) -> Bool { id >> Self.randomBits == tag }
+  package func owns(_ id: Int64) -> Bool { id >> randomBits == tag }
 
   /// Chooses the ID, unless the client has chosen one of this namespace, as it does to grant an expired lease again.
   func assignID(_ grant: inout LeaseGrantRequest) throws(RPCStatus) {
@@ -27,7 +34,7 @@ package struct NamespaceLeases: Sendable {
         .invalidArgument,
         "etcdproxy: the proxy chooses lease IDs in this namespace; request the lease with ID 0")
     }
-    grant.id = secureRandomBytes(Int(Self.randomBits / 8)).reduce(tag) { $0 << 8 | Int64($1) }
+    grant.id = secureRandomBytes(Int(randomBits / 8)).reduce(tag) { $0 << 8 | Int64($1) }
   }
 
   /// Throws unless the ID is a lease of this namespace, or 0 for none.

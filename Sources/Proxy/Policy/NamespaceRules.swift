@@ -8,20 +8,35 @@ package final class NamespaceRules {
   package let namespace: Namespace
   /// By `Method.id`; nil for a method whose rewriting keeps state, and is therefore made for each call.
   private let rewritings: [Rewriting?]
-  private let hasNamespace: Bool
+  package let hasNamespace: Bool
+  /// A readonly tenant. The proxy's own readonly mode can change, so `Admission` has that.
+  package let forbidsWrites: Bool
+  private let hasOwnCompaction: Bool
   private let isIsolated: Bool
   private let isReadOnly: Bool
   /// Every v3 request must pass the proxy's own gateway, which adds the prefix and respects the owners of keys.
   private let forwardsOnlyKnownPages: Bool
 
+  /// The rules for all clients. With tenants, they apply to HTTP endpoints and to the calls that need no tenant.
   package init(_ features: ProxyFeatures) {
-    let namespace = Namespace(features.namespace.bytes, isIsolated: features.isolatesNamespace)
-    self.namespace = namespace
-    rewritings = EtcdWire.Method.all.map(namespace.rewriting).map { $0.keepsState ? nil : $0 }
-    hasNamespace = !features.namespace.isEmpty
-    isIsolated = features.isolatesNamespace
+    namespace = Namespace(features.namespace.bytes, isIsolated: features.isolatesNamespace)
+    rewritings = Self.sharedRewritings(in: namespace)
+    hasNamespace = !features.namespace.isEmpty || features.hasTenants
+    isIsolated = features.isolatesNamespace || features.hasTenants
     isReadOnly = features.isReadOnly
     forwardsOnlyKnownPages = features.changesCalls
+    (forbidsWrites, hasOwnCompaction) = (false, false)
+  }
+
+  package init(tenant prefix: Bytes, forbidsWrites: Bool) {
+    namespace = Namespace(tenant: prefix)
+    rewritings = Self.sharedRewritings(in: namespace)
+    (hasNamespace, isIsolated, forwardsOnlyKnownPages, hasOwnCompaction) = (true, true, true, true)
+    (isReadOnly, self.forbidsWrites) = (forbidsWrites, forbidsWrites)
+  }
+
+  private static func sharedRewritings(in namespace: Namespace) -> [Rewriting?] {
+    EtcdWire.Method.all.map(namespace.rewriting).map { $0.keepsState ? nil : $0 }
   }
 
   package func rewriting(of method: EtcdWire.Method) -> Rewriting {
@@ -34,6 +49,7 @@ package final class NamespaceRules {
   /// the keys of other namespaces.
   package func refusal(of method: EtcdWire.Method) -> RPCStatus? {
     guard isIsolated || hasNamespace && isReadOnly else { return nil }
+    if hasOwnCompaction, method.name == "Compact" { return nil }
     let scope: RouteTable.Scope = RouteTable.calls[method.path]?.scope ?? .allKeys
     return scope == .allKeys || scope == .cluster && isIsolated ? Self.refusal(method.name) : nil
   }

@@ -7,8 +7,11 @@ package struct Rewriting {
   package var request: Change?
   package var reply: Change?
   /// Its replies depend on its earlier requests, so calls cannot share it.
-  var keepsState: Bool = false
+  var keepsState: Bool
 
+  package init(request: Change? = nil, reply: Change? = nil, keepsState: Bool = false) {
+    (self.request, self.reply, self.keepsState) = (request, reply, keepsState)
+  }
 }
 
 extension Rewriting {
@@ -27,8 +30,15 @@ extension Rewriting {
     _: Query.Type, _ check: @escaping (inout Query) throws(RPCStatus) -> Void
   ) -> Rewriting { Rewriting(request: change(check)) }
 
+  /// Leaves the requests as they are.
+  package static func changingReply<Reply: WireMessage>(_: Reply.Type, _ out: @escaping (inout Reply) -> Void)
+    -> Rewriting
+  {
+    Rewriting(reply: change { (reply: inout Reply) in out(&reply) })
+  }
+
   /// Requests pass this rewriting and then `inner`; replies pass them in the opposite order.
-  func around(_ inner: Rewriting) -> Rewriting {
+  package func around(_ inner: Rewriting) -> Rewriting {
     Rewriting(
       request: Self.chain(request, inner.request), reply: Self.chain(inner.reply, reply),
       keepsState: keepsState || inner.keepsState)

@@ -102,6 +102,7 @@ package enum RouteTable {
     "/readyz/*": (.reads, .namespace),
     "/proxy/health": (.reads, .namespace),
     "/proxy/metrics": (.reads, .namespace),
+    "/proxy/tenants": (.reads, .namespace),
     "/v2/config/local/proxy": (.reads, .namespace),
 
     "/v2/keys": (.reads, .cluster),

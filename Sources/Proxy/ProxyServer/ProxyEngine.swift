@@ -9,6 +9,7 @@ import EtcdMirror
 import EtcdPipeline
 import EtcdTelemetry
 import EtcdTracing
+import EtcdTenancy
 import EtcdTransport
 import EtcdUpstream
 import EtcdWire
@@ -130,6 +131,11 @@ final class ProxyEngine {
     exchange(&accessLog, with: try AccessLog.open(new, loop, log))?.close()
     ports = new
     recordRequests()
+  }
+
+  func allowReload(ofTenantsFile path: String, _ configuration: LiveConfiguration) {
+    guard let tenants = pipeline.sources.tenants else { return }
+    configuration.alsoReload("tenants", read: { try TenantsFile.read(path) }, apply: tenants.adopt)
   }
 
   func reopenLogs() {

@@ -8,6 +8,7 @@ import EtcdLifecycle
 import EtcdPipeline
 import EtcdTLS
 import EtcdTelemetry
+import EtcdTenancy
 import EtcdTransport
 import EtcdUpstream
 
@@ -23,6 +24,7 @@ package func runGRPCProxy(
   runProgram(configuration, CertificateUses(settings), log: log, complain: complain) { loop in
     let command = try GRPCProxyCommand(loop, settings, seed: seed, log: log)
     configuration.allowReload(of: GRPCProxyCommand.reloadableFlags, command.reload)
+    command.engine.allowReload(ofTenantsFile: settings.features.tenantsFile, configuration)
     return command
   }
 }
@@ -164,6 +166,7 @@ final class GRPCProxyCommand: EngineCommand {
   /// Throws what a start would throw, and returns the URLs that it would bind. Creates no files.
   static func check(_ settings: GRPCProxySettings) throws -> [EndpointURL] {
     try GRPCProxyMembers.check(settings)
+    if settings.features.hasTenants { _ = try TenantsFile.read(settings.features.tenantsFile) }
     let generatesPair = settings.clientTLS.isAutomatic && settings.clientTLS.isEmpty
     if settings.listensSecurely, !generatesPair { _ = try TLSContext(.server, listenTLS(settings)) }
     if generatesPair || settings.features.mirror.isOn,

@@ -4,6 +4,7 @@ import EtcdDownstream
 import EtcdEvent
 import EtcdLifecycle
 import EtcdTelemetry
+import EtcdTenancy
 import EtcdTransport
 import EtcdUpstream
 import Glibc
@@ -39,6 +40,7 @@ package func runProxy(
       loop, settings, peers: peers, tls: try UpstreamTLS(settings, log), seed: seed, log: log,
       threadCount: settings.clientPorts.threads.forProxy)
     if companion == nil { configuration.allowReload(of: HTTPProxy.reloadableFlags, proxy.reload) }
+    proxy.engine.allowReload(ofTenantsFile: settings.proxyFeatures.tenantsFile, configuration)
     return proxy
   }
 }
@@ -57,6 +59,7 @@ package func obstaclesToProxy(_ settings: Settings) -> [String] {
       settings.listenMetricsURLs = []
     }
     _ = try UpstreamTLS(settings, .silent)
+    if settings.proxyFeatures.hasTenants { _ = try TenantsFile.read(settings.proxyFeatures.tenantsFile) }
     // A check does not call the discovery service.
     if !settings.usesToken, settings.discoveryDomain.isEmpty {
       _ = try InitialPeers(settings, file, .silent) { nil }

@@ -76,6 +76,8 @@ struct Failure: Error {
     let text = status.message
     if let (kind, code) = Self.known.first(where: { text.hasSuffix($0.text) })?.meaning {
       self.init(kind, code, text)
+    } else if text.hasPrefix("etcdproxy: tenant quota exceeded") {
+      self.init(.final, .noSpace, text)
     } else if Self.refusals.contains(where: text.hasPrefix) {
       self.init(.refused, .unavailable, text)
     } else if text.hasSuffix("etcdserver: no leader") {

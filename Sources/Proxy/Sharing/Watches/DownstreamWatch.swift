@@ -259,8 +259,10 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     for watcher in waiting where watches[watcher] != nil { hub.resume(watcher) }
   }
 
-  /// Only for a reply without events, which has no keys to restore.
-  private func send(_ reply: WatchResponse) { call.server.send(reply) }
+  /// Only for a reply without events, which has no keys to restore. A tenant's watches are counted from these replies.
+  private func send(_ reply: WatchResponse) {
+    call.head.tenantUser == nil ? call.server.send(reply) : call.send(reply.encoded())
+  }
 
   // MARK: Events of the hub
 

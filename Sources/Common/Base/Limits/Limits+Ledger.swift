@@ -1,5 +1,3 @@
-import EtcdBase
-
 extension Limits {
   /// What a member does for the tenants of proxies.
   package enum Ledger {

@@ -1,5 +1,3 @@
-import EtcdBase
-
 extension Limits {
   /// A proxy's requests to the members on behalf of its tenants.
   package enum LedgerCall {

@@ -1,5 +1,3 @@
-import EtcdBase
-
 extension Limits {
   /// The export of spans, which must neither delay requests nor fill the memory.
   package enum Tracing {

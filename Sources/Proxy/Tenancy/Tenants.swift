@@ -1,0 +1,125 @@
+import EtcdBase
+import EtcdEvent
+import EtcdForwarding
+import EtcdHTTP
+import EtcdPolicy
+import EtcdTelemetry
+import EtcdUpstream
+import EtcdWire
+
+/// The tenants of a proxy, and which of them a caller belongs to.
+package final class Tenants: ProxyState {
+  /// A head that was identified in an earlier round must be identified again, because its user may have been removed.
+  package private(set) var round: Int = 1
+  /// In the order of the file.
+  private(set) var all: [Tenant] = []
+  private(set) var users: [Key: TenantUser] = [:]
+  private(set) var admins: Set<Key> = []
+  private(set) var unknownCallers: UInt64 = 0
+  let usage: UsageMonitor
+  let loop: EventLoop
+  private let gate: TenantGate
+  private let tokens: TokenUsers
+  private let activity: TenantActivity = TenantActivity()
+
+  package init(_ file: TenantsFile, _ link: ClusterLink) {
+    let ledger = TenantLedger(link.members)
+    loop = link.loop
+    usage = UsageMonitor(ledger, loop, log: link.log)
+    (gate, tokens) = (TenantGate(loop, usage), TokenUsers(ledger, loop))
+    adopt(file)
+  }
+
+  /// It must see each call before the other sources do.
+  package var source: any AnswerSource { gate }
+
+  // MARK: Callers
+
+  /// Gives the head the namespace of its caller, or the reason to refuse it. Returns false if the request is held until a member has
+  /// named the user of its token. It then begins again at `handler`.
+  package func identify(_ head: CallHead, _ exchange: Exchange, orLater handler: any ExchangeHandler) -> Bool {
+    if head.route.kind == .health || ["Authenticate", "AuthStatus"].contains(head.route.method.name) {
+      return true
+    }
+    switch caller(token: head.token, exchange, orLater: handler) {
+    case nil: return false
+    case .failure(let status): head.refuse(status)
+    case .success(let name):
+      if let name { exchange.noteUser(name) }
+      if let user = name.flatMap({ users[Key($0)] }) {
+        head.assign(to: user, user.tenant.rules, round: round)
+      } else {
+        unknownCallers += 1
+        head.refuse(Self.refusal(of: name))
+      }
+    }
+    return true
+  }
+
+  /// The user of the token, or else the name in the certificate, as at a member.
+  func caller(token: String?, _ exchange: Exchange, orLater handler: any ExchangeHandler) -> TokenUsers.Answer?
+  {
+    let certificate = exchange.certificateHolder.flatMap { $0.isEmpty ? nil : $0 }
+    guard let token, !token.isEmpty else { return .success(certificate) }
+    let answer = tokens.user(of: token, connection: exchange.connection.map(ObjectIdentifier.init)) {
+      HeldRequest(exchange, handler).resume
+    }
+    return answer?.map { $0 ?? certificate }
+  }
+
+  static func refusal(of caller: String?) -> RPCStatus {
+    let reason =
+      caller.map { "the tenants file does not give \(goQuoted($0)) a prefix" }
+      ?? "authenticate, or use a client certificate with a common name"
+    return RPCStatus(.permissionDenied, "etcdproxy: the caller belongs to no tenant: \(reason)")
+  }
+
+  // MARK: Changes
+
+  /// Applies a file. Only the calls of users whose access has changed are interrupted.
+  package func adopt(_ file: TenantsFile) {
+    var keySpaces = Dictionary(uniqueKeysWithValues: usage.keySpaces.map { (Key($0.prefix), $0) })
+    let earlier = Dictionary(uniqueKeysWithValues: all.map { ($0.entry.name, $0) })
+    all = file.entries.map { entry in
+      let keys = keySpaces[Key(entry.prefix)] ?? TenantKeys(entry.prefix, usage.ledger, loop)
+      keySpaces[Key(entry.prefix)] = keys
+      let kept = earlier[entry.name].flatMap {
+        $0.keys === keys && $0.entry.isReadOnly == entry.isReadOnly ? $0 : nil
+      }
+      let tenant = kept ?? Tenant(entry, keys, activity, loop)
+      tenant.applyLimits(of: entry)
+      return tenant
+    }
+    usage.keySpaces = all.filter { $0.entry.sameKeysAs == nil }.map(\.keys)
+    admins = Set(file.admins.map { Key($0) })
+    replaceUsers()
+  }
+
+  private func replaceUsers() {
+    var earlier = exchange(&users, with: [:])
+    for tenant in all {
+      for name in tenant.entry.users {
+        users[Key(name)] =
+          earlier[Key(name)]?.tenant === tenant
+          ? earlier.removeValue(forKey: Key(name)) : TenantUser(name, tenant)
+      }
+    }
+    for user in earlier.values { user.isOutdated = true }
+    round += 1
+    gate.endOutdatedCalls()
+  }
+
+  /// Call it at the start, and then every second.
+  package func tick(at now: Instant) {
+    round += 1
+    gate.tick(at: now)
+    usage.measure()
+  }
+
+  package func dropState(_ reason: StateLoss) {
+    guard reason == .historyChanged else { return }
+    round += 1
+    tokens.removeAll()
+    for keys in usage.keySpaces { keys.historyChanged() }
+  }
+}
