@@ -42,11 +42,12 @@ export function signOut() {
 
 // A browser presents its certificate for any web page. Servers use it only with this header, which other origins cannot send.
 const useCertificate = { 'x-etcd-use-certificate': 'true' }
+const isSecure = location.protocol === 'https:'
 let certificateCheck
 
 /** Sets `session.certificateUser`. The server is asked once, and again only if it could not answer. */
 export function checkCertificate() {
-  if (location.protocol !== 'https:') return Promise.resolve()
+  if (!isSecure) return Promise.resolve()
   return certificateCheck ??= fetch('console/user', { cache: 'no-store', headers: useCertificate, ...patience() })
     .then(async reply => {
       if (reply.ok) session.certificateUser = (await reply.json()).user
@@ -60,7 +61,7 @@ export function checkCertificate() {
 async function request(path, options = {}) {
   const headers = { ...options.headers }
   // The proxy's own state is needed most when no member answers.
-  if (!session.token && path !== 'console/proxy') await checkCertificate()
+  if (isSecure && !session.token && path !== 'console/proxy') await checkCertificate()
   if (session.token) headers.authorization = session.token
   else if (session.certificateUser) Object.assign(headers, useCertificate)
   let reply
