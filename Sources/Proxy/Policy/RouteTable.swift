@@ -124,6 +124,7 @@ package enum RouteTable {
 
     "/": (.reads, .namespace),
     "/console/*": (.reads, .namespace),
+    "/console/user": (.reads, .namespace),
     "/console/activity": (.reads, .cluster),
     "/console/load": (.reads, .allKeys),
     "/console/space": (.reads, .allKeys),
