@@ -11,6 +11,21 @@ import Testing
     func rightsReplied(_ verdict: ReadRights.Verdict) { heard(verdict) }
   }
 
+  @Test func `a certificate user's permission is not remembered once members stop listing the proxy`() {
+    let rights = ReadRights()
+    rights.remembers = true
+    var now = Instant(nanoseconds: 0)
+    var heard: [ReadRights.Verdict] = []
+    for status in [RPCStatus.futureRevision, RPCStatus(.failedPrecondition, "not listed")] {
+      _ = rights.check("a".bytes, [], token: [], user: "ann".bytes, now: now, Caller { heard.append($0) })
+      for probe in rights.removeProbes() {
+        rights.replied(probe.user.isEmpty ? RPCStatus.userEmpty : status, to: probe.number, now: now)
+      }
+      now = now + .seconds(2)
+    }
+    #expect(heard == [.allowed, .passOn])
+  }
+
   @Test func `a certificate user's verdict is not shared with other users or with a token of the same text`() {
     let (rights, now) = (ReadRights(), Instant(nanoseconds: 0))
     func read(token: String = "", user: String = "") -> ReadRights.Verdict? {

@@ -172,6 +172,8 @@ package final class ReadRights {
     case .refused:
       if read == .open { noteAuthenticationEnabled() }
       forget(read)
+    // No member accepts forwarded users any more, so a revocation would go unnoticed.
+    case .passOn where !read.user.isEmpty && status?.code == .failedPrecondition: forget(read)
     // The member may be out of reach: what it said last holds until the mirror knows more.
     case .passOn: return remembers && isRemembered(read) ? .allowed : .passOn
     }
