@@ -57,7 +57,7 @@ PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils
 PEERS := etcd-server etcd-client golang-etcd-server-dev nghttp2-client nghttp2-proxy python3-grpcio python3-protobuf \
 	protobuf-compiler python3-etcd3gw python3-etcd golang-cfssl etcd-discovery dnsmasq-base iproute2 curl strace prometheus zsh \
 	fish google-perftools python3-cryptography python3-yaml debootstrap chromium chromium-driver python3-selenium valgrind \
-	haproxy nftables $(PACKAGERS)
+	haproxy nftables python3-pip $(PACKAGERS)
 # Debian 12 has no ruff. Unless one is on the PATH, this release is installed from PyPI.
 RUFF_RELEASE := 0.17.8
 OWN_RUFF := .build-ruff/$(RUFF_RELEASE)/bin/ruff

@@ -352,6 +352,7 @@ let package = Package(
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Telemetry", "Transport",
         "MemoryNetwork",
       ]),
+    tests("TracingTests", uses: ["Base", "HTTP", "Tracing", "MemoryNetwork"]),
     tests("ClientTests", uses: ["Base", "Wire", "Event", "HTTP", "Client", "MemoryNetwork"]),
     tests("DiscoveryTests", uses: ["Base", "Platform", "Wire", "Config", "Discovery", "CShim"]),
     support("Golden", uses: []),

@@ -61,10 +61,11 @@ def log_outputs(score: Score) -> None:
 
 
 def settings(score: Score) -> None:
-    for flag in ("distributed-tracing-address=collector:4317", "experimental-distributed-tracing-sampling-rate=100", "distributed-tracing-instance-id=m1"):
+    address = f"distributed-tracing-address=127.0.0.1:{free_port()}"
+    for flag in (address, "experimental-distributed-tracing-sampling-rate=100", "distributed-tracing-instance-id=m1"):
         code, said = check_config("--" + flag)
-        score.check(f"{flag} only warns while tracing is off", code == 0 and "has no effect" in said, said)
-        score.equal(f"{flag} with tracing on", check_config("--" + flag, "--enable-distributed-tracing")[0], 1)
+        score.check(f"{flag} is accepted while tracing is off", code == 0, said)
+        score.equal(f"{flag} with tracing on", check_config("--" + address, "--" + flag, "--enable-distributed-tracing")[0], 0)
     code, said = check_config(file="experimental-snapshot-catch-up-entries: 77")
     score.check("the file's own spelling of a key", code == 0 and re.search(r"catchup-entries.*77", said), said)
     for source, (code, said) in (("flag", check_config("--proxy", "READONLY")), ("variable", check_config(env={"ETCD_PROXY": "READONLY"})),

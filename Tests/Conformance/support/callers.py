@@ -123,7 +123,7 @@ class WebSocket(JSON):
 class Front:
     """A proxy with one source of answers. `flags` are those of the gRPC proxy, and are translated for the HTTP proxy."""
     SOURCES = {"plain": [], "shared": ["--share"], "mirror": ["--mirror=all"], "leasing": ["--experimental-leasing-prefix=lz/"]}
-    GENERAL = ("--access-log", "--max-request", "--host-whitelist")
+    GENERAL = ("--access-log", "--max-request", "--host-whitelist", "--enable-distributed-tracing", "--distributed-tracing")
 
     def __init__(self, members, command, source, flags=(), http_flags=()):
         self.name, self.command, self.source = "%s proxy, %s" % (command, source), command, source

@@ -38,6 +38,7 @@ SECTIONS = [
      ["MetricFamilies+Calls"]),
     ("Member: process", "The `go_*` metrics report the nearest equivalents of Go's runtime statistics.", ["MetricFamilies+Process"]),
     ("Members and proxies: configuration", "See [Reload and upgrade a proxy](reload.md).", ["ReloadStatus"]),
+    ("Members and proxies: tracing", "Exported only with [`--enable-distributed-tracing`](tracing.md).", ["SpanQueue"]),
     ("Waiting member", "A process with [`--join`](join.md) exports these metrics until it serves clients. Before a process has opened its data,\n"
      "its only other metrics are `etcd_server_phase`, `etcd_server_transfer_received_bytes` and, without `--join`,\n`etcd_server_has_leader`.",
      ["WaitingPages"]),

@@ -63,6 +63,22 @@ def from_conda_forge(name, packages, programs):
     return os.path.join(installed, "bin")
 
 
+def from_pypi(name, packages):
+    """The folder `.originals/NAME` with these wheels, without their dependencies. One process installs them and the others wait for it."""
+    installed = os.path.join(FOLDER, name)
+    os.makedirs(FOLDER, exist_ok=True)
+    with open(installed + ".lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(installed):
+            shutil.rmtree(installed + ".new", ignore_errors=True)
+            done = subprocess.run(["timeout", "-k", "10", "300", sys.executable, "-m", "pip", "install", "--only-binary", ":all:", "--no-deps",
+                                   "--target", installed + ".new", *packages], capture_output=True, text=True, errors="replace")
+            if done.returncode:
+                raise Missing("pip could not install %s: %s" % (name, " ".join(done.stderr.split())[-300:]))
+            os.rename(installed + ".new", installed)
+    return installed
+
+
 def helm():
     path = os.environ.get("HELM") or os.path.join(from_conda_forge("helm", ["kubernetes-helm"], ["helm"]), "helm")
     if not os.path.exists(path):
