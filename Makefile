@@ -113,7 +113,7 @@ client-build:
 	@mkdir -p "$(CACHE)" .build-client
 	{ flock 9 && $(CLIENT_BUILD) --build-tests && \
 	  cp -f "$(CLIENT_PRODUCTS)/client-libraryPackageTests.xctest" "$(CLIENT_PRODUCTS)/example" "$(CLIENT_PRODUCTS)/worker" \
-	    .build-client; } 9> "$(CACHE)/client.lock"
+	    "$(CLIENT_PRODUCTS)/traced" .build-client; } 9> "$(CACHE)/client.lock"
 
 # What the comparisons of `make proof` install or start, beside the programs in bin/.
 proof-inputs:

@@ -16,6 +16,7 @@ let package = Package(
     .package(url: "https://github.com/grpc/grpc-swift-nio-transport.git", from: "2.9.0"),
     .package(url: "https://github.com/grpc/grpc-swift-protobuf.git", from: "2.4.0"),
     .package(url: "https://github.com/apple/swift-metrics.git", from: "2.13.0"),
+    .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.7.0"),
     .package(url: "https://github.com/swiftlang/swift-subprocess.git", from: "1.0.0", traits: []),
   ],
   targets: [
@@ -34,6 +35,11 @@ let package = Package(
       name: "example", dependencies: [library("EtcdClient")], path: "Example", swiftSettings: settings),
     .executableTarget(
       name: "worker", dependencies: [library("EtcdClient")], path: "Worker", swiftSettings: settings),
+    .executableTarget(
+      name: "traced",
+      dependencies: [
+        library("EtcdClient"), .product(name: "InMemoryTracing", package: "swift-distributed-tracing"),
+      ], path: "Traced", swiftSettings: settings),
     .executableTarget(
       name: "benchmark",
       dependencies: [

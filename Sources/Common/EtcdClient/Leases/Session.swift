@@ -46,8 +46,9 @@ extension Etcd {
       }
       let session = Session(etcd, lease.id, ttl: ttl, requestedAt: start)
       let jobs = [
-        Job(on: .deadlines, session.lifetime.endAtExpiry), Job(on: .sessions, session.keepRenewing),
-        Job(on: etcd.thread) { try await session.lockKeys.deleteLeftovers(etcd) },
+        Job(on: .deadlines, session.lifetime.endAtExpiry),
+        Job(on: .sessions) { try await untraced(session.keepRenewing) },
+        Job(on: etcd.thread) { try await untraced { try await session.lockKeys.deleteLeftovers(etcd) } },
       ]
       return (session, jobs)
     }

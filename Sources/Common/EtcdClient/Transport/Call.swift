@@ -64,6 +64,11 @@ struct Call<Request: Message, Response: Message, Value: Sendable> {
 
   /// Must run on the thread of the call's lane.
   mutating func run() async throws -> Value {
+    guard let span = CallSpan(rpc.method) else { return try await runAttempts() }
+    return try await span.run { try await runAttempts() }
+  }
+
+  private mutating func runAttempts() async throws -> Value {
     do {
       let value = try await awaitResult()
       await stopAttempts()

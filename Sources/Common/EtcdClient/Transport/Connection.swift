@@ -89,6 +89,7 @@ final class Connection: Sendable {
     var metadata = Metadata()
     if rpc.requiresLeader { metadata.addString("true", forKey: "hasleader") }
     if let token { metadata.addString(token, forKey: "token") }
+    CallSpan.injectCurrent(into: &metadata)
     var options = CallOptions.defaults
     // The transport applies this limit to responses too.
     options.maxRequestMessageBytes = ClientLimits.messageBytes

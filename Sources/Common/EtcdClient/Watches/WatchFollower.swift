@@ -71,7 +71,7 @@ struct WatchFollower: Sendable {
         { try await keepStreaming(state, deliver) },
         by: {
           var monitor = WatchMonitor(self, state)
-          try await monitor.run()
+          try await untraced { try await monitor.run() }
         })
     }
   }
