@@ -6,8 +6,8 @@ import EtcdHTTP
 import EtcdPolicy
 import EtcdServices
 import EtcdTelemetry
-import EtcdTransport
 import EtcdTenancy
+import EtcdTransport
 import EtcdUpstream
 import EtcdWire
 

@@ -8,8 +8,8 @@ import EtcdLifecycle
 import EtcdMirror
 import EtcdPipeline
 import EtcdTelemetry
-import EtcdTracing
 import EtcdTenancy
+import EtcdTracing
 import EtcdTransport
 import EtcdUpstream
 import EtcdWire

@@ -4,6 +4,7 @@ import EtcdHTTP
 import EtcdInterfaces
 import EtcdServices
 import EtcdStateMachine
+import EtcdTelemetry
 import EtcdTransport
 import EtcdWire
 
@@ -30,15 +31,14 @@ package final class LedgerService {
   func refusal(of exchange: Exchange) -> RPCStatus? {
     if member.status.isWitness { return .notSupportedForWitness }
     if member.status.isLearner { return .notSupportedForLearner }
-    if ["via", "x-forwarded-for", "forwarded", "grpcgateway-accept", "origin"].contains(where: {
-      exchange.headers.contains($0)
-    }) {
+    if authorizer.isListedProxy(exchange) { return nil }
+    if exchange.isForwarded {
       return RPCStatus(
         .failedPrecondition, "etcdserver: a proxy with tenants must connect directly to the members")
     }
     guard auth.isEnabled else { return nil }
-    let name = authorizer.acceptsCertificateUsers ? exchange.connection?.certificateName ?? "" : ""
-    if member.settings.identityProxies.contains(where: { $0.utf8.elementsEqual(name.utf8) }) { return nil }
+    var name = ""
+    if case .certificate(let holder) = authorizer.certificateUsers.identity(of: exchange) { name = holder }
     let caller = exchange.headers.token.map { user(ofToken: $0, exchange) ?? "" } ?? name
     if (try? auth.checkAdmin(Credential(user: caller, revision: auth.revision))) != nil { return nil }
     return RPCStatus(

@@ -29,9 +29,12 @@ package final class CertificateUsers {
 
   /// Go's JSON gateway ignores certificates. Here they count if the request asks for that, as the console does, and at a member with
   /// `--identity-proxies`, so that a client gets the same verdict there as through a proxy.
+  ///
+  /// Asking works only over HTTP/2, where the connection could make gRPC calls as that user anyway. Otherwise the clients of an existing
+  /// HTTP/1.1 reverse proxy would gain the permissions of its certificate.
   package func identity(ofJSON exchange: Exchange) -> ClaimedIdentity {
     if let forwarded = forwardedIdentity(of: exchange) { return forwarded }
-    guard isEnabled, hasProxies || exchange.asksForCertificateUser,
+    guard isEnabled, hasProxies || exchange.asksForCertificateUser && exchange.isHTTP2,
       let name = exchange.certificateHolder, namesUser(name)
     else { return .none }
     return .certificate(name)

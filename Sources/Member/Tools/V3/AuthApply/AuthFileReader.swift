@@ -15,7 +15,9 @@ struct AuthFileReader {
   static func read(_ path: String, readFile: @escaping ReadFile) throws(Failure) -> AuthFile {
     let (bytes, failure) = readFile(path)
     if let failure { throw Failure(.error, failure) }
-    do throws(YAMLFailure) { return try AuthFileReader(path: path, readFile: readFile).file(.root(of: bytes)) } catch {
+    do throws(YAMLFailure) {
+      return try AuthFileReader(path: path, readFile: readFile).file(.root(of: bytes))
+    } catch {
       throw Failure(.error, "\(path): \(error.text)")
     }
   }
@@ -72,7 +74,8 @@ struct AuthFileReader {
       range = RangeEnd.range(ofPrefix: try prefix.text(mayBeEmpty: true).bytes)
     case (nil, nil, nil, let key?): range = (try key.text().bytes, RangeEnd.open)
     default:
-      throw node.problem("a permission needs exactly one of prefix, from-key and key; only key can have a range-end")
+      throw node.problem(
+        "a permission needs exactly one of prefix, from-key and key; only key can have a range-end")
     }
     return Permission(permType: kind, key: range.key, rangeEnd: range.end)
   }
@@ -82,7 +85,8 @@ struct AuthFileReader {
   private func user(_ node: YAMLNode) throws(YAMLFailure) -> AuthFile.User {
     let fields = try node.fields(["name", "password-file", "no-password", "roles"])
     guard let name = fields["name"] else { throw node.problem("a user needs a name") }
-    var user = AuthFile.User(name: AuthName(try name.text()), roles: [], place: "\(path): line \((fields["roles"] ?? node).line)")
+    var user = AuthFile.User(
+      name: AuthName(try name.text()), roles: [], place: "\(path): line \((fields["roles"] ?? node).line)")
     guard try (fields["no-password"]?.flag() == true) == (fields["password-file"] == nil) else {
       throw node.problem("the user \(user.name) needs either password-file or no-password: true")
     }
