@@ -44,7 +44,8 @@ import Testing
   func `a write is retried after a refusal`(message: String) { #expect(retries(.unavailable, message)) }
 
   @Test func `a write above a tenant's quota has a certain outcome`() {
-    let error = CallError(code: .resourceExhausted, message: "etcdproxy: tenant quota exceeded: blue uses 2 of 2 keys")
+    let error = CallError(
+      code: .resourceExhausted, message: "etcdproxy: tenant quota exceeded: blue uses 2 of 2 keys")
     let failure = Failure(error, isPrompt: true)
     #expect(failure.code == .noSpace && failure.kind == .final)
   }

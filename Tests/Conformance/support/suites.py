@@ -12,11 +12,11 @@ SPLIT = [
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics", "backup_checks",
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
-    "recovery_commands", "join_neighbors"]
+    "recovery_commands", "join_neighbors", "tenants", "forwarded_identity"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
-    "several_addresses", "unsent_writes",
+    "several_addresses", "unsent_writes", "tracing", "tenant_ledger",
     "acceptance", "v2", "http_pages", "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines",
     "tcp_gateway", "certificates", "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate",
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",
@@ -26,7 +26,7 @@ WHOLE = [
 
 # Scripts and cases of the lists above that `make test` leaves to `make proof`, because they take long or repeat a feature in another setting.
 DEFERRED = [
-    "several_addresses",
+    "several_addresses", "tracing", "tenant_ledger", "tenants", "forwarded_identity",
     "large_stores", "release_files row_index", "pipeline backpressure", "pipeline limits", "pipeline namespace", "member_flags",
     "proxy_operation", "proxy_saved_state", "config_examples", "credential_files", "phases", "transfers", "aged_stores", "restore_times",
     "console", "etcdutl", "etcdctl_v2",
@@ -69,7 +69,7 @@ LONG = [
     "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
     "backup_checks long_snapshot", "slow_disks", "broken_links", "shrinking", "restore_times earlier_release",
-    "transfers earlier_release", "stop_signals rollback", "helm_chart package templates"] + MATRIX
+    "transfers earlier_release", "forwarded_identity earlier_release", "stop_signals rollback", "helm_chart package templates"] + MATRIX
 
 # `make proof` runs one of these per core. They measure memory, flood a port, or run several clusters.
 HEAVY = [
@@ -85,6 +85,7 @@ ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth gues
 # Only `make release-check` runs these. Each is a longer run or another setting of a kind of fault that CI covers. A case that is named here
 # is left out wherever a list names only its script.
 EXTENDED = [
+    "kubernetes_tenants short",
     "join_proxies unrelated_cluster", "helm_chart releases", "helm_pods upgrades", "helm_pods without_backups", "helm_pods existing_secrets",
     "packages guide", "health_table witness", "health_table single", "failing_disks again_and_again", "kubernetes direct", "etcdctl @3.5 steps",
     "witness takeovers", "witness costs_beside_go", "console million", "self_repair quiet five large", "etcdctl_long_commands @3.5",
@@ -102,9 +103,9 @@ LATEST_GO += ["deployments @3.7 json_forms downgrade_replies", "formats_of_38 @3
 LATEST_GO += ["acceptance %s --at %s" % (release, kind) for release in ("@3.6", "@3.7") for kind in ("follower-of-go", "go-follower")]
 
 # `make client` runs each case of these scripts as a scenario. They need the build of Tests/ClientLibrary.
-CLIENT = ["swift_client", "swift_package", "swift_partitions"]
+CLIENT = ["swift_client", "swift_package", "swift_partitions", "swift_traces"]
 SHORT_CLIENT = ["swift_client leader_kills", "swift_package example programs warnings", "swift_partitions short"]
-SHORT_CLIENT += ["swift_client faults_secure", "swift_client go_35_faults_secure"]
+SHORT_CLIENT += ["swift_client faults_secure", "swift_client go_35_faults_secure", "swift_traces"]
 # `make proof` runs each kind of endpoint once, about half of them with TLS and users. Each case runs 45 tests at once, which need up to half
 # a minute of CPU time in one burst. Meanwhile, a session of 12 seconds must be renewed, and contended updates must finish in 30 seconds.
 HEAVY += ["swift_client " + kind for kind in ("http_proxy", "gateway", "namespace", "leasing")]
@@ -117,7 +118,7 @@ WAITING_BUDGETS = [
     "srv_records grpcproxy httpproxy", "http_proxy v2 failures slow_calls drain", "migration from_34 from_35 leaders", "recovery majority paused",
     "hanging_disks leader leader_beside_witness", "hanging_disks follower_beside_witness silent_behind_gateway", "console cost", "peer_links probes",
     "failing_disks", "night", "v2 ttl", "http_pages HTTP-17 MET-01", "followers swallowed_snapshot", "mirror outage", "tcp_gateway choice service",
-    "etcdctl_cluster causes", "undelete accident", "slow_disks sweep", "slow_disks other_clusters equally_bad"]
+    "etcdctl_cluster causes", "undelete accident", "slow_disks sweep", "slow_disks other_clusters equally_bad", "tracing slow_collector"]
 # These measure latency or throughput, and run one at a time.
 BUDGETS = [
     "bad_clients", "crowded_ports", "witness losses costs", "auth guessing load", "range_streams cost", "console million", "writes_once stalled ends",
