@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdHTTP
+import EtcdPolicy
 import EtcdServices
 import EtcdTelemetry
 import EtcdTracing
@@ -71,6 +72,11 @@ final class ForwardedHeaders {
     via.add(to: &request.headers)
     // A client's own claim was not copied; see `IdentityFields`.
     if let user = user(of: forwarded) { request.headers.addClaim(ofUser: user) }
+    if let call = forwarded.context, let leases = call.namespace.leases,
+      call.server.method.name == "LeaseLeases"
+    {
+      request.headers.restrictLeaseList(to: leases.ids)
+    }
     if let head = forwarded.head, exchange(&head.wasForwarded, with: true) {
       head.forwardedFields = request.headers
     }

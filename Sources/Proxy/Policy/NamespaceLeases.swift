@@ -24,6 +24,7 @@ package struct NamespaceLeases: Sendable {
     tag = Int64(CRC32C.of(namespace)) % (Int64.max >> randomBits) + 1
   }
 
+  package var ids: ClosedRange<Int64> { (tag << randomBits)...(tag << randomBits | (1 << randomBits - 1)) }
   package func owns(_ id: Int64) -> Bool { id >> randomBits == tag }
 
   /// Chooses the ID, unless the client has chosen one of this namespace, as it does to grant an expired lease again.

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
+import EtcdHTTP
 import EtcdInterfaces
 import EtcdMonitoring
 import EtcdServices
@@ -140,16 +141,17 @@ final class LeaseService: Service {
   // MARK: Lists
 
   private func list(_ call: ServerCall) throws(RPCStatus) {
+    let ids = call.exchange.headers.listedLeaseIDs
     try authorizer.require(call) { [stateMachine] auth, user throws(RPCStatus) in
-      try auth.checkLeaseList(user, stateMachine.store)
+      try auth.checkLeaseList(user, of: ids, stateMachine.store)
     }
     if lessor.count <= Limits.Lease.listedLeases {
-      return call.reply(LeaseLeasesResponse(lessor.leaseList, status.header()))
+      return call.reply(LeaseLeasesResponse(lessor.leaseList, ids, status.header()))
     }
     longWork.begin { [lessor, unowned status] in
       if call.isFinished { return nil }
       let (list, header) = (lessor.leaseList, status.header())
-      return { LeaseLeasesResponse(list, header).encoded() }
+      return { LeaseLeasesResponse(list, ids, header).encoded() }
     } _: { reply in
       reply.withUnsafeBytes { call.reply(encoded: $0) }
     }
@@ -157,7 +159,9 @@ final class LeaseService: Service {
 }
 
 extension LeaseLeasesResponse {
-  fileprivate init(_ list: LeaseList, _ header: ResponseHeader) {
-    self.init(header: header, leases: list.sorted.map { LeaseStatus(id: $0.rawValue) })
+  fileprivate init(_ list: LeaseList, _ ids: ClosedRange<Int64>, _ header: ResponseHeader) {
+    self.init(
+      header: header,
+      leases: list.sorted.filter { ids.contains($0.rawValue) }.map { LeaseStatus(id: $0.rawValue) })
   }
 }

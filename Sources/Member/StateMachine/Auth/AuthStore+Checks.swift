@@ -68,9 +68,13 @@ extension AuthStore {
   }
 
   /// A list of leases shows which keys they have. As etcd 3.4.45: etcdserver/v3_server.go, checkLeaseLeases.
-  package func checkLeaseList(_ caller: Credential, _ store: Store) throws(RPCStatus) {
+  package func checkLeaseList(_ caller: Credential, of ids: ClosedRange<Int64>, _ store: Store)
+    throws(RPCStatus)
+  {
     if isAdmin(caller) { return }
-    for (id, _) in store.leasedKeys.parts.joined() { try checkKeys(of: id, caller, .read, store) }
+    for (id, _) in store.leasedKeys.parts.joined() where ids.contains(id.rawValue) {
+      try checkKeys(of: id, caller, .read, store)
+    }
   }
 
   // MARK: Requests
