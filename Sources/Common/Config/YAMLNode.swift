@@ -17,6 +17,11 @@ package struct YAMLNode {
 
   package func problem(_ reason: String) -> YAMLFailure { YAMLFailure(text: "line \(line): \(reason)") }
 
+  /// Also names the key, because a line can have many values.
+  package func invalid(_ reason: String) -> YAMLFailure {
+    problem(reason + (path.last { Int($0) == nil }.map { " (\($0))" } ?? ""))
+  }
+
   /// The entries of a map that has only `known` keys.
   package func fields(_ known: [String]) throws(YAMLFailure) -> [String: YAMLNode] {
     var expected: String { known.joined(separator: ", ") }
@@ -37,18 +42,18 @@ package struct YAMLNode {
   /// A key without a value is an empty list, except at the top level: a file that ends there was probably truncated.
   package func items() throws(YAMLFailure) -> [YAMLNode] {
     if value.isNull, path.count > 1 { return [] }
-    guard let values = value.array else { throw problem("expected a list") }
+    guard let values = value.array else { throw invalid("expected a list") }
     return values.enumerated().map { YAMLNode(value: $1, path: path + [String($0)], document: document) }
   }
 
   package func text(mayBeEmpty: Bool = false) throws(YAMLFailure) -> String {
-    guard case .string(let text) = value else { throw problem("expected a string; put the value in quotes") }
-    guard mayBeEmpty || !text.isEmpty else { throw problem("the value must not be empty") }
+    guard case .string(let text) = value else { throw invalid("expected a string; put the value in quotes") }
+    guard mayBeEmpty || !text.isEmpty else { throw invalid("the value must not be empty") }
     return text
   }
 
   package func flag() throws(YAMLFailure) -> Bool {
-    guard let flag = value.bool else { throw problem("expected true or false") }
+    guard let flag = value.bool else { throw invalid("expected true or false") }
     return flag
   }
 }

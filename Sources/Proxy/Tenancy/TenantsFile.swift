@@ -163,14 +163,14 @@ extension YAMLNode {
 
   fileprivate func count() throws(YAMLFailure) -> Int {
     guard let count = value.integer(Int.self), count >= 0 else {
-      throw problem("expected a whole number that is not negative")
+      throw invalid("expected a whole number that is not negative")
     }
     return count
   }
 
   fileprivate func size() throws(YAMLFailure) -> Int {
     guard let size = value.string.flatMap({ Int64($0) ?? parseSize($0) }) ?? value.int64, size >= 0 else {
-      throw problem("expected a number of bytes, or a size such as 500MB or 2GiB")
+      throw invalid("expected a number of bytes, or a size such as 500MB or 2GiB")
     }
     return Int(size)
   }
