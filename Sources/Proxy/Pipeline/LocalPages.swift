@@ -38,11 +38,11 @@ package final class LocalPages {
 
   /// Returns false if the request is for a member. A request that has to wait begins again at `handler`.
   func serve(_ exchange: Exchange, orLater handler: any ExchangeHandler) -> Bool {
-    if let tenants, exchange.isPage(Tenants.path) {
-      tenants.sendList(exchange, orLater: handler)
-    } else if let tenants, status.showsAllClients(exchange), tenants.hidesMetrics(from: exchange) {
-      PlainText.reply(exchange, 403, "etcdproxy: this endpoint concerns all tenants; use etcdctl tenant list\n")
-    } else if status.serves(exchange) {
+    if let tenants, tenants.serve(exchange, showsAllClients: status.showsAllClients(exchange), orLater: handler)
+    {
+      return true
+    }
+    if status.serves(exchange) {
       status.requestBegan(exchange)
     } else if exchange.isPage(Self.configPath) {
       sendConfig(exchange)

@@ -11,24 +11,47 @@ import EtcdWire
 extension Tenants {
   package static let path: Bytes = "/proxy/tenants".bytes
 
-  /// An admin sees all tenants, and a tenant sees itself.
-  package func sendList(_ exchange: Exchange, orLater handler: any ExchangeHandler) {
-    guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
-    guard let caller = caller(token: exchange.headers.token, exchange, orLater: handler) else { return }
+  /// Answers `/proxy/tenants`, and refuses the HTTP endpoints that the caller may not use. Returns false if the request may continue.
+  ///
+  /// - Parameter showsAllClients: the request is for metrics or a profile.
+  package func serve(_ exchange: Exchange, showsAllClients: Bool, orLater handler: any ExchangeHandler) -> Bool
+  {
+    // Without client certificates, nothing tells a tenant from Prometheus.
+    if showsAllClients ? exchange.connection?.certificateName == nil : Self.isPublic(exchange) { return false }
+    guard let answer = caller(token: exchange.headers.token, exchange, orLater: handler) else { return true }
     do throws(RPCStatus) {
-      let list = JSONValue([
-        "revision": .integer(usage.revisions.current), "compactedRevision": .integer(usage.revisions.compacted),
-        "problem": .string(usage.problem ?? ""), "tenants": .array(try visible(to: caller.get()).map(json)),
-      ])
-      exchange.respond(
-        200, ["content-type": "application/json", "cache-control": "no-store"], body: list.serialized())
+      let caller = try answer.get()
+      let isAdmin = caller.map { admins.contains(Key($0)) } ?? false
+      if showsAllClients, !isAdmin { throw Self.adminsOnly }
+      guard let visible = isAdmin ? all : caller.flatMap({ users[Key($0)] }).map({ [$0.tenant] }) else {
+        throw Self.refusal(of: caller)
+      }
+      guard exchange.isPage(Self.path) else { return false }
+      sendList(of: visible, exchange)
     } catch { ProxyReplies.message(exchange, error.code.httpStatus, error.message) }
+    return true
   }
 
-  private func visible(to caller: String?) throws(RPCStatus) -> [Tenant] {
-    if let caller, admins.contains(Key(caller)) { return all }
-    guard let user = caller.flatMap({ users[Key($0)] }) else { throw Self.refusal(of: caller) }
-    return [user.tenant]
+  /// Health checks, and what the console needs before its user has authenticated.
+  private static func isPublic(_ exchange: Exchange) -> Bool {
+    let path = exchange.path
+    return ["/", "/version", History.path, "/health", "/proxy/health"].contains(path)
+      || ["/livez", "/readyz", "/console/"].contains(where: path.hasPrefix)
+  }
+
+  private static let adminsOnly: RPCStatus = RPCStatus(
+    .permissionDenied,
+    "etcdproxy: this endpoint concerns all tenants; use the metrics port, or a user in the tenants file's admins"
+  )
+
+  private func sendList(of tenants: [Tenant], _ exchange: Exchange) {
+    guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
+    let list = JSONValue([
+      "revision": .integer(usage.revisions.current), "compactedRevision": .integer(usage.revisions.compacted),
+      "problem": .string(usage.problem ?? ""), "tenants": .array(tenants.map(json)),
+    ])
+    exchange.respond(
+      200, ["content-type": "application/json", "cache-control": "no-store"], body: list.serialized())
   }
 
   private func json(_ tenant: Tenant) -> JSONValue {
@@ -50,12 +73,6 @@ extension Tenants {
   }
 
   // MARK: Metrics
-
-  /// The metrics name all tenants, so a tenant's certificate may not read them.
-  package func hidesMetrics(from exchange: Exchange) -> Bool {
-    guard let name = exchange.connection?.certificateName else { return false }
-    return users[Key(name)] != nil && !admins.contains(Key(name))
-  }
 
   package func appendMetrics(to text: inout MetricsText) {
     let labels = all.map { "tenant=" + MetricsText.quoted($0.entry.name) }
