@@ -1,7 +1,7 @@
 # The users of tenants.yml, who authenticate with certificates. Members check permissions on the full keys, including
-# each tenant's prefix. Apply this file at a member, with root's certificate:
+# each tenant's prefix. Apply this file at a member, and then enable authentication:
 #   etcdctl auth apply users.yml --endpoints=https://127.0.0.1:2379 --cacert=ca.pem --cert=root.pem --key=root-key.pem
-enabled: true
+#   etcdctl auth enable --endpoints=https://127.0.0.1:2379 --cacert=ca.pem --cert=root.pem --key=root-key.pem
 roles:
   - {name: blue, permissions: [{type: readwrite, prefix: /blue/}]}
   - {name: blue-readers, permissions: [{type: read, prefix: /blue/}]}

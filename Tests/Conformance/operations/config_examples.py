@@ -27,7 +27,7 @@ COVERED: dict[str, str] = {
     "proxy-readonly.yml": "client-transport-security cert-file key-file trusted-ca-file peer-transport-security cert-file key-file trusted-ca-file "
                           "proxy-forward-identity proxy-tenants-file",
     "tenants/proxy.yml": "enable-distributed-tracing distributed-tracing-address distributed-tracing-service-name sh for etcd",
-    "tenants/users.yml": "etcdctl",
+    "tenants/users.yml": "etcdctl etcdctl",
     "etcd.env": "ETCD_WAL_DIR ETCD_QUOTA_BACKEND_BYTES ETCD_AUTO_COMPACTION_MODE ETCD_AUTO_COMPACTION_RETENTION ETCD_SNAPSHOT_COUNT "
                 "ETCD_HEARTBEAT_INTERVAL ETCD_ELECTION_TIMEOUT ETCD_CERT_FILE ETCD_KEY_FILE ETCD_TRUSTED_CA_FILE ETCD_CLIENT_CERT_AUTH "
                 "ETCD_IDENTITY_PROXIES ETCD_IDENTITY_PROXIES_ALLOW_ROOT ETCD_LOGGER ETCD_LOG_LEVEL ETCD_LOG_OUTPUTS ETCD_LISTEN_METRICS_URLS "
@@ -84,6 +84,13 @@ def add_tenant_files() -> None:
         assert code == 0, err
 
 
+def add_users(port: int) -> None:
+    assert succeeds(*as_user("root", port), "endpoint", "health")
+    for command in commands("tenants/users.yml"):
+        code, _, err = run([OURCTL, *command.replace(":2379", f":{port}").split()[1:]])
+        assert code == 0, err
+
+
 def as_user(user: str, port: int) -> list[str]:
     return [f"--endpoints=https://127.0.0.1:{port}", "--cacert=ca.pem", f"--cert={user}.pem", f"--key={user}-key.pem"]
 
@@ -112,7 +119,8 @@ def readonly_proxy(score: Score) -> None:
 
     proxy.kill()
     add_tenant_files()
-    assert succeeds(*as_user("root", 12379), "auth", "apply", "users.yml") and succeeds(*as_user("root", 12379), "put", "/blue/a", "blue")
+    add_users(12379)
+    assert succeeds(*as_user("root", 12379), "put", "/blue/a", "blue")
     Path("proxy.yml").write_text(text.replace("file: proxy", "file: etcd-proxy"))
     proxy = start(score, "--config-file=proxy.yml")
     score.check("a tenant reads with its certificate", until(lambda: run([OURCTL, *as_user("dashboard", 2379), "get", "a"])[1] == "a\nblue\n"), proxy.tail())
@@ -142,7 +150,7 @@ def tenants(score: Score) -> None:
     for name, reason in (("ca", "already exists"), ("ca-key", "already exists"), ("a/b", "only letters")):
         score.check(f"no certificate is issued for {name}", reason in run(["sh", CONFIGS / "pki/named-certificate.sh", name])[2])
     start_member(score)
-    assert succeeds(*commands("tenants/users.yml")[0].split()[1:])
+    add_users(2379)
     Path("proxy.yml").write_text(uncommented("tenants/proxy.yml"))
     proxy: FrontProcess = start(score, *commands("tenants/proxy.yml")[2].split()[1:], port=23790)
     assert succeeds(*as_user("root", 23790), "tenant", "list"), proxy.tail()
