@@ -308,7 +308,9 @@ class Site(Cluster):
         return [front.wait_ready() for front in [TenantProxy(self, kind, *features) for kind in KINDS]]
 
     def pairs(self, prefix=None):
-        return {pair.key: pair.value for pair in self.call("KV/Range", **under(prefix) if prefix else EVERYTHING).kvs}
+        """Leaves out the members' records of the tenants' compactions."""
+        found = self.call("KV/Range", **under(prefix) if prefix else EVERYTHING).kvs
+        return {pair.key: pair.value for pair in found if not pair.key.startswith(b"\0tenants/")}
 
     def measure(self, prefix):
         """The bytes and keys under a prefix, counted from a read."""
