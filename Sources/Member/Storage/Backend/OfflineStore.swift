@@ -18,7 +18,7 @@ package enum OfflineStore {
 
   /// Whether another process has the store at `path` open.
   package static func isLocked(_ path: String) -> Bool {
-    do throws(BackendError) { close(try lockFile(at: path)) } catch {
+    do throws(BackendError) { unlockFile(try lockFile(at: path)) } catch {
       if case .locked = error { return true }
     }
     return false
@@ -115,7 +115,7 @@ package enum OfflineStore {
 
   private static func defragmentBolt(_ path: String) throws(BackendError) {
     let lock = try lockFile(at: path)
-    defer { close(lock) }
+    defer { unlockFile(lock) }
     let copy = path + StoreFile.copySuffix
     do {
       let reader = try BoltReader(BoltFile(path: path))

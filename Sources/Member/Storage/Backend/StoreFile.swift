@@ -39,7 +39,7 @@ enum StoreFile {
   }
 }
 
-/// Takes an exclusive flock, which ends when the descriptor closes. Go's etcd takes the same lock.
+/// Takes an exclusive flock until `unlockFile`. Go's etcd takes the same lock.
 func lockFile(at path: String, creating: Bool = false) throws(BackendError) -> Int32 {
   let descriptor = cshim_open(path, creating ? O_RDWR | O_CREAT : O_RDONLY, 0o600)
   guard descriptor >= 0 else { throw .failed(call: "open", path: path, code: errno) }
@@ -50,4 +50,10 @@ func lockFile(at path: String, creating: Bool = false) throws(BackendError) -> I
     throw .failed(call: "flock", path: path, code: code)
   }
   return descriptor
+}
+
+/// Releases the flock, and closes the descriptor. Closing alone is not enough: a child process that is starting shares the lock until its exec.
+func unlockFile(_ descriptor: Int32) {
+  _ = flock(descriptor, LOCK_UN)
+  close(descriptor)
 }

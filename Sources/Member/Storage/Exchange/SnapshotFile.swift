@@ -51,13 +51,13 @@ package final class SnapshotFile {
     }
     let lock = try Self.sharedLock(path)
     do throws(SnapshotError) { image = try Self.image(file, path) } catch {
-      close(lock)
+      unlockFile(lock)
       throw error
     }
     self.lock = lock
   }
 
-  deinit { close(lock) }
+  deinit { unlockFile(lock) }
 
   private static func image(_ file: BoltFile, _ path: String) throws(SnapshotError) -> any StoreImage {
     if let image: any StoreImage = try defaultStoreEngine.image(of: file, path: path) { return image }

@@ -84,7 +84,7 @@ struct LMDBEngine: StoreEngine {
     let lock: Int32 = try lockFile(at: path)
     defer {
       clmdb_unlock(lock)
-      close(lock)
+      unlockFile(lock)
     }
     let file: BoltFile = try BoltFile(path: path)
     defer { withExtendedLifetime(file) {} }

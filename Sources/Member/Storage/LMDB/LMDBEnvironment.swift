@@ -63,7 +63,7 @@ final class LMDBEnvironment: @unchecked Sendable {
     do throws(BackendError) {
       handle = try Self.openHandle(path, flags: flags, mapBytes: mapBytes)
     } catch {
-      close(lock)
+      unlockFile(lock)
       throw error
     }
     do throws(BackendError) {
@@ -71,7 +71,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       (tables, longTable, formatTable) = try Self.openTables(handle, path, flags: flags & MDB_RDONLY)
     } catch {
       mdb_env_close(handle)
-      close(lock)
+      unlockFile(lock)
       throw error
     }
     self.handle = handle
@@ -92,7 +92,7 @@ final class LMDBEnvironment: @unchecked Sendable {
     }
     mdb_env_close(handle)
     if !isLockShared.isRaised { clmdb_unlock(lock) }
-    close(lock)
+    unlockFile(lock)
   }
 
   var skipsSync: Bool { flags & MDB_NOSYNC != 0 }

@@ -32,7 +32,7 @@ enum LMDBFile {
     -> LMDBEnvironment
   {
     let lock = try lockFile(at: path)  // refused while a Go member has it open
-    defer { close(lock) }
+    defer { unlockFile(lock) }
     log(.info, "taking over a bbolt file", LogField("path", path))
     let made = try importImage(path, into: path, unsafeNoSync: unsafeNoSync, isChecked: false)
     let kept = try keep(path, as: "bbolt")
