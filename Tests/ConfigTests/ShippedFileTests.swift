@@ -57,7 +57,7 @@ import Testing
       let entry = line.hasPrefix("#ETCD_") ? String(line.dropFirst()) : line
       guard entry.hasPrefix("ETCD_") else { continue }
       let name = entry.prefix { $0 != "=" }
-      #expect(MemberFlag.all.contains { $0.variable == name }, "\(name)")
+      #expect(MemberFlag.all.contains { $0.variables.contains(String(name)) }, "\(name)")
     }
   }
 

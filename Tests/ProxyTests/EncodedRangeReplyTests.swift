@@ -5,7 +5,7 @@ import Testing
 @testable import EtcdPolicy
 
 struct EncodedRangeReplyTests {
-  @Test func theResultEqualsThatOfDecodingTheReply() throws {
+  @Test func `the result equals that of decoding the reply`() throws {
     let namespace = Namespace("/blue/".bytes)
     // The lengths cross the point at which they need a second byte.
     let pairs = (0..<140).map {

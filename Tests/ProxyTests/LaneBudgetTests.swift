@@ -27,17 +27,17 @@ struct LaneBudgetTests {
   }
 
   @Test(arguments: [(32, 32), (127, 1), (32, 224), (32, 992)])
-  func busyLanesGetTheSameCostWhateverTheirRequests(requestKiB: Int, replyKiB: Int) {
+  func `busy lanes get the same cost whatever their requests`(requestKiB: Int, replyKiB: Int) {
     let costKiB =
       completed(requestBytes: requestKiB << 10, replyBytes: replyKiB << 10) * (requestKiB + replyKiB)
     #expect((5_900...6_200).contains(costKiB / 256))
   }
 
-  @Test func theWriteRateAllowsABurstOfOneSecond() {
+  @Test func `the write rate allows a burst of one second`() {
     #expect(completed(requestBytes: 1_000, replyBytes: 30, bytesPerSecond: 10_000) == 610)
   }
 
-  @Test func aTenantIsAloneOnceTheOthersAreIdle() {
+  @Test func `a tenant is alone once the others are idle`() {
     let (activity, start) = (TenantActivity(), Instant(nanoseconds: 0))
     let (blue, green) = (ObjectIdentifier(Int.self), ObjectIdentifier(Bool.self))
     activity.note(green, at: start)

@@ -13,7 +13,7 @@ struct QuotaTests {
     return quota
   }
 
-  @Test func aProxyUsesASixteenthOfTheHeadroomWithoutMeasuring() {
+  @Test func `a proxy uses a sixteenth of the headroom without measuring`() {
     var quota = quota(using: 0)
     quota.admit(Amount(bytes: 60))
     #expect(quota.easilyFits(Amount(bytes: 40)))
@@ -22,7 +22,7 @@ struct QuotaTests {
     #expect(!quota.easilyFits(Amount(bytes: 1)))
   }
 
-  @Test func aWriteCountsUntilAMeasurementWasRequestedAfterItsEnd() {
+  @Test func `a write counts until a measurement was requested after its end`() {
     var quota = quota(using: 0)
     let write = Amount(bytes: 1_000)
     quota.admit(write)
@@ -36,12 +36,12 @@ struct QuotaTests {
     #expect(quota.usage == write)
   }
 
-  @Test func aboveTheQuotaOnlyGrowthIsRefused() {
+  @Test func `above the quota only growth is refused`() {
     let growth = [9, 10, 11].map { Footprint.put(key: [1], valueBytes: $0).growth(valueSizes: [Key([1]): 10]) }
     #expect(growth.map { quota(using: 2_000).exceeded(by: $0, withUnmeasured: true) } == [nil, nil, .bytes])
   }
 
-  @Test func shrinkingOneKeyDoesNotPayForAnother() {
+  @Test func `shrinking one key does not pay for another`() {
     let txn = Footprint.txn(
       success: [.put(key: [1], valueBytes: 0), .put(key: [2], valueBytes: 9)],
       failure: [.put(key: [3], valueBytes: 4)])

@@ -7,7 +7,7 @@ import Testing
 struct TenantsFileTests {
   private let blue = "tenants:\n  - {name: blue, users: [b], prefix: /blue/, max-bytes: 2GiB}\n"
 
-  @Test func sharedKeysHaveTheOwnersPrefixAndQuota() throws {
+  @Test func `shared keys have the owner's prefix and quota`() throws {
     let file = try TenantsFile((blue + "  - {name: r, users: [d], same-keys-as: blue, readonly: true}").bytes)
     #expect(file.entries.map(\.prefix) == ["/blue/".bytes, "/blue/".bytes])
     #expect(file.entries[1].quota == Amount(bytes: 2 << 30, keys: 0, leases: 10_000))
@@ -31,18 +31,18 @@ struct TenantsFileTests {
     ("name: g, users: [g], prefix: /g/, max-keys: -1", "not negative"),
     ("name: g, users: [g], prefix: /g/, weight: 0", "between 1 and"),
   ])
-  func aMistakeNamesItsLine(entry: String, reason: String) throws {
+  func `a mistake names its line`(entry: String, reason: String) throws {
     let failure = try #require(throws: YAMLFailure.self) { try TenantsFile((blue + "  - {\(entry)}").bytes) }
     #expect(failure.text.hasPrefix("line 3: "))
     #expect(failure.text.contains(reason))
   }
 
   @Test(arguments: ["", "tenants:", "admins: [a]"])
-  func aTruncatedFileIsRejected(text: String) {
+  func `a truncated file is rejected`(text: String) {
     #expect(throws: YAMLFailure.self) { try TenantsFile(text.bytes) }
   }
 
-  @Test func prefixesWithTheSameLeaseChecksumAreRejected() throws {
+  @Test func `prefixes with the same lease checksum are rejected`() throws {
     let text =
       "tenants:\n  - {name: a, users: [a], prefix: /f8746dba8a/}\n  - {name: b, users: [b], prefix: /d8a1f58e0d/}"
     let failure = try #require(throws: YAMLFailure.self) { try TenantsFile(text.bytes) }
