@@ -82,10 +82,7 @@ struct LMDBEngine: StoreEngine {
   {
     guard try hasStore(at: path) else { return nil }
     let lock: Int32 = try lockFile(at: path)
-    defer {
-      clmdb_unlock(lock)
-      unlockFile(lock)
-    }
+    defer { unlockFile(lock) }
     let file: BoltFile = try BoltFile(path: path)
     defer { withExtendedLifetime(file) {} }
     // `open` refuses the store of a later release. Where only the first meta page claims that, it is damaged.

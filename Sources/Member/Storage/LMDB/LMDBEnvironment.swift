@@ -55,15 +55,16 @@ final class LMDBEnvironment: @unchecked Sendable {
       mapBytes: mapBytes)
   }
 
-  private init(_ path: String, storePath: String, lock: Int32, flags: Int32, mapBytes: Int) throws(BackendError)
-  {
+  private init(
+    _ path: String, storePath: String, lock: Int32, sharesLock: Bool = false, flags: Int32, mapBytes: Int
+  ) throws(BackendError) {
     self.lock = lock
     self.flags = flags
     let handle: OpaquePointer
     do throws(BackendError) {
       handle = try Self.openHandle(path, flags: flags, mapBytes: mapBytes)
     } catch {
-      unlockFile(lock)
+      Self.release(lock, isShared: sharesLock)
       throw error
     }
     do throws(BackendError) {
@@ -71,7 +72,7 @@ final class LMDBEnvironment: @unchecked Sendable {
       (tables, longTable, formatTable) = try Self.openTables(handle, path, flags: flags & MDB_RDONLY)
     } catch {
       mdb_env_close(handle)
-      unlockFile(lock)
+      Self.release(lock, isShared: sharesLock)
       throw error
     }
     self.handle = handle
@@ -91,8 +92,12 @@ final class LMDBEnvironment: @unchecked Sendable {
       return
     }
     mdb_env_close(handle)
-    if !isLockShared.isRaised { clmdb_unlock(lock) }
-    unlockFile(lock)
+    Self.release(lock, isShared: isLockShared.isRaised)
+  }
+
+  /// A shared lock must last until the other environment closes its descriptor too.
+  private static func release(_ lock: Int32, isShared: Bool) {
+    if isShared { close(lock) } else { unlockFile(lock) }
   }
 
   var skipsSync: Bool { flags & MDB_NOSYNC != 0 }
@@ -183,7 +188,8 @@ final class LMDBEnvironment: @unchecked Sendable {
     let shared: Int32 = fcntl(lock, F_DUPFD_CLOEXEC, 0)
     guard shared >= 0 else { throw .failed(call: "dup", path: path, code: errno) }
     let opened = try LMDBEnvironment(
-      storePath, storePath: storePath, lock: shared, flags: flags, mapBytes: Limits.Store.mapBytes)
+      storePath, storePath: storePath, lock: shared, sharesLock: true, flags: flags,
+      mapBytes: Limits.Store.mapBytes)
     opened.indexedBytes = indexedBytes
     for environment in [self, opened] { environment.isLockShared.raise() }
     return opened

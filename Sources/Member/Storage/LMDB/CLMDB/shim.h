@@ -5,14 +5,6 @@ static inline void clmdb_prefetch(const void *start, size_t count) {
   for (size_t offset = 0; offset < count; offset += 64) __builtin_prefetch((const char *)start + offset, 0, 2);
 }
 
-// Releases the flock on a store. Closing its descriptor would not while a child process that is being started still has a copy.
-// <sys/file.h> is not included, because Swift would then attribute the system's types to this module.
-static inline void clmdb_unlock(int descriptor) {
-  extern int flock(int, int);
-  const int unlock = 8;  // LOCK_UN
-  flock(descriptor, unlock);
-}
-
 // `mdb_env_open`, but with the table of readers in shared memory if the system has room there. Every read transaction writes to that
 // table through a map, and beside the store this would block the event loop for as long as the file system is frozen.
 // LMDB derives the table's name from the store's, so the store is opened through a temporary link. The caller must hold the store's flock.
