@@ -3,11 +3,13 @@
 usage: console_tenants.py [CASE ...]
 """
 import os
+import pathlib
 
-from support.browser import Browser
+from support.browser import Browser, start_chromium
+from support.certified import EDGE, User, grpc_proxy, presenting, ready, start_members
 from support.clusters import PATIENT_ETCDCTL
 from support.fronts import proxy
-from support.lib import OURS, Score, Server, until
+from support.lib import OURS, Score, Server, scratch, until
 from support.tenant_pages import BLUE, TenantPage, proxy_with_users, tenant
 
 ROWS, NAMES, LINKS = ".tenants tbody tr", ".tenants tbody b", "nav a:not([hidden])"
@@ -55,7 +57,33 @@ def callers(score):
             score.check(user + " sees the usage", page.shows("15 bytes", "25 % of 4") and page.rows(NAMES) == names, page.text)
             page.open("#/keys/")
             score.check(user + " opens the keys, and stays signed in", page.shows(keys, "Sign out"), page.text)
+            if user == "ann":
+                edit(page)
+                score.check("a tenant's user edits a key", until(lambda: "teal" in page.rows(".value")), page.text)
             score.equal("the browser has no complaints", page.complaints(), [])
+
+
+def edit(page):
+    page.open("#/key/color")
+    page.click("Edit")
+    page.fill("value", "teal")
+    page.click("Save")
+
+
+def certificates(score):
+    """Only the proxy knows these callers, because the members have no users."""
+    members, tenants = start_members([OURS, f"--identity-proxies={EDGE}"]), pathlib.Path(scratch("tenants"))
+    User(members[0], "").call("KV/Put", key=b"/blue/color", value=b"navy")
+    tenants.write_text("tenants:\n- {name: blue, users: [ann], prefix: /blue/}\n- {name: readers, users: [bob], same-keys-as: blue, readonly: true}\n")
+    front = ready(grpc_proxy(members, f"--tenants-file={tenants}"))
+    Browser.shared = Browser.shared or start_chromium()
+    Browser.shared.execute_cdp_cmd("Security.setIgnoreCertificateErrors", {"ignore": True})
+    with Browser(presenting("root", front)) as page:
+        assert score.check("an admin needs no sign-in", page.shows("2 tenants"), page.text)
+    with Browser(presenting("bob", front)) as page:
+        score.equal("a tenant sees itself", until(lambda: page.rows(NAMES)), ["readers"])
+        edit(page)
+        score.check("a readonly tenant is told why it cannot write", page.shows("Your tenant is readonly"), page.text)
 
 
 def without_tenants(score):
@@ -70,4 +98,4 @@ def without_tenants(score):
 
 if __name__ == "__main__":
     os.environ.update(PATIENT_ETCDCTL)
-    Score("console_tenants").run([usage, callers, without_tenants])
+    Score("console_tenants").run([usage, callers, certificates, without_tenants])

@@ -2,16 +2,12 @@
 
 usage: forwarded_identity.py [part ...]
 """
-import asyncio
-import contextlib
 import json
 import os
 import pathlib
-import ssl
-import threading
 
 from support import own_releases
-from support.certified import EDGE, ENCODINGS, METHODS, User, context, files, grpc_proxy, http_proxy, pair, ready, shown, start_members
+from support.certified import EDGE, ENCODINGS, METHODS, User, files, grpc_proxy, http_proxy, presenting, ready, shown, start_members
 from support.clusters import PATIENT_ETCDCTL
 from support.lib import GO, OURS, Score, free_port, message, need, run, scratch, until, value
 
@@ -257,24 +253,6 @@ def earlier_release(score):
     earlier = ready(http_proxy(members, binary=own_releases.EARLIER))
     check_forgeries(score, "an earlier proxy with a listed certificate", earlier)
     check_refusal(score, "an earlier proxy", ready(grpc_proxy([earlier], FORWARD)), "does not support")
-
-
-def presenting(name, server):
-    """The URL of a TLS relay that presents a certificate in the browser's place, and changes no byte."""
-    async def copy(reader, writer):
-        with contextlib.suppress(OSError), contextlib.closing(writer):
-            while data := await reader.read(65536):
-                writer.write(data)
-
-    async def relay(reader, writer):
-        source, target = await asyncio.open_connection("127.0.0.1", server.port, ssl=context(name))
-        await asyncio.gather(copy(reader, target), copy(source, writer))
-
-    tls, port, loop = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), free_port(), asyncio.new_event_loop()
-    tls.load_cert_chain(pair(""))
-    loop.run_until_complete(asyncio.start_server(relay, "127.0.0.1", port, ssl=tls))
-    threading.Thread(target=loop.run_forever, daemon=True).start()
-    return f"https://127.0.0.1:{port}"
 
 
 def console(score):

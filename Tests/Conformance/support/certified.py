@@ -1,4 +1,5 @@
 """Members, proxies and clients that authenticate by certificate."""
+import asyncio
 import contextlib
 import functools
 import http.client
@@ -6,6 +7,7 @@ import json
 import pathlib
 import re
 import ssl
+import threading
 
 import grpc
 from google.protobuf import json_format
@@ -93,6 +95,24 @@ def grpc_proxy(members, *flags, name=EDGE):
     port = free_port()
     return FrontProcess([OURS, "grpc-proxy", "start", f"--data-dir={scratch('proxy')}", f"--listen-addr=127.0.0.1:{port}", "--forward-pages",
                          "--endpoints=" + ",".join(member.endpoint for member in members), *files(""), *shown(name), *flags], port)
+
+
+def presenting(name, server):
+    """The URL of a TLS relay that presents a certificate in the browser's place, and changes no byte."""
+    async def copy(reader, writer):
+        with contextlib.suppress(OSError), contextlib.closing(writer):
+            while data := await reader.read(65536):
+                writer.write(data)
+
+    async def relay(reader, writer):
+        source, target = await asyncio.open_connection("127.0.0.1", server.port, ssl=context(name))
+        await asyncio.gather(copy(reader, target), copy(source, writer))
+
+    tls, port, loop = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), free_port(), asyncio.new_event_loop()
+    tls.load_cert_chain(pair(""))
+    loop.run_until_complete(asyncio.start_server(relay, "127.0.0.1", port, ssl=tls))
+    threading.Thread(target=loop.run_forever, daemon=True).start()
+    return f"https://127.0.0.1:{port}"
 
 
 class User(Client):

@@ -3,10 +3,11 @@
 import { ago, fromBase64, joined, toBase64 } from './text.js'
 
 export class Failure extends Error {
-  constructor(text, status, code) {
+  constructor(text, status, code, hint = '') {
     super(text)
     this.status = status
     this.code = code
+    this.hint = hint
   }
   /** The request needs a user, or another one. */
   get needsSignIn() {
@@ -22,6 +23,8 @@ export const session = {
   token: sessionStorage.getItem('token') ?? '',
   /** The user that the browser's client certificate names, if there is one. A token takes precedence. */
   certificateUser: '',
+  /** The server is a proxy with tenants. It identifies callers by certificate, even those that are not users at the members. */
+  hasTenants: false,
   /** Called when a request needs a sign-in. */
   onNeeded: () => {},
 }
@@ -63,7 +66,7 @@ async function request(path, options = {}) {
   // The proxy's own state is needed most when no member answers.
   if (isSecure && !session.token && path !== 'console/proxy') await checkCertificate()
   if (session.token) headers.authorization = session.token
-  else if (session.certificateUser) Object.assign(headers, useCertificate)
+  else if (session.certificateUser || session.hasTenants) Object.assign(headers, useCertificate)
   let reply
   try {
     reply = await fetch(path, { cache: 'no-store', credentials: 'same-origin', ...options, headers })
@@ -78,7 +81,7 @@ async function request(path, options = {}) {
   try { problem = JSON.parse(text) } catch { /* The pages reply in plain text. */ }
   // The common name of the client certificate did not count as a user, so this request was anonymous.
   if (text.startsWith('CommonName of client')) problem.message = 'etcdserver: user name is empty'
-  const failure = new Failure(problem.message ?? problem.error ?? (text.trim().slice(0, 300) || reply.statusText), reply.status, problem.code)
+  const failure = new Failure(problem.message ?? problem.error ?? (text.trim().slice(0, 300) || reply.statusText), reply.status, problem.code, problem.hint)
   // The refusal of a request from before a sign-in says nothing about the new session.
   const isOutdated = session.token && headers.authorization !== session.token
   if (failure.needsSignIn && !isOutdated && !path.endsWith('auth/authenticate')) session.onNeeded(failure)
@@ -265,7 +268,8 @@ export async function watch(range, startRevision, signal, changed) {
 export async function rights() {
   await checkCertificate()
   const name = session.token ? session.user : session.certificateUser
-  if (!name) return null
+  // Tenants may not read their roles, so they get every button, and the server decides.
+  if (!name || session.hasTenants) return null
   const { roles = [] } = await call('auth/user/get', { name })
   if (roles.includes('root')) return null
   const lists = await Promise.all(roles.map(role => call('auth/role/get', { role })))

@@ -13,15 +13,14 @@ const main = document.getElementById('main')
 const dialog = document.getElementById('sign-in')
 const form = dialog.querySelector('form')
 let view = null
-let hasTenants = false
 
 // A proxy with tenants refuses the views of the whole cluster to every caller, so the console starts with the tenants instead.
 const tenantsCheck = servesTenants().then(found => {
   if (!found) return
-  hasTenants = true
+  session.hasTenants = true
   for (const link of document.querySelectorAll('nav a')) link.hidden = !['#/tenants', '#/keys/', '#/leases'].includes(link.hash)
   drawSession(true)
-  if (view instanceof Overview) open()
+  if (view) open()
 })
 // Other proxies forward the check, which must not hold up the page during an outage.
 await Promise.race([tenantsCheck, new Promise(resolve => setTimeout(resolve, 500))])
@@ -41,7 +40,7 @@ function open() {
     ['events', () => new Events(main)],
     ['tenants', () => new Tenants(main)],
   ])
-  view = views.get(name)?.() ?? (hasTenants ? new Tenants(main) : new Overview(main))
+  view = views.get(name)?.() ?? (session.hasTenants ? new Tenants(main) : new Overview(main))
   const section = view instanceof Keys ? 'keys' : view instanceof Tenants ? 'tenants' : view instanceof Overview ? '' : name
   for (const link of document.querySelectorAll('nav a')) {
     const isHere = link.getAttribute('href').split('/')[1] === section

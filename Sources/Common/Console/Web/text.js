@@ -114,7 +114,8 @@ export const leaseText = id => BigInt(id).toString(16)
 
 /** Why a page for root cannot be read, and why a change failed. */
 export const refusal = error => error.isForbidden || error.needsSignIn ? 'Only users with the root role can view this.' : sentence(error.message)
-export const writeRefusal = error => /readonly/.test(error.message) ? 'This proxy is readonly: open the console of a member.'
+export const writeRefusal = error => /tenant is readonly/.test(error.hint) ? 'Your tenant is readonly.'
+  : /readonly/.test(error.message) ? 'This proxy is readonly: open the console of a member.'
   : error.isForbidden ? 'You do not have permission to modify this key.' : sentence(error.message)
 
 export const toFolder = bytes => `#/keys/${encodeURIComponent(spell(bytes))}`
