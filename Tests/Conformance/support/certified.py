@@ -105,11 +105,15 @@ def presenting(name, server):
                 writer.write(data)
 
     async def relay(reader, writer):
-        source, target = await asyncio.open_connection("127.0.0.1", server.port, ssl=context(name))
+        source, target = await asyncio.open_connection("127.0.0.1", server.port, ssl=upstream)
         await asyncio.gather(copy(reader, target), copy(source, writer))
 
     tls, port, loop = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), free_port(), asyncio.new_event_loop()
     tls.load_cert_chain(pair(""))
+    # A browser negotiates HTTP/2, without which a member ignores the console's certificate. The cached context is for HTTP/1.1.
+    upstream = context.__wrapped__(name)
+    for side in (tls, upstream):
+        side.set_alpn_protocols(["h2"])
     loop.run_until_complete(asyncio.start_server(relay, "127.0.0.1", port, ssl=tls))
     threading.Thread(target=loop.run_forever, daemon=True).start()
     return f"https://127.0.0.1:{port}"
