@@ -17,6 +17,8 @@ def as_config_file(flags):
             if name.removeprefix("peer-") in TLS_SETTINGS:
                 name, section = name.removeprefix("peer-"), settings["%s-transport-security" % ("peer" if name.startswith("peer-") else "client")]
             section[name] = following.startswith("--") or (int(following) if following.isdigit() else following)
+    if "identity-proxies" in settings:
+        settings["identity-proxies"] = settings["identity-proxies"].split(",")
     path = pathlib.Path(scratch("etcd.yml"))
     path.write_text(json.dumps(settings))
     return ["--config-file", str(path)]
