@@ -155,7 +155,7 @@ def every_page():
     # These show nothing about keys or tenants. The console must load before its user can authenticate.
     public = {*health, "/proxy/health", "/history", "/", "/console/user"}
     for front in site.proxies():
-        for user, permitted in (("stranger", public | {"/metrics", "/proxy/metrics"}), ("blue", public | {"/proxy/tenants", "/diagnosis/revision", "/v2/config/local/proxy"})):
+        for user, permitted in (("stranger", public), ("blue", public | {"/proxy/tenants", "/diagnosis/revision", "/v2/config/local/proxy"})):
             caller = JSON(front, user)
             score.equal("%s: health checks" % caller, [caller.page(path)[0] for path in health], [200] * len(health))
             for path in pages:
@@ -165,6 +165,7 @@ def every_page():
                                 (status, text[:200]))
         score.equal(front.name + ": a tenant cannot read the metrics", [caller.page(path)[0] for path in ("/metrics", "/proxy/metrics", "/%6detrics")],
                     [403] * 3)
+        score.equal(front.name + ": an admin can", JSON(front, "root").page("/metrics")[0], 200)
 
 
 def go_members():
