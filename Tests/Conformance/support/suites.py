@@ -16,7 +16,7 @@ SPLIT = [
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
-    "several_addresses", "unsent_writes", "tracing", "tenant_ledger",
+    "several_addresses", "unsent_writes", "tenant_list", "tracing", "tenant_ledger",
     "acceptance", "v2", "http_pages", "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines",
     "tcp_gateway", "certificates", "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate",
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",
@@ -69,7 +69,8 @@ LONG = [
     "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
     "backup_checks long_snapshot", "slow_disks", "broken_links", "shrinking", "restore_times earlier_release",
-    "transfers earlier_release", "forwarded_identity earlier_release", "stop_signals rollback", "helm_chart package templates"] + MATRIX
+    "transfers earlier_release", "forwarded_identity earlier_release", "stop_signals rollback", "helm_chart package templates tenants",
+    "console_tenants callers certificates"] + MATRIX
 
 # `make proof` runs one of these per core. They measure memory, flood a port, or run several clusters.
 HEAVY = [
@@ -85,7 +86,7 @@ ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth gues
 # Only `make release-check` runs these. Each is a longer run or another setting of a kind of fault that CI covers. A case that is named here
 # is left out wherever a list names only its script.
 EXTENDED = [
-    "kubernetes_tenants short",
+    "kubernetes_tenants short", "helm_pods tenants", "console_tenants usage without_tenants",
     "join_proxies unrelated_cluster", "helm_chart releases", "helm_pods upgrades", "helm_pods without_backups", "helm_pods existing_secrets",
     "packages guide", "health_table witness", "health_table single", "failing_disks again_and_again", "kubernetes direct", "etcdctl @3.5 steps",
     "witness takeovers", "witness costs_beside_go", "console million", "self_repair quiet five large", "etcdctl_long_commands @3.5",
