@@ -6,6 +6,7 @@ Each part takes about 80 seconds. Needs h2load and a machine that does nothing e
 """
 import argparse
 import collections
+import os
 import pathlib
 import re
 import resource
@@ -60,6 +61,8 @@ def quiet_round(site, front, prefix, seconds):
 
 def fairness_round(site, front, has_tenants, seconds, samples):
     quiet, flood = (b"", "") if has_tenants else (b"/quiet/", "/flood/")
+    # Pending writeback would slow down the quiet tenant while it is alone, and flatter the ratio.
+    os.sync()
     alone = quiet_round(site, front, quiet, seconds)
     token, before = site.token("flood"), puts_to(site, b"/flood/put")
     lists = Load(front, token, "Range", seconds + 1, FLOOD, **under(flood + "list/"))

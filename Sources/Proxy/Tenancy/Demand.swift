@@ -12,13 +12,12 @@ struct Demand {
   private(set) var lane: TenantLane.Kind = .points
   private(set) var special: Special = .none
   /// The cost apart from the reply.
-  private(set) var costBytes: Int
+  private(set) var costBytes: Int = Limits.Tenants.requestCostBytes
   var footprint: Footprint?
   /// The oldest revision that the request is certain to read.
   private(set) var revision: Int64 = .max
 
   init(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) {
-    costBytes = Limits.Tenants.requestCostBytes + message.count
     switch call.kind {
     case .range, .rangeStream:
       let (isSingle, revision) = try EncodedRange.extent(message)
@@ -36,6 +35,7 @@ struct Demand {
     case .memberList, .health: break
     case .other: try addOther(call.server.method.name, message)
     }
+    costBytes += message.count * (lane == .writes ? Limits.Tenants.writtenByteCost : 1)
   }
 
   private mutating func addOther(_ method: String, _ message: UnsafeRawBufferPointer) throws(RPCStatus) {

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
+import EtcdPlatform
 import EtcdPolicy
 import EtcdTelemetry
 import EtcdUpstream
@@ -28,6 +29,7 @@ package final class Tenants: ProxyState {
     usage = UsageMonitor(ledger, loop, log: link.log)
     (gate, tokens) = (TenantGate(loop, usage), TokenUsers(ledger, loop))
     adopt(file)
+    Allocator.reuseBlocks(upTo: Limits.Tenants.reusedBlockBytes)
   }
 
   /// It must see each call before the other sources do.

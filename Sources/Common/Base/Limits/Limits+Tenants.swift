@@ -21,16 +21,18 @@ extension Limits {
     /// Writes in progress may be counted twice, so a write that only they keep from fitting is checked this many times.
     package static var quotaChecks: Int { 8 }
 
-    /// The cost of any request in addition to its bytes. Handling a request takes about as long as transferring this much.
-    package static var requestCostBytes: Int { 4 << 10 }
+    /// The cost of any request in addition to its bytes. It lets a share hold 64 small requests.
+    package static var requestCostBytes: Int { 2 << 10 }
     /// The same for a range, whose size is unknown until it has been read.
-    package static var scanCostBytes: Int { 32 << 10 }
+    package static var scanCostBytes: Int { 16 << 10 }
+    /// A byte that is written costs as much as this many that are read, because every member receives, logs and stores it.
+    package static var writtenByteCost: Int { 8 }
     /// The cost that a lane may have in progress while other tenants are active. Their requests wait behind at most this much.
-    package static var shareBytes: Int { 256 << 10 }
+    package static var shareBytes: Int { 128 << 10 }
     /// The same for a tenant that has the proxy to itself. It is enough to saturate a cluster.
-    package static var soleShareBytes: Int { 8 << 20 }
+    package static var soleShareBytes: Int { 16 << 20 }
     /// A request counts as at most this many shares. Larger ones also take longer, and would otherwise pay for their size twice.
-    package static var sharesPerRequest: Int { 4 }
+    package static var sharesPerRequest: Int { 8 }
     /// A tenant counts as active for this long after a request, so that one with occasional requests is protected too.
     package static var activeTime: TimeSpan { .seconds(5) }
     /// Unused capacity is saved for this long, so that short bursts are not delayed. It also bounds a pause after costly requests.
@@ -44,6 +46,8 @@ extension Limits {
     package static var queuedBytes: Int { 32 << 20 }
     /// Below the 34 seconds after which an API server gives up on a write.
     package static var queueTime: TimeSpan { .seconds(30) }
+    /// Covers the buffers of a typical page of a list. The allocator then keeps up to twice this much free memory.
+    package static var reusedBlockBytes: Int { 8 << 20 }
 
     /// Tokens whose users are remembered. Go clients get a new token for every stream.
     package static var knownTokens: Int { 65_536 }

@@ -38,6 +38,12 @@ int64_t cshim_realtime_now(void) {
   return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
 }
 void cshim_trim_heap(void) { malloc_trim(0); }
+
+// glibc raises its thresholds when a mapped block is freed; see mallopt(3). Setting them directly would keep them from rising further.
+void cshim_reuse_blocks(size_t bytes) {
+  void *volatile block = malloc(bytes);
+  free(block);
+}
 struct cshim_heap cshim_heap(void) {
   struct mallinfo2 info = mallinfo2();
   struct cshim_heap heap = {info.uordblks + info.hblkhd, info.fordblks, info.arena, info.hblkhd};

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
+import EtcdPlatform
 import EtcdStateMachine
 import EtcdStorage
 import EtcdTransport
@@ -58,6 +59,7 @@ final class TenantUsage {
   }
 
   private func start() -> UsageMeter {
+    Allocator.reuseBlocks(upTo: Limits.Tenants.reusedBlockBytes)
     let meter = UsageMeter(state.store)
     self.meter = meter
     timers = [

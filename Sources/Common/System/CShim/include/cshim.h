@@ -34,6 +34,8 @@ struct cshim_heap { ptrdiff_t used, free, arenas, mapped; };
 struct cshim_heap cshim_heap(void);
 /// Gives freed memory at the top of the heap back to the system.
 void cshim_trim_heap(void);
+/// Has the allocator reuse freed blocks of up to this size, instead of returning their pages to the system.
+void cshim_reuse_blocks(size_t bytes);
 /// Takes the pages of the program and its libraries that cannot be written out of this process: those that are needed again
 /// come back from the page cache, one cheap fault for sixteen of them.
 void cshim_release_program_pages(void);
