@@ -25,7 +25,6 @@ struct Demand {
       addRead(at: revision)
     case .put: write(Footprint(try message.decoded(PutRequest.self)))
     case .deleteRange:
-      lane = .writes
       if try !message.decoded(DeleteRangeRequest.self).rangeEnd.isEmpty { addScan() }
     case .txn:
       let txn = try call.txn(message)
@@ -76,7 +75,6 @@ struct Demand {
       if isCertain { addRead(at: range.revision) }
     case .requestPut?: lane = .writes
     case .requestDeleteRange(let delete)?:
-      lane = .writes
       if !delete.rangeEnd.isEmpty { addScan() }
     case .requestTxn(let inner)?: add(inner, isCertain: isCertain)
     case nil: break

@@ -22,7 +22,7 @@ struct LaneBudget {
   private var expectedReplyBytes: Int = 0
   private var sharePaidUntil: Instant = longAgo
   private var ratePaidUntil: Instant = longAgo
-  private static var longAgo: Instant { Instant(nanoseconds: .min) }
+  private static var longAgo: Instant { Instant(nanoseconds: .min / 2) }
 
   func verdict(costBytes: Int, shareBytes: Int, at now: Instant) -> Verdict {
     if runningBytes > 0, runningBytes + costBytes + expectedReplyBytes > shareBytes { return .waitForRunning }
@@ -32,13 +32,17 @@ struct LaneBudget {
 
   /// Returns the part of the share that the request occupies until `release`.
   mutating func start(costBytes: Int, requestBytes: Int, at now: Instant) -> Int {
-    if bytesPerSecond > 0 {
-      let time = TimeSpan(nanoseconds: Int64(requestBytes * 1_000_000_000 / bytesPerSecond))
-      ratePaidUntil = max(ratePaidUntil, now - Limits.Tenants.burstTime) + time
-    }
+    ratePaidUntil = max(ratePaidUntil, now - Limits.Tenants.burstTime) + timeToWrite(requestBytes)
     runningBytes += costBytes + expectedReplyBytes
     return costBytes + expectedReplyBytes
   }
+
+  private func timeToWrite(_ bytes: Int) -> TimeSpan {
+    bytesPerSecond > 0 ? TimeSpan(nanoseconds: Int64(bytes * 1_000_000_000 / bytesPerSecond)) : .zero
+  }
+
+  /// A request that had started was rejected, so it does not count against the rate.
+  mutating func refund(requestBytes: Int) { ratePaidUntil = ratePaidUntil - timeToWrite(requestBytes) }
 
   mutating func release(_ occupiedBytes: Int) { runningBytes -= occupiedBytes }
 

@@ -163,6 +163,9 @@ final class TenantCall: Listed {
   func ended() {
     guard let call = call.take() else { return }
     if phase == .queued { lane.dequeued(self) }
+    if phase == .checking || phase == .running && demand.lane == .writes && call.wasRejected {
+      lane.budget.refund(requestBytes: requestBytes)
+    }
     if phase == .running, !waitsForEvents {
       let (now, replyBytes) = (gate.loop.clock, call.replyBytes)
       tenant.counters.costBytes += demand.costBytes + replyBytes
@@ -177,4 +180,15 @@ final class TenantCall: Listed {
     // The lane may keep this object for a while.
     (held, demand.footprint) = (nil, nil)
   }
+}
+
+extension ProxyCall {
+  /// A member has refused the request for its size, its form or the caller's permissions.
+  fileprivate var wasRejected: Bool {
+    Self.rejections.contains {
+      exchange.isGRPC ? exchange.grpcStatus == Int($0.rawValue) : exchange.status == $0.httpStatus
+    }
+  }
+
+  private static let rejections: [StatusCode] = [.invalidArgument, .permissionDenied, .resourceExhausted]
 }

@@ -4,6 +4,7 @@ import EtcdWire
 
 /// The queue for one kind of request of one tenant. Separate lanes keep a tenant's gets from waiting behind its own lists and writes.
 final class TenantLane {
+  /// Deletions count as points or scans, so that a tenant above its write rate can still free space.
   enum Kind { case points, scans, writes }
 
   var budget: LaneBudget = LaneBudget()

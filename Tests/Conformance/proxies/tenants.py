@@ -391,14 +391,18 @@ def write_rate():
         score.equal(front.name + ": writes above the rate succeed", {write.code().name for write in writes}, {"OK"})
         # The bytes of one second may pass at once.
         score.check(front.name + ": they are delayed", time.monotonic() - began > 1 and front.usage("blue")["delayed"] > 0, front.usage("blue"))
+        if front.name.startswith("HTTP"):
+            for caller in (slow, JSON(front, "slow")):
+                expect("%s: a rejected write uses none of the rate" % caller, (3, "etcdserver: request is too large"), caller.put, b"k", bytes(1_900_000))
         lease = slow.grant()
         writes = [slow.begin("KV/Put", key=b"k", value=bytes(1000)) for _ in range(30)]
         assert until(lambda: front.usage("slow")["queued"] > 1), front.usage("slow")
         slow.pairs()
+        slow.call("KV/DeleteRange", key=b"k")
         slow.call("KV/Txn", success=[{"request_range": EVERYTHING}])
         slow.call("Lease/LeaseKeepAlive", ID=lease)
         GRPC(front, "green").put(b"k", bytes(100_000))
-        score.check(front.name + ": reads, renewals and other tenants pass waiting writes", front.usage("slow")["queued"] > 0, front.usage("slow"))
+        score.check(front.name + ": reads, deletions, renewals and other tenants pass waiting writes", front.usage("slow")["queued"] > 0, front.usage("slow"))
         flood = [slow.begin("KV/Put", key=b"k", value=bytes(1_000_000)) for _ in range(40)]
         refused = until(lambda: [(write.code().value[0], write.details()) for write in flood if write.done() and write.exception()])
         score.equal(front.name + ": a full queue refuses", {(code, text[:len(OVERLOADED[1])]) for code, text in refused}, {OVERLOADED})
