@@ -72,10 +72,10 @@ final class ForwardedHeaders {
     via.add(to: &request.headers)
     // A client's own claim was not copied; see `IdentityFields`.
     if let user = user(of: forwarded) { request.headers.addClaim(ofUser: user) }
-    if let call = forwarded.context, let leases = call.namespace.leases,
-      call.server.method.name == "LeaseLeases"
+    if let call = forwarded.context, call.kind == .other,
+      let leases = call.namespace.leases
     {
-      request.headers.restrictLeaseList(to: leases.ids)
+      request.headers.restrictLeases(to: leases.ids)
     }
     if let head = forwarded.head, exchange(&head.wasForwarded, with: true) {
       head.forwardedFields = request.headers

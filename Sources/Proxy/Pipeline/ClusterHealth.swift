@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDownstream
 import EtcdForwarding
 import EtcdMirroring
+import EtcdTenancy
 import EtcdUpstream
 import EtcdWire
 
@@ -11,8 +12,10 @@ package struct ClusterHealth {
   let mirror: MirrorHost?
 
   /// NOSPACE does not count. Reads still work, and so do the deletions and the compaction that end the alarm.
-  var probes: ProbePages {
-    ProbePages(readiness: [("linearizable_read", checkReads), ("data_corruption", checkCorruption)])
+  func probes(_ tenants: Tenants?) -> ProbePages {
+    var checks = [("linearizable_read", checkReads), ("data_corruption", checkCorruption)]
+    if let tenants { checks.append(("tenants", { $0(tenants.misconfiguration) })) }
+    return ProbePages(readiness: checks)
   }
 
   package var servesDuringOutage: Bool { mirror?.answersDuringOutage == true }

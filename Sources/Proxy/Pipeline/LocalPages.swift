@@ -31,9 +31,9 @@ package final class LocalPages {
     console = ConsolePage(isOn: hasConsole)
     metrics = MetricsPage(link.loop)
     status = Self.status(
-      link, metrics, sources.mirrorHost, hasOwnHealth: settings.hasOwnHealth, profiles: settings.profiles)
+      link, metrics, sources, hasOwnHealth: settings.hasOwnHealth, profiles: settings.profiles)
     metricsPort = Self.status(
-      link, metrics, sources.mirrorHost, hasOwnHealth: settings.hasOwnHealth, profiles: nil)
+      link, metrics, sources, hasOwnHealth: settings.hasOwnHealth, profiles: nil)
   }
 
   /// Returns false if the request is for a member. A request that has to wait begins again at `handler`.
@@ -57,11 +57,11 @@ package final class LocalPages {
   // MARK: Health
 
   private static func status(
-    _ link: ClusterLink, _ metrics: MetricsPage, _ mirror: MirrorHost?, hasOwnHealth: Bool, profiles: Pages?
+    _ link: ClusterLink, _ metrics: MetricsPage, _ sources: AnswerSources, hasOwnHealth: Bool, profiles: Pages?
   ) -> StatusPages {
-    let health = ClusterHealth(link: link, mirror: mirror)
+    let (health, mirror) = (sources.health, sources.mirrorHost)
     let pages = StatusPages(
-      metrics, probes: health.probes,
+      metrics, probes: health.probes(sources.tenants),
       health: hasOwnHealth || mirror != nil ? { done in health.checkReads { done($0 == nil) } } : nil,
       problem: { link.members.history.decision.problem }, mirrorAge: { mirror?.knownAgeSeconds },
       profiles: profiles)

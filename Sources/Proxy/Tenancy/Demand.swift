@@ -56,7 +56,12 @@ struct Demand {
       special = .waitsForEvents
     case "Proclaim":
       let proclaim = try message.decoded(ProclaimRequest.self)
-      if let leader = proclaim.leader { write(.put(key: leader.key, valueBytes: proclaim.value.count)) }
+      guard let leader = proclaim.leader else { break }
+      // Without a lease, the member grants one.
+      write(
+        leader.lease == 0
+          ? .fixed(Amount(bytes: proclaim.value.count, leases: 1))
+          : .put(key: leader.key, valueBytes: proclaim.value.count))
     default: break
     }
   }

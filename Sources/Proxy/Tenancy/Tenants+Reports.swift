@@ -48,7 +48,7 @@ extension Tenants {
     guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
     let list = JSONValue([
       "revision": .integer(usage.revisions.current), "compactedRevision": .integer(usage.revisions.compacted),
-      "problem": .string(usage.problem ?? ""), "tenants": .array(tenants.map(json)),
+      "problem": .string(usage.problem?.message ?? ""), "tenants": .array(tenants.map(json)),
     ])
     exchange.respond(
       200, ["content-type": "application/json", "cache-control": "no-store"], body: list.serialized())

@@ -35,6 +35,11 @@ package final class Tenants: ProxyState {
   /// It must see each call before the other sources do.
   package var source: any AnswerSource { gate }
 
+  /// Why no member supports the tenants of this proxy; nil if one does, or if none answers.
+  package var misconfiguration: String? {
+    usage.problem.flatMap { $0.code == .failedPrecondition ? $0.message : nil }
+  }
+
   // MARK: Callers
 
   /// Gives the head the namespace of its caller, or the reason to refuse it. Returns false if the request is held until a member has
@@ -72,7 +77,8 @@ package final class Tenants: ProxyState {
   static func refusal(of caller: String?) -> RPCStatus {
     let reason =
       caller.map { "the tenants file does not give \(goQuoted($0)) a prefix" }
-      ?? "authenticate, or use a client certificate with a common name"
+      ?? "authenticate, or use a client certificate with a common name; "
+      + "it does not count from a web page, or with a Via or X-Forwarded-For header"
     return RPCStatus(.permissionDenied, "etcdproxy: the caller belongs to no tenant: \(reason)")
   }
 

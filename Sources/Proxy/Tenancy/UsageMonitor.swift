@@ -10,7 +10,7 @@ final class UsageMonitor {
   /// Those of the whole store.
   private(set) var revisions: (current: Int64, compacted: Int64) = (0, 0)
   /// Why the last measurement has failed; nil if it has not.
-  private(set) var problem: String?
+  private(set) var problem: RPCStatus?
   private let loop: EventLoop
   private let log: Log
   private var isMeasuring: Bool = false
@@ -29,7 +29,7 @@ final class UsageMonitor {
       isMeasuring = false
       switch result {
       case .failure(let status):
-        guard exchange(&problem, with: status.message) != status.message else { return }
+        guard exchange(&problem, with: status) != status else { return }
         log(
           .warning,
           "the usage of tenants cannot be measured, so writes that a quota limits may fail: \(status.message)")

@@ -348,6 +348,29 @@ def leases_and_watches():
         score.equal(front.name + ": on one stream, a canceled watch makes room for one", canceled, [False, False, False, True, True, False, True])
 
 
+def implicit_leases():
+    site = Site(tenant("blue", max_leases=2))
+    blue = GRPC(TenantProxy(site, "gRPC").wait_ready(), "blue")
+    blue.call("Lock/Unlock", key=blue.call("Lock/Lock", name=b"l").key)
+    leader = blue.call("Election/Campaign", name=b"e").leader
+    score.equal("the leases that members grant for locks are the tenant's", len(blue.call("Lease/LeaseLeases").leases), 2)
+    expect("they count against its quota", OVER_QUOTA, blue.call, "Lock/Lock", name=b"l")
+    expect("it can use them", OK, blue.call, "Election/Proclaim", leader=leader, value=b"v")
+    leader.lease = 0
+    expect("a proclamation without a lease needs one too", OVER_QUOTA, blue.call, "Election/Proclaim", leader=leader)
+
+
+def unlisted_proxy():
+    site = Site(tenant("blue", max_bytes=1000), has_users=True)
+    site.members[0].kill()
+    site.flags += ["--identity-proxies", "another"]
+    site.start()
+    for front in [TenantProxy(site, kind) for kind in KINDS]:
+        score.check(front.name + ": the advice fits", until(lambda: "in the members' --identity-proxies" in front.report()["problem"]), front.report())
+        status, text = JSON(front, "blue").page("/readyz")
+        score.check(front.name + ": it is not ready", status == 503 and "--identity-proxies" in text, text)
+
+
 def restarts():
     site = Site(tenant("blue", max_bytes=5000, max_leases=1), GREEN)
     fronts = site.proxies()
@@ -493,4 +516,4 @@ def random_with_users():
 
 
 score.run([certificates, passwords, every_call, every_page, go_members, bad_files, reloads, over_quota, filling, leases_and_watches, restarts, write_rate,
-           compaction, random_without_users, random_with_users])
+           implicit_leases, unlisted_proxy, compaction, random_without_users, random_with_users])

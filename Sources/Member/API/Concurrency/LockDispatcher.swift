@@ -137,7 +137,8 @@ final class LockDispatcher {
 
   /// Grants a lease for a call; `done` gets its ID, or the reason why there is none.
   func grantLease(_ seconds: Int64, for call: ServerCall, then done: @escaping (Int64, RPCStatus?) -> Void) {
-    let request = LeaseGrantRequest(ttl: seconds, id: proposer.newLeaseID())
+    let request = LeaseGrantRequest(
+      ttl: seconds, id: call.exchange.headers.leaseIDs.map { Int64.random(in: $0) } ?? proposer.newLeaseID())
     do throws(RPCStatus) {
       try authorizer.requireUser(call)
       try requests.propose(.leaseGrant(request), for: call) { result in

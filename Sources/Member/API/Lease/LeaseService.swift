@@ -141,7 +141,7 @@ final class LeaseService: Service {
   // MARK: Lists
 
   private func list(_ call: ServerCall) throws(RPCStatus) {
-    let ids = call.exchange.headers.listedLeaseIDs
+    let ids = call.exchange.headers.leaseIDs ?? (.min ... .max)
     try authorizer.require(call) { [stateMachine] auth, user throws(RPCStatus) in
       try auth.checkLeaseList(user, of: ids, stateMachine.store)
     }

@@ -32,14 +32,15 @@ package final class LedgerService {
     if member.status.isWitness { return .notSupportedForWitness }
     if member.status.isLearner { return .notSupportedForLearner }
     if authorizer.isListedProxy(exchange) { return nil }
-    if exchange.isForwarded {
+    if exchange.isForwarded, !exchange.headers.has(IdentityFields.claim, IdentityFields.ownRequest) {
       return RPCStatus(
         .failedPrecondition, "etcdserver: a proxy with tenants must connect directly to the members")
     }
     guard auth.isEnabled else { return nil }
-    var name = ""
-    if case .certificate(let holder) = authorizer.certificateUsers.identity(of: exchange) { name = holder }
-    let caller = exchange.headers.token.map { user(ofToken: $0, exchange) ?? "" } ?? name
+    var holder = ""
+    if case .certificate(let name) = authorizer.certificateUsers.identity(of: exchange) { holder = name }
+    let caller = exchange.headers.token.map { user(ofToken: $0, exchange) ?? "" } ?? holder
+    let name = exchange.connection?.certificateName ?? ""
     if (try? auth.checkAdmin(Credential(user: caller, revision: auth.revision))) != nil { return nil }
     return RPCStatus(
       .failedPrecondition,
