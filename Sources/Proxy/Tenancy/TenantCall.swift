@@ -46,7 +46,7 @@ final class TenantCall: Listed {
   /// Returns true if the other sources can have the call at once. Otherwise it is passed on, or answered, from here.
   func begin(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
     guard let call else { return false }
-    if call.kind == .watch { watches = TenantWatches(call, tenant, gate.loop) }
+    if call.kind == .watch { watches = TenantWatches(call, tenant, gate.usage, gate.loop) }
     if call.kind == .watch || call.kind == .keepAlive {
       phase = .running
       return true

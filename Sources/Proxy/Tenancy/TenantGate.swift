@@ -10,7 +10,7 @@ import EtcdWire
 /// The first source for every call of a tenant. It delays or refuses calls as the tenant's limits require, and answers compactions.
 final class TenantGate: AnswerSource {
   let loop: EventLoop
-  private let usage: UsageMonitor
+  let usage: UsageMonitor
   /// Open calls, in no order.
   private var calls: [TenantCall] = []
 

@@ -22,6 +22,7 @@ final class TenantWatches {
   /// Nil once it has ended.
   private var call: ProxyCall?
   private let tenant: Tenant
+  private let usage: UsageMonitor
   private let loop: EventLoop
   /// For the requests without a `created` response yet.
   private var plans: ArraySlice<Plan> = []
@@ -30,8 +31,8 @@ final class TenantWatches {
   /// This stream's part of the tenant's watches.
   private var count: Int = 0
 
-  init(_ call: ProxyCall, _ tenant: Tenant, _ loop: EventLoop) {
-    (self.call, self.tenant, self.loop) = (call, tenant, loop)
+  init(_ call: ProxyCall, _ tenant: Tenant, _ usage: UsageMonitor, _ loop: EventLoop) {
+    (self.call, self.tenant, self.usage, self.loop) = (call, tenant, usage, loop)
     call.addRewriting(Rewriting(request: rewrite(request:), reply: rewrite(response:)))
   }
 
@@ -61,7 +62,7 @@ final class TenantWatches {
     count += 1
     guard create.startRevision > 0, create.startRevision < tenant.keys.compactedRevision else { return .watch }
     (create.startRevision, create.progressNotify) = (.max / 2, false)
-    return .cancel(compactedRevision: tenant.keys.compactedRevision)
+    return .cancel(compactedRevision: max(tenant.keys.compactedRevision, usage.revisions.compacted))
   }
 
   private func rewrite(response message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes {

@@ -142,6 +142,15 @@ def compaction(score):
     score.equal("a record copied from another cluster is ignored", one.compact(b"/a/", one.put(b"/a/k")), (0, ""))
 
 
+def changed_prefixes(score):
+    for old, new in ((b"/a/", b"/a/b/"), (b"/a/b/", b"/a/")):
+        ledger = Ledger(Server(OURS, flags=FAST).endpoint)
+        for prefix in (old, new):
+            revision = ledger.put(b"/a/b/k")
+            assert ledger.compact(prefix, revision, [prefix]) == (0, "")
+        score.equal("the record of %s does not claim the keys of %s" % (old, new), ledger.measure([])[0], revision)
+
+
 def permissions(score):
     files, secure = certificate_files("/CN=proxy"), "127.0.0.1:%d" % free_port()
     credentials = grpc.ssl_channel_credentials(*(pathlib.Path(files[kind]).read_bytes() for kind in ("ca", "key", "cert")))
@@ -222,4 +231,4 @@ def doctor(score):
         score.equal("following the advice ends the finding", findings(member), [])
 
 
-Score("tenant_ledger").run([usage, compaction, permissions, ports, doctor])
+Score("tenant_ledger").run([usage, compaction, changed_prefixes, permissions, ports, doctor])

@@ -472,6 +472,8 @@ def compaction():
         green.call("KV/Compact", revision=revision)
         score.check("the store is compacted to the lowest revision", until(lambda: site.compacted() == lowest), (site.compacted(), lowest))
     score.equal("which the first tenant can still read", blue.pairs(revision=third), {b"k": b"2"})
+    site.call("KV/Compact", revision=last)
+    score.check("a watch learns of a later compaction of the store", until(lambda: first_news(blue, first) == (last, 0)))
 
 
 # Isolation

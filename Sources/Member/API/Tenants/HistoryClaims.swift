@@ -4,16 +4,22 @@ import EtcdStateMachine
 /// Decides how much history the tenants still need. It describes the store at the time of its creation.
 ///
 /// A tenant needs the history from its record on, or all history if it has never compacted. A configured tenant needs none if the store
-/// has neither keys nor history under its prefix. A tenant that is known only from its record needs none if it has no keys.
+/// has neither keys nor history under its prefix. A tenant that is known only from its record needs none if it has no keys, apart
+/// from those of configured tenants: its prefix may have been narrowed or widened.
 struct HistoryClaims {
   private let store: Store
   private let configured: Set<Key>
+  /// The configured prefixes that lie in no other one, in order.
+  private let outermost: [Bytes]
   private let records: [CompactionRecord]
 
   init(_ store: Store, configured: [Bytes]) {
     (self.store, self.configured, records) = (
       store, Set(configured.map { Key($0) }), CompactionRecord.all(in: store)
     )
+    outermost = self.configured.sorted().reduce(into: []) { found, prefix in
+      if found.last.map({ prefix.bytes.starts(with: $0) }) != true { found.append(prefix.bytes) }
+    }
   }
 
   /// The tenant that needs the oldest revision; nil if none needs any.
@@ -46,8 +52,13 @@ struct HistoryClaims {
   }
 
   private func needsHistory(_ prefix: Bytes) -> Bool {
-    let end = RangeEnd.ofPrefix(prefix)
-    return configured.contains(Key(prefix))
-      ? store.hasHistory(in: KeyRange(prefix, end)) : store.count(below: prefix, end) > 0
+    if configured.contains(Key(prefix)) {
+      return store.hasHistory(in: KeyRange(prefix, RangeEnd.ofPrefix(prefix)))
+    }
+    let next = outermost.lowerBound { compareBytes($0, prefix) < 0 }
+    if next > 0, prefix.starts(with: outermost[next - 1]) { return false }
+    return keyCount(prefix) > outermost[next...].prefix { $0.starts(with: prefix) }.map(keyCount).reduce(0, +)
   }
+
+  private func keyCount(_ prefix: Bytes) -> Int { store.count(below: prefix, RangeEnd.ofPrefix(prefix)) }
 }
