@@ -363,7 +363,7 @@ def implicit_leases():
 def unlisted_proxy():
     site = Site(tenant("blue", max_bytes=1000), has_users=True)
     site.members[0].kill()
-    site.flags += ["--identity-proxies", "another"]
+    site.members[0].listed_proxy = "another"
     site.start()
     for front in [TenantProxy(site, kind) for kind in KINDS]:
         score.check(front.name + ": the advice fits", until(lambda: "in the members' --identity-proxies" in front.report()["problem"]), front.report())

@@ -201,13 +201,15 @@ ENCODINGS = (GRPC, JSON, WebSocket)
 class Member(ClusterMember):
     """Proxies connect to `secure_url`. The test itself uses the port without TLS."""
 
+    listed_proxy = "proxy"
+
     @functools.cached_property
     def secure_url(self):
         return "https://127.0.0.1:%d" % free_port()
 
     def secure_flags(self):
         return ["--listen-client-urls", "%s,%s" % (self.url, self.secure_url), "--advertise-client-urls", self.secure_url, *server_flags(""),
-                "--client-cert-auth", *(["--identity-proxies", "proxy"] if self.is_ours else [])]
+                "--client-cert-auth", *(["--identity-proxies", self.listed_proxy] if self.is_ours else [])]
 
 
 class TenantProxy(FrontProcess):

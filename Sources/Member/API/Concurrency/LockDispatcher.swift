@@ -1,3 +1,4 @@
+import EtcdHTTP
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
