@@ -95,7 +95,7 @@ def main():
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             runs = [pool.submit(measure, program, mode, flags, loads) for program in options.programs if loads]
         for load, *counts in zip(loads, *(run.result() for run in runs)):
-            print("%-42s%s %6.2f" % ("%s: %s" % (name, load), "".join("%9.0f" % count for count in counts), counts[-1] / counts[0]), flush=True)
+            print("%-42s%s %6.3f" % ("%s: %s" % (name, load), "".join("%9.0f" % count for count in counts), counts[-1] / counts[0]), flush=True)
 
 
 if __name__ == "__main__":

@@ -20,13 +20,14 @@ final class Admission {
   private let status: StatusPages
   private let log: Log
   var isReadOnly: Bool
+  private let hasTenants: Bool
   private var refusedWrites: UInt64 = 0
   /// Since when no member with a leader has been in reach; nil while one is.
   private var leaderlessSince: Instant?
 
   init(_ members: UpstreamMembers, _ settings: PipelineSettings, _ status: StatusPages, log: Log) {
     (self.members, self.settings, self.status, self.log) = (members, settings, status, log)
-    isReadOnly = settings.features.isReadOnly
+    (isReadOnly, hasTenants) = (settings.features.isReadOnly, settings.features.hasTenants)
   }
 
   /// The rules that need only the headers. If this returns false, the request has been answered.
@@ -128,14 +129,19 @@ final class Admission {
   }
 
   /// True for a write of a readonly tenant, and for one that was admitted before a reload made the proxy readonly.
+  @inline(__always)
   func forbids(_ head: CallHead) -> Bool {
-    head.route.readOnlyVerdict == .refuse && (isReadOnly || head.rules.forbidsWrites)
+    if onlyReads(head), case .refuse = head.route.readOnlyVerdict { true } else { false }
   }
 
   /// The call may read or write, so its message decides.
+  @inline(__always)
   func inspects(_ head: CallHead) -> Bool {
-    head.route.readOnlyVerdict == .inspect && (isReadOnly || head.rules.forbidsWrites)
+    if onlyReads(head), case .inspect = head.route.readOnlyVerdict { true } else { false }
   }
+
+  @inline(__always)
+  private func onlyReads(_ head: CallHead) -> Bool { isReadOnly || hasTenants && head.rules.forbidsWrites }
 
   /// Returns the message encoded anew, so that a member cannot read it differently. Nil if it writes, and the call has been refused.
   func inspect(_ message: UnsafeRawBufferPointer, of call: ProxyCall) throws(RPCStatus) -> Bytes? {

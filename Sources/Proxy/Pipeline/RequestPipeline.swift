@@ -22,6 +22,8 @@ package final class RequestPipeline: ExchangeHandler, Service {
   package static let name: String = ""
   package let sources: AnswerSources
   package let pages: LocalPages
+  /// Nil without tracing.
+  package var traces: ProxyTraces? { didSet { sources.forwarder.traces = traces } }
   private let members: UpstreamMembers
   private let admission: Admission
   private let hostCheck: MemberHostCheck
@@ -72,8 +74,8 @@ package final class RequestPipeline: ExchangeHandler, Service {
   // MARK: The head of a request
 
   package func requestBegan(_ exchange: Exchange) {
-    sources.forwarder.traces?.begin(exchange)
-    if let admitted = exchange.headNote as? CallHead, admitted.tenantRound == tenants?.round ?? 0,
+    traces?.begin(exchange)
+    if let admitted = exchange.headNote as? CallHead, tenants.map({ $0.round == admitted.tenantRound }) ?? true,
       !admission.forbids(admitted)
     {
       return begin(exchange, admitted)
@@ -108,7 +110,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     guard let server = decoder.open(exchange, head.route.method, for: self, requiresLeader: head.requiresLeader)
     else { return }
     exchange.requestOwner = .decoder
-    if let traces = sources.forwarder.traces { server.trace = traces[exchange] }
+    if let traces { server.trace = traces[exchange] }
     let call = ProxyCall(server, head)
     if let refusal = admission.refusal(of: head) {
       return server.fail(refusal, isUnsent: refusal.code == .unavailable)

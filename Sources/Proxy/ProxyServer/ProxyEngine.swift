@@ -52,7 +52,7 @@ final class ProxyEngine {
     loop.onTurnEnd = { [unowned self] in flush() }
     if let exporter { pipeline.pages.metrics.add(exporter.queue.appendMetrics) }
     if let queue = spans ?? exporter?.queue {
-      pipeline.sources.forwarder.traces = ProxyTraces(
+      pipeline.traces = ProxyTraces(
         Tracer(queue, samplesPerMillion: ports.tracing.samplesPerMillion), loop)
     }
     recordRequests()
@@ -60,7 +60,7 @@ final class ProxyEngine {
 
   /// Passes each finished request to the access log and to tracing.
   private func recordRequests() {
-    guard let traces = pipeline.sources.forwarder.traces else {
+    guard let traces = pipeline.traces else {
       return server.http.onRequestEnd = accessLog?.record
     }
     server.http.onRequestEnd = { [accessLog] in

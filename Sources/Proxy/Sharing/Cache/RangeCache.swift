@@ -44,13 +44,13 @@ struct RangeCache {
   /// may have.
   mutating func reply(to request: Key, at now: Instant, floor: Int64 = 0) -> Bytes? {
     clock += 1
-    guard let index = replies.index(forKey: request), replies.values[index].until > now,
-      replies.values[index].revision >= floor
-    else { return nil }
+    guard let index = replies.index(forKey: request) else { return nil }
+    let reply = replies.values[index]
+    guard reply.until > now, reply.revision >= floor else { return nil }
     hits += 1
     replies.values[index].lastUse = clock
-    tracked[replies.values[index].range]?.lastUse = clock
-    return replies.values[index].message
+    tracked[reply.range]?.lastUse = clock
+    return reply.message
   }
 
   func isTracked(_ range: KeyRange) -> Bool { tracked[range] != nil }
