@@ -62,7 +62,9 @@ def exceed_and_recover(score: Score, site: Site, fronts: list[TenantProxy], api:
 
 
 def two_tenants(score: Score, seconds: int, compaction_seconds: int, pause_seconds: float) -> None:
-    site = Site(tenant("blue", max_bytes=QUOTA_BYTES), tenant("green", max_bytes="1GiB"), has_users=True, has_passwords=False, binaries=[OURS] * 3, flags=[])
+    # kubeadm sets this interval too. Without it, an API server's consistency check lists idle resources at revisions that it has compacted itself.
+    flags = ["--watch-progress-notify-interval", "5s"]
+    site = Site(tenant("blue", max_bytes=QUOTA_BYTES), tenant("green", max_bytes="1GiB"), has_users=True, has_passwords=False, binaries=[OURS] * 3, flags=flags)
     fronts = site.proxies("forward-identity")
     # Both threads must find the same CA.
     certificates()
