@@ -280,5 +280,5 @@ def console(score):
         score.equal("another origin cannot use root's certificate, even with --cors", found, [401, "blocked"])
 
 
-Score("forwarded identity").run([verdicts, callers, revocation, v2, records, refusals, mixed, grpc_only_port, console],
+Score("forwarded_identity").run([verdicts, callers, revocation, v2, records, refusals, mixed, grpc_only_port, console],
                                 also={"earlier_release": earlier_release})
