@@ -1,7 +1,7 @@
-import EtcdHTTP
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
+import EtcdHTTP
 import EtcdInterfaces
 import EtcdMonitoring
 import EtcdServices
