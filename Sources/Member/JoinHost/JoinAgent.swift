@@ -67,11 +67,14 @@ package final class JoinAgent {
     ]
   }
 
-  package func stop() {
+  /// - Parameter next: nil if the process exits.
+  package func stop(then next: Handover?) {
     timers = []
     surveyor.stop()
     // The lobby needs the identity, even if the member has run for less than a tick.
     keeper.record.cluster = presence.cluster
+    // This must follow the last tick, which would take it for the remains of an abandoned recovery and undo it.
+    if next?.recoveryBump != nil { keeper.record.supersedeOwnHistory() }
     keeper.save(isLast: true)
   }
 

@@ -15,7 +15,7 @@ import urllib.request
 
 from cryptography import x509
 
-from support import bulk, pki
+from support import bulk, faults, pki
 from support.fleet import ENVIRONMENT, JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
 from support.lib import Score, scratch, until
 from support.remedies import proves
@@ -88,6 +88,8 @@ def several_survivors(score):
     for host in (best, gone):
         host.kill()
     empty.wipe()
+    slow_turns = pathlib.Path(scratch("slow-turns"))
+    best.command[:0] = ["env", "LD_PRELOAD=" + faults.library("slow_turns"), "SLOW_TURNS=%s" % slow_turns]
     for host in hosts[:3]:
         host.start()
     assert until(lambda: empty.ctl("cluster", "recover", KEY)[1].count("voter") == 2, PATIENCE_SECONDS)
@@ -95,6 +97,8 @@ def several_survivors(score):
     refuses(score, "another choice gets a warning", empty, ["cluster", "recover", "m0", KEY], "m1 has a more recent log")
     refuses(score, "an empty process is no survivor", empty, ["cluster", "recover", "m2", "--confirm", KEY], "m2 has no keys")
     refuses(score, "a survivor does not give up its data", empty, ["cluster", "rejoin", "m1", "--confirm", KEY], "only good copy")
+    # This puts a tick of the member between the order and its stop.
+    slow_turns.touch()
     run_last_line(empty, text)
     score.equal("the running survivor rejoins", [value(host) for host in await_voters(hosts[:3])], ["latest"] * 3)
     for host in (lagging, best):

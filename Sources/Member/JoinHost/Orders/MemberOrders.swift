@@ -46,8 +46,5 @@ package final class MemberOrders: OrderTaker {
     }
   }
 
-  func obey(_ next: Handover) {
-    handover = next
-    if next.recoveryBump != nil { agent?.keeper.record.supersedeOwnHistory() }
-  }
+  func obey(_ next: Handover) { handover = next }
 }
