@@ -6,6 +6,7 @@ import Synchronization
 public final class EtcdProcess: Sendable {
   private struct State {
     var send: (@Sendable (Signal) -> Void)?
+    var pid: Int32?
     var task: Task<Void, Never>?
     var launch: Task<Void, Never>?
     var isPaused: Bool = false
@@ -68,9 +69,14 @@ public final class EtcdProcess: Sendable {
   }
 
   /// Freezes the process with SIGSTOP. Its connections stay open, but it does not respond.
+  ///
+  /// It blocks until all threads of the process have stopped, for at most ten seconds.
   public func pause() {
     state.withLock { $0.isPaused = true }
     signal(.suspend)
+    // The signal goes to one thread. The others keep serving requests until that one is scheduled, or returns from an fsync.
+    let deadline = ContinuousClock.now + .seconds(10)
+    while isPausePending, .now < deadline { usleep(200) }
   }
 
   /// Lets a paused process continue.
@@ -79,6 +85,8 @@ public final class EtcdProcess: Sendable {
     state.withLock { $0.isPaused = false }
   }
 
+  /// Nil unless the process is running.
+  var pid: Int32? { state.withLock { $0.send == nil ? nil : $0.pid } }
   var isResponsive: Bool { state.withLock { $0.send != nil && !$0.isPaused } }
   /// A bad flag is reported in the first line, and most other failures in the last ones.
   var logExcerpt: String {
@@ -87,6 +95,14 @@ public final class EtcdProcess: Sendable {
   }
 
   private var logPath: String { "\(site.directory)/\(name).log" }
+
+  private var isPausePending: Bool {
+    guard let pid, state.withLock({ $0.isPaused }) else { return false }
+    var change = siginfo_t()
+    // WNOWAIT leaves the exit status to `supervise`.
+    return waitid(P_PID, id_t(pid), &change, WSTOPPED | WEXITED | WNOHANG | WNOWAIT) == 0
+      && change.si_signo == 0
+  }
 
   private func signal(_ signal: Signal) { state.withLock { $0.send }?(signal) }
 
@@ -123,7 +139,7 @@ public final class EtcdProcess: Sendable {
       ) { execution in
         pid = execution.processIdentifier.value
         await site.janitor.note(execution.processIdentifier.value, isRunning: true)
-        state.withLock { ($0.send, $0.isPaused) = ({ try? execution.send(signal: $0) }, false) }
+        state.withLock { ($0.send, $0.pid, $0.isPaused) = ({ try? execution.send(signal: $0) }, pid, false) }
         onStart()
         // Signals can be sent only while this closure runs. The output ends when the process exits.
         for try await _ in execution.standardOutput {}

@@ -1,9 +1,30 @@
 import EtcdClient
-import EtcdTesting
 import Foundation
 import Testing
 
+@testable import EtcdTesting
+
 extension Separate {
+  @Suite(
+    .enabled(if: Deployment.route == "members" && FileManager.default.fileExists(atPath: "/proc/self/task")))
+  struct PauseTests {
+    @Test func `all threads have stopped when a pause returns`() async throws {
+      try await withEtcdCluster(executable: Deployment.server) { cluster in
+        let member = cluster.members[0]
+        let threads = "/proc/\(try #require(member.pid))/task"
+        for _ in 0..<100 {
+          member.pause()
+          for thread in try FileManager.default.contentsOfDirectory(atPath: threads) {
+            // A thread that was already exiting does not stop, but it has no program any more.
+            let status = try? String(contentsOfFile: "\(threads)/\(thread)/status", encoding: .utf8)
+            if let status, status.contains("VmSize") { try #require(status.contains("T (stopped)")) }
+          }
+          member.resume()
+        }
+      }
+    }
+  }
+
   @Suite(.enabled(if: Deployment.route == "members" && Deployment.tls == nil)) struct TestClusterTests {
     @Test func `members inherit the environment unchanged`() async {
       // Setting variables is safe only in a process without other tests.
