@@ -62,21 +62,47 @@ extension Separate {
       }
     }
 
-    @Test func `an update whose reply is lost is applied once`() async throws {
+    @Test func `an update whose request is lost in a crash is applied once`() async throws {
       try await Deployment.run { deployment in
         let (etcd, member) = (deployment.etcd, deployment.cluster.members[0])
         try await etcd.put("count", json: 0)
         let calls = Locked(0)
-        async let outcome = try? etcd.update("count", default: 0) { count in
-          calls.update { $0 += 1 }
+        async let outcome = etcd.update("count", default: 0) { count in
           member.pause()
+          calls.update { $0 += 1 }
           count += 1
         }
         try await eventually { calls.value == 1 }
         await member.kill()
         try await member.start()
-        #expect(await outcome == 1)
+        let written = try await outcome
+        #expect(written == 1)
         #expect(try await etcd.get("count")?.version == 2 && calls.value == 1)
+      }
+    }
+
+    @Test func `an update whose reply is lost is applied once, and has an unknown outcome`() async throws {
+      try await Deployment.run { deployment in
+        try await Balancer.run(deployment.endpoints) { backend in
+          try await Balancer.run([backend.endpoint]) { balancer in
+            let (etcd, calls) = (try Deployment.connect(to: balancer.endpoint), Locked(0))
+            try await etcd.put("count", json: 0)
+            let update = Task {
+              try await etcd.update("count", default: 0) { count in
+                backend.latency.update { $0 = .seconds(3_600) }
+                calls.update { $0 += 1 }
+                count += 1
+              }
+            }
+            defer { update.cancel() }
+            try await eventually { try await deployment.admin.get("count")?.version == 2 }
+            balancer.backends.update { $0 = deployment.endpoints }
+            balancer.closeConnections()
+            // The retry finds the new value, but another client's increment would have written the same.
+            await expectError(.outcomeUnknown) { try await update.value }
+            #expect(try await etcd.get("count")?.version == 2 && calls.value == 1)
+          }
+        }
       }
     }
 
@@ -138,6 +164,8 @@ extension Separate {
           #expect(view.snapshot["old"] != nil)
           try FileManager.default.removeItem(atPath: deployment.cluster.directory + "/m0")
           try await member.start()
+          // A read is retried if the client has not noticed yet that its connection is closed. A write is not.
+          #expect(try await etcd.get("old") == nil)
           try await etcd.put("new", "")
           try await eventually { view.snapshot.sorted.map(\.key) == ["new"] }
         }
