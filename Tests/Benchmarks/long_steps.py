@@ -29,7 +29,12 @@ def burst(cluster, count):
     call = Client(cluster.leader().endpoint).channel.unary_unary("/etcdserverpb.KV/DeleteRange")
     requests = [message("DeleteRangeRequest")(key=bulk.key(first), range_end=bulk.key(first + 2000)).SerializeToString()
                 for first in range(0, 2 * count, 2000)]
-    return lambda: [reply.exception() for reply in [call.future(request, timeout=PATIENCE_SECONDS) for request in requests]]
+
+    def delete():
+        replies = [call.future(request, timeout=PATIENCE_SECONDS) for request in requests]
+        print("  %d of %d deletions succeeded" % (sum(reply.exception() is None for reply in replies), len(replies)))
+
+    return delete
 
 
 def fan_out(cluster, count):
