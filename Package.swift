@@ -23,10 +23,23 @@ func dependencies(_ names: [String]) -> [Target.Dependency] { names.map { .targe
 /// `make sanitize` sets this. The programs are optimized as in a release, but keep the run-time checks of a debug build.
 let isSanitized: Bool = Context.environment["SANITIZED"] != nil
 
-/// Without cross-module optimization, small modules would cost inlining and specialization. Exclusivity checks would cost hundreds of
-/// instructions a request, so only debug and sanitized builds have them.
-let releaseFlags: [String] =
-  isSanitized ? ["-DDEBUG"] : ["-cross-module-optimization", "-enforce-exclusivity=unchecked"]
+/// Ordinary cross-module optimization skips most `package` declarations. Nearly every function calls into these modules for a limit, a
+/// buffer or a field of a message, so all of their code is made available for inlining and specialization.
+let inlined: Set<String> = ["Base", "Platform", "Wire", "Checksums"]
+
+/// Those modules export their specializations of the standard library as strong symbols. The copies are equivalent, so the linker may
+/// pick any. Debug builds still reject duplicate symbols.
+let inlinedLinking: LinkerSetting = .unsafeFlags(
+  ["-Xlinker", "--allow-multiple-definition"], .when(configuration: .release))
+
+/// Exclusivity checks would cost hundreds of instructions a request, so only debug and sanitized builds have them.
+func releaseFlags(isInlined: Bool) -> [String] {
+  if isSanitized { return ["-DDEBUG"] }
+  return [
+    isInlined ? "-enable-cmo-everything" : "-cross-module-optimization",
+    "-enforce-exclusivity=unchecked",
+  ]
+}
 
 /// Compiling a module as one unit takes a third less CPU time than compiling its files in batches.
 let debugFlags: [String] = [
@@ -39,11 +52,12 @@ let debugFlags: [String] = [
 let isOwnBuild: Bool = ["WITHOUT_CLIENT", "STRICT_ETCD_BUILD"].contains { Context.environment[$0] != nil }
 let warnings: [SwiftSetting] = isOwnBuild ? [.treatAllWarnings(as: .error)] : []
 
-let settings: [SwiftSetting] =
+func settings(isInlined: Bool = false) -> [SwiftSetting] {
   [.enableUpcomingFeature("ExistentialAny"), .enableUpcomingFeature("MemberImportVisibility")] + warnings + [
-    .unsafeFlags(releaseFlags, .when(configuration: .release)),
+    .unsafeFlags(releaseFlags(isInlined: isInlined), .when(configuration: .release)),
     .unsafeFlags(debugFlags, .when(configuration: .debug)),
   ]
+}
 
 /// These modules compile while most others wait, so they use all cores. Each of the others is one unit for LLVM, which then compiles
 /// shared specialisations once instead of once a file.
@@ -61,26 +75,30 @@ func module(_ name: String, _ path: String, uses: [String] = [], exclude: [Strin
     + (awaited.contains(name) ? [] : ["-Xfrontend", "-enable-single-module-llvm-emission"])
   return .target(
     name: prefixed(name), dependencies: dependencies(uses), path: "Sources/\(path)",
-    exclude: exclude, swiftSettings: settings + [.unsafeFlags(flags, .when(configuration: .release))])
+    exclude: exclude,
+    swiftSettings: settings(isInlined: inlined.contains(name)) + [
+      .unsafeFlags(flags, .when(configuration: .release))
+    ],
+    linkerSettings: inlined.contains(name) ? [inlinedLinking] : [])
 }
 
 func program(_ name: String, _ path: String, uses: [String]) -> Target {
   .executableTarget(
     name: prefixed(name), dependencies: dependencies(uses), path: "Sources/\(path)",
-    swiftSettings: settings)
+    swiftSettings: settings())
 }
 
 /// Code that tests share.
 func support(_ name: String, uses: [String]) -> Target {
   .target(
     name: prefixed(name), dependencies: dependencies(uses), path: "Tests/Support/\(name)",
-    swiftSettings: settings)
+    swiftSettings: settings())
 }
 
 func tests(_ name: String, uses: [String]) -> Target {
   .testTarget(
     name: prefixed(name), dependencies: dependencies(uses), path: "Tests/\(name)",
-    swiftSettings: settings)
+    swiftSettings: settings())
 }
 
 /// `pkgConfig` is nil where the headers lie in the usual place: then a program is linked with the library only if one of its
@@ -306,6 +324,7 @@ let package = Package(
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
         "Peers", "JoinHost", "TCPGateway", "ProxyServer", "Lifecycle", "CLI", "OfflineCommands", "Tracing",
+        "TLS",
       ]),
     module(
       "CLI", "Member/Tools/CLI",
@@ -449,10 +468,10 @@ let package = Package(
         "Base", "Wire", "Config", "HTTP", "Storage", "V2Tree", "StateMachine", "Discovery", "KeyIndexCheck",
         "MemoryStore",
       ]),
-      path: "Tests/Fuzz/Targets", swiftSettings: settings),
+      path: "Tests/Fuzz/Targets", swiftSettings: settings()),
     .executableTarget(
       name: prefixed("Fuzzer"), dependencies: dependencies(["Base", "FuzzTargets"]), path: "Tests/Fuzz/Program",
-      swiftSettings: settings),
+      swiftSettings: settings()),
     tests("FuzzTests", uses: ["Base", "FuzzTargets"]),
     .executableTarget(
       name: prefixed("Simulator"),
@@ -461,11 +480,11 @@ let package = Package(
         "MemoryStore", "Recovery", "ProxyHistory",
       ]),
       path: "Tests/Simulate",
-      exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings),
+      exclude: ["Mutations", "run.sh", "mutants.sh"], swiftSettings: settings()),
     .executableTarget(
       name: prefixed("JoinSimulator"), dependencies: dependencies(["Base", "Diagnosis", "Join"]),
       path: "Tests/SimulateJoin",
-      swiftSettings: settings
+      swiftSettings: settings()
     ),
   ],
   swiftLanguageModes: [.v6]
