@@ -21,6 +21,22 @@ import Testing
     #expect(taken == put && buffer.count == buffer.unsent.count)
   }
 
+  @Test func `buffers that share cached blocks keep their content through every size`() {
+    var random = SeededRandom(seed: 5)
+    let buffers = (0..<6).map { _ in OutputBuffer() }
+    var contents = buffers.map { _ in Bytes() }
+    for round in 0..<400 {
+      let place = random.below(buffers.count)
+      let bytes = Bytes(repeating: UInt8(round % 256), count: random.below(1 << (8 + random.below(12))))
+      buffers[place].append(bytes)
+      contents[place] += bytes
+      #expect(compareBytes(Bytes(buffers[place].unsent), contents[place]) == 0)
+      let count = min(contents[place].count, random.below(2 * contents[place].count + 1))
+      buffers[place].consume(count)
+      contents[place].removeFirst(count)
+    }
+  }
+
   @Test(arguments: [0, 7, -1, 10, 4_294_967_296, Int.max, Int.min])
   func `decimal numbers have the digits of their type's ends`(number: Int) {
     let buffer = OutputBuffer()

@@ -1,3 +1,4 @@
+import CEtcdShim
 import Glibc
 
 /// A byte queue: appends at the end, removes from the start. For a connection's output, or a reply that is being built.
@@ -14,10 +15,11 @@ import Glibc
   package init() {}
   package init(capacity: Int) { grow(by: capacity) }
 
-  deinit { free(memory) }
+  deinit { if let memory { cshim_block_free(memory) } }
 
   @inlinable package var count: Int { end - start }
   @inlinable package var isEmpty: Bool { start == end }
+  package var spareCapacity: Int { capacity - count }
 
   /// Reserves space for `more` bytes, so that appending them does not move the content.
   @inlinable @inline(__always)
@@ -29,6 +31,13 @@ import Glibc
   mutating func grow(by more: Int) {
     if let memory, start > 0, start >= count, capacity - count >= more {
       memmove(memory, memory + start, count)
+    } else if case let size = cshim_block_size(max(count + more, capacity + capacity / 2)), size > 0 {
+      guard let fresh = cshim_block_allocate(size) else { broken("no memory for \(size) bytes of output") }
+      if let memory {
+        memcpy(fresh, memory + start, count)
+        cshim_block_free(memory)
+      }
+      (memory, capacity) = (fresh, size)
     } else {
       let larger = max(count + more, capacity * 2, 256)
       if let memory, start > 0 { memmove(memory, memory + start, count) }
@@ -157,7 +166,7 @@ import Glibc
     start = 0
     end = 0
     guard capacity > keeping else { return }
-    free(memory)
+    cshim_block_free(memory)
     memory = nil
     capacity = 0
   }

@@ -9,6 +9,7 @@ import EtcdOfflineCommands
 import EtcdPlatform
 import EtcdProxyServer
 import EtcdTCPGateway
+import EtcdTLS
 import EtcdTelemetry
 import Glibc
 
@@ -38,6 +39,7 @@ func serve(
   _ settings: any ProgramSettings, as name: String, notes: [ConfigNote] = [],
   _ run: (LiveConfiguration, Log) -> ProgramEnd
 ) -> Never {
+  Allocator.reuseBlocks(upTo: Limits.Server.reusedBlockBytes)
   let log: Log
   do { log = try openLog(settings.logging, notes: notes).named(name) } catch {
     complain(error.text)
@@ -48,6 +50,7 @@ func serve(
   end(run(LiveConfiguration(settings, checks, log: log), log))
 }
 
+RecordBuffers.useBlockCache()
 prepareDescriptors()
 if Restorer.enterChild() {
   PipedFiles.adopt()

@@ -2,7 +2,6 @@ import EtcdBase
 import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
-import EtcdPlatform
 import EtcdPolicy
 import EtcdTelemetry
 import EtcdUpstream
@@ -29,7 +28,6 @@ package final class Tenants: ProxyState {
     usage = UsageMonitor(ledger, loop, log: link.log)
     (gate, tokens) = (TenantGate(loop, usage), TokenUsers(ledger, loop))
     adopt(file)
-    Allocator.reuseBlocks(upTo: Limits.Tenants.reusedBlockBytes)
   }
 
   /// It must see each call before the other sources do.

@@ -1,8 +1,12 @@
 extension Limits {
   /// One connection, so that a bad client does not hurt the others. These hold for HTTP/1.1 and HTTP/2.
   package enum Connection {
-    /// Input read at once. All connections of a loop share one buffer of this size.
+    /// Input read at once from a client.
     package static var readChunkBytes: Int { 64 * 1024 }
+    /// The same for a connection to a server, which may carry the data of many clients. A loop has one buffer of this size.
+    package static var outgoingReadBytes: Int { 256 * 1024 }
+    /// Long output is framed, encrypted and sent in batches of this size, which stay in the CPU's cache between these steps.
+    package static var sendBatchBytes: Int { 128 * 1024 }
     /// Header of the PROXY protocol. With all its optional fields it has some hundred bytes. As nginx.
     package static var proxyHeaderBytes: Int { 4 * 1024 }
     /// Producers wait while a connection has more unsent output than this.

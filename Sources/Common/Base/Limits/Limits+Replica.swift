@@ -28,7 +28,9 @@ extension Limits {
     /// Bytes of entries above which a member drops the oldest applied ones, whatever their number: at 100 MB/s, half a
     /// second of writes for a follower that restarts.
     package static var keptLogBytes: Int { 64 * 1024 * 1024 }
-    /// A leader keeps up to so many times that for a follower that is slow but receives entries. A snapshot would slow it more.
+    /// Entries that all members have are kept only up to this fraction of it, from which a young cluster can still supply a new member.
+    package static var replicatedLogDivisor: Int { 8 }
+    /// A leader keeps up to so many times `keptLogBytes` for a follower that is slow but receives entries. A snapshot would slow it more.
     package static var slowFollowerLogFactor: Int { 4 }
     /// A leader that sends a snapshot keeps this multiple of `keptLogBytes`. That is 1 GiB: 10 MB/s of writes for 100 s.
     package static var heldLogFactor: Int { 16 }

@@ -10,6 +10,9 @@ extension Limits {
     package static var diskBytesPerSecond: Int { 64 * 1024 * 1024 }
     /// Bytes between two checks of that rate.
     package static var pacedBytes: Int { 1024 * 1024 }
+    /// A scan unmaps the pages that it has passed after this many bytes, but at most this many times.
+    package static var unmapBytes: Int { 4 * 1024 * 1024 }
+    package static var unmapSteps: Int { 256 }
     /// Row checksums in one block of memory. Removing a row moves at most this many, 16 KiB.
     package static var rowsPerBlock: Int { 1_024 }
     /// The WAL records an fsync after at least this many bytes. Each such record takes 16 bytes.

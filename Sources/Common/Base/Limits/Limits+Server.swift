@@ -1,6 +1,9 @@
 extension Limits {
   /// All connections of one process together: a member's, a proxy's.
   package enum Server {
+    /// Freed blocks up to this size are reused, which covers a page of a list or a batch of large writes. Each heap of the allocator then
+    /// keeps up to twice this much free memory.
+    package static var reusedBlockBytes: Int { 8 << 20 }
     /// Connections accepted before other events get their turn.
     package static var acceptsPerTurn: Int { 64 }
     /// Backlog of a listening socket. As Go: net.core.somaxconn of current kernels.

@@ -57,6 +57,10 @@ extension Limits {
     package static var largeBatchRows: Int { 200_000 }
     /// Keys that a member deletes in one step. A larger deletion writes this many rows in each turn.
     package static var deletionSliceKeys: Int { 2_000 }
+    /// After a backlog of entries has deleted this many slices of keys, deletions above this fraction of a slice are deferred too.
+    package static var burstSlices: Int { 8 }
+    /// Beyond this many deferred deletions, they are not. Finding the deletion of a hidden key takes a linear search.
+    package static var burstDeletions: Int { 2_048 }
     /// A turn writes one more row of a deletion for every 32 bytes of later writes. This bounds the writes that wait in memory.
     package static var waitingBytesPerDeletedKey: Int { 32 }
     /// Rows that a HashKV request hashes per turn of the loop: about half a millisecond.

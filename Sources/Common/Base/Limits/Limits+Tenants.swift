@@ -46,8 +46,6 @@ extension Limits {
     package static var queuedBytes: Int { 32 << 20 }
     /// Below the 34 seconds after which an API server gives up on a write.
     package static var queueTime: TimeSpan { .seconds(30) }
-    /// Covers the buffers of a typical page of a list. The allocator then keeps up to twice this much free memory.
-    package static var reusedBlockBytes: Int { 8 << 20 }
 
     /// Tokens whose users are remembered. Go clients get a new token for every stream.
     package static var knownTokens: Int { 65_536 }

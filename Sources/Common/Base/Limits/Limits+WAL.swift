@@ -21,6 +21,12 @@ extension Limits {
     package static var afterStallTime: TimeSpan { .seconds(10) }
     /// Writes that go to the log's thread after several clients were seen to write. The thread syncs for all of them at once.
     package static var sharedWrites: Int { 64 }
+    /// The most that one direct write carries. See `DirectAppender`.
+    package static var directWriteBytes: Int { 2 * 1024 * 1024 }
+    /// A write below this size initializes the blocks ahead of it. For larger ones, writing each block twice would cost too much bandwidth.
+    package static var paddedWriteBytes: Int { 16 * 1024 }
+    /// The bytes that it initializes. They take a millisecond on a basic cloud volume.
+    package static var paddingBytes: Int { 128 * 1024 }
     /// The writer keeps a buffer of this size between turns. A larger turn gives the rest back.
     package static var bufferBytes: Int { 1024 * 1024 }
   }

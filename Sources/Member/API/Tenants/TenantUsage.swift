@@ -1,7 +1,6 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
-import EtcdPlatform
 import EtcdStateMachine
 import EtcdStorage
 import EtcdTransport
@@ -59,7 +58,6 @@ final class TenantUsage {
   }
 
   private func start() -> UsageMeter {
-    Allocator.reuseBlocks(upTo: Limits.Tenants.reusedBlockBytes)
     let meter = UsageMeter(state.store)
     self.meter = meter
     timers = [

@@ -18,6 +18,8 @@ int cshim_fallocate(int fd, off_t offset, off_t length);                  // blo
 int cshim_flock_exclusive(int fd);                                        // 0, or -1 with errno (EWOULDBLOCK when held)
 int cshim_flock_shared(int fd);                                           // the same, beside other shared locks
 int cshim_open(const char *path, int flags, mode_t mode);
+/// Switches O_DIRECT. Returns 0, or -1 if that fails or the file system is neither ext4 nor XFS.
+int cshim_set_direct(int fd, int is_direct);
 /// An argument of main, the program's name first. Null after the last one; do not ask beyond that.
 const char *cshim_argument(size_t index);
 /// The path by which the program was executed, which may be relative; null if the kernel does not pass it.
@@ -36,6 +38,12 @@ struct cshim_heap cshim_heap(void);
 void cshim_trim_heap(void);
 /// Has the allocator reuse freed blocks of up to this size, instead of returning their pages to the system.
 void cshim_reuse_blocks(size_t bytes);
+/// malloc and free with a cache for I/O buffers; see blocks.c. Any thread may call them.
+void *cshim_block_allocate(size_t bytes);
+void cshim_block_free(void *block);
+/// The size of the block that `cshim_block_allocate` returns for this many bytes, or 0 if it does not cache such blocks.
+size_t cshim_block_size(size_t bytes);
+void cshim_block_trim(void);
 /// Takes the pages of the program and its libraries that cannot be written out of this process: those that are needed again
 /// come back from the page cache, one cheap fault for sixteen of them.
 void cshim_release_program_pages(void);
