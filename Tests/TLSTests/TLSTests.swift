@@ -157,6 +157,24 @@ private let revocationOf1234 = """
     #expect(wire.server.isPeerClosed && !wire.client.isPeerClosed)
   }
 
+  @Test func `records that arrive with the end of the handshake are kept for the first read`() throws {
+    let shop = try Workshop()
+    let wire = try Wire(shop.openServer(), shop.plainClient)
+    func shake(_ session: TLSSession, with peer: TLSSession) throws {
+      try session.shakeHands(peer.output.unsent)
+      peer.output.removeAll()
+    }
+    try wire.client.start()
+    for _ in 0..<2 where !wire.client.isEstablished {
+      try shake(wire.server, with: wire.client)
+      try shake(wire.client, with: wire.server)
+    }
+    try wire.send("early", from: wire.client)
+    try shake(wire.server, with: wire.client)
+    try wire.send(" and late", from: wire.client)
+    #expect(wire.run() == (nil, nil) && wire.serverGot == "early and late".bytes)
+  }
+
   @Test func `protocols are chosen by the server's preference, and may be missing`() throws {
     let shop = try Workshop()
     let server = try shop.openServer()

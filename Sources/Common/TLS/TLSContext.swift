@@ -274,12 +274,10 @@ extension TLSContext {
     SSL_CTX_set_num_tickets(context, 0)
     SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, Int(SSL_SESS_CACHE_OFF), nil)
     let releaseBuffers = 0x10
-    let partialWrite = 0x1
-    let movingWriteBuffer = 0x2
     // Send only the certificates of the file, none that OpenSSL could add from the trusted ones.
     let noAddedCertificates = 0x8
     SSL_CTX_ctrl(
-      context, SSL_CTRL_MODE, releaseBuffers | partialWrite | movingWriteBuffer | noAddedCertificates, nil)
+      context, SSL_CTRL_MODE, releaseBuffers | noAddedCertificates, nil)
   }
 
   /// Lets us use any certificate of our own. OpenSSL's security level would refuse keys of 1024 bits and SHA-1 signatures, which

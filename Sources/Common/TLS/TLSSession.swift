@@ -9,7 +9,7 @@ import Glibc
 package final class TLSSession {
   package let context: TLSContext
   /// Ciphertext for the socket.
-  package let output = OutputBuffer()
+  package let output: OutputBuffer
   /// The handshake is complete. Plaintext may be sent and received.
   package private(set) var isEstablished = false
   /// The peer has closed its direction.
@@ -34,8 +34,7 @@ package final class TLSSession {
   package private(set) var serverName = ""
 
   private let ssl: OpaquePointer
-  private let incoming: OpaquePointer
-  private let outgoing: OpaquePointer
+  private let pipe: CiphertextPipe = CiphertextPipe()
   private var failure: TLSError?
   /// The reason for refusing the peer's certificate, set in OpenSSL's callback.
   private var refusal: TLSError?
@@ -57,12 +56,9 @@ package final class TLSSession {
     self.host = PeerCertificate.withoutBrackets(host)
     self.trusted = trusted
     self.revoked = revoked
-    guard let incoming = BIO_new(BIO_s_mem()), let outgoing = BIO_new(BIO_s_mem()) else {
-      broken("OpenSSL gave no memory BIO")
-    }
-    self.incoming = incoming
-    self.outgoing = outgoing
-    SSL_set_bio(ssl, incoming, outgoing)  // owns both from here
+    output = pipe.output
+    let bio = pipe.makeBIO()
+    SSL_set_bio(ssl, bio, bio)  // owns it from here
     SSL_set_ex_data(ssl, 0, Unmanaged.passUnretained(self).toOpaque())
     if context.role == .server {
       SSL_set_accept_state(ssl)
@@ -90,42 +86,40 @@ package final class TLSSession {
     _ bytes: UnsafeRawBufferPointer, _ plain: (UnsafeRawBufferPointer) -> Void
   ) throws(TLSError) {
     if let failure { throw failure }
-    if bytes.count > 0 { BIO_write(incoming, bytes.baseAddress, Int32(bytes.count)) }
-    defer { moveOutput() }
+    if isPeerClosed { return }
+    pipe.offer(bytes)
+    defer { pipe.keepUnread() }
     if !isEstablished, try !handshake() { return }
-    // The memory is no context's: sessions of one context may be read by several threads at a time.
-    let size = min(max(bytes.count, Self.leastReadBytes), Self.mostReadBytes)
-    try withUnsafeTemporaryAllocation(byteCount: size, alignment: 16) { memory in
-      Result { () throws(TLSError) in try read(into: memory, plain) }
-    }.get()
+    var memory = ByteWriter()
+    try memory.append(count: Self.recordBytes) { space throws(TLSError) in try read(into: space, plain) }
   }
 
-  /// So much fits on the stack.
-  private static let leastReadBytes = 1024
-  /// A record holds no more.
-  private static let mostReadBytes = 16 * 1024
+  /// The most plaintext in one record, and what AEAD ciphers add to it at most.
+  private static var recordBytes: Int { 16 * 1024 }
+  private static var recordOverhead: Int { 32 }
 
   /// Continues the handshake without reading plaintext. This is the expensive part: another thread may do it, as long as only one
   /// thread uses the session at a time.
   package func shakeHands(_ bytes: UnsafeRawBufferPointer) throws(TLSError) {
     if let failure { throw failure }
     guard !isEstablished else { return }
-    if bytes.count > 0 { BIO_write(incoming, bytes.baseAddress, Int32(bytes.count)) }
-    defer { moveOutput() }
+    pipe.offer(bytes)
+    defer { pipe.keepUnread() }
     _ = try handshake()
   }
 
-  /// Encrypts the content of `plain` and removes it. Does nothing before the handshake is complete.
-  package func send(_ plain: OutputBuffer) throws(TLSError) {
+  /// Encrypts at most `limit` bytes from the start of `plain`, and removes them. Does nothing before the handshake is complete.
+  package func send(_ plain: OutputBuffer, limit: Int = .max) throws(TLSError) {
     if let failure { throw failure }
     guard isEstablished else { return }
-    defer { moveOutput() }
-    while !plain.isEmpty {
-      let bytes = plain.unsent
-      ERR_clear_error()
-      let count = SSL_write(ssl, bytes.baseAddress, Int32(min(bytes.count, 1 << 20)))
+    var rest = min(plain.count, limit)
+    output.writer.reserve(rest + (rest / Self.recordBytes + 1) * Self.recordOverhead)
+    if ERR_peek_error() != 0 { ERR_clear_error() }
+    while rest > 0 {
+      let count = Int(SSL_write(ssl, plain.unsent.baseAddress, Int32(clamping: rest)))
       guard count > 0 else { throw fail(.queued("tls: write failed")) }
-      plain.consume(Int(count))
+      plain.consume(count)
+      rest -= count
     }
   }
 
@@ -134,7 +128,6 @@ package final class TLSSession {
     guard isEstablished, failure == nil else { return }
     SSL_shutdown(ssl)
     ERR_clear_error()
-    moveOutput()
   }
 
   // MARK: Steps
@@ -174,8 +167,10 @@ package final class TLSSession {
   private func read(
     into memory: UnsafeMutableRawBufferPointer, _ plain: (UnsafeRawBufferPointer) -> Void
   ) throws(TLSError) {
-    while !isPeerClosed {
-      ERR_clear_error()
+    // `memory` holds any record, so OpenSSL keeps no plaintext back.
+    while !isPeerClosed, pipe.hasInput {
+      // An error that other code has left in the thread's queue would be taken for this session's. Looking is cheaper than clearing.
+      if ERR_peek_error() != 0 { ERR_clear_error() }
       let count = SSL_read(ssl, memory.baseAddress, Int32(memory.count))
       if count > 0 {
         plain(UnsafeRawBufferPointer(rebasing: memory[..<Int(count)]))
@@ -196,16 +191,6 @@ package final class TLSSession {
   private func fail(_ error: TLSError) -> TLSError {
     failure = error
     return error
-  }
-
-  /// Moves OpenSSL's output to `output`.
-  private func moveOutput() {
-    let count = BIO_ctrl_pending(outgoing)
-    guard count > 0 else { return }
-    output.append(count: count) { memory in
-      let taken = BIO_read(outgoing, memory.baseAddress, Int32(count))
-      invariant(Int(taken) == count, "a memory BIO gave \(taken) of \(count) bytes")
-    }
   }
 }
 
