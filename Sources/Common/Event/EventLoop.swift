@@ -25,7 +25,7 @@ package final class EventLoop {
   package init() {
     guard let base = event_base_new() else { broken("libevent gave no event base") }
     self.base = base
-    scratch = .allocate(byteCount: Limits.Connection.readChunkBytes, alignment: 16)
+    scratch = .allocate(byteCount: Limits.Connection.outgoingReadBytes, alignment: 16)
   }
 
   deinit {

@@ -23,6 +23,8 @@ package final class Socket {
   /// The other end. Behind a load balancer the owner may set it to the client that the PROXY protocol names.
   package var peer: SocketAddress
   package private(set) var isOpen = true
+  /// The most that is read in one turn.
+  package var readBytes: Int = Limits.Connection.readChunkBytes
 
   /// -1 if the socket uses `link` instead.
   private var descriptor: Int32
@@ -134,7 +136,7 @@ package final class Socket {
 
   private func readable() {
     let scratch = loop.scratch
-    let count = recv(descriptor, scratch.baseAddress, scratch.count, 0)
+    let count = recv(descriptor, scratch.baseAddress, min(readBytes, scratch.count), 0)
     if count > 0 {
       received(UnsafeRawBufferPointer(rebasing: scratch[..<count]))
     } else if count == 0 {

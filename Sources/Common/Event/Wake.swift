@@ -37,19 +37,22 @@ package final class WakeWatch {
   private var handle: EventHandle?
   private let wake: Wake
   private let woken: () -> Void
+  /// Every signal then is an event of its own, which saves the system call that resets the counter.
+  private let isEdgeTriggered: Bool
 
   fileprivate init(_ loop: EventLoop, _ wake: Wake, _ woken: @escaping () -> Void) {
     self.wake = wake
     self.woken = woken
+    isEdgeTriggered = event_base_get_features(loop.base) & Int32(EV_FEATURE_ET.rawValue) != 0
     handle = EventHandle(
-      loop, wake.descriptor, EV_READ | EV_PERSIST,
+      loop, wake.descriptor, EV_READ | EV_PERSIST | (isEdgeTriggered ? EV_ET : 0),
       { _, _, context in withTarget(context, WakeWatch.self) { $0.fire() } }, self)
     handle?.add()
   }
 
   private func fire() {
     var count: UInt64 = 0
-    _ = read(wake.descriptor, &count, 8)
+    if !isEdgeTriggered { _ = read(wake.descriptor, &count, 8) }
     woken()
   }
 }

@@ -14,6 +14,22 @@ extension Exchange {
 
   package func replyUnary(_ message: Bytes) { message.withUnsafeBytes { replyUnary($0) } }
 
+  /// The same for a message that follows `GRPC.prefixBytes` spare bytes in `buffer`. A long one is not copied: the exchange takes the
+  /// buffer's memory, unless most of that is unused and would escape the connection's limits.
+  package func replyUnary(taking buffer: inout ByteWriter) {
+    let count = buffer.count - GRPC.prefixBytes
+    guard let server, !didSendHead, count > Limits.HTTP2.frameBytes, count > buffer.spareCapacity,
+      pending.isEmpty
+    else {
+      return buffer.withUnsafeBytes { replyUnary(UnsafeRawBufferPointer(rebasing: $0[GRPC.prefixBytes...])) }
+    }
+    server.startGRPC(self)
+    buffer.part(at: 0, count: 1)[0] = 0
+    buffer.patch(bigEndian: UInt32(clamping: count), at: 1)
+    swap(&buffer, &pending.writer)
+    server.finish(self, .grpcOK)
+  }
+
   /// Sends the head of a stream of messages. The first message does this too.
   package func startGRPC() {
     guard let server, !didSendHead else { return }

@@ -123,6 +123,12 @@ extension Exchange {
       Limits.HTTP2.forwardedWindowBytes / max(1, server.activeCount), Int(Limits.HTTP2.streamWindowBytes))
   }
 
+  /// Sends body bytes that `encode` appends in place. The head must have been sent.
+  package func send(encoding encode: (inout ByteWriter) -> Void) {
+    guard let server, didSendHead, !didFinish else { return }
+    if server.h1?.sendChunk(encode) != true { sendPiece(encode) }
+  }
+
   /// A complete reply. `content-length` is added. HEAD, 204 and 304 get no body.
   package func respond(_ status: Int, _ headers: HeaderList = HeaderList(), body: Bytes = []) {
     body.withUnsafeBytes { respond(status, headers, body: $0) }

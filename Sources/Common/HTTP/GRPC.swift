@@ -13,6 +13,9 @@ package enum GRPC {
     }
   }
 
+  /// Each message follows its compression flag and its length.
+  package static var prefixBytes: Int { 5 }
+
   /// A trailer of ours: the failed call was neither executed nor passed on, so even a write may be sent again. Its status alone may not
   /// show that.
   package static let unsentField: String = "x-etcd-unsent"
@@ -61,6 +64,12 @@ package enum GRPC {
     case 0x48: 3_600_000_000_000
     default: nil
     }
+  }
+
+  /// The length, with its prefix, of the uncompressed message with which `body` begins; 0 if it begins otherwise.
+  static func plainMessageBytes(at body: UnsafeRawBufferPointer) -> Int {
+    guard body.count >= 5, body[0] == 0 else { return 0 }
+    return 5 + Int(UInt32(bigEndian: body.loadUnaligned(fromByteOffset: 1, as: UInt32.self)))
   }
 
   /// The error for a request that is compressed by anything but gzip. As grpc-go 1.33: server.go, processUnaryRPC.
@@ -121,6 +130,9 @@ package struct GRPCDeframer {
     let length: Int = try partial.withUnsafeBufferPointer { head throws(GRPC.Fault) in
       try messageLength(UnsafeRawBufferPointer(head))
     }
+    // Doubling would copy a long message twice. Reserving its whole length would let a few bytes claim megabytes.
+    let needed = min(5 + length, partial.count + rest.count)
+    if partial.capacity < needed { partial.reserveCapacity(min(5 + length, 4 * needed)) }
     guard partial.fill(to: 5 + length, from: &rest) else { return }
     // Reset the state before the callback runs. Do not keep a large message's memory.
     try exchange(&partial, with: []).withUnsafeBufferPointer { frame throws(GRPC.Fault) in

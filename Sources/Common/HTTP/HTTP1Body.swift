@@ -56,15 +56,17 @@ struct HTTP1Body {
     let found = memchr(base, 0x0A, input.count).map { UnsafeRawPointer($0) - base }
     let count = found.map { $0 + 1 } ?? input.count
     guard line.count + count <= limit else { throw .badRequest }
+    if found != nil, line.isEmpty { return try handle(ended: input.take(count)) }
     line.append(contentsOf: input.take(count))
     guard found != nil else { return }
-    guard line.count >= 2, line[line.count - 2] == 0x0D else { throw .badRequest }
     try exchange(&line, with: []).withUnsafeBufferPointer { (bytes) throws(HTTP1Fault) in
-      try handle(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(bytes)[..<(bytes.count - 2)]))
+      try handle(ended: UnsafeRawBufferPointer(bytes))
     }
   }
 
-  private mutating func handle(_ line: UnsafeRawBufferPointer) throws(HTTP1Fault) {
+  private mutating func handle(ended bytes: UnsafeRawBufferPointer) throws(HTTP1Fault) {
+    guard bytes.count >= 2, bytes[bytes.count - 2] == 0x0D else { throw .badRequest }
+    let line = UnsafeRawBufferPointer(rebasing: bytes[..<(bytes.count - 2)])
     switch state {
     case .chunkSize:
       let size = try chunkSize(line)

@@ -323,6 +323,14 @@ final class HTTP1Server {
     connection.wantFlush()
   }
 
+  /// Returns false, without calling `encode`, unless the reply is chunked.
+  func sendChunk(_ encode: (inout ByteWriter) -> Void) -> Bool {
+    guard let exchange = current, case .chunked = replyBody else { return false }
+    exchange.sentBytes += HTTP1Writer.chunk(to: &output.writer, encode)
+    connection.wantFlush()
+    return true
+  }
+
   func finish(_ trailers: MessageStream.TrailersOut) {
     guard let exchange = current, exchange.didSendHead, !exchange.didFinish else { return }
     if replyBody == .chunked {

@@ -106,6 +106,21 @@ package enum HTTP1Writer {
     output.append("\r\n")
   }
 
+  /// Appends a chunk whose content `encode` appends, and returns its length. That is known only afterwards, so it gets leading zeros.
+  static func chunk(to output: inout ByteWriter, _ encode: (inout ByteWriter) -> Void) -> Int {
+    let (start, width) = (output.count, 8)
+    output.append("00000000\r\n" as StaticString)
+    encode(&output)
+    let length = output.count - start - width - 2
+    let digits = output.part(at: start, count: width)
+    for place in 0..<width {
+      digits[width - 1 - place] = ("0123456789abcdef" as StaticString).raw[length >> (4 * place) & 15]
+    }
+    // An empty chunk would end the body.
+    if length == 0 { output.truncate(to: start) } else { output.append("\r\n" as StaticString) }
+    return length
+  }
+
   static func lastChunk(_ output: OutputBuffer, _ trailers: HeaderList) {
     output.append("0\r\n")
     fields(output, trailers)

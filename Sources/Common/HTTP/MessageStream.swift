@@ -90,6 +90,8 @@ struct H2StreamState {
   var receiveWindow = H2ReceiveWindow()
   /// Received body bytes still to come according to `content-length`; -1 without one.
   var bodyRemaining = -1
+  /// See `GRPC.plainMessageBytes`.
+  var firstMessageBytes: Int = 0
   /// The peer knows of the stream.
   var isOpen = false
   /// The stream is in the queue of those that may send.

@@ -86,7 +86,11 @@ extension ServerConnection {
 
   func send(_ exchange: Exchange, _ body: UnsafeRawBufferPointer) {
     if let h1 { return h1.send(body) }
-    if exchange.method != .head { exchange.pending.append(body) }
+    var rest = body
+    // Other replies wait for the flush, so that their last frame can also end the stream.
+    if exchange.isGRPC, exchange.method != .head { h2?.sendAtOnce(&rest, of: exchange) }
+    if rest.isEmpty, !body.isEmpty, !exchange.isBlocked { return wantFlush() }
+    if exchange.method != .head { exchange.pending.append(rest) }
     bodyGrew(exchange)
   }
 

@@ -130,7 +130,8 @@ package final class ServerConnection {
   private func receiveInPieces(_ bytes: UnsafeRawBufferPointer) {
     var rest = bytes
     while rest.count > 0 {
-      process(rest.take(min(rest.count, Limits.Connection.bytesPerTurnCheck)))
+      let count = h2?.pieceLength(of: rest) ?? Limits.Connection.bytesPerTurnCheck
+      process(rest.take(min(rest.count, count)))
       if turn.isUsedUp, rest.count > 0 { return turn.laterInput = Bytes(rest) }
     }
   }
@@ -166,13 +167,15 @@ package final class ServerConnection {
   }
 
   /// Fills `output` with what may be sent now. True when `output` holds bytes.
+  ///
+  /// - Parameter bodyBytes: roughly the most that HTTP/2 frames in this call. The rest `waitsForOutput`.
   @discardableResult
-  package func flush() -> Bool {
+  package func flush(bodyBytes: Int = .max) -> Bool {
     isFlushWanted = false
     turn.begunCount = 0
     withExtendedLifetime(self) {
       if let h2 {
-        h2.flush()
+        h2.flush(bodyBytes: bodyBytes)
         if unsent.hasWaiters { wakeOutputWaiters(h2) }
         if hasReservationWaiters { admitWaiters() }
       } else if let h1 {
@@ -270,6 +273,7 @@ package final class ServerConnection {
     guard let h2 else { return tickHTTP1() }
     tickHTTP2(h2)
     h2.trimIfIdle(at: now)
+    if h2.answerBandwidthProbe() { wantFlush() }
     switch deadlines.keepalive.step(at: now, hasStreams: h2.streamCount > 0) {
     case .nothing: break
     case .ping:

@@ -132,7 +132,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     var didBegin = false
     while true {
       activity.requests &+= server.turn.begunCount
-      server.flush()
+      server.flush(bodyBytes: Limits.Connection.sendBatchBytes)
       didBegin = didBegin || server.turn.begunCount > 0
       let sent = send()
       server.noteOutput(encrypted: (tls?.output.count ?? 0) + socket.carriedBytes)
@@ -177,7 +177,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     }
   }
 
-  private func send() -> Socket.Sent {
+  private func send(encrypting limit: Int = Limits.Connection.sendBatchBytes) -> Socket.Sent {
     if case .rejected(let error) = access {
       owner.log.rejected(socket.peer, isPeerPort: port.isPeerPort, tls, error)
       return .failed(errno: 0)
@@ -185,7 +185,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     guard let tls else { return socket.send(server.output) }
     // Limit the ciphertext too: otherwise producers would never stop for a slow client.
     if !server.output.isEmpty, tls.output.count < Limits.Connection.outputHighWaterBytes {
-      do throws(TLSError) { try tls.send(server.output) } catch { return .failed(errno: 0) }
+      do throws(TLSError) { try tls.send(server.output, limit: limit) } catch { return .failed(errno: 0) }
     }
     if server.wantsClose, server.output.isEmpty { tls.close() }
     return socket.send(tls.output)
@@ -243,7 +243,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   package func leave() {
     guard !isClosed else { return }
     server.leave()
-    _ = send()
+    _ = send(encrypting: .max)
     close()
   }
 

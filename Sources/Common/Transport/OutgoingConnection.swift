@@ -237,6 +237,7 @@ package final class OutgoingConnection {
     self.socket = socket
     lastReceived = loop.now
     socket.delegate = self
+    socket.readBytes = Limits.Connection.outgoingReadBytes
     socket.resumeReading()
     if !settings.preface.isEmpty {
       // A new socket has room for it. If the write fails, the next one reports that.
@@ -343,7 +344,7 @@ package final class OutgoingConnection {
   private func encryptedOutput() -> OutputBuffer? {
     guard let session else { return http?.output }
     if session.output.isEmpty, session.isEstablished, let http, !http.output.isEmpty {
-      do throws(TLSError) { try session.send(http.output) } catch {
+      do throws(TLSError) { try session.send(http.output, limit: Limits.Connection.sendBatchBytes) } catch {
         end(.tls(error))
         return nil
       }

@@ -16,7 +16,11 @@ struct H2FrameWriter {
     let start: Int = beginBlock()
     // These two are in the static table, and nearly every request has them.
     if request.method == "POST" { output.writer.append(0x83) } else { write(":method", request.method) }
-    if request.scheme == "http" { output.writer.append(0x86) } else { write(":scheme", request.scheme) }
+    switch request.scheme {
+    case "http": output.writer.append(0x86)
+    case "https": output.writer.append(0x87)
+    default: write(":scheme", request.scheme)
+    }
     write(":path", request.path)
     write(":authority", request.authority)
     write(request.headers)
@@ -68,8 +72,9 @@ struct H2FrameWriter {
     (memory[end + headBytes], memory[end + headBytes + 1]) = (fields.grpcStatus, fields.grpcMessage)
   }
 
+  /// It is `mutating` only so that the caller does not copy this struct.
   @inline(__always)
-  func data(_ id: Int32, _ bytes: UnsafeRawBufferPointer, isEnd: Bool) {
+  mutating func data(_ id: Int32, _ bytes: UnsafeRawBufferPointer, isEnd: Bool) {
     head(bytes.count, Kind.data, isEnd ? Flag.endStream : 0, id)
     output.append(bytes)
   }

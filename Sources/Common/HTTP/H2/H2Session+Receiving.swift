@@ -267,6 +267,7 @@ extension H2Session {
       }
       stream.h2.bodyRemaining -= bytes.count
     }
+    if stream.receivedBytes == 0 { stream.h2.firstMessageBytes = GRPC.plainMessageBytes(at: bytes) }
     stream.unconsumed += bytes.count
     stream.receivedBytes += bytes.count
     held.unconsumed += bytes.count
@@ -400,7 +401,7 @@ extension H2Session {
     guard payload.count == 8 else { return fail(.frameSizeError) }
     if head.has(Flag.ack) { return pingAcknowledged() }
     guard acknowledge() else { return }
-    writer.ping(payload.loadUnaligned(as: UInt64.self), isAcknowledgement: true)
+    answerPing(payload.loadUnaligned(as: UInt64.self))
     // As a client we do not limit the server's pings.
     if role == .server { notePing() }
     if !owner.h2AcceptsPing() { goAway(.enhanceYourCalm, debug: "too_many_pings") }

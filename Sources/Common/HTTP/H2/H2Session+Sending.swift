@@ -89,11 +89,33 @@ extension H2Session {
     queues.ready.append(stream)
   }
 
-  /// Sends one frame of each stream in turn, until all wait for something.
-  func sendBodies() {
+  /// Frames the start of `bytes` and removes it, as far as that overtakes no stream that waits for the connection. This saves the copy into
+  /// `pending`.
+  func sendAtOnce(_ bytes: inout UnsafeRawBufferPointer, of stream: MessageStream) {
+    guard stream.pending.isEmpty, stream.didSendHead, canSend(stream), queues.stalled.isEmpty,
+      !queues.isCutShort
+    else { return }
+    while !isOutputFull, writer.output.count < Limits.HTTP2.streamOutputHighWaterBytes,
+      case let count = min(min(bytes.count, Limits.HTTP2.frameBytes), min(stream.h2.sendWindow, sendWindow)),
+      count > 0
+    {
+      writer.data(stream.id, bytes.take(count), isEnd: false)
+      dataSent(stream, count)
+    }
+  }
+
+  /// Sends one frame of each stream in turn, until all wait for something, or another frame might exceed `byteCount`.
+  func sendBodies(upTo byteCount: Int) {
+    if queues.ready.isEmpty { return }
+    let start = writer.output.count
+    if held.pendingBytes >= byteCount, sendWindow >= byteCount / 2, start == 0, !isOutputFull {
+      writer.output.writer.reserve(byteCount)
+    }
+    // Only sending frees the buffer.
+    defer { if writer.output.isEmpty { writer.output.removeAll() } }
     var next = 0
     while next < queues.ready.count {
-      if isOutputFull {
+      if isOutputFull || writer.output.count - start > byteCount - Limits.HTTP2.frameBytes {
         queues.isCutShort = true
         break
       }
@@ -153,6 +175,7 @@ extension H2Session {
     sendWindow -= count
     stream.sentBytes += count
     sentDataFrames &+= 1
+    countForBandwidthProbe(count)
     floods.allowWindowUpdates()
     floods.noteSent()
     owner.h2DidSend()

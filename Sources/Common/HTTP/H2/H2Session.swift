@@ -87,13 +87,13 @@ final class H2Session {
   }
 
   /// Frames what may be sent now into `output`, up to its high-water mark. Closes streams that have ended.
-  func flush() {
+  func flush(bodyBytes: Int = .max) {
     guard !isDead else { return }
     // With a client, the end of a stream can open others.
     repeat {
       queues.isCutShort = false
       sendResets()
-      sendBodies()
+      sendBodies(upTo: bodyBytes)
       closeEndedStreams()
     } while !queues.isCutShort && !isDead && !(queues.ready.isEmpty && queues.resets.isEmpty)
     tellDrained()
@@ -300,8 +300,11 @@ struct H2SendQueues {
   var ended: [MessageStream] = []
   /// Streams whose producers had to wait and may go on.
   var drained: [MessageStream] = []
-  /// The last flush stopped because the output was full. More can be sent once the socket has taken it.
+  /// The last flush stopped because the output or its batch was full. More can be sent once the socket has taken it.
   var isCutShort: Bool = false
+  /// A bandwidth probe waits for its acknowledgement, and the body bytes sent since the last one. See `H2Session+Probes`.
+  var owesProbe: Bool = false
+  var bytesSinceProbe: Int = 0
 }
 
 /// The streams of a client that the server knows, and those that wait for its permission.

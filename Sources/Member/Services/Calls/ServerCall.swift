@@ -111,6 +111,19 @@ package final class ServerCall: Listed {
     didFinish(.ok, sent: message.count)
   }
 
+  /// Replies with a `RangeResponse` that follows `GRPC.prefixBytes` spare bytes. It may take the buffer's memory.
+  func reply(range buffer: inout ByteWriter) {
+    guard !isFinished, json == nil, method.kind == .unary else {
+      return buffer.withUnsafeBytes {
+        let message = UnsafeRawBufferPointer(rebasing: $0[GRPC.prefixBytes...])
+        method.kind == .unary ? reply(encoded: message) : reply(onlyChunk: message)
+      }
+    }
+    let byteCount = buffer.count - GRPC.prefixBytes
+    exchange.replyUnary(taking: &buffer)
+    didFinish(.ok, sent: byteCount)
+  }
+
   // MARK: Replies in pieces
 
   /// Begins a unary reply of `length` bytes. `sendPiece` follows while `exchange.canSend`, then `finish(sent:)`.

@@ -62,14 +62,16 @@ package final class Responder {
       return try scheduler.begin(range, call)
     }
     scratch.removeAll(keeping: Limits.Request.reusedReplyBytes)
+    _ = scratch.appendUninitialized(GRPC.prefixBytes)
     let damagedReads: Int = store.damagedReads
     let isWhole = try store.appendRangeResponse(
       range, header: status.header(), byteLimit: replyBytes(call), wait: spareWait,
       hiddenKeyBytes: call.hiddenKeyBytes, to: &scratch)
     try store.requireIntactReads(since: damagedReads)
     guard isWhole else { return try serveLater(range, call) }
-    scratch.withUnsafeBytes { call.method.kind == .unary ? call.reply(encoded: $0) : call.reply(onlyChunk: $0) }
-    noteRead(.range(range), bytes: scratch.count, took: loop.clock - began)
+    let byteCount = scratch.count - GRPC.prefixBytes
+    call.reply(range: &scratch)
+    noteRead(.range(range), bytes: byteCount, took: loop.clock - began)
   }
 
   /// For a range that is too long, or lacks a row in memory. A single key is simply served again, which saves the scheduler's turns. A
