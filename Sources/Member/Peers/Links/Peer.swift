@@ -198,8 +198,7 @@ final class Peer {
   func send(_ message: RaftMessage) {
     let disputes = transport.input.replica.history.disputes
     if !disputes.isEmpty, disputes[id] != nil { return lost(LinkObstacle.otherHistoryText) }
-    let kind: PeerStreamKind = message.type == .app && writers[.append] != nil ? .append : .message
-    if let writer = writers[kind] {
+    if let writer = (message.type == .app ? writers[.append] : nil) ?? writers[.message] {
       if !writer.send(message, transport, to: id) { overflowed() }
     } else if rejections > PeerStreamKind.allCases.count {
       // No POST: it would fail in TLS like the streams, ten times a second.

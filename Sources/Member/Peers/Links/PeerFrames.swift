@@ -18,6 +18,8 @@ struct PeerStreamEncoder {
 
   /// Appends one message.
   mutating func encode(_ message: RaftMessage, to output: inout ByteWriter) {
+    // Covers the framing, so that a long message grows the buffer only once.
+    output.reserve(message.entries.reduce(128) { $0 + ($1.data?.count ?? 0) + 48 })
     switch kind {
     case .message: Self.appendWhole(message, to: &output)
     case .append: encodeAppend(message, to: &output)
@@ -63,10 +65,14 @@ struct PeerStreamDecoder {
   private var state = AppendStreamState()
   private let local: UInt64
   private let peer: UInt64
-  /// Bytes of an incomplete frame.
-  private var held = Bytes()
-  /// `held` needs this many bytes before decoding is worth another try: a long frame is not decoded with each piece.
+  /// The start of an incomplete unit. A unit is a frame, except that the head, each entry and the end of an `entries` frame are units of
+  /// their own. Only a unit that spans two pieces is copied.
+  private let held: OutputBuffer = OutputBuffer()
+  /// The incomplete unit has at least this many bytes.
   private var wanted = 0
+  /// The entries so far of an incomplete `entries` frame, and the number that it will have. That is nil between frames.
+  private var entries: [Entry] = []
+  private var entryCount: Int?
 
   /// - Parameters:
   ///   - peer: the sender. Frames that continue a message do not name it.
@@ -81,48 +87,52 @@ struct PeerStreamDecoder {
   mutating func receive(
     _ bytes: UnsafeRawBufferPointer, _ body: (RaftMessage) -> Void
   ) throws(PeerFrameError) {
-    if held.isEmpty {
-      let used = try decode(bytes, body)
-      held.append(contentsOf: bytes[used...])
-      return
+    var rest = bytes[...]
+    while !held.isEmpty {
+      let piece = rest.prefix(wanted - held.count)
+      held.append(UnsafeRawBufferPointer(rebasing: piece))
+      rest = rest.dropFirst(piece.count)
+      guard held.count == wanted else { return }
+      held.consume(try decode(held.unsent, body))
     }
-    held.append(contentsOf: bytes)
-    guard held.count >= wanted else { return }
-    var input = Bytes()
-    swap(&input, &held)
-    let used = try input.span.bytes.withUnsafeBytes { buffer throws(PeerFrameError) in try decode(buffer, body)
-    }
-    if used == 0 { swap(&input, &held) } else { held = Bytes(input[used...]) }
+    rest = rest.dropFirst(try decode(UnsafeRawBufferPointer(rebasing: rest), body))
+    if rest.isEmpty { return }
+    held.writer.reserve(min(wanted, 2 * Limits.Raft.messageBytes))
+    held.append(UnsafeRawBufferPointer(rebasing: rest))
   }
 
-  /// Decodes all complete frames. Returns their length in bytes.
+  /// Decodes all complete units. Returns their length in bytes.
   private mutating func decode(
     _ bytes: UnsafeRawBufferPointer, _ body: (RaftMessage) -> Void
   ) throws(PeerFrameError) -> Int {
     var used = 0
     while used < bytes.count {
-      wanted = 0
       var reader = ByteReader(UnsafeRawBufferPointer(rebasing: bytes[used...]))
-      guard let outcome = try frame(&reader) else { break }
+      guard let outcome = try unit(&reader) else { break }
       used += reader.offset
       if case .message(let message) = outcome { body(message) }
     }
     return used
   }
 
-  private enum Outcome { case heartbeat, message(RaftMessage) }
+  private enum Outcome { case nothing, message(RaftMessage) }
 
-  /// Decodes one frame; nil if it is incomplete.
-  private mutating func frame(_ reader: inout ByteReader) throws(PeerFrameError) -> Outcome? {
+  /// Decodes one unit; nil if it is incomplete.
+  private mutating func unit(_ reader: inout ByteReader) throws(PeerFrameError) -> Outcome? {
+    if let entryCount { return try entries.count < entryCount ? entry(&reader) : endOfEntries(&reader) }
     if kind == .message {
       guard let message = try whole(&reader) else { return nil }
       let isHeartbeat = message.type == .heartbeat && message.from == 0 && message.to == 0
-      return isHeartbeat ? .heartbeat : .message(message)
+      return isHeartbeat ? .nothing : .message(message)
     }
     guard let byte = reader.byte() else { return nil }
     switch AppendFrame(rawValue: byte) {
-    case .heartbeat: return .heartbeat
-    case .entries: return try entries(&reader).map { .message($0) }
+    case .heartbeat: return .nothing
+    case .entries:
+      guard let count = number(&reader) else { return nil }
+      guard count <= Limits.Peer.frameBytes / 8 else { throw .tooLong(count) }
+      entryCount = Int(count)
+      return .nothing
     case .message:
       guard let message = try whole(&reader) else { return nil }
       state.term = message.term
@@ -133,7 +143,7 @@ struct PeerStreamDecoder {
   }
 
   private mutating func whole(_ reader: inout ByteReader) throws(PeerFrameError) -> RaftMessage? {
-    guard let size = reader.bigEndian(UInt64.self) else { return nil }
+    guard let size = number(&reader) else { return nil }
     guard let raw = try part(&reader, size) else { return nil }
     do throws(DecodeError) { return try RaftMessage(decoding: raw) } catch { throw .undecodable(error) }
   }
@@ -147,24 +157,25 @@ struct PeerStreamDecoder {
     return nil
   }
 
-  private mutating func entries(_ reader: inout ByteReader) throws(PeerFrameError) -> RaftMessage? {
-    guard let count = reader.bigEndian(UInt64.self) else { return nil }
-    guard count <= Limits.Peer.frameBytes / 8 else { throw .tooLong(count) }
-    // Nothing is decoded until the frame is complete: a long one is tried again with each piece.
-    var parts: [UnsafeRawBufferPointer] = []
-    for _ in 0..<count {
-      guard let size = reader.bigEndian(UInt64.self), let raw = try part(&reader, size) else { return nil }
-      parts.append(raw)
-    }
-    guard let commit = reader.bigEndian(UInt64.self) else { return nil }
-    var message: RaftMessage = RaftMessage(
+  private mutating func number(_ reader: inout ByteReader) -> UInt64? {
+    wanted = reader.offset + 8
+    return reader.bigEndian(UInt64.self)
+  }
+
+  private mutating func entry(_ reader: inout ByteReader) throws(PeerFrameError) -> Outcome? {
+    guard let size = number(&reader), let raw = try part(&reader, size) else { return nil }
+    do throws(DecodeError) { entries.append(try Entry(decoding: raw)) } catch { throw .undecodable(error) }
+    return .nothing
+  }
+
+  private mutating func endOfEntries(_ reader: inout ByteReader) -> Outcome? {
+    guard let commit = number(&reader) else { return nil }
+    let message = RaftMessage(
       type: .app, to: local, from: peer, term: state.term, logTerm: state.term, index: state.index,
-      commit: commit)
-    do throws(DecodeError) { message.entries = try parts.map(Entry.init(decoding:)) } catch {
-      throw .undecodable(error)
-    }
-    state.index &+= count
-    return message
+      entries: exchange(&entries, with: []), commit: commit)
+    state.index &+= UInt64(message.entries.count)
+    entryCount = nil
+    return .message(message)
   }
 }
 

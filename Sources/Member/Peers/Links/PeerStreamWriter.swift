@@ -7,8 +7,6 @@ import EtcdWire
 final class PeerStreamWriter {
   private let exchange: Exchange
   private var encoder: PeerStreamEncoder
-  /// Messages are encoded here, then copied to the exchange, which takes only bytes.
-  private var scratch = ByteWriter()
 
   init(_ kind: PeerStreamKind, _ exchange: Exchange) {
     self.exchange = exchange
@@ -18,24 +16,20 @@ final class PeerStreamWriter {
   /// Returns false if the link does not drain. The message is then lost.
   func send(_ message: RaftMessage, _ transport: PeerTransport, to peer: MemberID) -> Bool {
     guard isDraining else { return false }
-    encoder.encode(message, to: &scratch)
-    transport.sent(scratch.count, to: peer)
-    sendScratch()
+    exchange.send { output in
+      let start = output.count
+      encoder.encode(message, to: &output)
+      transport.sent(output.count - start, to: peer)
+    }
     return true
   }
 
   func heartbeat() {
     guard isDraining else { return }
-    encoder.encodeHeartbeat(to: &scratch)
-    sendScratch()
+    exchange.send { encoder.encodeHeartbeat(to: &$0) }
   }
 
   private var isDraining: Bool { (exchange.connection?.output.count ?? .max) < Limits.Peer.outputBytes }
-
-  private func sendScratch() {
-    scratch.withUnsafeBytes { exchange.send($0) }
-    scratch.removeAll(keeping: Limits.Request.reusedReplyBytes)
-  }
 
   func serves(_ other: Exchange) -> Bool { exchange === other }
 
