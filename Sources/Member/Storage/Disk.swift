@@ -54,6 +54,9 @@ package protocol DiskFile: AnyObject {
   func size() throws(DiskError) -> Int
   /// Writes all of `bytes`. The file grows if it is too short.
   func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(DiskError)
+  /// The same for a log that has only zeros behind `offset`. Returns true if it has waited for the device, which otherwise is part of the
+  /// next sync. In either case, only that sync makes the bytes durable.
+  func append(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(DiskError) -> Bool
   /// Reads into `buffer` from `offset` on. Reads less than its size only at the end of the file.
   func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(DiskError) -> Int
   func truncate(to size: Int) throws(DiskError)
@@ -123,6 +126,11 @@ extension Disk {
 }
 
 extension DiskFile {
+  package func append(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(DiskError) -> Bool {
+    try write(bytes, at: offset)
+    return false
+  }
+
   package func write(_ bytes: [UInt8], at offset: Int) throws(DiskError) {
     try bytes.withUnsafeBufferPointer { buffer throws(DiskError) in
       try write(UnsafeRawBufferPointer(buffer), at: offset)

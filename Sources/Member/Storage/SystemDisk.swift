@@ -94,6 +94,9 @@ package final class SystemDisk: Disk, Sendable {
 private final class SystemFile: DiskFile, DiskLock {
   private(set) var descriptor: Int32
   var path: String
+  /// Lasts for one run of consecutive appends.
+  private var appender: DirectAppender?
+  private var allowsDirectWrites: Bool = true
 
   init(_ descriptor: Int32, path: String) {
     self.descriptor = descriptor
@@ -107,7 +110,22 @@ private final class SystemFile: DiskFile, DiskLock {
     return Int(found.st_size)
   }
 
+  func append(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(DiskError) -> Bool {
+    if appender?.end != offset { appender = nil }
+    if appender == nil, allowsDirectWrites {
+      appender = DirectAppender(descriptor, end: offset, fileBytes: try size())
+    }
+    do throws(DiskError) { if try appender?.append(bytes, path: path) == true { return true } } catch {
+      appender = nil
+      throw error
+    }
+    allowsDirectWrites = false
+    try write(bytes, at: offset)
+    return false
+  }
+
   func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(DiskError) {
+    appender = nil
     var done = 0
     while done < bytes.count {
       let written = untilDone {
@@ -120,6 +138,7 @@ private final class SystemFile: DiskFile, DiskLock {
   }
 
   func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(DiskError) -> Int {
+    if appender != nil { appender = nil }
     var done = 0
     while done < buffer.count {
       let got = untilDone {
@@ -133,6 +152,7 @@ private final class SystemFile: DiskFile, DiskLock {
   }
 
   func truncate(to size: Int) throws(DiskError) {
+    appender = nil
     if untilDone({ Int(ftruncate(descriptor, size)) }) < 0 { throw DiskError(.truncate, path, code: errno) }
   }
 
@@ -164,6 +184,7 @@ private final class SystemFile: DiskFile, DiskLock {
   }
 
   func close() {
+    appender = nil
     if descriptor >= 0 { _ = Glibc.close(descriptor) }
     descriptor = -1
   }

@@ -90,7 +90,7 @@ final class DiskCheck {
     _ = Thread(name: "etcd-scrub") {
       [wal = directory.wal, snap = directory.snap, end = driver.logEnd, index = driver.replica.snapshotIndex] in
       let verify: () -> StoreVerdict = { view.withLock { $0.take() }?.verify(isPaced: isPaced) ?? .unknown }
-      report(Scrub(verifyStore: verify, wal: wal, end: end, snap: snap, snapshotIndex: index))
+      report(Scrub(verifyStore: verify, wal: wal, end: end, snap: snap, snapshotIndex: index, isPaced: isPaced))
     }
   }
 

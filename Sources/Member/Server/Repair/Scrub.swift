@@ -20,12 +20,15 @@ struct Scrub: Sendable {
   private(set) var processorTime: TimeSpan = .zero
 
   /// - Parameter verifyStore: should release its view of the store at once. While a view is open, the store reuses no page.
-  init(verifyStore: () -> StoreVerdict, wal: String, end: WALEnd, snap: String, snapshotIndex: UInt64) {
+  init(
+    verifyStore: () -> StoreVerdict, wal: String, end: WALEnd, snap: String, snapshotIndex: UInt64,
+    isPaced: Bool
+  ) {
     let began: Int64 = Self.threadNanoseconds
     store = verifyStore()
     self.snapshotIndex = snapshotIndex
     do throws(WALError) {
-      let log: WALScrub = try WAL.scrub(SystemDisk(), in: wal, from: snapshotIndex, to: end)
+      let log: WALScrub = try WAL.scrub(SystemDisk(), in: wal, from: snapshotIndex, to: end, isPaced: isPaced)
       logBytes = log.bytes
       if log.recordsSnapshot {
         finding = Self.check(SnapStore(SystemDisk(), directory: snap), at: snapshotIndex)

@@ -41,7 +41,9 @@ extension WAL {
 
   /// Checks every record that a start from the snapshot at `index` would read, up to where the log ends now. The log may be written
   /// meanwhile.
-  package static func scrub(_ disk: any Disk, in directory: String, from index: UInt64, to end: WALEnd)
+  package static func scrub(
+    _ disk: any Disk, in directory: String, from index: UInt64, to end: WALEnd, isPaced: Bool = false
+  )
     throws(WALError) -> WALScrub
   {
     let place: WALEnd.Place = end.current
@@ -49,7 +51,7 @@ extension WAL {
       .filter { $0.sequence <= place.file.sequence }
     guard names.last?.sequence == place.file.sequence else { throw .fileNotFound(directory: directory) }
     let (replay, reader): (WALReplay, WALReader) = try survey(
-      disk, directory, names, at: WALSnapshot(), takesEntries: false, end: place.offset)
+      disk, directory, names, at: WALSnapshot(), takesEntries: false, end: place.offset, isPaced: isPaced)
     guard reader.offset == place.offset else { throw reader.damaged(.lostRecords) }
     return WALScrub(
       bytes: reader.readBytes, recordsSnapshot: index > 0 && replay.snapshots.contains { $0.index == index })
@@ -74,7 +76,7 @@ extension WAL {
 
   private static func survey(
     _ disk: any Disk, _ directory: String, _ names: [WALName], at snapshot: WALSnapshot, takesEntries: Bool,
-    end: Int? = nil
+    end: Int? = nil, isPaced: Bool = false
   ) throws(WALError) -> (WALReplay, WALReader) {
     var files: [any DiskFile] = []
     defer { for file in files { file.close() } }
@@ -82,6 +84,7 @@ extension WAL {
       files.append(try onDisk { () throws(DiskError) in try disk.open(directory + "/" + name.text, .read) })
     }
     let reader = WALReader(files, end: end)
+    if isPaced { reader.pace = ReadPace() }
     var replay = WALReplay(from: snapshot)
     _ = try replay.run(reader, takesEntries: takesEntries)
     return (replay, reader)

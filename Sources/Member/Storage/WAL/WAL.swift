@@ -26,6 +26,8 @@ package struct WALWork: Sendable, Equatable {
   /// Total time of all syncs, and of the slowest.
   package var syncTime = TimeSpan.zero
   package var slowestSync = TimeSpan.zero
+  /// A direct write also counts toward the next sync. Otherwise the fsync latency, on which operators alert, would hide a slow disk.
+  fileprivate var directWriteTime: TimeSpan = .zero
   package init() {}
 }
 
@@ -188,8 +190,15 @@ package final class WAL {
   func write(_ work: inout WALWork) throws(DiskError) {
     if encoder.count == 0 { return }
     let start = options.now()
-    try tail.file.write(encoder.framed, at: offset)
-    work.writeTime = work.writeTime + (options.now() - start)
+    var isDirect = false
+    if options.syncs {
+      isDirect = try tail.file.append(encoder.framed, at: offset)
+    } else {
+      try tail.file.write(encoder.framed, at: offset)
+    }
+    let took = options.now() - start
+    work.writeTime = work.writeTime + took
+    if isDirect { work.directWriteTime = took }
     offset += encoder.count
     unmarkedBytes += encoder.count
     isSynced = false
@@ -209,7 +218,7 @@ package final class WAL {
   func timed(_ work: inout WALWork, _ sync: () throws(DiskError) -> Void) throws(DiskError) {
     let start = options.now()
     try sync()
-    let took = options.now() - start
+    let took = options.now() - start + exchange(&work.directWriteTime, with: .zero)
     work.syncs += 1
     work.syncTime = work.syncTime + took
     work.slowestSync = max(work.slowestSync, took)

@@ -40,6 +40,8 @@ final class WALReader {
   /// Offset of the buffer in the current file, and the number of bytes in it.
   private var bufferOffset = 0
   private var filled = 0
+  /// Set for a background scrub. Recent records were written past the page cache, so it reads them from the disk.
+  var pace: ReadPace?
 
   /// `files` must stay open while the reader is used.
   ///
@@ -206,6 +208,7 @@ final class WALReader {
     filled = 0
     let file = files[current]
     filled = try onDisk { () throws(DiskError) in try file.read(into: buffer, at: position) }
+    pace?.didRead(bytes: filled)
   }
 
   private func parse(_ bytes: UnsafeRawBufferPointer) -> Record? {
