@@ -42,6 +42,23 @@ package final class RowTable {
       return Revision(main: base.main &+ main, sub: main == 0 ? base.sub &+ sub : sub)
     }
 
+    /// A binary search that skips ahead once it meets the right transaction, whose rows are consecutive until a compaction.
+    func search(_ offset: UInt64) -> Int? {
+      var (low, high, maySkip) = (0, count, true)
+      while low < high {
+        let middle = (low &+ high) >> 1
+        let found = entries[middle].offset
+        if found == offset { return middle }
+        if maySkip, found >> 32 == offset >> 32 {
+          let guess = middle &+ Int(truncatingIfNeeded: offset &- found)
+          if guess >= low, guess < high, entries[guess].offset == offset { return guess }
+          maySkip = false
+        }
+        if found < offset { low = middle &+ 1 } else { high = middle }
+      }
+      return nil
+    }
+
     mutating func resize(to capacity: Int) {
       entries = RowTable.allocate(capacity, replacing: entries)
       self.capacity = capacity
@@ -135,8 +152,8 @@ package final class RowTable {
     // Most transactions change one key. Until a compaction, the row's position then is its distance from the base.
     var entry: Int = Int(truncatingIfNeeded: offset >> 32 &+ offset & 0xFFFF_FFFF)
     if entry >= block.count || block.entries[entry].offset != offset {
-      entry = UnsafeBufferPointer(start: block.entries, count: block.count).lowerBound { $0.offset < offset }
-      guard entry < block.count, block.entries[entry].offset == offset else { return nil }
+      guard let found = block.search(offset) else { return nil }
+      entry = found
     }
     return block.entries[entry].checksum.isRemoved ? nil : Position(block: place, entry: entry)
   }

@@ -82,7 +82,18 @@ extension Store {
     let plan = try plan(request)
     let start = output.count
     appendHeader(header, revision: plan.revision, to: &output)
-    for hit in plan.hits {
+    var hits = plan.hits[...]
+    if hits.count > 1, !request.keysOnly {
+      let end = start + min(byteLimit, Limits.Request.replyBytes)
+      let before = output.count
+      hits.removeFirst(
+        append(hits.prefix(1), within: end, hiddenKeyBytes: hiddenKeyBytes, tag: RangeField.pair, to: &output))
+      // The rows of a list tend to have similar sizes. Growing the buffer would copy them again.
+      output.reserve(min((output.count - before + 8) * (hits.count + 1), byteLimit, Limits.Range.sliceBytes))
+      hits.removeFirst(
+        append(hits, within: end, hiddenKeyBytes: hiddenKeyBytes, tag: RangeField.pair, to: &output))
+    }
+    for hit in hits {
       let mustWait: Bool = mustWait(for: hit, keysOnly: request.keysOnly, wait)
       if !mustWait { append(hit, keysOnly: request.keysOnly, hiddenKeyBytes: hiddenKeyBytes, to: &output) }
       if mustWait || output.count - start > byteLimit {
@@ -186,6 +197,9 @@ extension Store {
   func pairBytes(_ hit: RangePlan.Hit, keysOnly: Bool, hiddenKeyBytes: Int = 0) -> Int {
     if keysOnly, let pair: IndexedPair = hit.indexed(hiddenKeyBytes: hiddenKeyBytes) {
       return 1 + WireSize.delimited(pair.byteCount)
+    }
+    if !keysOnly, hiddenKeyBytes == 0, let length = backend.unverifiedLength(at: place(of: hit.modified)) {
+      return 1 + WireSize.delimited(length)
     }
     var count = 0
     withRow(at: hit.modified) { record in

@@ -48,6 +48,8 @@ package protocol Backend: AnyObject {
   /// Passes the record at `revision` to `body`. False, without a call, if there is none.
   func row(at revision: Revision, _ body: (_ record: UnsafeRawBufferPointer, _ isTombstone: Bool) -> Void)
     -> Bool
+  /// The length of a record, if that is cheaper than reading it. It is not verified, so the caller must read the row before it reports success.
+  func unverifiedLength(at revision: Revision) -> Int?
   /// Visits rows with `from <= revision <= through` in ascending order until `visit` returns false.
   func scanRows(from: Revision, through: Revision, _ visit: RowVisitor)
   /// Visits all rows from `from` on, as `scanRows` does, but their records may lack the value. For building the key index after a start.
@@ -156,6 +158,7 @@ package enum StoreVerdict: Equatable, Sendable {
 }
 
 extension Backend {
+  package func unverifiedLength(at revision: Revision) -> Int? { nil }
   package var committingChanges: Int { 0 }
 
   // Without a file, all rows are in memory.

@@ -168,6 +168,7 @@ struct LMDBAudit {
       // The read-ahead cannot search among numbered keys.
       readAhead.begin(tree.isNumbered ? nil : RowTree(table, in: pages), after: nil)
       try descend(table.root, level: 1, &tree, visit)
+      readAhead.end()
     }
     guard tree.pages == (table.branchPages, table.leafPages, table.overflowPages),
       tree.entries == table.entries,

@@ -135,6 +135,10 @@ final class LMDBBackend: DurableStore {
     return true
   }
 
+  func unverifiedLength(at revision: Revision) -> Int? {
+    revision > lastRevisionInFile ? nil : verified.length(at: revision)
+  }
+
   /// The rows above it are read from the batches. Those of a commit that has ended but was not reported yet are in the file too.
   private var lastRevisionInFile: Revision {
     guard let first: Revision = committing?.rows.first?.revision ?? running.rows.first?.revision else {

@@ -4,6 +4,8 @@ import EtcdBase
 struct LMDBPages {
   let bytes: UnsafeRawBufferPointer
   let pageBytes: Int
+  /// The bytes are a read-only mapping of the file, so unmapping a page loses nothing.
+  var isMapped: Bool = false
   var count: Int { bytes.count / pageBytes }
 
   static let headerBytes = 16

@@ -144,7 +144,8 @@ final class LMDBReader {
       environment.mapAddress.store(try findMap(pageBytes: pageBytes, fileBytes: fileBytes), ordering: .relaxed)
     }
     let start: UnsafeRawPointer? = UnsafeRawPointer(bitPattern: environment.mapAddress.load(ordering: .relaxed))
-    return LMDBPages(bytes: UnsafeRawBufferPointer(start: start, count: fileBytes), pageBytes: pageBytes)
+    return LMDBPages(
+      bytes: UnsafeRawBufferPointer(start: start, count: fileBytes), pageBytes: pageBytes, isMapped: true)
   }
 
   /// LMDB does not tell the address of its map, but each page begins with its number.

@@ -13,7 +13,7 @@ import Glibc
 //
 // `MADV_RANDOM` on the store's map is no alternative: the kernel would then ignore which pages clients use when it chooses what to evict.
 
-/// Keeps the next pages of a blocking scan on their way into the page cache. Used by one thread at a time.
+/// Keeps the next pages of a blocking scan on their way into the page cache, and unmaps those that it has passed. Used by one thread at a time.
 struct ReadAhead {
   /// Visiting this many bytes takes longer than `slowTicks` if it involves the disk. Only then is the kernel asked.
   private static var stepBytes: Int { 1_024 }
@@ -30,6 +30,7 @@ struct ReadAhead {
   private var stepBegan: UInt64 = 0
   private var usage: (blocks: Int, faults: Int) = (0, 0)
   private var waste: ReadWaste = ReadWaste()
+  private var scanned: ScannedPages = ScannedPages()
 
   /// Call it before each slice of a scan, on the thread that runs the slice.
   ///
@@ -51,12 +52,17 @@ struct ReadAhead {
   @inline(__always)
   mutating func didVisit(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) {
     waste.didUse(value, readsValues: readsValues)
+    scanned.add(value)
     visitedBytes &+= TreeScout.weight(keyBytes: key.count, valueBytes: value.count, readsValues: readsValues)
     if visitedBytes >= Self.stepBytes { endStep(at: key) }
   }
 
+  /// Call it after a scan of a whole table.
+  mutating func end() { if let tree { scanned.unmap(in: tree) } }
+
   @inline(never)
   private mutating func endStep(at key: UnsafeRawBufferPointer) {
+    if let tree { scanned.unmapIfDue(in: tree) }
     scout?.leadBytes -= visitedBytes
     visitedBytes = 0
     let now: UInt64 = clmdb_ticks()

@@ -30,12 +30,46 @@ struct FaultDetector {
   }
 }
 
-/// Asks the kernel which parts of the map are in memory. Answers about the pages of the tree are reused within a turn.
+/// Asks the kernel which parts of the map are in memory. The answers are reused within a turn.
 struct ResidentPages {
-  private var known: [UInt64: Bool] = [:]
+  /// One bit for each of 64 neighboring pages of the system.
+  private struct Window {
+    var number: Int = 0
+    var turn: Int = 0
+    var known: UInt64 = 0
+    var resident: UInt64 = 0
+  }
+
+  /// Indexed by the lowest bits of their numbers.
+  private var windows: [Window] = Array(repeating: Window(), count: 256)
+  private var turn: Int = 1
   private let systemPageBytes: Int = Int(getpagesize())
 
-  mutating func endTurn() { if !known.isEmpty { known.removeAll(keepingCapacity: true) } }
+  mutating func endTurn() { turn &+= 1 }
+
+  private mutating func contains(_ start: UnsafeRawPointer, count: Int, in tree: RowTree) -> Bool {
+    let shift = systemPageBytes.trailingZeroBitCount
+    let page = (start - tree.map) >> shift
+    guard (start + count - 1 - tree.map) >> shift == page else {
+      return clmdb_is_resident(start, count, systemPageBytes)
+    }
+    let (number, bit) = (page >> 6, UInt64(1) << (page & 63))
+    var window = windows[number & 255]
+    if window.number != number || window.turn != turn { window = Window(number: number, turn: turn) }
+    if window.known & bit == 0 {
+      // A whole window costs as much as a few single pages, so it pays only for rows that lie close together.
+      if window.known.nonzeroBitCount >= 2 {
+        (window.known, window.resident) = (
+          .max, clmdb_resident_bits(tree.map + number << (6 + shift), systemPageBytes)
+        )
+      } else {
+        window.known |= bit
+        if clmdb_is_resident(start, count, systemPageBytes) { window.resident |= bit }
+      }
+      windows[number & 255] = window
+    }
+    return window.resident & bit != 0
+  }
 
   /// The offsets in the file of the first pages on the way to a row that are not in memory. Nil if the row can be read at once.
   mutating func missingPages(of revision: Revision, _ cursor: inout RowCursor) -> Range<Int>? {
@@ -43,13 +77,12 @@ struct ResidentPages {
     var missing: Range<Int>?
     let value: UnsafeRawBufferPointer? = cursor.separateValue(at: revision) { page in
       let start: Int = Int(page) * tree.pageBytes
-      let isResident: Bool = known[page] ?? clmdb_is_resident(tree.map + start, tree.pageBytes, systemPageBytes)
-      known[page] = isResident
+      let isResident: Bool = contains(tree.map + start, count: tree.pageBytes, in: tree)
       if !isResident { missing = start..<start + tree.pageBytes }
       return isResident
     }
     guard let value, let address: UnsafeRawPointer = value.baseAddress,
-      !clmdb_is_resident(address, value.count, systemPageBytes)
+      !contains(address, count: value.count, in: tree)
     else { return missing }
     let start: Int = address - tree.map - LMDBPages.headerBytes
     let pages: Int = (LMDBPages.headerBytes + value.count + tree.pageBytes - 1) / tree.pageBytes

@@ -12,6 +12,8 @@ struct RowTree: Sendable, Equatable {
   /// All ones if the table is empty.
   let root: UInt64
   let depth: Int
+  /// See `LMDBPages.isMapped`.
+  var isMapped: Bool = false
 
   var map: UnsafeRawPointer { UnsafeRawPointer(bitPattern: mapAddress).unsafelyUnwrapped }
   var pages: LMDBPages {
@@ -24,7 +26,7 @@ extension RowTree {
   init(_ table: LMDBTable, in pages: LMDBPages) {
     self.init(
       mapAddress: Int(bitPattern: pages.bytes.baseAddress), pageBytes: pages.pageBytes,
-      pageCount: UInt64(pages.count), root: table.root, depth: Int(table.depth))
+      pageCount: UInt64(pages.count), root: table.root, depth: Int(table.depth), isMapped: pages.isMapped)
   }
 }
 
@@ -50,12 +52,10 @@ struct RowCursor {
 
   /// Nil if the tree has no such row.
   @inline(__always)
-  mutating func row(at revision: Revision) -> Row? {
-    if let leaf, expected < count(of: leaf), let element = element(expected, of: leaf),
-      Self.revision(of: element) == revision
-    {
+  mutating func row(at revision: Revision, prefetches: Bool = true) -> Row? {
+    if let (element, leaf) = expectedElement(of: revision) {
       expected &+= 1
-      return row(of: element, in: leaf).map(prefetchingNextPage)
+      return row(of: element, in: leaf).map { prefetches ? prefetchingNextPage($0) : $0 }
     }
     guard let (element, leaf) = search(revision, mayRead: { _ in true }) else { return nil }
     expected &+= 1
@@ -67,11 +67,21 @@ struct RowCursor {
   mutating func separateValue(at revision: Revision, mayRead: (_ page: UInt64) -> Bool)
     -> UnsafeRawBufferPointer?
   {
-    guard let (element, leaf) = search(revision, mayRead: mayRead), Self.isLarge(element) else { return nil }
+    guard let (element, leaf) = expectedElement(of: revision) ?? search(revision, mayRead: mayRead),
+      Self.isLarge(element)
+    else { return nil }
     return row(of: element, in: leaf)?.record
   }
 
   // MARK: Pages
+
+  @inline(__always)
+  private func expectedElement(of revision: Revision) -> (element: UnsafeRawPointer, leaf: UnsafeRawPointer)? {
+    guard let leaf, expected < count(of: leaf), let element = element(expected, of: leaf),
+      Self.revision(of: element) == revision
+    else { return nil }
+    return (element, leaf)
+  }
 
   @inline(__always)
   private mutating func search(_ revision: Revision, mayRead: (UInt64) -> Bool) -> (

@@ -91,6 +91,14 @@ final class VerifiedRows {
     return row
   }
 
+  /// The row must not be in a batch. Nil if damage would fail only this request, which should happen before its response begins.
+  func length(at revision: Revision) -> Int? {
+    if isolatesDamage { return nil }
+    faults.willRead()
+    defer { if faults.isCheckDue { checkFaults() } }
+    return cursor.row(at: revision, prefetches: false)?.record.count
+  }
+
   enum ScanEnd {
     case complete
     /// The visitor has ended the scan.

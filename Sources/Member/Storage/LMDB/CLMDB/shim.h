@@ -45,6 +45,16 @@ static inline _Bool clmdb_is_resident(const void *start, size_t count, size_t pa
   return 1;
 }
 
+// The same for each of the 64 pages from `start` on, as one bit each.
+static inline unsigned long long clmdb_resident_bits(const void *start, size_t page) {
+  extern int mincore(void *, size_t, unsigned char *);
+  unsigned char flags[64];
+  if (mincore((void *)start, sizeof flags * page, flags) != 0) return ~0ull;
+  unsigned long long bits = 0;
+  for (size_t i = 0; i < sizeof flags; i++) bits |= (unsigned long long)(flags[i] & 1) << i;
+  return bits;
+}
+
 // Maps every page of a range into the process, and waits for the disk if necessary.
 static inline void clmdb_touch(const void *start, size_t count, size_t page) {
   for (size_t offset = 0; offset < count; offset += page) (void)((const volatile char *)start)[offset];
