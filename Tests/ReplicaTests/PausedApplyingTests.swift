@@ -52,6 +52,24 @@ import Testing
     #expect(!replica.stateMachine.store.isDeleting && turn() == 2)
   }
 
+  @Test func `a burst of small deletions is deferred, but the same deletions one at a time are not`() throws {
+    let store = replica.stateMachine.store
+    store.deletionSlice = 4
+    for isBurst in [true, false] {
+      for number in 0..<120 { try put("\(number / 4)/\(number)") }
+      lone.run()
+      for group in 0..<30 {
+        try propose(.deleteRange(DeleteRangeRequest(key: "\(group)/".bytes, rangeEnd: "\(group)0".bytes)))
+        if !isBurst { #expect(turn() == 1 && replica.stateMachine.changes.count == 4) }
+      }
+      try put("29/119")
+      for _ in 0..<31 where replica.hasWork { _ = turn(pausingAfter: 5) }
+      #expect(store.keyCount == 1 && store.isDeleting == isBurst)
+      for _ in 0..<100 { _ = turn() }
+      #expect(store.keyCount == 1 && !store.isDeleting)
+    }
+  }
+
   @Test(arguments: [false, true])
   func `behind too many entries only revocations are proposed, and only if they are preferred`(
     isPreferred: Bool

@@ -60,7 +60,10 @@ extension Replica {
 
   /// Writes a slice of the rows of large deletions. True while more are left: the next turn should come at once.
   package func continueDeletions() -> Bool {
-    guard stateMachine.store.isDeleting else { return false }
+    guard stateMachine.store.isDeleting else {
+      if node.log.applied == node.log.committed { stateMachine.store.endBurst() }
+      return false
+    }
     stateMachine.store.continueDeletions()
     if stateMachine.store.isDeleting { return !stateMachine.store.isDeletionWaitingForDisk }
     for work in exchange(&waiters.nextCommit, with: []) { whenDurable(work) }

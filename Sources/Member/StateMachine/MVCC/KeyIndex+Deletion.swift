@@ -23,7 +23,9 @@ struct DeferredDeletion {
 
   /// True if the record's key is in the lease or the span.
   func covers(_ record: KeyRecord) -> Bool {
-    listed?.contains(record) ?? span.contains(Key(Bytes(record.key)))
+    if let listed { return listed.contains(record) }
+    return span.upperBound.bytes.withUnsafeBytes { compareBytes(record.key, $0) <= 0 }
+      && span.lowerBound.bytes.withUnsafeBytes { compareBytes($0, record.key) <= 0 }
   }
 }
 

@@ -23,6 +23,8 @@ struct WaitingRows {
   private var removedCount: Int = 0
   /// Extra work that the next slice does for the rows that came since the last one. Otherwise writes could outrun the deletion.
   var owedWork: Int = 0
+  /// The keys of all range deletions since `Store.endBurst`.
+  var burstKeys: Int = 0
 
   let wait: DiskWait = DiskWait()
 
@@ -116,6 +118,18 @@ extension Store {
 
   /// True if a deletion of so many keys is too much for one step. The more a transaction has changed, the smaller ones it defers.
   func mustDefer(_ count: Int) -> Bool { count > deletionSlice / (1 + txnChanges / deletionSlice * 15) }
+
+  /// Counts the deletion of a range. Returns true if it should be deferred although it fits into one step, because later entries wait behind
+  /// a whole series of them.
+  func isDeferredInBurst(_ count: Int) -> Bool {
+    waitingRows.burstKeys += count
+    return waitingRows.burstKeys / Limits.Store.burstSlices > deletionSlice
+      && count > deletionSlice / Limits.Store.burstSlices
+      && index.deferred.count < Limits.Store.burstDeletions
+  }
+
+  /// Call it when no committed entry and no row is waiting.
+  package func endBurst() { waitingRows.burstKeys = 0 }
 
   /// Adds a deletion that the index has deferred to the current transaction.
   func add(_ deletion: DeferredDeletion) {

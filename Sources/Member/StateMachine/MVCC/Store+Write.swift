@@ -150,7 +150,7 @@ extension Store {
     let before: Int = txnChanges
     if range.isSingle {
       deleteKey(range.key, detaches: true, into: &changes)
-    } else if case let count = index.countLive(range), mustDefer(count) {
+    } else if case let count = index.countLive(range), isDeferredInBurst(count) || mustDefer(count) {
       add(index.deferDeletion(of: range, count: count, at: nextChange))
     } else {
       var keys: [Bytes] = []
