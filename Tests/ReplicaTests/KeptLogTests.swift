@@ -47,6 +47,16 @@ import Testing
     #expect(try keptBytes(lone) <= 40_000)
   }
 
+  @Test func `entries leave the memory early only when every member has them`() throws {
+    let lone = try withLearner()
+    try lone.put(8, bytes: 1_000)
+    lone.replica.tick(now: Instant(nanoseconds: 1))
+    #expect(try keptBytes(lone) > 8_000)
+    try lone.acknowledge(from: 2)
+    lone.replica.tick(now: Instant(nanoseconds: 2))
+    #expect(try keptBytes(lone) < 1_250)
+  }
+
   @Test func `the log keeps much more while a snapshot is being sent, but not without end`() throws {
     let lone = try withLearner()
     lone.replica.sendingSnapshot()

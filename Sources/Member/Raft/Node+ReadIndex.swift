@@ -69,7 +69,8 @@ extension Node {
     if role == .leader, isOnlyVoter, log.term(at: log.committed) == term {
       return readStates.append(ReadState(index: log.committed, context: context))
     }
-    try receive(RaftMessage(type: .readIndex, entries: [Entry(data: context)]))
+    try receive(
+      RaftMessage(type: .readIndex, logTerm: writesBehind ? term : 0, entries: [Entry(data: context)]))
   }
 
   /// Handles a read request on the leader.
@@ -93,7 +94,7 @@ extension Node {
   }
 
   private mutating func startRead(_ m: RaftMessage) {
-    if isOnlyVoter {
+    if isOnlyVoter || isConfirmedByItsSender(m) {
       completeRead(m, index: log.committed)
       return
     }
@@ -101,6 +102,15 @@ extension Node {
     if Self.waitsForHeartbeat(m.entries[0].data) { return }
     // The witness confirms the read with the next heartbeat, should the others not do so first.
     broadcastHeartbeat(context: context, except: reliesOnWitness ? 0 : witness)
+  }
+
+  /// A read needs a quorum of members that were still in this term after it began. The request of a follower proves that for its sender,
+  /// exactly as a heartbeat response would, so with three voters no heartbeats are needed. It proves nothing for other pending reads,
+  /// which may have begun later.
+  ///
+  /// `logTerm` has the sender's term when it made the request. Go etcd and earlier releases neither set nor read it.
+  private func isConfirmedByItsSender(_ m: RaftMessage) -> Bool {
+    m.logTerm == term && tracker.membership.voters.result { $0 == id || $0 == m.from ? true : nil } == .won
   }
 
   /// The context of a read that no client waits for. Those of clients have eight bytes.

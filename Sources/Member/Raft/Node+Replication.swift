@@ -155,11 +155,13 @@ extension Node {
   }
 
   mutating func broadcastHeartbeat(context: Bytes?, except spared: UInt64 = 0) {
+    if writesBehind { replicatedIndex = tracker.members.reduce(log.committed) { min($0, $1.match) } }
     for progress in tracker.members where progress.id != id && progress.id != spared {
       // Never send a commit index beyond what the member is known to hold.
       send(
         RaftMessage(
-          type: .heartbeat, to: progress.id, commit: min(progress.match, log.committed), context: context))
+          type: .heartbeat, to: progress.id, index: replicatedIndex, commit: min(progress.match, log.committed),
+          context: context))
     }
   }
 
@@ -253,7 +255,11 @@ extension Node {
       send(RaftMessage(type: .appResp, to: m.from, index: log.committed))
       return
     }
+    let committed = log.committed
     if let last = log.append(m.entries, after: m.index, term: m.logTerm, committed: m.commit) {
+      // A response to a new commit index would only repeat the last acknowledgement. If that was lost, the leader sends another append
+      // after each heartbeat, and the first one without a new commit index gets a response.
+      if writesBehind, m.entries.isEmpty, log.committed > committed { return }
       send(RaftMessage(type: .appResp, to: m.from, index: last))
       return
     }
@@ -275,6 +281,7 @@ extension Node {
   mutating func handleHeartbeat(_ m: RaftMessage) throws(RaftError) {
     if m.commit > log.lastIndex { throw .logCutShort }
     log.commit(through: m.commit)
+    if writesBehind { replicatedIndex = m.index }
     send(RaftMessage(type: .heartbeatResp, to: m.from, rejectHint: isUnfit ? 1 : 0, context: m.context))
   }
 }

@@ -51,6 +51,10 @@ package struct Node {
   var uncommittedBytes = 0
   var reads = PendingReads()
 
+  /// Every member had the log through this index at the last heartbeat. Heartbeats carry it in `index`, which Go etcd and earlier releases
+  /// leave at 0. It only tells the owner which entries are not worth keeping in memory, so a wrong value costs at most a snapshot.
+  package internal(set) var replicatedIndex: UInt64 = 0
+
   /// The voter that keeps no data, or 0. The owner sets it. See `Node+Witness`.
   package var witness: UInt64 = 0 {
     didSet { if witness != oldValue { reliesOnWitness = false } }

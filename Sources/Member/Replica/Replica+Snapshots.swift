@@ -156,6 +156,14 @@ extension Replica {
     }
   }
 
+  /// Drops entries that all members have, long before the bound above applies. New entries then reuse their memory.
+  func forgetReplicatedEntries(now: Instant) {
+    let kept = options.keptLogBytes / Limits.Replica.replicatedLogDivisor
+    guard entries.dataBytes > kept, !snapshots.isInstalling, !isLogHeld(now: now) else { return }
+    let limit = min(node.log.applied, node.stableIndex, node.replicatedIndex)
+    replaceBySnapshot(through: entries.indexToCompact(leaving: kept / 4 * 3, atMost: limit))
+  }
+
   /// The log keeps the entries above this index for followers that are still receiving them. Beyond its larger bound it keeps none.
   private var slowestFollowerIndex: UInt64 {
     guard entries.dataBytes <= options.keptLogBytes * Limits.Replica.slowFollowerLogFactor else { return .max }

@@ -103,6 +103,7 @@ package final class Replica {
     stateMachine.hub.tick(now: now, into: &stateMachine.hub.output)
     expireLeases(now: now)
     checkpointLeases(now: now)
+    forgetReplicatedEntries(now: now)
   }
 
   /// Shortens the first election timeout of a member that just started, since the cluster is up.

@@ -86,7 +86,10 @@ package final class AppendStats {
     sentAppends += 1
     let id = MemberID(message.to)
     var follower = followers[id] ?? Follower()
-    if follower.measured == nil { follower.measured = (message.index + UInt64(message.entries.count), clock) }
+    // An append without entries may get no response.
+    if follower.measured == nil, !message.entries.isEmpty {
+      follower.measured = (message.index + UInt64(message.entries.count), clock)
+    }
     followers[id] = follower
   }
 
