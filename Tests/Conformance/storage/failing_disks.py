@@ -196,6 +196,17 @@ def meta_page(score):
     goes_on(score, "meta page", server, client, 41)
 
 
+def short_write(score):
+    """LMDB reports a short write as EIO, which must not be taken for a broken disk."""
+    server, fault = faulty("SHORT_FAULT")
+    client = Client(server.endpoint)
+    open(fault, "w").close()
+    client.call("KV/Txn", success=[{"request_put": {"key": b"f%d" % number, "value": bytes(5000)}} for number in range(100)])
+    score.check("short write: writes are refused", until(lambda: client.attempt("KV/Put", key=b"other")[:2] == ("error", 8)), server.tail())
+    os.remove(fault)
+    goes_on(score, "short write", server, client, 100)
+
+
 def after_snapshot(score):
     """A snapshot that was read to its end keeps no page from being used again."""
     server = Server(OURS)
@@ -277,7 +288,7 @@ def broken(score):
     server.kill()
 
 
-PARTS = [full_by_writes, full_by_others, one_of_three, less_than_a_file, own_disks, read_only, broken, meta_page, after_snapshot]
+PARTS = [full_by_writes, full_by_others, one_of_three, less_than_a_file, own_disks, read_only, broken, meta_page, short_write, after_snapshot]
 
 
 def main():

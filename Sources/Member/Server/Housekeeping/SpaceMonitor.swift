@@ -90,7 +90,8 @@ final class SpaceMonitor {
 
   private func logChange(freeBytes: Int64) {
     guard disk.isShort else { return log(.notice, "there is room on the disk again") }
-    let reason = storage.storeShortage.map { " (\($0))" } ?? ""
+    let reason =
+      storage.storeShortage.map { " (\($0))" } ?? (disk.log == .enough ? "" : " (the disk of the WAL is full)")
     log(
       .critical,
       "no space left on device: \(freeBytes) bytes are free for \(storage.directory)\(reason). Reads are answered, writes are "

@@ -55,8 +55,8 @@ struct LMDBWriter: ~Copyable {
     try check(code == EIO && Self.isFull(environment.path) ? ENOSPC : code, call, environment.path)
   }
 
-  /// True if even the smallest write fails for lack of space. This tries it, since a quota does not show in the free
-  /// space of the file system.
+  /// True if the disk lacks the reserve that a member needs. A smaller test would not do: ext4 can cut a write short while a megabyte is
+  /// still free. This allocates the space, since a quota does not show in the free space of the file system.
   private static func isFull(_ path: String) -> Bool {
     let probe = path + ".probe"
     let descriptor = cshim_open(probe, O_RDWR | O_CREAT, 0o600)
@@ -65,7 +65,8 @@ struct LMDBWriter: ~Copyable {
       close(descriptor)
       unlink(probe)
     }
-    return cshim_fallocate(descriptor, 0, 64 * 1024) != 0 && (errno == ENOSPC || errno == EDQUOT)
+    return cshim_fallocate(descriptor, 0, Int(Limits.Store.diskReserveBytes)) != 0
+      && (errno == ENOSPC || errno == EDQUOT)
   }
 
   /// Rows must come in ascending order, above every row of the table.
