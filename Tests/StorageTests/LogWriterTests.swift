@@ -55,6 +55,28 @@ import Testing
     #expect(try files() == 3)
   }
 
+  @Test(arguments: [false, true])
+  func `a snapshot that the log has not recorded does not displace the one that it needs`(restarts: Bool) throws
+  {
+    let setup = try Setup()
+    let store = SnapStore(setup.disk, directory: "/data/member/snap")
+    let snapshots = [2, 5, 8].map { RaftSnapshot(data: [1], metadata: SnapshotMetadata(index: $0, term: 1)) }
+    try store.save(snapshots[2])
+    var writer: LogWriter = setup.writer
+    #expect(writer.perform((1...10).map { setup.task($0) }))
+    #expect(writer.perform([.snapshot(snapshots[0]), .snapshot(snapshots[1])]))
+    if restarts {
+      writer.close()
+      let (wal, _) = try WAL.open(
+        setup.disk, in: setup.directory, at: WALSnapshot(index: 5, term: 1), options: smallFiles())
+      writer = LogWriter(
+        wal: wal, snapshots: store, disk: setup.disk, log: .silent, waitForSpace: { true }, report: { _ in })
+    }
+    #expect(writer.perform([.purge(logs: 1, snapshots: 1)]))
+    #expect(try store.newest(knownToLogIn: setup.directory)?.metadata.index == 5)
+    #expect(try setup.disk.names(in: store.directory).count == 2)
+  }
+
   @Test func `what could take longer is left to the thread`() throws {
     let setup = try Setup()
     let large = String(repeating: "v", count: Limits.WAL.atOnceBytes)

@@ -164,7 +164,7 @@ package final class LogWriter {
         Self.purge(keeping: logs, log) { try WAL.purge(disk, directory: directory, keep: $0, log: log) }
       }
       // Not aside: a snapshot must not replace the one before until the log has its record.
-      Self.purge(keeping: kept, log) { try snapshots.purge(keep: $0) }
+      Self.purge(keeping: kept, log) { try snapshots.purge(keep: $0, needed: wal.snapshotIndex) }
     case .beginFile:
       wal.endsFile = true
       _ = try whenThereIsSpace { try wal.flush() }

@@ -126,10 +126,16 @@ package struct SnapStore {
   }
 
   /// Removes the oldest snapshot files and received stores beyond `keep` of each. Returns their paths.
-  package func purge(keep: Int) throws(SnapError) -> [String] {
+  ///
+  /// - Parameter needed: the index of the snapshot that a start would use. Its files stay even beyond `keep`. Later ones cannot
+  ///   replace them: the log has not recorded them yet, or never will after a crash.
+  package func purge(keep: Int, needed: UInt64 = .max) throws(SnapError) -> [String] {
     try onDisk { () throws(DiskError) in
-      try purgeFiles(disk, directory, suffix: ".snap.db", keep: keep)
-        + purgeFiles(disk, directory, suffix: ".snap", keep: keep)
+      let laterFiles = try names().lastIndex { $0.index == needed } ?? 0
+      let stores = try disk.names(in: directory).filter { $0.hasSuffix(".snap.db") }
+      let laterStores = stores.reversed().map { path($0) }.firstIndex(of: databasePath(index: needed)) ?? 0
+      return try purgeFiles(disk, directory, suffix: ".snap.db", keep: max(keep, laterStores + 1))
+        + purgeFiles(disk, directory, suffix: ".snap", keep: max(keep, laterFiles + 1))
     }
   }
 

@@ -132,6 +132,7 @@ extension WAL {
       // A received snapshot is ahead of the entries. The name of the next file must be too: `validSnapshots` begins with the newest file that is
       // named at or before a snapshot, and must find the snapshot's record there.
       lastIndex: max(replay.lastIndex, snapshot.index))
+    wal.snapshotIndex = snapshot.index
     try onDisk { () throws(DiskError) in try wal.settle() }
     return (wal, replay.contents)
   }

@@ -66,6 +66,8 @@ package final class WAL {
   private(set) var state: HardState
   /// Index of the last encoded entry, or of a snapshot ahead of it. It names the next file.
   package private(set) var lastIndex: UInt64
+  /// The snapshot from which a start would read this log: the last one that was recorded, or the one at which it was opened.
+  var snapshotIndex: UInt64 = 0
   /// True if the encoded records that are not written yet change entries, term or vote.
   private var mustSync = false
   var isBroken = false
@@ -110,10 +112,14 @@ package final class WAL {
   /// Encodes a turn without writing it. One `flush` may make several turns durable.
   package func add(_ entries: [Entry], state newState: HardState? = nil) throws(WALError) {
     if isBroken { throw .unusable }
+    var total = 0
     for entry in entries {
       let bytes = entry.encodedSize + WALEncoder.frameOverhead
       if bytes >= Limits.WAL.recordBytes { throw .recordTooLarge(bytes: bytes) }
+      total += bytes
     }
+    // The margin is for a checksum record and the state.
+    encoder.reserve(total + 4 * WALEncoder.frameOverhead)
     if options.marksSyncs, isSynced, unmarkedBytes >= Limits.Scrub.syncMarkBytes, encoder.count == 0,
       !entries.isEmpty
     {
@@ -171,6 +177,7 @@ package final class WAL {
   package func add(_ snapshot: WALSnapshot) {
     encoder.add(.snapshot, snapshot)
     lastIndex = max(lastIndex, snapshot.index)
+    snapshotIndex = max(snapshotIndex, snapshot.index)
   }
 
   /// Writes and syncs the remaining records, then closes all files.

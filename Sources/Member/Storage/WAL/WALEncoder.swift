@@ -102,7 +102,7 @@ struct WALEncoder: ~Copyable {
     count = cursor
   }
 
-  private mutating func reserve(_ bytes: Int) {
+  mutating func reserve(_ bytes: Int) {
     if count + bytes <= buffer.count { return }
     let larger = UnsafeMutableRawBufferPointer.allocate(
       byteCount: max(buffer.count * 2, count + bytes), alignment: 16)
