@@ -9,7 +9,8 @@ import Testing
   private let now = Instant(nanoseconds: 0)
   private let own = Presence(name: "a", peerURLs: ["a"], process: 1)
 
-  private func survey(_ reply: Survey.Reply?, lookupFailure: String? = nil) -> Survey {
+  private func survey(_ reply: Survey.Reply?, lookupFailure: String? = nil, at time: Instant? = nil) -> Survey {
+    let now = time ?? self.now
     var survey = Survey(own, now: now)
     survey.resolved(["b"], failure: lookupFailure, now: now)
     for address in survey.takeDue(now: now) { if let reply { survey.received(reply, from: address, now: now) } }
@@ -34,13 +35,19 @@ import Testing
     #expect(check.step(survey(nil), now: now) != nil)
     #expect(check.step(survey(.silent("refused"), lookupFailure: "no such host"), now: now) != nil)
     #expect(check.step(survey(.foreign("another secret")), now: now) != nil)
-    #expect(check.step(survey(.silent("refused")), now: now) == nil)
+    // One dropped connection does not show that nothing runs there.
+    let later = now + Limits.Join.startCheckTime
+    #expect(check.step(survey(.silent("EOF")), now: now) != nil)
+    #expect(check.step(survey(.silent("EOF")), now: later) != nil)
+    #expect(check.step(survey(.silent("refused"), at: later), now: later) == nil)
   }
 
   @Test func `a restored member keeps waiting while the former cluster restarts`() {
     var check = RestoreCheck(own)
     #expect(check.step(survey(leader(of: "old")), now: now) != nil)
-    #expect(check.step(survey(.silent("refused")), now: now) != nil)
+    for time in [now, now + Limits.Join.startCheckTime] {
+      #expect(check.step(survey(.silent("refused"), at: time), now: time) != nil)
+    }
   }
 
   @Test func `a former member keeps waiting while the restored cluster restarts`() {

@@ -7,6 +7,8 @@ package struct RestoreCheck {
   package private(set) var presence: Presence
   /// Remembered, so that a restart of the other cluster does not let this one begin.
   private var rivalTitle: String?
+  /// Only silence from this time on counts. A process that has just passed this check drops its connections as it becomes a member.
+  private var silenceCountsFrom: Instant?
 
   package init(_ base: Presence) {
     presence = base
@@ -32,6 +34,10 @@ package struct RestoreCheck {
       if let text = reply.foreignReason { return "\(reason). \(address) may have data: \(text)" }
     }
     if let address = survey.busyAddresses(now: now).first { return "\(reason). \(address) is starting" }
-    return survey.lookupFailure.map { "\(reason): \($0)" } ?? (survey.isComplete ? nil : reason)
+    if let failure = survey.lookupFailure { return "\(reason): \(failure)" }
+    guard survey.isComplete else { return reason }
+    let time = silenceCountsFrom ?? now + Limits.Join.startCheckTime
+    silenceCountsFrom = time
+    return survey.hasSilence(before: time) ? reason : nil
   }
 }

@@ -149,6 +149,11 @@ package struct Survey {
   /// Every address has replied or failed at least once.
   var isComplete: Bool { hasLookedUp && sites.values.allSatisfy { $0.reply != nil } }
 
+  /// An address is silent, and has not failed a request that was sent at `time` or later.
+  func hasSilence(before time: Instant) -> Bool {
+    sites.values.contains { if case (.silent, let askedAt)? = $0.reply { askedAt < time } else { false } }
+  }
+
   /// Adds what this survey contributes to a reply.
   package func share(in presence: inout Presence, now: Instant) {
     let reached = others(now: now).filter { $0.isReachable && $0.relation.allowsPeer }
