@@ -65,6 +65,23 @@ private func at(_ seconds: Int64) -> BackupTime { BackupTime(milliseconds: secon
     return indices
   }
 
+  @Test func `an entry that an earlier release has backdated after a crash is not taken as committed`() throws {
+    add(1...2, snapshots: [0])
+    let start = InternalRaftRequest(
+      body: .clusterMemberAttrSet(.init(memberAttributes: MemberAttributes(name: "m"))))
+    var writer = AppliedLogWriter(metadata: metadata)
+    writer.add(AppliedMark(wall: at(20).nanoseconds, revision: 3))
+    writer.add(Entry(term: 1, index: 3, data: "entry 3".bytes))
+    writer.add(AppliedMark(wall: at(90).nanoseconds, revision: 3))
+    writer.add(Entry(term: 2, index: 4, data: start.encoded()))
+    let file = BackupFile.entries(3...4, revision: 3, from: at(20), through: at(100))
+    target.files["\(folder)/\(file.name)"] = Bytes(writer.bytes)
+    let time = at(50).nanoseconds
+    let recorded = try RecordedTimes(chain, during: time...time, BackupReader(target), scratch: home.path)
+    let found = try #require(recorded.times.estimate(at: time))
+    #expect(found.lowest.index == 2 && !found.isCertain)
+  }
+
   @Test func `files between two snapshots become one, and newer ones stay`() throws {
     add(1...10, snapshots: [0, 4, 8])
     let before: BackupChain = chain

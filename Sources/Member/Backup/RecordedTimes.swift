@@ -136,6 +136,10 @@ struct RecordedTimes {
     bookkeeping.insert(entry.index)
     guard cursor.proof == nil, case .start(let name) = kind, BackupChain.folder(member: name) == chain.member
     else { return }
+    // The entries that this start has replayed may share their file with later ones, so that its name does not reveal them.
+    committed.removeAll { [cursor] in
+      $0.index >= cursor.file.first && BackupTime(roundingDown: $0.time) == cursor.start
+    }
     let catchUp: Int64 = (BackupTime(roundingDown: cursor.last.time) - Limits.Backup.clockSlack).nanoseconds
     while let last: Point = current.last, last.time > catchUp { current.removeLast() }
   }
