@@ -108,8 +108,10 @@ extension H2Session {
   func sendBodies(upTo byteCount: Int) {
     if queues.ready.isEmpty { return }
     let start = writer.output.count
-    if held.pendingBytes >= byteCount, sendWindow >= byteCount / 2, start == 0, !isOutputFull {
-      writer.output.writer.reserve(byteCount)
+    let expected = min(held.pendingBytes, sendWindow)
+    if expected > Limits.HTTP2.frameBytes, !isOutputFull {
+      // Growing frame by frame would copy the batch once more.
+      writer.output.writer.reserve(min(expected, Limits.Connection.sendBatchBytes))
     }
     // Only sending frees the buffer.
     defer { if writer.output.isEmpty { writer.output.removeAll() } }

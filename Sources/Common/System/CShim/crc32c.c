@@ -42,25 +42,26 @@ static int detect_hardware(void) { return (getauxval(AT_HWCAP) & HWCAP_CRC32) !=
 #endif
 
 #ifdef HARDWARE
-// The instruction takes up to three cycles, but a new one can start in every cycle. Long inputs are therefore processed in blocks of
-// three independent streams. A CRC is linear, so the register after two streams is that of the first, advanced over STREAM_BYTES
-// zeros, XOR that of the second.
-enum { STREAM_BYTES = 256, BLOCK_BYTES = 3 * STREAM_BYTES };
+// The instruction takes up to three cycles, but a new one can start in every cycle. Inputs are therefore processed in blocks of three
+// independent streams. A CRC is linear, so the register after two streams is that of the first, advanced over as many zeros as a stream
+// has bytes, XOR that of the second. Short streams suit the typical row of a few hundred bytes.
+enum { LONG_STREAM = 256, SHORT_STREAM = 80 };
 
 static int has_hardware;
-/// For each byte of the register, what it contributes to the register after STREAM_BYTES zeros.
-static uint32_t skip_table[4][256];
+/// For each byte of the register, what it contributes to the register after a stream of zeros.
+typedef uint32_t skip_table[4][256];
+static skip_table long_skip, short_skip;
 
-static inline uint32_t skip_stream(uint32_t crc) {
-  return skip_table[0][crc & 0xff] ^ skip_table[1][(crc >> 8) & 0xff] ^ skip_table[2][(crc >> 16) & 0xff] ^ skip_table[3][crc >> 24];
+static inline uint32_t skip_stream(skip_table skip, uint32_t crc) {
+  return skip[0][crc & 0xff] ^ skip[1][(crc >> 8) & 0xff] ^ skip[2][(crc >> 16) & 0xff] ^ skip[3][crc >> 24];
 }
 
-HARDWARE static void make_skip_table(void) {
+HARDWARE static void make_skip_table(skip_table skip, int stream_bytes) {
   for (int place = 0; place < 4; place++) {
     for (uint32_t bit = 1; bit < 256; bit <<= 1) {
       crc_register c = bit << (8 * place);
-      for (int offset = 0; offset < STREAM_BYTES; offset += 8) c = CRC_WORD(c, 0);
-      for (uint32_t lower = 0; lower < bit; lower++) skip_table[place][bit | lower] = (uint32_t)c ^ skip_table[place][lower];
+      for (int offset = 0; offset < stream_bytes; offset += 8) c = CRC_WORD(c, 0);
+      for (uint32_t lower = 0; lower < bit; lower++) skip[place][bit | lower] = (uint32_t)c ^ skip[place][lower];
     }
   }
 }
@@ -71,23 +72,21 @@ static inline uint64_t word_at(const uint8_t *p) {
   return word;
 }
 
+HARDWARE __attribute__((always_inline)) static inline crc_register block(crc_register c, const uint8_t *p, skip_table skip, int stream_bytes) {
+  crc_register second = 0, third = 0;
+#pragma GCC unroll 32
+  for (int offset = 0; offset < stream_bytes; offset += 8) {
+    c = CRC_WORD(c, word_at(p + offset));
+    second = CRC_WORD(second, word_at(p + stream_bytes + offset));
+    third = CRC_WORD(third, word_at(p + 2 * stream_bytes + offset));
+  }
+  return skip_stream(skip, skip_stream(skip, (uint32_t)c) ^ (uint32_t)second) ^ (uint32_t)third;
+}
+
 HARDWARE static uint32_t hardware_crc32c(uint32_t crc, const uint8_t *p, size_t n) {
   crc_register c = (uint32_t)~crc;
-  for (; n >= BLOCK_BYTES; p += BLOCK_BYTES, n -= BLOCK_BYTES) {
-    crc_register second = 0, third = 0;
-#pragma GCC unroll 32
-    for (int offset = 0; offset < STREAM_BYTES; offset += 8) {
-      c = CRC_WORD(c, word_at(p + offset));
-      second = CRC_WORD(second, word_at(p + STREAM_BYTES + offset));
-      third = CRC_WORD(third, word_at(p + 2 * STREAM_BYTES + offset));
-    }
-    c = skip_stream(skip_stream((uint32_t)c) ^ (uint32_t)second) ^ (uint32_t)third;
-  }
-  // Every row that is read from the store passes here. Unrolled, a word costs about one instruction.
-  for (; n >= 64; p += 64, n -= 64) {
-#pragma GCC unroll 8
-    for (int offset = 0; offset < 64; offset += 8) c = CRC_WORD(c, word_at(p + offset));
-  }
+  for (; n >= 3 * LONG_STREAM; p += 3 * LONG_STREAM, n -= 3 * LONG_STREAM) c = block(c, p, long_skip, LONG_STREAM);
+  for (; n >= 3 * SHORT_STREAM; p += 3 * SHORT_STREAM, n -= 3 * SHORT_STREAM) c = block(c, p, short_skip, SHORT_STREAM);
   for (; n >= 8; p += 8, n -= 8) c = CRC_WORD(c, word_at(p));
   uint32_t c32 = (uint32_t)c;
   while (n--) c32 = CRC_BYTE(c32, *p++);
@@ -99,7 +98,9 @@ static void __attribute__((constructor)) prepare(void) {
   make_table();
 #ifdef HARDWARE
   has_hardware = detect_hardware();
-  if (has_hardware) make_skip_table();
+  if (!has_hardware) return;
+  make_skip_table(long_skip, LONG_STREAM);
+  make_skip_table(short_skip, SHORT_STREAM);
 #endif
 }
 
