@@ -88,7 +88,7 @@ def proxied(score):
 
     def v3(count, connections):
         load(proxy, "KV/Range", get, count, connections)
-    for name, work, calls, ceiling in (("proxied v2 GET", v2, 3.2, 15), ("proxied gRPC read", v3, 3.2, 22)):
+    for name, work, calls, ceiling in (("proxied v2 GET", v2, 3.2, 15), ("proxied gRPC read", v3, 3.2, 9)):
         work(2000, 50)
         total = sum(traced(proxy, lambda: work(5000, 50)).values()) / 5000
         each = allocated(lambda: work(20000, 50)) / 20000
@@ -108,11 +108,11 @@ def allocations(score):
     def counted(work, count):
         return allocated(work) / count
     load(server, "KV/Put", put, 2000, 10)
-    for name, path, request, ceiling in (("put", "KV/Put", put, 40), ("read", "KV/Range", get, 16)):
+    for name, path, request, ceiling in (("put", "KV/Put", put, 10), ("read", "KV/Range", get, 6)):
         each = counted(lambda: load(server, path, request, 20000, 10, 20), 20000)
         print("costs: %-36s %6.1f allocations each" % (name, each))
         score.check("allocations per %s <= %g" % (name, ceiling), each <= ceiling, "%.1f" % each)
-    for name, path, request, ceiling in (("gateway put", "/v3/kv/put", JSON_PUT, 32), ("gateway read", "/v3/kv/range", JSON_GET, 22)):
+    for name, path, request, ceiling in (("gateway put", "/v3/kv/put", JSON_PUT, 30), ("gateway read", "/v3/kv/range", JSON_GET, 19)):
         each = counted(lambda: load(server, path, request, 10000, 10), 10000)
         print("costs: %-36s %6.1f allocations each" % (name, each))
         score.check("allocations per %s <= %g" % (name, ceiling), each <= ceiling, "%.1f" % each)
@@ -168,7 +168,7 @@ def allocations(score):
     each = counted(events, watchers * puts)
     print("costs: %-36s %6.1f allocations each" % ("watch event", each))
     score.equal("every watcher saw every event", seen[0], watchers * puts)
-    score.check("allocations per watch event <= 4", each <= 4, "%.1f" % each)
+    score.check("allocations per watch event <= 1.5", each <= 1.5, "%.1f" % each)
     ending.set()
     replies.cancel()
     server.kill()

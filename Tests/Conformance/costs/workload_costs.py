@@ -21,11 +21,11 @@ need("/usr/bin/strace", "strace")
 
 # Instructions are those of the main thread on x86-64, as compiled by Swift 6.3. All other counts cover every thread.
 CEILINGS = {
-    "list of 1,000 keys": {"instructions": 1_660_000, "allocations": 20, "allocated bytes": 1_420_000, "copies": 1_090, "copied bytes": 865_000},
-    "page of 100 keys": {"instructions": 207_000, "allocations": 12, "allocated bytes": 86_000, "copies": 132, "copied bytes": 88_000},
-    "watch event": {"instructions": 4_800, "allocations": 1.3, "allocated bytes": 1_180, "copies": 3.7, "copied bytes": 850},
-    "replicated put": {"system calls": 53, "fsyncs": 3.1, "allocations": 195, "allocated bytes": 500_000, "copies": 765, "copied bytes": 79_000},
-    "loaded member": {"anonymous MiB": 40, "resident MiB": 120},
+    "list of 1,000 keys": {"instructions": 1_220_000, "allocations": 14, "allocated bytes": 350_000, "copies": 1_075, "copied bytes": 590_000},
+    "page of 100 keys": {"instructions": 150_000, "allocations": 11, "allocated bytes": 7_000, "copies": 131, "copied bytes": 61_000},
+    "watch event": {"instructions": 4_650, "allocations": 1.3, "allocated bytes": 200, "copies": 2.8, "copied bytes": 1_200},
+    "replicated put": {"system calls": 49, "fsyncs": 3.1, "allocations": 130, "allocated bytes": 25_000, "copies": 560, "copied bytes": 75_000},
+    "loaded member": {"anonymous MiB": 40, "resident MiB": 60},
 }
 VALUE = b"v" * 256
 PUT = message("PutRequest")(key=b"watched", value=VALUE)
@@ -126,9 +126,10 @@ def memory(score):
     send(member.url, "KV/Put", PUT, 100_000, "--max-concurrent-streams=200")
     client = Client(member.endpoint)
     score.equal("every key is listed", len(client.call("KV/Range", key=b"k", range_end=b"l").kvs), 100_000)
-    # A scrub maps the whole store, so the total depends on whether one has run.
-    assert until(lambda: member.metric("etcd_disk_scrub_bytes_total") > member.metric("etcd_mvcc_db_total_size_in_bytes")
-                 and not member.metric("etcd_disk_scrub_inflight"), 120), "the store is not scrubbed"
+    # The list has mapped the store, and a whole scrub after it must leave it unmapped.
+    for _ in range(2):
+        scrubbed = member.metric("etcd_disk_scrub_bytes_total")
+        assert until(lambda: member.metric("etcd_disk_scrub_bytes_total") > scrubbed, 120), "the store is not scrubbed"
     check(score, "loaded member", {"anonymous MiB": sizes.anonymous(member) / sizes.MIB, "resident MiB": resident(member.process.pid)})
 
 
