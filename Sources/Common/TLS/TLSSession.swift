@@ -169,7 +169,7 @@ package final class TLSSession {
   ) throws(TLSError) {
     // `memory` holds any record, so OpenSSL keeps no plaintext back.
     while !isPeerClosed, pipe.hasInput {
-      // An error that other code has left in the thread's queue would be taken for this session's. Looking is cheaper than clearing.
+      // A stale entry in OpenSSL's per-thread error queue would fail this connection. Checking the queue is cheaper than clearing it.
       if ERR_peek_error() != 0 { ERR_clear_error() }
       let count = SSL_read(ssl, memory.baseAddress, Int32(memory.count))
       if count > 0 {

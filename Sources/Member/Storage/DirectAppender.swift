@@ -2,7 +2,7 @@ import CEtcdShim
 import EtcdBase
 import Glibc
 
-// Every write to the WAL is followed by an fsync, so the page cache only adds work: it allocates a page for every 4 KiB, and fills the memory
+// Most writes to the WAL are followed by an fsync, so the page cache only adds work: it allocates a page for every 4 KiB, and fills the memory
 // that the store needs with data that is rarely read. The WAL is therefore written with O_DIRECT. It still needs the fsync, which flushes
 // the disk's own cache.
 //

@@ -113,7 +113,7 @@ extension H2Session {
       // Growing frame by frame would copy the batch once more.
       writer.output.writer.reserve(min(expected, Limits.Connection.sendBatchBytes))
     }
-    // Only sending frees the buffer.
+    // If no stream could send, the socket will not release the reserved memory.
     defer { if writer.output.isEmpty { writer.output.removeAll() } }
     var next = 0
     while next < queues.ready.count {
