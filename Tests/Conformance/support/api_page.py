@@ -17,7 +17,7 @@ COMMON_FIELDS = {"range_end": "Exclusive end of the [key range](#key-ranges)."}
 INTRODUCTION = """# API reference
 
 This page lists the gRPC services of the v3 API and their messages. An RPC that has a JSON path can also be called with
-an HTTP POST request; see [JSON API](gateway.md). For consistency and durability, see [Guarantees](guarantees.md).
+an HTTP POST request; see [JSON API](json-api.md). For consistency and durability, see [Guarantees](guarantees.md).
 
 The page is generated from `Sources/Common/Wire/Protos` and `Tests/Conformance/support/api_descriptions.toml`. To update
 it, run `ETCD_REWRITE_GOLDENS=1 make conformance ONLY=reference_pages`.
