@@ -20,6 +20,23 @@ import Testing
     }
   }
 
+  @Test(arguments: [50_000, 200_000, 1_500_000], [100, 16_384, 300_000])
+  func `a long message is assembled from pieces of any size`(length: Int, step: Int) throws {
+    let message = (0..<length).map { UInt8($0 % 251) }
+    let frame: Bytes = [0] + withUnsafeBytes(of: UInt32(length).bigEndian) { Bytes($0) } + message
+    let body = frame + frame
+    var deframer = GRPCDeframer(limit: length)
+    var matches: [Bool] = []
+    for start in stride(from: 0, to: body.count, by: step) {
+      let end = min(start + step, body.count)
+      try body[start..<end].withUnsafeBytes { bytes in
+        try deframer.receive(bytes) { matches.append(Bytes($0) == message) }
+      }
+      try #require(deframer.partialCount == end % frame.count)
+    }
+    #expect(matches == [true, true])
+  }
+
   @Test(arguments: [
     ([0, 0, 0x21, 0x92, 0x08] as Bytes, 8, "grpc: received message larger than max (2200072 vs. 2097152)"),
     ([1, 0, 0, 0, 1], 13, "grpc: compressed flag set with identity or empty encoding"),

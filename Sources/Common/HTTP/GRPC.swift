@@ -88,6 +88,10 @@ package struct GRPCDeframer {
   /// The longest message accepted, in bytes; `--max-request-bytes` + 512 KB on a member.
   package let limit: Int
   private var partial = Bytes()
+  /// What follows `partial`, until there is a buffer for the whole message. Connections limit the bytes that they have received, so a
+  /// buffer that grows in advance would hold several times as much memory as they count.
+  private var pieces: [Bytes] = []
+  private var pieceBytes: Int = 0
 
   /// Not counted: it is used only while it delivers bytes.
   private unowned(unsafe) let request: Exchange?
@@ -99,7 +103,7 @@ package struct GRPCDeframer {
   }
 
   /// Bytes kept of an incomplete message, and its whole length; 0 while the length is not known.
-  package var partialCount: Int { partial.count }
+  package var partialCount: Int { partial.count + pieceBytes }
   package var wholeCount: Int {
     guard partial.count >= 5 else { return 0 }
     return 5 + partial[1..<5].reduce(0) { $0 << 8 | Int($1) }
@@ -130,13 +134,33 @@ package struct GRPCDeframer {
     let length: Int = try partial.withUnsafeBufferPointer { head throws(GRPC.Fault) in
       try messageLength(UnsafeRawBufferPointer(head))
     }
-    // Doubling would copy a long message twice. Reserving its whole length would let a few bytes claim megabytes.
-    let needed = min(5 + length, partial.count + rest.count)
-    if partial.capacity < needed { partial.reserveCapacity(min(5 + length, 4 * needed)) }
+    if partial.capacity < 5 + length {
+      guard Self.justifiesBuffer(received: partialCount + rest.count, of: 5 + length) else {
+        return keep(rest.take(rest.count))
+      }
+      partial.reserveCapacity(5 + length)
+      for piece in pieces { partial += piece }
+      (pieces, pieceBytes) = ([], 0)
+    }
     guard partial.fill(to: 5 + length, from: &rest) else { return }
     // Reset the state before the callback runs. Do not keep a large message's memory.
     try exchange(&partial, with: []).withUnsafeBufferPointer { frame throws(GRPC.Fault) in
       try deliver(UnsafeRawBufferPointer(frame), each)
+    }
+  }
+
+  /// A few bytes must not claim megabytes. A request grows beyond its first window only after its connection has reserved memory for it.
+  private static func justifiesBuffer(received: Int, of whole: Int) -> Bool {
+    guard received >= whole / 4 else { return false }
+    return whole <= max(received, Limits.Connection.readChunkBytes) || received > Limits.HTTP2.streamWindowBytes
+  }
+
+  private mutating func keep(_ piece: UnsafeRawBufferPointer) {
+    pieceBytes += piece.count
+    if let lastCount = pieces.last?.count, lastCount < Limits.Connection.smallestPieceBytes {
+      pieces[pieces.count - 1] += piece
+    } else {
+      pieces.append(Bytes(piece))
     }
   }
 

@@ -252,7 +252,8 @@ def http1(port, text, chunks=()):
         return answer[9:12], "closed"
 
 
-@case("bodies of 200 MB")
+# Memory that the previous case has freed would hide the growth.
+@case("bodies of 200 MB", fresh=True)
 def _(score, server):
     megabyte = b"x" * (1 << 20)
 

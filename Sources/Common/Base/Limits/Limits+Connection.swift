@@ -37,6 +37,8 @@ extension Limits {
     package static var largeRequestBytesPerSecond: Int { 256 * 1024 }
     /// Bytes of all incomplete requests above which the slowest of them end.
     package static var incompleteRequestBytes: Int { 48 * 1024 * 1024 }
+    /// Shorter pieces of an incomplete message share a buffer, because each buffer has an overhead of about 50 bytes.
+    package static var smallestPieceBytes: Int { 1024 }
     /// Memory that an open stream counts for, besides its bytes.
     package static var streamOverheadBytes: Int { 1024 }
     /// Streams checked at once for request bodies that do not arrive.
