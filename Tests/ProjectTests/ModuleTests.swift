@@ -39,7 +39,7 @@ import Testing
   }
 
   @Test func `the diagram of the request pipeline names functions that exist`() throws {
-    let page = try #require(Project.files.first { $0.path == "ARCHITECTURE.md" })
+    let page = try #require(Project.files.first { $0.path == "docs/internals/request-pipeline.md" })
     let diagram = page.lines.drop { !$0.hasPrefix("  identify[") }.prefix { $0 != "```" }.joined(
       separator: "\n")
     let names = diagram.matches(of: /([A-Z]\w+)\.(\w+)/)
@@ -50,10 +50,10 @@ import Testing
     }
   }
 
-  @Test func `ARCHITECTURE.md names the folder of every module`() throws {
-    let page = try #require(Project.files.first { $0.path == "ARCHITECTURE.md" })
+  @Test func `the list of modules names the folder of every module`() throws {
+    let page = try #require(Project.files.first { $0.path == "docs/internals/modules.md" })
     for module in Self.libraries {
-      #expect(page.holds("[\(module.name)](Sources/\(module.path))"), "\(module.name)")
+      #expect(page.holds("[\(module.name)](../../Sources/\(module.path))"), "\(module.name)")
     }
   }
 

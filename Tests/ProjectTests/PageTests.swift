@@ -24,6 +24,15 @@ import Testing
     }
   }
 
+  @Test func `the architecture overview lists every page about internals`() throws {
+    let overview = try #require(Project.files.first { $0.path == "ARCHITECTURE.md" })
+    let pages = Project.files.filter { $0.path.hasPrefix("docs/internals/") && $0.path.hasSuffix(".md") }
+    #expect(!pages.isEmpty)
+    for page in pages {
+      #expect(overview.holds("](\(page.path)) |"), "the table of subsystems lacks \(page.path)")
+    }
+  }
+
   @Test func `every alert names its section in docs/alerts.md`() throws {
     let text = try #require(Project.files.first { $0.path == "configs/prometheus/alerts.yml" }).text
     let page = try #require(Project.files.first { $0.path == "docs/alerts.md" }).text
