@@ -19,7 +19,7 @@ mkdir -p "$dist"
 # The pages and the examples that they name, with the folders as they are: the links stay right.
 documents() {
   mkdir -p "$1/share/doc/etcd-swift"
-  cp -r README.md CHANGELOG.md docs configs packaging/copyright "$1/share/doc/etcd-swift"
+  cp -r README.md CHANGELOG.md ARCHITECTURE.md HACKING.md docs configs packaging/copyright "$1/share/doc/etcd-swift"
 }
 
 # usage: credit FOLDER FILE...     Gathers the licences of these files of Debian's packages, as packaging/copyright describes them.
