@@ -47,7 +47,7 @@ package enum MemberRole: Hashable, Sendable, LosslessStringConvertible {
 }
 
 /// Counts what members of ours understand beyond the version of etcd that they call themselves. A new kind of entry or of peer request
-/// gets the next level, and a row in `ARCHITECTURE.md`.
+/// gets the next level, and a row in `docs/internals/mixed-versions.md`.
 package struct ProtocolLevel: Hashable, Comparable, Sendable {
   package let number: UInt32
 

@@ -3,7 +3,7 @@ import EtcdBase
 /// The versions of the formats that are this program's own. Files without a version are of version 1.
 ///
 /// A release reads every version up to its own. Raise a version when the last release could not read what is written now, and add a
-/// line to the table under "What is on disk" in `ARCHITECTURE.md`.
+/// line to the table under "Releases and formats" in `ARCHITECTURE.md`.
 package enum DiskFormat: Sendable {
   /// The key-value store, also that of a mirror. Its table `format` has the version.
   case store
