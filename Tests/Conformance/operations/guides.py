@@ -55,6 +55,15 @@ class Reader:
         score.check(self.title, ended and all(word in self.said for word in words), self.said[-2500:])
 
 
+def part_readme():
+    """The README's members find each other, and its proxy serves reads and rejects writes."""
+    reader = Reader("../README.md", "readme")
+    os.symlink(reader.bin, reader.work + "/bin")
+    with reader:
+        reader.check("Voters: m1, m2, m3", "OK\ngreeting\nhello", "etcdproxy: readonly", "Authentication Enabled\ngreeting\nhello")
+        score.equal("the README's commands leave no files", sorted(os.listdir(reader.work)), ["bin", "done", "out"])
+
+
 def part_tutorial():
     """Each block prints what the `text` block after it shows, or nothing if there is none. `…` matches any text."""
     separator = "--- end of block ---"
@@ -262,7 +271,7 @@ def part_moving():
 
 
 PARTS = {"tutorial": part_tutorial, "bootstrap": part_bootstrap, "replace": part_replace, "external": part_external, "stacked": part_stacked,
-         "moving": part_moving, "profiles": part_profiles}
+         "moving": part_moving, "profiles": part_profiles, "readme": part_readme}
 
 
 if __name__ == "__main__":
