@@ -51,7 +51,9 @@ def check_commands(score, cluster):
         code, text = cluster.ctl("member", *words)
         score.check("%s refuses, and names the link" % words[0], code == 1 and "between m1 and m2" in text, text)
     score.equal("a follower can still be stopped", cluster.ctl("member", "can-stop", "m1", "--wait", "60s")[0], 0)
-    score.check("the doctor agrees", "failure tolerance 0" in cluster.ctl("doctor")[1])
+    report = cluster.ctl("doctor")[1]
+    score.check("the doctor agrees", "failure tolerance 0" in report, report)
+    score.check("the doctor names the link", "there is no working connection between m1 and m2" in report, report)
 
 
 def ours(score):
