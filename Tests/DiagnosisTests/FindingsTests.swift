@@ -160,6 +160,21 @@ import Testing
     #expect(cluster.findings()[0].severity == .warning)
   }
 
+  @Test func `a member of Go etcd is a warning if it applies transactions unlike the cluster`() {
+    var cluster = healthyCluster()
+    for index in cluster.members.indices { cluster.members[index].facts?.version = "3.7.1" }
+    #expect(cluster.lines == [])
+    cluster.members[2].facts?.clock = nil
+    cluster.members[2].facts?.clusterVersion = ""
+    #expect(cluster.conditions == [.go37BelowItsVersion(["m3"], clusterVersion: "3.4")])
+    #expect(cluster.findings().map(\.severity) == [.warning])
+    var unread = cluster
+    unread.members[2].unchecked["the disk"] = "timeout"
+    #expect(unread.go37BelowItsVersion() == nil)
+    cluster.members[0].facts?.clusterVersion = "3.7.0"
+    #expect(cluster.lines == [])
+  }
+
   @Test func `a learner is to be promoted once it is level`() {
     var cluster = healthyCluster(members: 4)
     cluster.members[3].isLearner = true

@@ -51,6 +51,22 @@ extension ClusterFacts {
     return Symptom(.differentVersions(groups, isMinor: isMinor), remedies: [.upgrade(isMinor: isMinor)])
   }
 
+  /// Go etcd 3.7 rejects a transaction with a failing range at any cluster version. The other members do so only from 3.7 on.
+  func go37BelowItsVersion() -> Symptom? {
+    func minor(_ version: String) -> Int? {
+      version.split(separator: ".").dropFirst().first.flatMap { Int($0) }
+    }
+    guard let agreed = replies.compactMap({ minor($0.facts.clusterVersion) }).max(), agreed < 7 else {
+      return nil
+    }
+    // An etcd-swift member reports its clock, unless its details could not be read.
+    let names = replies.filter {
+      $0.facts.clock == nil && $0.member.unchecked.isEmpty && minor($0.facts.version) == 7
+    }.map(\.member.title)
+    guard !names.isEmpty else { return nil }
+    return Symptom(.go37BelowItsVersion(names, clusterVersion: "3.\(agreed)"), remedies: [.finishMigration])
+  }
+
   func settings() -> [Symptom] {
     let names = Set(replies.flatMap { $0.facts.settings.keys }).sorted()
     return names.compactMap { name -> Symptom? in

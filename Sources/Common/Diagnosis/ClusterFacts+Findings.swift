@@ -11,7 +11,8 @@ extension ClusterFacts {
     for check in [space, diskSpace, diskSpeed] { found += members.compactMap(check) }
     found += members.flatMap(certificates) + clocks()
     for check in [repair, quarantine, backups, unencryptedBackups] { found += members.compactMap(check) }
-    found += [missingCompaction(), difference(), versions()].compactMap(\.self) + joinPlan()
+    found +=
+      [missingCompaction(), difference(), versions(), go37BelowItsVersion()].compactMap(\.self) + joinPlan()
     found += settings() + failedChecks() + deletions()
     return Finding.Severity.allCases.flatMap { severity in
       found.filter { $0.condition.classification.severity == severity }

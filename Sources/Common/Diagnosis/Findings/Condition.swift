@@ -71,6 +71,7 @@ package enum Condition: Hashable, Sendable {
   case wrongClock(by: TimeSpan, isAhead: Bool)
   case differentClocks(ahead: String, behind: String, by: TimeSpan)
   case differentVersions([Group], isMinor: Bool)
+  case go37BelowItsVersion([String], clusterVersion: String)
   case differentSetting(flag: String, [Group])
   case unchecked(check: String, members: [String], error: String)
 
@@ -121,6 +122,7 @@ extension Condition {
       (certificate.urgency(at: now) ?? .month >= .day ? .problem : .warning, .certificate)
     case .wrongClock, .differentClocks: (.warning, .clock)
     case .differentVersions(_, let isMinor): (isMinor ? .warning : .note, .version)
+    case .go37BelowItsVersion: (.warning, .version)
     case .differentSetting: (.warning, .settings)
     case .unchecked: (.warning, .unchecked)
     case .join(let condition): condition.classification

@@ -39,6 +39,7 @@ package indirect enum Remedy: Hashable, Sendable {
   case installCertificate(String, urls: [String], file: String?, isPeer: Bool)
   case presentCertificate(to: String, isPeer: Bool)
   case upgrade(isMinor: Bool)
+  case finishMigration
   case setFlag(String, value: String, on: [String])
 
   // Disks and backups

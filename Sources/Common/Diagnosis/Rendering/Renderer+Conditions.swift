@@ -133,6 +133,9 @@ extension Renderer {
     case .differentClocks(let ahead, let behind, let distance):
       return "the clock of \(ahead) is \(duration(distance)) ahead of the clock of \(behind)"
     case .differentVersions(let groups, _): return "the members have different versions: \(text(of: groups))"
+    case .go37BelowItsVersion(let names, let version):
+      return "the data of \(list(names)) can diverge, because Go etcd 3.7 rejects some transactions that other "
+        + "members apply at cluster version \(version)"
     case .differentSetting(let flag, let groups): return "--\(flag) differs: \(text(of: groups))"
     case .unchecked(let check, let names, let error):
       return "could not check \(check) of \(list(names)): \(error)"

@@ -65,6 +65,8 @@ extension Renderer {
     case .upgrade(isMinor: true):
       text = "finish the upgrade. Until then, the cluster is limited to the features of the oldest version"
     case .upgrade(isMinor: false): text = "upgrade the older members when convenient"
+    case .finishMigration:
+      text = "finish the migration soon, so that the cluster version is 3.7 or no member runs Go etcd 3.7"
     case .setFlag(let flag, let value, let members): text = "restart \(list(members)) with --\(flag)=\(value)"
 
     case .freeDiskSpace: text = "free up disk space or enlarge the volume. No restart is needed"
