@@ -37,4 +37,22 @@ private final class CountingSink: LogSink {
     try node.step(RaftMessage(type: .heartbeat, to: 1, from: 2, term: max(1, node.term)))
     #expect((15..<28).contains(elections()))
   }
+
+  @Test func `the refusal of a witness is explained once, even late in an outage`() throws {
+    let sink = CountingSink()
+    var node = makeNode(1, voters: [1, 2, 3], terms: [1]) {
+      $0.preVotes = true
+      $0.log = Log(sink, package: "raft")
+    }
+    node.witness = 3
+    func lines(afterRefusalOf voter: UInt64) throws -> Int {
+      for _ in 0..<200 { node.tick() }
+      _ = node.takeMessages()
+      let before = sink.count
+      try node.step(RaftMessage(type: .preVoteResp, to: 1, from: voter, term: node.term, reject: true))
+      return sink.count - before
+    }
+    let counts = try [2, 3, 3].map(lines)
+    #expect(counts == [0, 1, 0])
+  }
 }

@@ -230,6 +230,7 @@ extension Node {
   }
 
   mutating func handleVoteResponse(_ m: RaftMessage) {
+    if m.reject, m.from == witness { explainWitnessRefusal() }
     let tally = count(vote: !m.reject, from: m.from, m.type)
     logger(
       electionLevel,

@@ -77,6 +77,15 @@ extension Node {
     }
   }
 
+  /// Logs once per outage. A rejection carries no reason, and the witness may instead have voted for another candidate.
+  mutating func explainWitnessRefusal() {
+    guard exchange(&witnessRefusalIndex, with: log.lastIndex) != log.lastIndex else { return }
+    logger(
+      .info,
+      "the witness \(witness.hex) refused to vote for \(hexID), which probably lacks writes. If no leader is elected, "
+        + "start the data member that led last, or run `etcdctl doctor` with the witness among its endpoints")
+  }
+
   /// On a follower: a message of the leader has come since the last heartbeat was due.
   package var hearsLeader: Bool { lead != 0 && electionElapsed <= config.heartbeatTicks }
 

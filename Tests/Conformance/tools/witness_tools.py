@@ -196,6 +196,7 @@ def failures():
     score.check("no leader: what would be lost", lost and 11 <= int(lost[1]) < 20, finding)
     score.equal("no leader: it is said once", [finding["subject"] for finding in json.loads(cluster.witness.get("/diagnosis/cluster"))["findings"]
                                                if finding["subject"] != "disk"], ["witness"])
+    score.check("no leader: the member logs why", until(lambda: "probably lacks writes" in log_of(other), 60), other.tail())
     score.check("no leader: the witness knows none either", until(lambda: facts(cluster.witness)["leader"] == "0", 60), facts(cluster.witness))
     leader.start()
     check_healthy("both are back", cluster.members)
