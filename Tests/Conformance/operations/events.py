@@ -145,6 +145,11 @@ def users_and_alarms():
     told("changes of users name who made them", member, "^deleted a user: alice by root at 127.0.0.1", root)
     told("so do deletions", member, "^150 keys .* by root at 127.0.0.1", root)
     told("authentication was enabled", member, "^authentication was enabled", root)
+    for number in range(8):
+        ctl(member, root, "put", "more/%d" % number, "x" * 100000)
+    told("an alarm of the member itself names no user", member, "^alarm NOSPACE of default was raised$", root)
+    must(member, root, "alarm", "disarm")
+    told("but the client that clears it is named", member, "^alarm NOSPACE of default was cleared by root at 127.0.0.1", root)
     code, said = ctl(member, "events")
     score.check("only root sees events", code == 1 and "--user root" in said, said)
     assert until(lambda: b"alice" in open(member.data + "/member/snap/journal.events", "rb").read())

@@ -20,10 +20,18 @@ struct RequestSender {
   private var forwardedFor: String = ""
 
   init(_ applied: AppliedEntry) {
-    user = ClusterEvent.name(applied.entry.request?.header?.username ?? "")
+    let request = applied.entry.request
+    user = ClusterEvent.name(request?.header?.username ?? "")
     guard let call: ServerCall = (applied.caller as? any ClientCaller)?.call,
       let connection: Connection = call.exchange.connection?.owner as? Connection
-    else { return }
+    else {
+      // Members raise alarms and revoke expired leases as root. If a client did, the event of the member that served it wins.
+      switch request?.body {
+      case .alarm, .leaseRevoke: if user == "root" { user = "" }
+      default: break
+      }
+      return
+    }
     let exchange: Exchange = call.exchange
     if user.isEmpty {
       user = ClusterEvent.name(call.forwardedUser ?? exchange.connection?.certificateName ?? "")
