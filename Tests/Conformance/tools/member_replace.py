@@ -82,7 +82,8 @@ def replace(cluster, member, title, *words, **how):
 def dead():
     cluster, member = settled([OURS] * 3)
     member.kill()
-    replace(cluster, member, "a dead member")
+    # The test would give up long before a command that waits for the dead member.
+    replace(cluster, member, "a dead member", ctl=["--command-timeout=10m"])
 
 
 def unfit():

@@ -132,14 +132,19 @@ package final class Invocation {
 
   /// A client for other endpoints, with the same settings. It uses the token of the main client, because a member may
   /// be down, and a learner cannot authenticate.
-  package func client(for endpoints: [String]) throws(Failure) -> Client {
-    let other = try unsignedClient(for: endpoints)
+  package func client(for endpoints: [String], connectWait: ClientSettings.ConnectWait? = nil) throws(Failure)
+    -> Client
+  {
+    let other = try unsignedClient(for: endpoints, connectWait: connectWait)
     if !other.settings.user.isEmpty { other.token = try client().token }
     return other
   }
 
-  package func unsignedClient(for endpoints: [String]) throws(Failure) -> Client {
+  package func unsignedClient(for endpoints: [String], connectWait: ClientSettings.ConnectWait? = nil)
+    throws(Failure) -> Client
+  {
     var settings = try settings(for: endpoints)
+    settings.connectWait = connectWait
     // As etcd 3.7: a given token counts more than a user, and is never renewed.
     if case let token = flags.text("auth-jwt-token"), !token.isEmpty {
       let client: Client = try makeClient(settings)

@@ -52,7 +52,9 @@ private final class MemberReplacement {
   }
 
   func run() throws(Failure) {
-    do throws(Failure) { places = try ClusterPlaces.find(invocation) } catch { throw explained(error) }
+    do throws(Failure) { places = try ClusterPlaces.find(invocation, waitsForStopped: false) } catch {
+      throw explained(error)
+    }
     try ClusterPlaces.refuseProxy(among: places)
     note = ReplacementNote(cluster: places.lazy.compactMap(\.response?.status.header?.clusterID).first ?? 0)
     old = note.read()
@@ -167,7 +169,9 @@ private final class MemberReplacement {
   /// Throws unless the cluster keeps working without the member. Returns what the check has found out about that member.
   private func checkRemoval(of member: ClusterMember) throws(Failure) -> ClusterFacts.Member? {
     let id = MemberID(member.id)
-    let deadline = invocation.loop.clock + Limits.Diagnosis.settlingTime
+    // A member that has just stopped may have been the leader, and the election can be slow.
+    let isDown = places.contains { $0.member.id == member.id && $0.response == nil }
+    let deadline = (isDown ? invocation.deadline : invocation.loop.clock) + Limits.Diagnosis.settlingTime
     while true {
       let cluster = try visit.factsAgain()
       let verdict = cluster.view.safety(ofReplacing: id).verdict

@@ -21,11 +21,17 @@ enum ClusterPlaces {
   }
 
   /// Returns the members sorted by ID.
-  static func find(_ invocation: Invocation) throws(Failure) -> [Place] {
+  ///
+  /// - Parameter waitsForStopped: a member that refuses connections has until `--command-timeout` to come back.
+  static func find(_ invocation: Invocation, waitsForStopped: Bool = true) throws(Failure) -> [Place] {
+    let wait =
+      waitsForStopped
+      ? nil
+      : ClientSettings.ConnectWait(longest: invocation.flags.duration("command-timeout"), duringOutage: .zero)
     var known: [UInt64: (endpoint: String, status: StatusResponse)] = [:]
     for endpoint in try invocation.endpoints() {
       // A member that is cut off cannot authenticate anybody. If the password is wrong, the member list reports that.
-      guard case .success(let status) = try? status(invocation, endpoint) else { continue }
+      guard case .success(let status) = try? status(invocation, endpoint, connectWait: wait) else { continue }
       let id = status.header?.memberID ?? 0
       if known[id] == nil { known[id] = (endpoint, status) }
     }
@@ -40,7 +46,7 @@ enum ClusterPlaces {
       : try LearnerWait.members(invocation, invocation.client(for: serving))
     for member in members {
       var place = Place(member: member, response: known[member.id])
-      if place.response == nil { try findEndpoint(for: &place, invocation) }
+      if place.response == nil { try findEndpoint(for: &place, invocation, connectWait: wait) }
       places.append(place)
     }
     let endpoints: [String] = places.compactMap(\.response?.endpoint)
@@ -63,11 +69,13 @@ enum ClusterPlaces {
     throw Failure(.error, secondWitnessRefusal(beside: other.title))
   }
 
-  private static func findEndpoint(for place: inout Place, _ invocation: Invocation) throws(Failure) {
+  private static func findEndpoint(
+    for place: inout Place, _ invocation: Invocation, connectWait: ClientSettings.ConnectWait?
+  ) throws(Failure) {
     guard !place.isProxy else { return place.problem = "it is a gRPC proxy, not a member" }
     place.problem = "it has not started yet"
     for url in place.member.clientURLs {
-      switch try? status(invocation, url) {
+      switch try? status(invocation, url, connectWait: connectWait) {
       case .success(let status) where status.header?.memberID == place.member.id:
         place.response = (url, status)
         return
@@ -79,9 +87,9 @@ enum ClusterPlaces {
   }
 
   static func status(
-    _ invocation: Invocation, _ endpoint: String
+    _ invocation: Invocation, _ endpoint: String, connectWait: ClientSettings.ConnectWait? = nil
   ) throws(Failure) -> Result<StatusResponse, RPCFailure> {
-    let client = try invocation.client(for: [endpoint])
+    let client = try invocation.client(for: [endpoint], connectWait: connectWait)
     return try invocation.call(EtcdRPC.status, StatusRequest(), on: client, deadline: invocation.deadline)
   }
 
