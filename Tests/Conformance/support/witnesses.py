@@ -45,7 +45,7 @@ class Switch(Relay):
     lost_content = None
 
     def __init__(self, member):
-        self.member, self.first_bytes = member, {}
+        self.member, self.first_bytes, self.polling = member, {}, {}
         hidden = free_port()
         member.flags += ["--listen-peer-urls", "http://127.0.0.1:%d" % hidden]
         super().__init__(member.peer, hidden)
@@ -53,8 +53,12 @@ class Switch(Relay):
     def swallows(self, piece, connection, is_reply):
         # Members name their peer URL in each request for a stream or with a message.
         head = self.first_bytes.setdefault(connection, piece[:1000].lower())
-        while any(lost is self.member or b"x-peerurls: " + lost.peer_url.encode() in head for lost in list(self.member.cluster.cut_off)):
-            time.sleep(0.02)
+        cluster = self.member.cluster
+        while lost := next((one for one in list(cluster.cut_off) if one is self.member or b"x-peerurls: " + one.peer_url.encode() in head), None):
+            # Members keep reconnecting during a partition. If each of these hundreds of threads polled, they would starve the test.
+            with self.polling.setdefault(lost, threading.Lock()):
+                while lost in cluster.cut_off:
+                    time.sleep(0.02)
         if self.lost_content and self.lost_content[0] in head and self.lost_content[1] in piece:
             return True
         return self.lost_request and self.lost_request in head
