@@ -16,12 +16,19 @@ import Testing
   @Test
   func `the log gives up its next file first, then writes end, and go on when there is twice the reserve`() {
     var space = DiskSpace()
-    let steps = [0, -1, -1, 0, 2 * Self.reserve, -1].map { Self.look(&space, Self.reserve + $0) }
+    let steps = [0, -1, -1, -1, 2 * Self.reserve, -1].map { Self.look(&space, Self.reserve + $0) }
     #expect(
       steps == [
         "writes are taken", "the log gives up its next file", "writes are refused", "writes are refused",
         "writes are taken", "the log gives up its next file",
       ])
+  }
+
+  @Test func `a file that the log prepares meanwhile does not keep the disk full`() {
+    var space = DiskSpace()
+    let steps = [0, 0, Self.reserve].map { Self.look(&space, $0) }
+    #expect(steps.last == "the log gives up its next file")
+    #expect(space.isShort)
   }
 
   @Test func `a log that waits ends writes at once, whatever the store's disk has free`() {

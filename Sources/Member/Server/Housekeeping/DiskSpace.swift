@@ -24,7 +24,8 @@ struct DiskSpace {
         isShort = false
         hasReleasedFile = false
       }
-      return false
+      // The log may have used the space that an operator has just freed for its next file.
+      return isShort
     }
     if log == .enough, !hasReleasedFile {
       hasReleasedFile = true
