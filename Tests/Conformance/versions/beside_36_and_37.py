@@ -253,7 +253,9 @@ def joining(score):
         ask(first.client, "DELETE", "/v2/keys/a")
         first.call("KV/Put", key=b"a")
         new = cluster.add(later(release))
-        new.wait_ready(30)
+        # The cluster has no quorum until the new member runs. So Go etcd waits for a request timeout of 13 seconds at `/downgrade/enabled`,
+        # and again for each attempt to publish its URLs that precedes the election.
+        new.wait_ready(90)
         cluster.restart(new, new.binary)
         score.check("Go %s has the keys" % release, cluster.is_equal())
         cluster.kill()
