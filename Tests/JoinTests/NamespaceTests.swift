@@ -36,6 +36,12 @@ import Testing
     #expect(check.routes.urls(of: MemberID(1), recorded: ["a"]) != ["a"])
   }
 
+  @Test func `a member that has stopped for a clone does not start again when nobody replies`() {
+    var check = StartCheck(copy, JoinRecord(), wasRemoved: false, twin: "m2 (b)", now: now)
+    #expect(check.step(Survey(of: copy, replies: ["a": .silent("timeout")], now: now), now: now) != .start)
+    #expect(check.presence.stage == .sidelined)
+  }
+
   @Test(arguments: [["a", "b", "c"], ["a", "c", "d"]])
   func `a member that has moved stays a peer while the others have a stale answer`(answer: [String]) {
     let moved = Presence.member(2, at: "d", answer: answer)

@@ -68,7 +68,7 @@ final class Machine {
     if world.chance(30) { process.role = .opening(until: world.now + world.span(upTo: 5)) }
   }
 
-  func start(wasRemoved: Bool = false) {
+  func start(wasRemoved: Bool = false, twin: String? = nil) {
     while !world.pool.claim(addressOf: self) { address = world.pool.unused() }
     let process = execute()
     if mayForce {
@@ -78,7 +78,7 @@ final class Machine {
     }
     guard volume.data == nil else {
       return process.role = .check(
-        StartCheck(process.base, volume.record, wasRemoved: wasRemoved, now: world.now))
+        StartCheck(process.base, volume.record, wasRemoved: wasRemoved, twin: twin, now: world.now))
     }
     process.role = .candidate(
       Candidate(
@@ -268,6 +268,7 @@ final class Machine {
     if let seat = view.own.seat(view.own.id), seat.hasServed {
       (volume.record.membership, volume.record.peerURLs) = (nil, seat.peerURLs)
     }
-    if view.yieldsToTwin || view.isSuperseded || view.isRemoved { start(wasRemoved: view.isRemoved) }
+    let twin = view.prevailingTwin?.title
+    if twin != nil || view.isSuperseded || view.isRemoved { start(wasRemoved: view.isRemoved, twin: twin) }
   }
 }

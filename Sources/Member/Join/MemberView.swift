@@ -65,9 +65,9 @@ package struct MemberView {
     }.map(\.id)
   }
 
-  /// Whether another process runs on a clone of this member's volume, and this one must stop.
-  package var yieldsToTwin: Bool {
-    peers.contains { twin in
+  /// Another process that runs on a clone of this member's volume, and for which this one must stop.
+  package var prevailingTwin: Presence? {
+    peers.first { twin in
       guard twin.id == own.id else { return false }
       guard !(own.leads && twin.leads), let holder = leader?.seat(own.id)?.holder else {
         return twin.outranks(own)

@@ -27,9 +27,11 @@ package struct StartCheck {
   /// The leader of another history. Remembered, so that its restart or an election does not let the former members begin.
   private var rival: Presence?
 
-  /// - Parameter wasRemoved: the member has just stopped because a peer said so.
-  package init(_ base: Presence, _ record: JoinRecord, wasRemoved: Bool, now: Instant) {
-    presence = base
+  /// - Parameters:
+  ///   - wasRemoved: the member has just stopped because a peer said so.
+  ///   - twin: the title of the clone for which the member has just stopped. The clone may not reply again in time.
+  package init(_ base: Presence, _ record: JoinRecord, wasRemoved: Bool, twin: String? = nil, now: Instant) {
+    (presence, twinTitle) = (base, twin)
     (presence.stage, presence.id) = (.starting, record.id)
     presence.cluster = record.cluster ?? record.membership.map { ClusterKey(id: $0.cluster, history: nil) }
     presence.hasMoved = record.peerURLs != base.peerURLs

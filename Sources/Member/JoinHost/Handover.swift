@@ -18,6 +18,8 @@ package struct Handover: Sendable, JSONRecord {
   var leavesCluster: Bool = false
   /// Why the member could not start or go on with its data.
   var failure: String?
+  /// The title of the process on a clone of this volume for which the member has stopped.
+  var twin: String?
 
   private static let variable: String = "MEMBER_HANDOVER"
 
@@ -32,6 +34,7 @@ package struct Handover: Sendable, JSONRecord {
   package init() {}
   package init(to stage: JoinStage) { self.stage = stage }
   package init(failure: String) { self.failure = failure }
+  init(twin: String) { self.twin = twin }
 
   /// The lobby must not start the member with its present data.
   var preventsStart: Bool { failure != nil || setsDataAside }
@@ -56,7 +59,7 @@ package struct Handover: Sendable, JSONRecord {
     [
       JSONField("routes", \.routes), JSONField("recoveryBump", \.recoveryBump),
       JSONField("setsDataAside", \.setsDataAside),
-      JSONField("leavesCluster", \.leavesCluster), JSONField("failure", \.failure),
+      JSONField("leavesCluster", \.leavesCluster), JSONField("failure", \.failure), JSONField("twin", \.twin),
     ]
   }
 }

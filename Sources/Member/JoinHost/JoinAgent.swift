@@ -17,7 +17,7 @@ import EtcdTransport
 /// autopilot while the member leads.
 package final class JoinAgent {
   /// Set when the member must stop and return to the lobby.
-  package private(set) var departure: JoinStage?
+  package private(set) var departure: Handover?
   let member: MemberContext
   let surveyor: Surveyor
   let keeper: RecordKeeper
@@ -132,14 +132,14 @@ package final class JoinAgent {
       useRoutes()
       peers.linkPeers()
     }
-    if view.yieldsToTwin {
+    if let twin = view.prevailingTwin {
       log(.error, "another process runs on a clone of this member's volume, so this one stops")
-      departure = .lobby
+      departure = Handover(twin: twin.title)
     } else if view.isSuperseded {
       log(.warning, "an operator has recovered the cluster from another member, so this one stops")
-      departure = .lobby
+      departure = Handover(to: .lobby)
     } else if view.isRemoved {
-      departure = .removed
+      departure = Handover(to: .removed)
     }
     remember(view)
     settleResizes(view, now: now)

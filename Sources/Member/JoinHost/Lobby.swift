@@ -118,7 +118,9 @@ final class Lobby {
       (base.lastTerm, base.lastIndex, endOfLog) = (end.term, end.index, end)
       return .forced(ForceCheck(base, record, now: loop.clock))
     }
-    var check = StartCheck(surveyor.base, record, wasRemoved: JoinStage.current == .removed, now: loop.clock)
+    var check = StartCheck(
+      surveyor.base, record, wasRemoved: JoinStage.current == .removed, twin: Handover.received.twin,
+      now: loop.clock)
     check.failure = failure
     return .check(check)
   }
