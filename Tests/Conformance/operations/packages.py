@@ -1,18 +1,21 @@
-"""What `make package` and `make install` give, installed on machines with a bare Debian 12; and the operations guides, followed on three of them.
+"""What `make package` and `make install` give, installed on machines with a bare Debian 12; and the operations guides, followed on several of them.
 
 usage: packages.py [--prepare | case ...]
 
   --prepare    only makes the packages and the machines' common root file system. Otherwise the first case does it
 """
 import concurrent.futures
+import pathlib
+from support import own_releases, zones
 from support.workstation import *
 from support.lib import _running
 
 score = Score("packages")
 DIST = os.path.join(originals.FOLDER, "dist")
-# In the order of docs/operations.md. Each guide continues with the cluster that the previous one leaves.
+# The case `guide` follows these in order. Each guide continues with the cluster that the previous one leaves.
+# The other guides have their own cases.
 GUIDES = ["install.md", "deploy-cluster.md", "users.md", "deploy-proxies.md", "rotate-ca.md", "monitoring.md", "snapshots.md", "replace-member.md",
-          "witness.md", "lost-quorum.md", "upgrade.md", "go-etcd.md"]
+          "witness.md", "lost-quorum.md", "go-etcd.md"]
 # These sections do not use the package. guides.py covers them in its cases `replace` and `moving`.
 SKIPPED_SECTIONS = {"Practice on one machine", "Convert a data directory manually"}
 
@@ -194,11 +197,217 @@ def alone(root, title, words, env={}):
     return process
 
 
+class Operator(Workstation):
+    """A workstation with new machines. Most methods are orders that the guides give in `<!-- test:`, to check the result of a step."""
+
+    def __init__(self, count=3):
+        network()
+        groups()
+        with concurrent.futures.ThreadPoolExecutor(count) as pool:
+            super().__init__(score, list(pool.map(Machine, range(1, count + 1))))
+        # Pairs of a pattern and its replacement, for a reader whose cluster differs from the example.
+        self.edits = []
+
+    def step(self, where, block):
+        for pattern, replacement in self.edits:
+            block = re.sub(pattern, replacement, block)
+        return self.everywhere(where.split(), block) if set(where.split()) <= set(self.machines) else super().step(where, block)
+
+    def carry_out(self, title, where, block):
+        assert super().carry_out(title, where, block), "the remaining steps depend on this one"
+        return True
+
+    def must(self, block):
+        code, out, err = self.here(block)
+        assert code == 0, "%s\nended with %d:\n%s" % (block, code, (out + err)[-3000:])
+        return out
+
+    def members(self):
+        return {member["name"]: member for member in json.loads(self.must("etcdctl member list -w json"))["members"]}
+
+    def section(self, page, *words):
+        """Follows only the section with this title."""
+        titles = set(re.findall(r"^##? (.*)", pathlib.Path(ROOT, "docs", page).read_text(), re.M))
+        titles.remove(" ".join(words))
+        self.follow([page], titles)
+
+    def provide(self, name, model):
+        """A further machine with the package, and with the settings of `model`."""
+        new = self.machines[name] = Machine(int(name[1:]))
+        apt(new, "install ./etcd-swift_*.deb")
+        shutil.copy(self.machines[model].root + "/etc/default/etcd", new.root + "/etc/default")
+        self.write_scp()
+
+    def retire(self, name):
+        self.machines.pop(name).kill()
+
+    def move(self, name, address):
+        self.machines[name].move(address)
+
+    def lead(self, name):
+        members = self.members()
+        self.must("ETCDCTL_ENDPOINTS=%s etcdctl move-leader %x" % (",".join(member["clientURLs"][0] for member in members.values()), members[name]["ID"]))
+
+    def keep_package(self):
+        for machine in self.machines.values():
+            machine.must("mkdir previous && cp etcd-swift_*.deb previous")
+
+    def serves(self, url):
+        """The endpoint accepts a write, and has the key that was written when authentication was enabled."""
+        code, out, err = self.here("(unset ETCDCTL_DISCOVERY_SRV; export ETCDCTL_ENDPOINTS=%s; until etcdctl endpoint health >&2; do sleep 1; done\n"
+                                   "etcdctl put probe 1; etcdctl get /shop/opening-hours --print-value-only)" % url)
+        score.check(url + " is healthy and has the data", (code, out) == (0, "OK\n9-17\n"), out + err[-2000:])
+
+    def voters(self, *names):
+        """The cluster consists of these voters, each of which is recorded with its machine's address and serves the data."""
+        self.must("until etcdctl endpoint health --cluster; do sleep 1; done")
+        members = self.members()
+        found = {name: (member.get("isLearner", False), [socket.gethostbyname(re.search("//(.*):", url)[1]) for url in member["peerURLs"]])
+                 for name, member in members.items()}
+        score.equal("the voters and their addresses", found, {name: (False, [self.machines[name].address]) for name in names})
+        for member in members.values():
+            self.serves(member["clientURLs"][0])
+
+    def proxies_serve(self):
+        for port in (23790, 23791, 23792):
+            self.serves("https://%s1:%d" % (NETWORK, port))
+
+    def settings_match(self):
+        members = {"%s=%s" % (name, member["peerURLs"][0]) for name, member in self.members().items()}
+        for name, machine in self.machines.items():
+            score.equal("the members in the settings of " + name, set(machine.must(". /etc/default/etcd; echo -n $ETCD_INITIAL_CLUSTER").split(",")), members)
+
+    def refused(self, where, pattern, *words):
+        """The command fails with this error. On a machine, it sets its own timeouts."""
+        code, out, err = self.step(where, "(unset %s; %s)" % ("" if where == "here" else " ".join(PATIENT_ETCDCTL), " ".join(words)))
+        score.check("refused: " + " ".join(words), code and re.search(pattern, err), out + err)
+
+    def password_changed(self):
+        """Every member refuses the old password and anonymous clients, and still serves the other user."""
+        for member in self.members().values():
+            url = member["clientURLs"][0]
+            self.serves(url)
+            get = "env -u ETCDCTL_USER ETCDCTL_ENDPOINTS=%s etcdctl get /shop/opening-hours --print-value-only" % url
+            self.refused("here", "authentication failed", get, "--user root:secret")
+            self.refused("here", "permission denied|user name is empty", get)
+            score.equal("the other user keeps its access", self.must(get + " --user shop:other-secret"), "9-17\n")
+
+    def expires(self, path, minutes):
+        self.refused("here", "will expire", "openssl x509 -in %s -checkend %d >&2" % (path, int(minutes) * 60))
+
+    def listeners(self, name, port, *addresses):
+        found = [line.split()[3] for line in self.machines[name].must("ss -Hltn sport = :" + port).splitlines()]
+        score.equal("the listeners on port " + port, set(found), {"%s:%s" % (address, port) for address in addresses})
+
+    def restarted(self, version):
+        """Every machine has this version of the package, and no member or proxy still runs a replaced program."""
+        for name, machine in self.machines.items():
+            wanted = machine.must("dpkg-deb -f previous/*.deb Version").strip() if version == "previous" else version
+            score.equal("the package on " + name, machine.must("dpkg-query -W -f '${Version}' etcd-swift"), wanted)
+            for service in SERVICES if name == "m1" else SERVICES[:1]:
+                score.equal("the program of %s on %s" % (service, name),
+                            machine.run("readlink /proc/$(systemctl show -p MainPID --value %s)/exe" % service)[1], "/usr/bin/etcd\n")
+        self.proxies_serve()
+
+
+EXAMPLE_CLUSTER = ["install.md", "deploy-cluster.md", "users.md"]
+
+
 def part_guide():
-    network()
-    with concurrent.futures.ThreadPoolExecutor(3) as pool:
-        machines = list(pool.map(Machine, (1, 2, 3)))
-    Workstation(score, machines).follow(GUIDES, SKIPPED_SECTIONS)
+    Operator().follow(GUIDES, SKIPPED_SECTIONS)
+
+
+def part_resize():
+    Operator().follow(EXAMPLE_CLUSTER + ["deploy-proxies.md", "resize-cluster.md"])
+
+
+def part_one_address():
+    """Then the cluster shrinks to one member, which moves too."""
+    operator = Operator()
+    operator.follow(EXAMPLE_CLUSTER + ["change-address.md"], {"Move a single-member cluster", "Change all addresses"})
+    operator.lead("m1")
+    operator.must("export ETCDCTL_ENDPOINTS=https://%s1:2379" % NETWORK)
+    for name in ("m3", "m2"):
+        operator.must("until etcdctl member can-stop %s --wait 1m --allow-outage && etcdctl member remove %x; do sleep 1; done"
+                      % (name, operator.members()[name]["ID"]))
+        operator.retire(name)
+    operator.section("change-address.md", "Move a single-member cluster")
+
+
+def part_all_addresses():
+    """First as planned, and then without preparation, from the last leader."""
+    operator = Operator()
+    operator.follow(EXAMPLE_CLUSTER)
+    operator.section("change-address.md", "Change all addresses")
+    operator.lead("m1")
+    operator.lose("m2", "m3")
+    forced = re.search(r"```sh\n([^`]*FORCE_NEW_CLUSTER=true[^`]*)```", pathlib.Path(ROOT, "docs/lost-quorum.md").read_text())[1]
+    operator.edits = [("//10.77.0.1:", "//10.77.0.21:"), ("systemctl restart etcd", forced)]
+    operator.section("change-address.md", "Move a single-member cluster")
+
+
+def part_root_password():
+    """Both methods, each from the old password."""
+    operator = Operator()
+    operator.follow(EXAMPLE_CLUSTER + ["lost-root-password.md"], {"Open a temporary local port"})
+    operator.must("echo secret | etcdctl user passwd root --interactive=false")
+    operator.follow(["lost-root-password.md"], {"Issue a certificate for root"})
+
+
+def part_root_password_without_tls():
+    """A member with the package's default settings, and then the example cluster without its TLS settings."""
+    operator = Operator()
+    operator.follow(["install.md"])
+    standalone = operator.machines["m1"]
+    standalone.must("etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable")
+    operator.edits = [("etcdctl member can-stop.*", "")]
+    operator.section("lost-root-password.md", "Open a temporary local port")
+    score.equal("a standalone member accepts the new password", standalone.must("etcdctl --user root:new-secret get greeting"), "greeting\nhello\n")
+    operator.edits = [(r"(ETCD_\w+_(FILE|AUTH)|export ETCDCTL_CACERT)=.*\n", ""), ("https:", "http:")]
+    operator.follow(EXAMPLE_CLUSTER[1:])
+    operator.edits = []
+    operator.follow(["lost-root-password.md"], {"Issue a certificate for root"})
+
+
+def part_srv():
+    """The name server has the records that the page shows."""
+    need(zones.DNSMASQ, "Debian's dnsmasq")
+    operator = Operator(4)
+    page = pathlib.Path(ROOT, "docs/deploy-srv.md").read_text()
+    records = ["host-record=%s,%s" % found for found in re.findall(r"^(\S+)\. +\d+ IN A +(\S+)$", page, re.M)]
+    records += ["srv-host=%s,%s,%s" % (name, host, port) for name, port, host in re.findall(r"^(\S+)\. +\d+ IN SRV 0 0 (\d+) (\S+)\.$", page, re.M)]
+    zones.Names("listen-address=%s254" % NETWORK, *records)
+    own = scratch("resolv.conf")
+    for path in [own] + [machine.root + "/etc/resolv.conf" for machine in operator.machines.values()]:
+        pathlib.Path(path).write_text("nameserver %s254\n" % NETWORK)
+    # Only this script's mount namespace sees the change.
+    command(["mount", "--bind", own, "/etc/resolv.conf"])
+    for name in ("m1", "m2", "m3"):
+        # As Debian's installer does on a machine that gets its address by DHCP.
+        operator.machines[name].must("echo 127.0.1.1 %s.example.test >> /etc/hosts" % name)
+    operator.follow(["deploy-srv.md"])
+
+
+def part_upgrade():
+    """From the members and proxies of an earlier release, and back. The rest of the older package is the present one."""
+    need(own_releases.EARLIER, "an earlier release")
+    content, older = scratch("content"), scratch("package")
+    command(["dpkg-deb", "--raw-extract", made("*.deb"), content])
+    shutil.copy(own_releases.EARLIER, content + "/usr/bin/etcd")
+    # A debug build loads the Swift runtime from the toolchain.
+    for library in re.findall(r"=> (\S+/swift/linux/\S+)", command(["ldd", own_releases.EARLIER])):
+        os.makedirs(os.path.dirname(content + library), exist_ok=True)
+        shutil.copy(library, content + library)
+    command(["dpkg-deb", "-Znone", "--build", content, older])
+    operator = Operator()
+    for machine in operator.machines.values():
+        shutil.copy(older, os.path.join(machine.home, os.path.basename(made("*.deb"))))
+    operator.follow(EXAMPLE_CLUSTER + ["deploy-proxies.md", "upgrade.md"])
+    check = next(block for _, _, block in operator.blocks if "can-stop" in block)
+    operator.refused("here", "unknown flag", check.replace("etcdctl", GOCTL))
+    operator.machines["m3"].must("systemctl stop etcd")
+    code, out, err = operator.here(check.replace("2m", "1s"))
+    score.check("the check protects a member of the earlier release that the cluster needs", code == 1 and "m3" in out + err, out + err)
 
 
 def part_containers():
@@ -249,7 +458,9 @@ def part_licences():
     score.check("lintian finds no error and no warning", code == 0, out + err)
 
 
-PARTS = {"licences": part_licences, "services": part_services, "debian": part_debian, "archive": part_archive, "containers": part_containers, "guide": part_guide}
+PARTS = {"licences": part_licences, "services": part_services, "debian": part_debian, "archive": part_archive, "containers": part_containers,
+         "guide": part_guide, "resize": part_resize, "one_address": part_one_address, "all_addresses": part_all_addresses,
+         "root_password": part_root_password, "root_password_without_tls": part_root_password_without_tls, "srv": part_srv, "upgrade": part_upgrade}
 
 if __name__ == "__main__":
     if "--prepare" in sys.argv:

@@ -154,7 +154,7 @@ class Machine:
         self.first = until(lambda: run(["pgrep", "-P", str(self.process.pid)])[1].strip())
         assert until(lambda: self.run("systemctl is-system-running")[1].strip() in ("running", "degraded"), 60), open(self.log).read()[-3000:]
 
-    def run(self, script, timeout=120, input=None, **variables):
+    def run(self, script, timeout=300, input=None, **variables):
         """(exit code, standard output, standard error) of a shell script on the machine, as root."""
         return run(["nsenter", "--target", self.first, "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--root", "env", "-i",
                     "PATH=" + PATH, "HOME=" + HOME, "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"]
@@ -165,6 +165,11 @@ class Machine:
         code, out, err = self.run(script, **more)
         assert code == 0, "%s: %s\nended with %d:\n%s" % (self.name, script, code, (out + err)[-3000:])
         return out
+
+    def move(self, address):
+        """Replaces the machine's address."""
+        self.must("ip addr del %s/24 dev eth0 && ip addr add %s/24 dev eth0" % (self.address, address))
+        self.address = address
 
     def kill(self):
         """As a power cut."""
