@@ -22,7 +22,7 @@ MINUTES ?= 1
 CHAOS ?= --minutes 10
 # `make test ONLY=watch`: only the tests whose names contain this word are built and run.
 ONLY ?=
-# `make release-check STAGES='budgets crashes'` runs only these stages.
+# `make release-check STAGES='lint crashes'` runs only these stages.
 STAGES ?=
 PYTHON := /usr/bin/python3
 # Builds that no change to this repository affects, shared by all clones: earlier releases, and the client library's dependencies.

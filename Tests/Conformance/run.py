@@ -1,6 +1,6 @@
 """Runs the conformance scenarios in parallel, each exactly once. `support/suites.py` lists them.
 
-usage: run.py [--proof | --extended | --latest-go | --client | --sanitized | --budgets] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
+usage: run.py [--proof | --extended | --latest-go | --client | --sanitized | --budgets] [--part N COUNT] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
 
   --proof      the scenarios of `make proof` instead of those of `make test`
   --extended   the longer variants that only `make release-check` runs
@@ -8,6 +8,7 @@ usage: run.py [--proof | --extended | --latest-go | --client | --sanitized | --b
   --client     the scenarios of `make client`
   --sanitized  the short scenarios of both, except those that cannot run under a sanitizer
   --budgets    the scenarios with bounds on time, with these bounds enforced
+  --part N COUNT  only the Nth of COUNT equal parts of the scenarios, counted from 1
   -k WORD      only cases whose name, or whose script's name, holds this word, in any case
   -j COUNT     at most so many processes at a time
   -v           print everything, not only what the failed ones say
@@ -200,6 +201,7 @@ def main():
         suite.add_argument(name, action="store_true")
     parser.add_argument("-k", action="append", default=[], metavar="WORD", type=str.lower)
     parser.add_argument("-j", type=int, default=SIDE_BY_SIDE, metavar="COUNT")
+    parser.add_argument("--part", type=int, nargs=2, metavar=("N", "COUNT"))
     parser.add_argument("--allow-empty", action="store_true")
     parser.add_argument("-v", action="store_true")
     parser.add_argument("scripts", nargs="*", metavar="SCRIPT")
@@ -210,13 +212,16 @@ def main():
         # Without a cache, each of the hundreds of processes would compile the support modules again.
         if os.environ.pop("PYTHONDONTWRITEBYTECODE", None):
             os.environ["PYTHONPYCACHEPREFIX"] = bytecode
-        phases = select(options)
+        part, parts = options.part or (1, 1)
+        if not 1 <= part <= parts:
+            parser.error("--part N COUNT needs an N from 1 to COUNT")
+        phases = [(jobs[part - 1::parts], width) for jobs, width in select(options)]
         if not (any(jobs for jobs, _ in phases) or options.allow_empty):
             sys.exit("FAILED: no scenario matches")
         os.environ.update(CONFORMANCE_CHECKS_LOG=checks.name, CONFORMANCE_BUDGETS="1" * options.budgets, CONFORMANCE_SANITIZED="1" * options.sanitized)
         jobs = [job for jobs, width in phases for job in run(jobs, min(width, options.j), options)]
         is_complete = not (options.scripts or options.k or options.client or options.sanitized or options.budgets or options.extended or options.latest_go)
-        uncovered = acceptance_rows.missing(checks.read().splitlines(), options.proof) if is_complete else []
+        uncovered = acceptance_rows.missing(checks.read().splitlines(), options.proof) if is_complete and parts == 1 else []
     summarise(jobs, uncovered, time.time() - began)
 
 

@@ -22,6 +22,11 @@ def conformance(*scripts: str, targets: str = "peers build") -> str:
     return " && ".join(["make " + targets] + ["/usr/bin/python3 Tests/Conformance/" + script for script in scripts])
 
 
+def split(name: str, count: int, command: str) -> dict[str, str]:
+    """Divides the scenarios of a command that ends with the arguments of run.py among several stages."""
+    return {"%s-%d" % (name, part): "%s --part %d %d" % (command, part, count) for part in range(1, count + 1)}
+
+
 def sanitizer_stages(kind: str) -> dict[str, str]:
     command = "%s && Tests/Sanitize/run.sh %s " % (conformance("versions/upgrades.py build"), kind)
     parts = {"build": "--build", "api": "api clients versions", "cluster": "cluster storage", "proxies": "proxies discovery",
@@ -35,10 +40,10 @@ STAGES: dict[str, str] = {
     "conformance": "make peers conformance",
     "build": "make peers build simulators proof-inputs",
     "client": "make client",
-    "proof": conformance("run.py --proof", targets="peers build client-build proof-inputs"),
+    **split("proof", 2, conformance("run.py --proof", targets="peers build client-build proof-inputs")),
     "simulator": "make simulate",
-    "extended": conformance("run.py --extended", targets="peers build proof-inputs"),
-    "budgets": "make budgets",
+    **split("extended", 2, conformance("run.py --extended", targets="peers build proof-inputs")),
+    **split("budgets", 2, conformance("run.py --budgets")),
     "latest-go": NEEDS_LATEST_GO + conformance("run.py --latest-go", "versions/beside_36_and_37.py features", "run.py --budgets range_streams"),
     "last-release": conformance(*UPGRADES),
     "older-release": OLDER_RELEASE + conformance(*UPGRADES),

@@ -32,7 +32,7 @@ def prepare():
 
 def is_fresh():
     """Whether the packages are newer than all that they are made of."""
-    parts = [OURS, OURCTL, OURUTL, os.path.join(ROOT, "README.md"), os.path.join(ROOT, "CHANGELOG.md")]
+    parts = [OURS, OURCTL, OURUTL, *glob.glob(os.path.join(ROOT, "*.md"))]
     for folder in ("packaging", "systemd", "docs", "configs"):
         parts += glob.glob(os.path.join(ROOT, folder, "**"), recursive=True)
     done = os.path.join(DIST, "done")
@@ -91,6 +91,7 @@ def part_services():
     holds(machine, "the member serves", VERSION)
     fronts(machine)
     score.check("there are manual pages", "member, proxy and gateway" in machine.run("zcat /usr/share/man/man1/etcd.1.gz")[1])
+    score.equal("the manual includes the internals", machine.run("cd /usr/share/doc/etcd-swift && ls ARCHITECTURE.md docs/internals/modules.md")[0], 0)
     score.check("there are release notes", machine.run("zcat /usr/share/doc/etcd-swift/changelog.Debian.gz")[1].startswith("etcd-swift ("))
     machine.must("apt-get purge -y --autoremove etcd-swift")
     left = [path for path in set(machine.must(FILES).split("\n")) - set(before) if "etcd" in path]
