@@ -50,4 +50,10 @@ def failing(score):
     score.equal("a word that selects nothing fails the run", verdict("", arguments=["-k", "typo"]), (1, "FAILED: no scenario matches"))
 
 
-Score("runner").run([passing, failing])
+def parts(score):
+    score.equal("a scenario is in exactly one part", [verdict(PASSES, arguments=["--part", part, "2"])[1] for part in "12"],
+                ["scenarios: 1 passed, 0 failed, 0 skipped", "FAILED: no scenario matches"])
+    score.equal("a part that does not exist is refused", verdict(PASSES, arguments=["--part", "0", "2"])[0], 2)
+
+
+Score("runner").run([passing, failing, parts])
