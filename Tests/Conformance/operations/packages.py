@@ -201,11 +201,11 @@ def alone(root, title, words, env={}):
 class Operator(Workstation):
     """A workstation with new machines. Most methods are orders that the guides give in `<!-- test:`, to check the result of a step."""
 
-    def __init__(self, count=3):
+    def __init__(self, count=3, others=()):
         network()
         groups()
         with concurrent.futures.ThreadPoolExecutor(count) as pool:
-            super().__init__(score, list(pool.map(Machine, range(1, count + 1))))
+            super().__init__(score, list(pool.map(Machine, [*range(1, count + 1), *others])))
         # Pairs of a pattern and its replacement, for a reader whose cluster differs from the example.
         self.edits = []
 
@@ -373,7 +373,7 @@ def part_root_password_without_tls():
 def part_srv():
     """The name server has the records that the page shows."""
     need(zones.DNSMASQ, "Debian's dnsmasq")
-    operator = Operator(4)
+    operator = Operator(others=[9])
     page = pathlib.Path(ROOT, "docs/deploy-srv.md").read_text()
     records = ["host-record=%s,%s" % found for found in re.findall(r"^(\S+)\. +\d+ IN A +(\S+)$", page, re.M)]
     records += ["srv-host=%s,%s,%s" % (name, host, port) for name, port, host in re.findall(r"^(\S+)\. +\d+ IN SRV 0 0 (\d+) (\S+)\.$", page, re.M)]
