@@ -46,6 +46,8 @@ STAGES: dict[str, str] = {
     **split("budgets", 2, conformance("run.py --budgets")),
     "latest-go": NEEDS_LATEST_GO + conformance("run.py --latest-go", "versions/beside_36_and_37.py features", "run.py --budgets range_streams"),
     "last-release": conformance(*UPGRADES),
+    "full-upgrade": conformance("versions/upgrades.py build_tools", "versions/full_upgrade.py"),
+    "interfaces": conformance("versions/upgrades.py build_tools", "versions/release_interfaces.py"),
     "older-release": OLDER_RELEASE + conformance(*UPGRADES),
     "crashes": "make crash",
     "long-backups": conformance("storage/backups.py long"),
