@@ -419,6 +419,21 @@ def stranger_as_source(score):
         score.check("a damaged copy is not replaced by another history", "m1: it holds another history" in said and store.read() == before, said)
 
 
+def rebuilt_in_place(score):
+    """Go etcd lets a new token replace a cluster one member at a time. To a member, that looks like a majority of lost volumes."""
+    cluster = Cluster([OURS] * 3, STEADY)
+    first, second, third = cluster.members
+    third.call("KV/Put", key=b"old")
+    empty(first, second)
+    cluster.flags += ["--initial-cluster-token", "new", "--experimental-initial-corrupt-check"]
+    said = last_words(second.start(wait=False))
+    score.check("the last old member prevents the new cluster", "would bootstrap a second cluster" in said, said)
+    empty(third)
+    start(*cluster.members)
+    score.equal("without it, the new cluster starts empty", [count(member, b"old") for member in cluster.members], [0] * 3)
+    score.equal("it has no alarm", list(first.call("Maintenance/Alarm").alarms), [])
+
+
 Score("histories").run([identity, emptied_majority, late_objection, strangers_of_go, unrestored_go_member, forced_minority, rolled_back_majority, restores,
                         witness_unknown_to_candidate, separate_volumes, snapshots_of_one_revision, majority_without_logs,
-                        witness_of_a_single_member, second_cluster, quarantine, crash, lagging_source, stranger_as_source])
+                        witness_of_a_single_member, second_cluster, rebuilt_in_place, quarantine, crash, lagging_source, stranger_as_source])

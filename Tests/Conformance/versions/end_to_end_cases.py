@@ -21,6 +21,8 @@ REASONS = {
     "needs a member that is built with failpoints, as Debian's is not either":
         "TestCompactHashCheckDetectCorruptionInterrupt TestDefragNoSpace TestFailoverOnDefrag TestReproduce17780 TestIssue20271 "
         "TestLeaseRevoke_IgnoreOldLeader TestLeaseRevoke_ClientSwitchToOtherMember TestLeaseRevokeDuringRenew TestResumeCompactionOnTombstone",
+    "bootstraps a new cluster while a member of the old one runs, which is refused; `histories.py rebuilt_in_place` covers the rest":
+        "TestInPlaceRecovery",
     "expects warnings that the flags of the v2 API and of the proxy will go; they stay here":
         "TestEtcdDeprecatedFlags",
     "takes a cluster back to 3.4 by --next-cluster-version-compatible, which Debian 12's 3.4 lacks":

@@ -21,6 +21,8 @@ REASONS: dict[str, str] = {
         "TestCompactHashCheckDetectCorruptionWithFeatureGate TestForceNewCluster_MemberCount",
     "holds a compaction by a long pause between its steps; ours pauses only while requests wait":
         "TestCompactHashCheckDetectCorruptionInterrupt TestCompactHashCheckDetectCorruptionInterruptWithFeatureGate",
+    "bootstraps a new cluster while a member of the old one runs, which is refused; `histories.py rebuilt_in_place` covers the rest":
+        "TestInPlaceRecovery",
     "expects that the v2 API is gone, or warnings that flags will go; they stay here":
         "TestEtcdDeprecatedFlags TestV2DeprecationNotYet TestV2DeprecationEnforceDefaultValue",
     "expects `added as learner`; etcdctl prints the line of 3.5":
