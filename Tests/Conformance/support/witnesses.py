@@ -1,6 +1,7 @@
 """Clusters with a witness."""
 import json
 import os
+import threading
 import time
 import urllib.error
 import urllib.request
