@@ -48,6 +48,8 @@ package final class SnapshotWriter {
     guard taken < part.count else { return nil }
     let chunk = Bytes(part[taken..<min(part.count, taken + bytes)])
     taken += chunk.count
+    // The chunk may share its buffer with `part`, and goes to another thread.
+    if chunk.count == part.count { (part, taken) = ([], 0) }
     returnedBytes += Int64(chunk.count)
     return chunk
   }
