@@ -21,7 +21,7 @@ import urllib.request
 from support import bulk, damage, logfiles
 from support.clusters import SLOWNESS, STEADY, Cluster, certificates, put_many
 from support.damage import PAGE, Store, flip, flip_text, snap_directory, store_path, wal_directory
-from support.lib import NEWER, OURS, Score, Server, grpc_options, message, need, need_newer, run, scratch, thread_times, until
+from support.lib import IS_SANITIZED, NEWER, OURS, Score, Server, grpc_options, message, need, need_newer, run, scratch, thread_times, until
 from support.repairs import FOUND, LEASE, SUSPICION, TARGET, Trials, by_vote, fill, is_healthy, is_stored, key, prepare, repair_of, v2_put, value
 from support.witnesses import WitnessCluster, facts, log_of, post
 
@@ -556,8 +556,10 @@ def requests(score):
     with socket.create_connection(("127.0.0.1", source.peer)) as early:
         early.sendall(b"POST /members/state HTTP/1.1\r\nHost: a\r\nX-Etcd-Cluster-ID: %s\r\nContent-Length: 50\r\n\r\n{" % ours.encode())
     score.check("the source is unharmed", until(lambda: is_healthy(source)) and not SUSPICION.search(log_of(source)), source.tail())
-    running.process.send_signal(signal.SIGSEGV)
-    score.equal("SIGSEGV from outside ends a member", running.process.wait(20), -signal.SIGSEGV)
+    # ThreadSanitizer does not defer this signal, and deadlocks in signal() if the handler has interrupted its own runtime.
+    if not IS_SANITIZED:
+        running.process.send_signal(signal.SIGSEGV)
+        score.equal("SIGSEGV from outside ends a member", running.process.wait(20), -signal.SIGSEGV)
     source.process.send_signal(signal.SIGABRT)
     score.equal("and so does SIGABRT", source.process.wait(20), -signal.SIGABRT)
 

@@ -132,3 +132,5 @@ BUDGETS += ["reloads_under_load %s_full" % kind for kind in ("http_proxy", "grpc
 UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "reference_pages"]
 # This one deletes the running program, without whose symbols no suppression matches. `self_repair` covers the same restarts.
 UNSANITIZED += ["repair_restarts"]
+# This one sends SIGSEGV, which the member passes on to the sanitizer's handler.
+UNSANITIZED += ["aged_stores memory_fault"]
