@@ -257,12 +257,14 @@ extension Replica {
     var waiting: [(CapturedState) -> Void] = []
     swap(&waiting, &snapshots.captures)
     if waiting.isEmpty { return }
-    // One view for all callers: the number of views is limited (`Limits.Store.readers`).
-    let view = backend.frozenView()
+    // Each caller reads on its own thread. They get siblings, because the number of views is limited (`Limits.Store.readers`).
+    let first = backend.frozenView()
+    let views = [first] + waiting.dropFirst().map { _ in first.sibling() }
     let finish: (Bytes) -> Void = { [waiting, metadata = sealed.metadata, count = sealed.v2KeyCount] tree in
-      let captured = CapturedState(
-        snapshot: RaftSnapshot(data: tree, metadata: metadata), v2KeyCount: count, view: view)
-      for done in waiting { done(captured) }
+      let snapshot = RaftSnapshot(data: tree, metadata: metadata)
+      for (done, view) in zip(waiting, views) {
+        done(CapturedState(snapshot: snapshot, v2KeyCount: count, view: view))
+      }
     }
     if sealed.tree.isLarge {
       output.events.append(.encodeTree(sealed.tree, done: finish))

@@ -2,12 +2,14 @@
 
 usage: aged_stores.py [part ...]
 """
+import hashlib
 import os
 import resource
 import shutil
 import signal
 import struct
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from support import bulk, damage
@@ -89,6 +91,26 @@ def zeroed_page(score: Score) -> None:
     score.check("the next start refuses the store", refuses(member, "does not start with it"), member.tail())
 
 
+def concurrent_snapshots(score: Score) -> None:
+    """Requests of one turn share a read transaction, and their threads read ahead in a cold store. ThreadSanitizer finds any race."""
+    member = Cluster([OURS], bulk.FLAGS + ["--unsafe-no-fsync"]).members[0]
+    bulk.put_keys(member, range(4_000), b"v" * 3_000)
+    bulk.age(member, 4_000)
+    client = Client(member.endpoint)
+
+    def is_whole(download):
+        image = b"".join(reply.blob for reply in download)
+        return len(image) > 4_000 * 3_000 and hashlib.sha256(image[:-32]).digest() == image[-32:]
+
+    client.call("Maintenance/Status")
+    member.process.send_signal(signal.SIGSTOP)
+    downloads = [client.download("Maintenance/Snapshot", message("SnapshotRequest")(), timeout=120) for _ in range(6)]
+    evict(member)
+    member.process.send_signal(signal.SIGCONT)
+    with ThreadPoolExecutor(len(downloads)) as pool:
+        score.equal("each client gets a whole image", list(pool.map(is_whole, downloads)), [True] * 6)
+
+
 def memory_fault(score: Score) -> None:
     member = Server(OURS, env=dict(os.environ, SWIFT_BACKTRACE="enable=no"))
     resource.prlimit(member.process.pid, resource.RLIMIT_CORE, (0, 0))
@@ -130,4 +152,4 @@ def page_sizes(score: Score) -> None:
         score.equal(f"pages of {size} bytes are read", Client(member.start().endpoint).call("Maintenance/HashKV", wait=True).hash, expected)
 
 
-Score("aged_stores").run([scans, live_watch, abandoned_defragmentation, zeroed_page, memory_fault, unknown_library, page_sizes])
+Score("aged_stores").run([scans, live_watch, abandoned_defragmentation, zeroed_page, concurrent_snapshots, memory_fault, unknown_library, page_sizes])

@@ -133,9 +133,15 @@ package protocol FrozenView: AnyObject, Sendable {
   func verify(isPaced: Bool) -> StoreVerdict
   /// Tells the store's owner of damage that a reader has found: see `DurableStore.takeDamage`.
   func note(damage rule: String)
+  /// A view of the same content that another thread may read at the same time. It does not count toward `Limits.Store.readers`. Call it
+  /// before any thread reads this view.
+  func sibling() -> any FrozenView
 }
 
 extension FrozenView {
+  /// For views that reading does not change.
+  package func sibling() -> any FrozenView { self }
+
   /// The checksums of what the view contains, whatever was written. Reads all of it.
   package func computeChecksums() -> StoreChecksums {
     var sums: StoreChecksums = StoreChecksums()

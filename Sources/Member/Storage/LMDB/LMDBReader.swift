@@ -5,7 +5,7 @@ import Glibc
 import Synchronization
 
 /// A read transaction with a cursor on the key table. Resetting and renewing it costs a sixth of a microsecond. Used
-/// by one thread at a time.
+/// by one thread at a time, except after `prepareForSharing`.
 ///
 /// If LMDB cannot read (a damaged page, for example), it reports damage: any result could be wrong. Only
 /// scans end silently, because their callers compare checksums.
@@ -14,7 +14,8 @@ final class LMDBReader {
   private(set) var handle: OpaquePointer
   private var rows: OpaquePointer
   private var isResting = false
-  private(set) var scanFailure: String?
+  private let failure: Mutex<String?> = Mutex(nil)
+  var scanFailure: String? { failure.withLock { $0 } }
 
   init(_ environment: LMDBEnvironment) throws(BackendError) {
     self.environment = environment
@@ -53,6 +54,16 @@ final class LMDBReader {
     mdb_txn_abort(handle)
     do throws(BackendError) { (handle, rows) = try environment.begin(MDB_RDONLY, "read") } catch {
       broken("the store cannot be read: \(error)")
+    }
+  }
+
+  /// Lets several threads scan at once, each with its own cursor. LMDB 0.9 writes to a read transaction only to flag an error, and to load
+  /// the root of a table at its first use, which this does in advance.
+  func prepareForSharing() {
+    var statistics = MDB_stat()
+    for table in Bucket.allCases.map(environment.table) + [environment.longTable, environment.formatTable] {
+      // A later scan reports any damage.
+      _ = mdb_stat(handle, table, &statistics)
     }
   }
 
@@ -196,7 +207,7 @@ final class LMDBReader {
 
   private func failScan(_ code: Int32) {
     let rule: String = "the store cannot be read: \(lmdbText(of: code))"
-    scanFailure = rule
+    failure.withLock { $0 = rule }
     environment.note(damage: rule)
   }
 
@@ -214,7 +225,7 @@ func withRowKey<Result>(_ revision: Revision, isTombstone: Bool, _ body: (inout 
   }
 }
 
-/// A frozen view for another thread: a read transaction of its own.
+/// A frozen view for another thread: a read transaction that it shares only with its siblings.
 final class LMDBView: FrozenView, @unchecked Sendable {
   // `@unchecked` is right here: `FrozenView` is read by one thread at a time, and a transaction of an environment
   // opened with MDB_NOTLS is not bound to a thread.
@@ -227,6 +238,16 @@ final class LMDBView: FrozenView, @unchecked Sendable {
   init(_ environment: LMDBEnvironment, readAhead: ReadAhead = ReadAhead()) throws(BackendError) {
     reader = try LMDBReader(environment)
     self.readAhead = readAhead
+  }
+
+  private init(sharing reader: LMDBReader) {
+    self.reader = reader
+    readAhead = ReadAhead()
+  }
+
+  func sibling() -> any FrozenView {
+    reader.prepareForSharing()
+    return LMDBView(sharing: reader)
   }
 
   func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
