@@ -149,7 +149,9 @@ package struct GRPCDeframer {
     }
   }
 
-  /// A few bytes must not claim megabytes. A request grows beyond its first window only after its connection has reserved memory for it.
+  /// Whether to allocate the whole message now. At least a quarter must have arrived, so that a few bytes cannot claim megabytes. A long
+  /// message must also be complete or exceed its flow-control window.
+  /// A request grows beyond its first window only after its connection has reserved memory for it.
   private static func justifiesBuffer(received: Int, of whole: Int) -> Bool {
     guard received >= whole / 4 else { return false }
     return whole <= max(received, Limits.Connection.readChunkBytes) || received > Limits.HTTP2.streamWindowBytes

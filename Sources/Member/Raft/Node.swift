@@ -61,7 +61,7 @@ package struct Node {
   }
   /// This leader commits with the witness in place of a member with data.
   package internal(set) var reliesOnWitness: Bool = false
-  /// The last index when a refused vote of the witness was logged. Every new leader appends an entry.
+  /// The log's last index when the witness's refusal to vote was reported. It identifies an outage, because each new leader appends an entry.
   var witnessRefusalIndex: UInt64?
   /// The last term whose election a leader asked for, as far as this member has seen.
   package internal(set) var transferTerm: UInt64 = 0

@@ -139,7 +139,7 @@ class Rollout:
         return revision
 
     def replace(self, node, release):
-        """As docs/upgrade.md: the etcdctl that is still installed decides when a member may stop."""
+        """The etcdctl that is still installed decides when a member may stop."""
         step = "%s runs %s" % (node.name, release.name)
         if node in self.deployment.members:
             code, out, err = self.deployment.ctl(LAST if release is THIS else THIS, "member", "can-stop", node.name, "--wait=2m")

@@ -25,7 +25,8 @@ struct RequestSender {
     guard let call: ServerCall = (applied.caller as? any ClientCaller)?.call,
       let connection: Connection = call.exchange.connection?.owner as? Connection
     else {
-      // Members raise alarms and revoke expired leases as root. If a client did, the event of the member that served it wins.
+      // Members raise alarms and revoke expired leases as root. If a client sent the request, the member that served it records
+      // the user, and its event takes precedence when events are merged.
       switch request?.body {
       case .alarm, .leaseRevoke: if user == "root" { user = "" }
       default: break

@@ -139,7 +139,7 @@ package protocol FrozenView: AnyObject, Sendable {
 }
 
 extension FrozenView {
-  /// For views that reading does not change.
+  /// A view without mutable state can be shared as it is.
   package func sibling() -> any FrozenView { self }
 
   /// The checksums of what the view contains, whatever was written. Reads all of it.
