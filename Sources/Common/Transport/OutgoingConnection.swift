@@ -109,7 +109,7 @@ package final class OutgoingConnection {
   }
 
   /// Connects to a host that has been looked up already.
-  init(
+  package init(
     to addresses: [SocketAddress], of host: String, _ settings: Settings, tls: TLSContext?, loop: EventLoop,
     owner: any OutgoingConnectionOwner
   ) {

@@ -39,8 +39,7 @@ final class GatewayEndpoints {
   private lazy var historyTimer: Timer = Timer(loop) { [unowned self] in reviewHistory() }
   /// Called with the name of an endpoint whose open connections must end: they lead to another history, or to an unfit member.
   var onAbandon: (String) -> Void = { _ in }
-  /// The same for one of the addresses of an endpoint.
-  var onAbandonAddress: (SocketAddress) -> Void = { _ in }
+  let addressMonitor: AddressMonitor = AddressMonitor()
   /// Failed attempts to connect, by the endpoint's name.
   private(set) var failures: [String: UInt64] = [:]
   /// The gateway listens here, so no endpoint may lead here.
@@ -105,6 +104,7 @@ final class GatewayEndpoints {
     retryTimer = nil
     (outageTimer, removalTimer) = (nil, nil)
     (roleDialer, roleProbes, addressProbe) = (nil, [:], nil)
+    addressMonitor.stop()
   }
 
   /// Looks up an endpoint's addresses, without the gateway's own.
@@ -115,7 +115,6 @@ final class GatewayEndpoints {
       case .failure(let failure): done(.failure(ProxyFailure("dial tcp: \(failure)")))
       case .success(let found):
         let others = found.filter { target in !self.ownAddresses.contains { $0.leads(to: target) } }
-        probeAddresses(others, of: endpoint)
         done(
           others.isEmpty
             ? .failure(ProxyFailure("\(endpoint.name) is the gateway's own address")) : .success(others))
@@ -128,28 +127,29 @@ final class GatewayEndpoints {
   /// Keeps track of learners and witnesses from now on. Turns the loop until each endpoint has been probed once.
   func probeRoles(tls: @escaping () -> TLSContext?, sendsProxyProtocol: Bool) {
     roleDialer = RoleProbe.Dialer(
-      loop: loop, resolver: resolver, tls: tls, sendsProxyProtocol: sendsProxyProtocol,
-      abandon: { [unowned self] in onAbandonAddress($0) })
+      loop: loop, resolver: resolver, tls: tls, sendsProxyProtocol: sendsProxyProtocol)
     updateRoleProbes()
     while findings.count < roleProbes.count { loop.turn(waits: true) }
   }
 
-  /// Several addresses of one family are likely to be several members.
-  private func probeAddresses(_ addresses: [SocketAddress], of endpoint: Endpoint) {
-    guard addresses.count > 1, addressProbe == nil, roleProbes.isEmpty, let roleDialer,
-      choice.contains(endpoint.name),
-      Set(addresses.map(\.family)).count < addresses.count
+  /// A client has connected to one of the endpoint's addresses. Several addresses of one family are likely to be several members.
+  func monitor(_ address: SocketAddress, among addresses: [SocketAddress], of endpoint: Endpoint) {
+    guard addresses.count(where: { $0.family == address.family }) > 1, let roleDialer,
+      choice.contains(endpoint.name)
     else { return }
-    addressProbe = RoleProbe(endpoint, roleDialer) { _ in }
+    if roleProbes.isEmpty, addressProbe == nil { addressProbe = RoleProbe(endpoint, roleDialer) { _ in } }
+    addressMonitor.monitor(address, of: endpoint, roleDialer) { [weak self] in
+      (self?.roleProbes[endpoint.name] ?? self?.addressProbe)?.servingAddress
+    }
   }
 
   private func updateRoleProbes() {
-    addressProbe = nil
     guard let roleDialer else { return }
     // A single endpoint gets the connections whatever its role, so it is probed only if there is a history to compare it with, or if its
     // address may outlive the name's answer.
     let isProbed: Bool = choice.endpoints.count > 1 || history.followed != nil || history.vouchedFor != nil
     let endpoints: [Endpoint] = isProbed ? choice.endpoints : []
+    if isProbed || addressProbe?.endpoint.name != choice.endpoints.first?.name { addressProbe = nil }
     roleProbes = roleProbes.filter { name, _ in endpoints.contains { $0.name == name } }
     findings = findings.filter { roleProbes[$0.key] != nil }
     identities = identities.filter { roleProbes[$0.key] != nil }

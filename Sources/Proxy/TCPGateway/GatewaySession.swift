@@ -59,6 +59,7 @@ final class GatewaySession: Listed {
       case .connected(let socket):
         gateway.endpoints.reached(endpoint, socket)
         (endpointName, address) = (endpoint.name, socket.peer)
+        gateway.endpoints.monitor(socket.peer, among: addresses, of: endpoint)
         join(socket)
       case .failed(let error): failed(endpoint, error.description)
       }

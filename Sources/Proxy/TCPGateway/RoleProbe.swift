@@ -24,6 +24,8 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     case silent
     /// It accepts connections, but not the probe: it requires a client certificate, or does not serve gRPC.
     case unknown(reason: String)
+
+    var canServe: Bool { if case .role(.voter, _, isFit: true) = self { true } else { false } }
   }
 
   /// What all probes of a gateway share.
@@ -33,11 +35,11 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     /// Made when an endpoint first needs it.
     let tls: () -> TLSContext?
     let sendsProxyProtocol: Bool
-    /// Closes the connections to an address that cannot serve, while another address of its endpoint can.
-    let abandon: (SocketAddress) -> Void
   }
 
-  private let endpoint: EndpointChoice.Endpoint
+  let endpoint: EndpointChoice.Endpoint
+  /// Nil if the probe may use any address of the endpoint.
+  private let fixedAddress: SocketAddress?
   private let dialer: Dialer
   private let report: (Finding) -> Void
   private var connection: OutgoingConnection?
@@ -50,8 +52,8 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   private var hasTriedOther: Bool = false
   /// Since when the member of the present connection cannot serve.
   private var uselessSince: Instant?
-  /// The addresses that the probe has left since it last found a fit voter.
-  private var leftAddresses: Set<SocketAddress> = []
+  /// The address at which the last attempt found a fit voter, if it found one.
+  private(set) var servingAddress: SocketAddress?
   /// Runs only while an answer is awaited.
   private var timeout: Timer?
   private lazy var next: Timer = Timer(dialer.loop) { [unowned self] in start() }
@@ -59,8 +61,12 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     from: Limits.Gateway.roleInterval, upTo: Limits.Gateway.longestRoleInterval)
 
   /// Starts at once, and calls `report` after each attempt, but never before `init` has returned.
-  init(_ endpoint: EndpointChoice.Endpoint, _ dialer: Dialer, report: @escaping (Finding) -> Void) {
+  init(
+    _ endpoint: EndpointChoice.Endpoint, at address: SocketAddress? = nil, _ dialer: Dialer,
+    report: @escaping (Finding) -> Void
+  ) {
     self.endpoint = endpoint
+    fixedAddress = address
     self.dialer = dialer
     self.report = report
     next.once(after: .zero)
@@ -82,9 +88,15 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     var settings: OutgoingConnection.Settings = .init(.http2, dialTimeout: Limits.Gateway.dialTimeout)
     settings.awaitsSettings = true
     if dialer.sendsProxyProtocol { settings.preface = ProxyHeader.withoutAddresses }
-    connection = OutgoingConnection(
-      to: .tcp(host: endpoint.host, port: endpoint.port), settings, tls: usesTLS ? dialer.tls() : nil,
-      loop: dialer.loop, resolver: dialer.resolver, owner: self)
+    let tls = usesTLS ? dialer.tls() : nil
+    if let fixedAddress {
+      connection = OutgoingConnection(
+        to: [fixedAddress], of: endpoint.host, settings, tls: tls, loop: dialer.loop, owner: self)
+    } else {
+      connection = OutgoingConnection(
+        to: .tcp(host: endpoint.host, port: endpoint.port), settings, tls: tls,
+        loop: dialer.loop, resolver: dialer.resolver, owner: self)
+    }
   }
 
   private func disconnect() {
@@ -96,26 +108,12 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
   private func finish(_ finding: Finding, nextAfter pause: TimeSpan) {
     timeout = nil
     hasTriedOther = false
+    servingAddress = finding.canServe ? connection?.address : nil
     next.once(after: pause)
     report(finding)
   }
 
-  // MARK: Endpoints with several addresses
-
-  private func leaveAddress() {
-    guard let address = connection?.address, connection?.avoidAddress() == true else { return }
-    if leftAddresses.count < Limits.Dial.failedAddresses { leftAddresses.insert(address) }
-    disconnect()
-  }
-
-  private func reviewAddress(canServe: Bool) {
-    uselessSince = canServe ? nil : uselessSince ?? dialer.loop.now
-    guard canServe, let address = connection?.address else { return }
-    // An address of the other family may belong to the same member, which has recovered.
-    for left in exchange(&leftAddresses, with: []) where left != address && left.family == address.family {
-      dialer.abandon(left)
-    }
-  }
+  private func leaveAddress() { if connection?.avoidAddress() == true { disconnect() } }
 
   // MARK: Events of the connection
 
@@ -175,11 +173,11 @@ final class RoleProbe: OutgoingConnectionOwner, CallHandler {
     let isFit: Bool =
       call.grpcStatus.message != RPCStatus.noLeader.message
       && (try? HealthCheckResponse(decoding: reply.dropFirst(5)))?.status != .notServing
-    reviewAddress(canServe: isFit && role == .voter)
+    let finding = Finding.role(role, checked?.identity ?? ClusterIdentity(), isFit: isFit)
+    uselessSince = finding.canServe ? nil : uselessSince ?? dialer.loop.now
     // A learner may be promoted at any time, and a voter may become unfit.
     finish(
-      .role(role, checked?.identity ?? ClusterIdentity(), isFit: isFit),
-      nextAfter: role == .witness ? Limits.Gateway.roleInterval : Limits.Gateway.roleRetryInterval)
+      finding, nextAfter: role == .witness ? Limits.Gateway.roleInterval : Limits.Gateway.roleRetryInterval)
   }
 
   /// `outgoingClosed` or the timeout follows.

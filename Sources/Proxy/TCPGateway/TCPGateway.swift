@@ -51,7 +51,10 @@ final class TCPGateway {
     endpoints.onAbandon = { [weak self] name in
       for session in Array(self?.sessions ?? []) where session.endpointName == name { session.close() }
     }
-    endpoints.onAbandonAddress = { [weak self] address in
+    endpoints.addressMonitor.isInUse = { [weak self] address in
+      self?.sessions.contains { $0.address == address } ?? false
+    }
+    endpoints.addressMonitor.onAbandon = { [weak self] address in
       for session in Array(self?.sessions ?? []) where session.address == address { session.close() }
     }
   }

@@ -74,11 +74,16 @@ def cluster(peer_hosts, advertised):
     return members
 
 
+def gateway(endpoint):
+    port = free_port()
+    return FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", endpoint], port)
+
+
 def fronts(name):
-    endpoint, port = name + ":2379", free_port()
+    endpoint = name + ":2379"
     return {"HTTP proxy": Proxy(OURS, "on", ["http://%s:2380" % name]), "gRPC proxy": proxy(OURS, endpoint),
             "mirror": proxy(OURS, endpoint, "--mirror", "all", "--data-dir", scratch("proxy")),
-            "gateway": FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", endpoint], port)}
+            "gateway": gateway(endpoint)}
 
 
 def ctl(endpoint, *words):
@@ -152,6 +157,15 @@ def paused_member():
     check_failover("past a paused member")
 
 
+def client_and_probe_apart():
+    """A paused member accepts the client's connection, but does not answer the gateway's probe, which moves to the next address."""
+    first = cluster(LIVE, "all.test")[0]
+    first.process.send_signal(signal.SIGSTOP)
+    host, port = gateway("all.test:2379").endpoint.split(":")
+    with socket.create_connection((host, int(port)), timeout=30) as connection:
+        score.check("the gateway closes a connection to a member that its probe has passed over", connection.recv(1) == b"")
+
+
 def member_without_leader():
     _, check_failover = start_at_first_member()
     rules = ["pref 2 %s %s %s 2380 blackhole" % (side, LIVE[0], port) for side in ("from", "to") for port in ("sport", "dport")]
@@ -166,4 +180,4 @@ def member_without_leader():
 
 if "--list" not in sys.argv:
     isolate()
-score.run([dead_addresses, peers, discovery_service, paused_member, member_without_leader])
+score.run([dead_addresses, peers, discovery_service, paused_member, client_and_probe_apart, member_without_leader])
