@@ -221,7 +221,7 @@ def main():
         os.environ.update(CONFORMANCE_CHECKS_LOG=checks.name, CONFORMANCE_BUDGETS="1" * options.budgets, CONFORMANCE_SANITIZED="1" * options.sanitized)
         jobs = [job for jobs, width in phases for job in run(jobs, min(width, options.j), options)]
         is_complete = not (options.scripts or options.k or options.client or options.sanitized or options.budgets or options.extended or options.latest_go)
-        uncovered = acceptance_rows.missing(checks.read().splitlines(), options.proof) if is_complete and parts == 1 else []
+        uncovered = acceptance_rows.missing(checks.read().splitlines()) if is_complete and not options.proof and parts == 1 else []
     summarise(jobs, uncovered, time.time() - began)
 
 

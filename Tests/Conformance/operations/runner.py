@@ -16,7 +16,7 @@ def output(script, uncovered=(), arguments=()):
     root = pathlib.Path(scratch("suite"))
     files = {"cases/stand_in.py": script,
              "support/originals.py": "",
-             "support/acceptance_rows.py": "def missing(names, is_proof): return %r" % list(uncovered),
+             "support/acceptance_rows.py": "def missing(names): return %r" % list(uncovered),
              "support/suites.py": "WHOLE = ['stand_in']\nALONE = BUDGETS = DEFERRED = LONG = SPLIT = CLIENT = UNSANITIZED = []\n"
                                   "EXTENDED = HEAVY = LATEST_GO = SHORT_CLIENT = WAITING_BUDGETS = []"}
     for name, text in files.items():

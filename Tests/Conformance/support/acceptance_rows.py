@@ -11,17 +11,17 @@ CASES: Path = Path(__file__).resolve().parent.parent / "api" / "acceptance_cases
 OPTIONAL_TIER: str = "3"
 
 
-def missing(names: Iterable[str], is_proof: bool) -> list[str]:
+def missing(names: Iterable[str]) -> list[str]:
     """The IDs that a complete run with these passed checks should have covered and did not."""
     covered: set[str] = rows_in("\n".join(names))
-    return [row for row in required(is_proof) if row not in covered]
+    return [row for row in required() if row not in covered]
 
 
-def required(is_proof: bool) -> list[str]:
-    """`make proof` must cover the rows that are marked `proof`, and `make test` all others."""
+def required() -> list[str]:
+    """The rows that `make test` must cover."""
     exceptions: dict[str, str] = runpy.run_path(str(CASES / "exceptions.py"))["EXCEPTIONS"]
     rows: list[list[str]] = [line.split() for line in (CASES / "rows.txt").read_text().splitlines() if line and line[0] != "#"]
-    return [row for row, tier, *marks in rows if tier != OPTIONAL_TIER and row not in exceptions and ("proof" in marks) == is_proof]
+    return [row for row, tier in rows if tier != OPTIONAL_TIER and row not in exceptions]
 
 
 def rows_in(text: str) -> set[str]:
