@@ -8,6 +8,7 @@ import shutil
 import subprocess
 
 from harness import faults, liveness, maintenance
+from harness.history import PREFIX
 from harness.processes import Member
 from support import damage
 from support.lib import scratch
@@ -158,7 +159,7 @@ def emptied_majority(cluster, random):
     intact = [member for member in cluster.members if member not in emptied]
     with cluster.outage(), faults.kill(cluster, random, cluster.members + cluster.fronts), empty_stand_ins(cluster, emptied) as stand_ins:
         for _ in range(150):
-            cluster.wait("a write to the new cluster", lambda: cluster.call(stand_ins[0], "KV/Put", caller=None, key=b"foreign"))
+            cluster.wait("a write to the new cluster", lambda: cluster.call(stand_ins[0], "KV/Put", caller=None, key=(PREFIX + "foreign").encode()))
         for member in intact:
             member.start()
             member.should_run = False
