@@ -71,11 +71,13 @@ struct Deployment: Sendable {
     let identity = certificates.map { ["--cert", "\($0)/client.pem", "--key", "\($0)/client.pem"] } ?? []
     let upstream = identity + (certificates.map { ["--cacert", "\($0)/ca.pem"] } ?? [])
     return try await cluster.startProxy { address in
+      // The proxy of Go etcd 3.5 exits after five seconds unless it can reach itself at the advertised address.
+      let advertised = isGo ? ["--advertise-client-url", address] : []
       let grpc =
         [
           "grpc-proxy", "start", "--endpoints", members, "--listen-addr", address, "--data-dir",
           "proxy" + address,
-        ] + upstream + serverFlags
+        ] + upstream + serverFlags + advertised
       let url = (tls == nil ? "http://" : "https://") + address
       let http =
         ["--listen-client-urls", url, "--initial-cluster", peers, "--data-dir", "proxy" + address] + serverFlags
