@@ -170,8 +170,9 @@ simulators: libraries
 mutants: libraries
 	Tests/Simulate/mutants.sh
 
+# 1,000 kills on five members in turn. Every restart reads the whole log, so the cost for one member grows quadratically.
 crash: build
-	$(PYTHON) Tests/Conformance/storage/crashes.py 1000
+	set -e; for seed in 1 2 3 4 5; do $(PYTHON) Tests/Conformance/storage/crashes.py 200 $$seed; done
 
 # Random configurations under random faults, on real processes; see docs/chaos.md.
 chaos: build peers
