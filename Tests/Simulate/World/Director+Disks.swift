@@ -55,7 +55,9 @@ extension Director {
   private func writeAndRenew() {
     guard world.now - proposedAt > 100 * Self.millisecond, let leader: Host = world.leader else { return }
     proposedAt = world.now
-    propose(1, at: leader)
+    // A leader that has no successor stays, and refuses its own clients so that they move to a follower.
+    let follower = scene == .hangingDiskWithoutSuccessor ? world.hosts.first { $0 !== leader } : nil
+    propose(1, at: follower ?? leader)
     _ = world.ask(.keepAlive(Int64(term)), client: 0, host: leader.place)
   }
 }
