@@ -812,6 +812,8 @@ def failover():
     front = proxy(OURS, [m.endpoint for m in cluster.members])
     client = Client(front.endpoint)
     client.call("KV/Put", key=b"k", value=b"0")
+    # A watch begins at the revision of its member.
+    cluster.catch_up()
     watch = Watch(front.endpoint)
     watch.create(b"k")
     watch.next()
