@@ -59,8 +59,11 @@ STAGES: dict[str, str] = {
                          " && /usr/bin/python3 Tests/Benchmarks/swift_client.py"),
     "client-application": conformance("clients/swift_package.py long"),
     "end-to-end": conformance("versions/end_to_end.py"),
-    "no-mutant": "make libraries && Tests/Simulate/mutants.sh none",
     **{"mutants-%d" % (part + 1): "make libraries && Tests/Simulate/mutants.sh " + " ".join(MUTANTS[part::MUTANT_STAGES]) for part in range(MUTANT_STAGES)},
+    "no-mutant": "make libraries && Tests/Simulate/mutants.sh none",
+    # The stage above has run the first 600 seeds.
+    **{"join-simulator-%d" % part: "make simulators && SIMULATOR=simulate-join Tests/Simulate/run.sh --built --seeds " + seeds
+       for part, seeds in enumerate(["601-2100", "2101-3600"], 1)},
     **sanitizer_stages("address"),
     **sanitizer_stages("thread"),
     "old-bugs-found": OLDER_RELEASE + conformance("versions/upgrades.py build_tools", "chaos/chaos.py old_ --jobs 2"),

@@ -50,7 +50,7 @@ if printf '%s\n' "$@" | grep -qv '^join-'; then simulate=$(build simulate); fi
 # What it prints goes to the file; fails where something was found.
 play_proxies() { "$simulate" --proxies 3 --seeds "$seeds" --minutes 0.5 > "$1" 2>&1; }
 play_accidents() { "$simulate" --accidents --proxies 1 --seeds "$seeds" --minutes "$minutes" > "$1" 2>&1; }
-play_join() { "$simulate_join" --seeds "${JOIN_SEEDS:-1-3600}" > "$1" 2>&1; }
+play_join() { "$simulate_join" --seeds "${JOIN_SEEDS:-$seeds}" > "$1" 2>&1; }
 play() {
   "$simulate" --scenes --seeds "$scenes" --minutes "$minutes" > "$1" 2>&1 &&
     "$simulate" --seeds "$seeds" --minutes "$minutes" >> "$1" 2>&1
