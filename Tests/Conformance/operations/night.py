@@ -9,7 +9,6 @@ Each member has a folder that stands for its machine. It holds /etc/default/etcd
 """
 import base64
 import contextlib
-import glob
 import json
 import os
 import re
@@ -51,21 +50,17 @@ def read(path):
         return f.read()
 
 
-def ports_of(pid):
-    """The local TCP ports of a process."""
-    sockets = set()
-    for path in glob.glob("/proc/%d/fd/*" % pid):
-        with contextlib.suppress(OSError):
-            sockets.add(os.readlink(path))
-    rows = [line.split() for line in read("/proc/net/tcp").splitlines()[1:]]
-    return {int(row[1].split(":")[1], 16) for row in rows if "socket:[%s]" % row[9] in sockets}
+def owner_of(port, target, machines):
+    """The machine whose member has connected from this port to the target port, or None."""
+    pids = re.findall(r"pid=(\d+)", run(["ss", "-Htnp", "state", "established", "sport = :%d and dport = :%d" % (port, target)])[1])
+    return next((machine for machine in machines if machine.process and str(machine.process.pid) in pids), None)
 
 
 class Network(Relay):
     """The way to a member's peer port. It silently loses everything from and to the member that is cut off, or on the broken link."""
 
     def __init__(self, night, member):
-        self.night, self.member, self.sources, self.lost = night, member, {}, {}
+        self.night, self.member, self.sources, self.senders = night, member, {}, {}
         super().__init__(member.peer, member.hidden)
 
     def pump(self, one, other, connection, is_reply):
@@ -73,13 +68,17 @@ class Network(Relay):
             self.sources[connection] = (other if is_reply else one).getpeername()[1]
         super().pump(one, other, connection, is_reply)
 
+    def sender(self, connection):
+        """A lookup for every piece would delay the heartbeats enough to cause elections."""
+        if not self.senders.get(connection):
+            self.senders[connection] = owner_of(self.sources.get(connection, 0), self.member.peer, self.night.machines)
+        return self.senders[connection]
+
     def swallows(self, piece, connection, is_reply):
         cut, link = self.night.cut_off, self.night.broken_link
         if self.member in link:
-            return any(self.sources.get(connection) in ports_of(end.process.pid) for end in link)
-        if cut and connection not in self.lost:
-            self.lost[connection] = cut is self.member or self.sources.get(connection) in ports_of(cut.process.pid)
-        return bool(cut) and self.lost[connection]
+            return self.sender(connection) in link
+        return bool(cut) and (cut is self.member or cut is self.sender(connection))
 
 
 class Machine(Server):
