@@ -22,6 +22,36 @@ import Testing
     #expect(step(answer: ["x"], after: 35) == .force)
   }
 
+  @Test func `a member that seems to run under another name gets the time for its answer to expire`() {
+    let (own, began) = (Presence.member(1, at: "a", answer: ["a"]), Instant(nanoseconds: 0))
+    var record = JoinRecord()
+    (record.id, record.cluster) = (own.id, own.cluster)
+    var check = ForceCheck(own, record, now: began)
+    func step(after seconds: Int64, seeing others: [Presence] = []) -> ForceCheck.Step {
+      let now = began + .seconds(seconds)
+      return check.step(Survey(of: own, seeing: others, now: now), now: now)
+    }
+    let other = Presence.member(2, at: "b", answer: ["b"])
+    #expect(step(after: 3, seeing: [other]) != .force)
+    #expect(step(after: 30) != .force)
+    #expect(step(after: 35, seeing: [other]) == .force)
+  }
+
+  @Test(arguments: [("host", "old", false), ("host", "a", true), ("a", "old", true)])
+  func `after a move, a listed host name that leads to the member itself may be outdated`(
+    listed: String, recorded: String, forcesEarly: Bool
+  ) {
+    let (own, began) = (Presence.member(1, at: "a", answer: [listed]), Instant(nanoseconds: 0))
+    var record = JoinRecord()
+    (record.id, record.cluster, record.peerURLs) = (own.id, own.cluster, [recorded])
+    var check = ForceCheck(own, record, now: began)
+    let forces = [began + .seconds(3), began + .seconds(35)].map { now in
+      check.step(Survey(of: own, replies: [listed: .present(own)], isURLList: true, now: now), now: now)
+        == .force
+    }
+    #expect(forces == [forcesEarly, true])
+  }
+
   @Test func `the member with the newest log waits until the other has yielded`() {
     var other = Presence.member(0, at: "b", answer: ["a", "b"])
     (other.stage, other.isForcing) = (.starting, true)

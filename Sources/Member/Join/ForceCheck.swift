@@ -19,6 +19,8 @@ package struct ForceCheck {
   package private(set) var presence: Presence
   package private(set) var routes: PeerRoutes = PeerRoutes()
   private let began: Instant
+  /// A process with data of this cluster has replied, but seemed to run under another name. It is a copy, or one of the answers is outdated.
+  private var hasSeenOutsider: Bool = false
 
   /// - Parameter base: with the end of its log.
   package init(_ base: Presence, _ record: JoinRecord, now: Instant) {
@@ -31,6 +33,7 @@ package struct ForceCheck {
 
   package mutating func step(_ survey: Survey, now: Instant) -> Step {
     routes = PeerRoutes(presence, peers: [], survey, former: routes, now: now)
+    if survey.sightings(now: now).contains(where: isOutsiderWithSameOrigin) { hasSeenOutsider = true }
     let withData = survey.others(now: now).filter { [.starting, .member].contains($0.presence.stage) }
     let isCertain = { [presence] (other: Survey.Sighting) in
       other.relation == .confirmed || other.relation.allowsPeer && other.presence.sharesOrigin(with: presence)
@@ -57,10 +60,21 @@ package struct ForceCheck {
       survey.busyAddresses(now: now) + others.filter(\.isForcing).map(\.title)
       + withData.filter { !isCertain($0) && $0.relation != .unknown }.map(\.presence.title)
     if let other = unclear.first { return .wait("\(reason). It is waiting for \(other)") }
-    // An answer without this process may also lack others that have just started, but the flag must also work while DNS is down.
+    // An outdated answer may lack others that have just started. The wait is limited, because the flag must also work while DNS is down.
     let patience =
-      survey.answer(now: now).lists(presence)
-      ? Limits.Join.forceCheckTime : Limits.Join.forceCheckTimeWithoutName
+      trustsAnswer(of: survey, now: now) ? Limits.Join.forceCheckTime : Limits.Join.forceCheckTimeWithoutName
     return survey.isComplete && now - began >= patience ? .force : .wait(reason)
+  }
+
+  private func isOutsiderWithSameOrigin(_ other: Survey.Sighting) -> Bool {
+    other.relation == .outside && other.presence.sharesOrigin(with: presence)
+  }
+
+  private func trustsAnswer(of survey: Survey, now: Instant) -> Bool {
+    let answer = survey.answer(now: now)
+    guard answer.lists(presence), !hasSeenOutsider else { return false }
+    // After a move, a listed host name may lead here only because its machine had this address before.
+    return !(survey.isURLList && presence.hasMoved)
+      || presence.peerURLs.contains(where: answer.addresses.contains)
   }
 }

@@ -59,7 +59,7 @@ package struct Survey {
 
   /// The owner keeps it current.
   package var own: Presence
-  private let isURLList: Bool
+  let isURLList: Bool
   private var sites: [String: Site] = [:]
   private var named: [String] = []
   /// Why the addresses under the name may be incomplete.
