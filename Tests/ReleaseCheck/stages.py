@@ -68,5 +68,7 @@ STAGES: dict[str, str] = {
     **sanitizer_stages("thread"),
     "old-bugs-found": OLDER_RELEASE + conformance("versions/upgrades.py build_tools", "chaos/chaos.py old_ --jobs 2"),
     "old-bugs-fixed": "make chaos CHAOS='old_ --fixed --jobs 2'",
+    # Beside the extended scenarios, a login can take longer than the timeout of the chaos clients.
+    "chaos-seeds": "make chaos CHAOS='--seeds 16-17 --jobs 2'",
     **{"chaos-%d" % (part + 1): "make chaos CHAOS='--minutes 15 --jobs 2'" for part in range(CHAOS_STAGES)},
 }

@@ -93,7 +93,7 @@ EXTENDED = [
     "random_workloads 1200 12", "migration from_34", "migration leaders", "leasing sequence", "http_pages @3.5",
     "hanging_disks leader_beside_witness", "night slow_disk another_token cut_off", "night expired_and_restarted another_host old_directory",
     "acceptance @3.5 --at follower-of-go", "acceptance --at go-follower", "acceptance --at readonly-proxy-with-users",
-    "chaos --seeds 16-17 --jobs 2", "night quota clock flood full_disk power_cut"]
+    "night quota clock flood full_disk power_cut"]
 EXTENDED += ["packages " + case for case in ("upgrade", "resize", "root_password", "root_password_without_tls", "one_address", "all_addresses")]
 EXTENDED += [at_once(kind, *CONCURRENT_CASES) for kind in CONCURRENT_KINDS + ["--at follower-of-go"]]
 
