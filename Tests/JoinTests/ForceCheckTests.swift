@@ -6,11 +6,12 @@ import Testing
 @Suite struct ForceCheckTests {
   private func step(
     answer: [String], after seconds: Int64, seeing others: [Presence] = [],
-    replies: [String: Survey.Reply] = [:]
+    replies: [String: Survey.Reply] = [:], formerAddress: String = "a", recordedPeers: [String] = []
   ) -> ForceCheck.Step {
     let (own, began) = (Presence.member(1, at: "a", answer: answer), Instant(nanoseconds: 0))
     var record = JoinRecord()
     (record.id, record.cluster) = (own.id, own.cluster)
+    (record.peerURLs, record.addresses) = ([formerAddress], [formerAddress] + recordedPeers)
     var check = ForceCheck(own, record, now: began)
     let now = began + .seconds(seconds)
     return check.step(Survey(of: own, seeing: others, replies: replies, now: now), now: now)
@@ -50,6 +51,13 @@ import Testing
         == .force
     }
     #expect(forces == [forcesEarly, true])
+  }
+
+  @Test func `after a move, an answer that may be older than the move gets the time to expire`() {
+    #expect(step(answer: ["a", "b"], after: 3, formerAddress: "old", recordedPeers: ["b"]) == .force)
+    #expect(step(answer: ["a", "old"], after: 30, formerAddress: "old") != .force)
+    #expect(step(answer: ["a"], after: 30, formerAddress: "old", recordedPeers: ["a"]) != .force)
+    #expect(step(answer: ["a"], after: 35, formerAddress: "old", recordedPeers: ["a"]) == .force)
   }
 
   @Test func `the member with the newest log waits until the other has yielded`() {

@@ -19,12 +19,13 @@ package struct ForceCheck {
   package private(set) var presence: Presence
   package private(set) var routes: PeerRoutes = PeerRoutes()
   private let began: Instant
+  private let record: JoinRecord
   /// A process with data of this cluster has replied, but seemed to run under another name. It is a copy, or one of the answers is outdated.
   private var hasSeenOutsider: Bool = false
 
   /// - Parameter base: with the end of its log.
   package init(_ base: Presence, _ record: JoinRecord, now: Instant) {
-    (presence, began) = (base, now)
+    (presence, self.record, began) = (base, record, now)
     (presence.stage, presence.id, presence.cluster, presence.isForcing) = (
       .starting, record.id, record.cluster, true
     )
@@ -73,8 +74,11 @@ package struct ForceCheck {
   private func trustsAnswer(of survey: Survey, now: Instant) -> Bool {
     let answer = survey.answer(now: now)
     guard answer.lists(presence), !hasSeenOutsider else { return false }
-    // After a move, a listed host name may lead here only because its machine had this address before.
-    return !(survey.isURLList && presence.hasMoved)
-      || presence.peerURLs.contains(where: answer.addresses.contains)
+    guard presence.hasMoved else { return true }
+    // An answer from before the move also lists this member if it has taken over the address of another machine.
+    let hasReusedAddress = presence.peerURLs.contains(where: record.addresses.contains)
+    let listsFormerAddress = record.peerURLs.contains(where: answer.addresses.contains)
+    let isListedIndirectly = survey.isURLList && !presence.peerURLs.contains(where: answer.addresses.contains)
+    return !(hasReusedAddress || listsFormerAddress || isListedIndirectly)
   }
 }
