@@ -52,6 +52,15 @@ extension Replica {
   /// Entries have long been waiting for a quorum. Heartbeats need no disk, so reads still succeed while the disks of a majority hang.
   package var areCommitsStalled: Bool { fitness.commit.ticks > hangTicks * Limits.Fitness.commitStallFactor }
 
+  /// Whether this member's heartbeat responses count toward the quorum for the leader's linearizable reads.
+  ///
+  /// Go etcd judges its health by such a read, because a Go follower that cannot write does not respond either. With confirmations from
+  /// members that cannot write, it would report that it is healthy while nothing commits.
+  func confirmsReads(of leader: MemberID) -> Bool {
+    let canWrite = !isStalled && impairment != .walHangs
+    return canWrite || releases.told[leader]?.level != ProtocolLevel.none
+  }
+
   /// - Parameters:
   ///   - isLow: only the reserve is left.
   ///   - isExhausted: no further entry can be applied here.

@@ -119,6 +119,11 @@ package final class Replica {
     }
     // Entries would only fill the memory. The leader sends them again.
     if isStalled, message.type == .app { return }
+    if message.type == .heartbeat, message.context != nil, !confirmsReads(of: MemberID(message.from)) {
+      var plain = message
+      plain.context = nil
+      return try receive(plain, now: now)
+    }
     if message.type == .prop, mustWait(message, now: now) { return }
     if isWitness {
       if let kept: RaftMessage = try admitAsWitness(message) { try node.step(kept) }

@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 
+from support import originals
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, Load
 from support.damage import store_path
 from support.faults import Faults
@@ -65,6 +66,26 @@ def unreported_members(score):
     front = proxy(OURS, [Cluster([GO]).members[0].endpoint], "--advertise-client-url", "127.0.0.1:%d" % port, port=port)
     code, said = ctl(front, "endpoint health --cluster", PATIENT_ETCDCTL)
     score.check("a proxy in front of Go etcd passes, with a warning", code == 0 and "only the proxy was checked" in said, said)
+
+
+def go_leader(score):
+    """Go etcd 3.5 checks its health with a read, which needs only heartbeat responses."""
+    originals.fetched()
+    cluster, disks = Cluster([originals.ETCD, OURS, OURS], STEADY), [Faults(), Faults()]
+    leader, *followers = cluster.members
+    cluster.lead(leader)
+    for member, disk in zip(followers, disks, strict=True):
+        member.env = disk.env
+        cluster.restart(member, OURS)
+    cluster.lead(leader)
+    for member, disk, verdict in zip(followers, disks, ("true", "false"), strict=True):
+        disk.set("hang", 1)
+        expect(score, "the disk of %s hangs" % member.name, member, "WAL HANGS")
+        expect(score, "the health of the Go leader is then " + verdict, leader, verdict)
+    disks[0].end("hang")
+    expect(score, "it is healthy again once a majority can write", leader, "true")
+    score.equal("and it accepts a write", ctl(leader, "put k v", PATIENT_ETCDCTL), (0, "OK\n"))
+    disks[1].end("hang")
 
 
 def proxies(score):
@@ -142,4 +163,4 @@ def users(score):
         score.check("remedies run as root", "--user=root member replace" in text, text)
 
 
-Score("hidden_faults").run([files, unreported_members, proxies, http_mirror, full_witness, users])
+Score("hidden_faults").run([files, unreported_members, go_leader, proxies, http_mirror, full_witness, users])
