@@ -49,7 +49,8 @@ extension Replica {
   package var impairment: Impairment? { fitness.impairment }
   package var isFitToServe: Bool { node.lead != 0 && impairment?.preventsServing != true }
 
-  /// Entries have long been waiting for a quorum. Heartbeats need no disk, so reads still succeed while the disks of a majority hang.
+  /// Entries have long been waiting for a quorum. Heartbeats need no disk, so reads can still succeed while the disks of a majority
+  /// hang. For the exception, see `confirmsReads(of:)`.
   package var areCommitsStalled: Bool { fitness.commit.ticks > hangTicks * Limits.Fitness.commitStallFactor }
 
   /// Whether this member's heartbeat responses count toward the quorum for the leader's linearizable reads.

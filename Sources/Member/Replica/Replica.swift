@@ -112,6 +112,11 @@ package final class Replica {
 
   /// Handles a message of another member. Throws if Raft refuses it. A proposal that needs a leader is kept.
   package func receive(_ message: RaftMessage, now: Instant) throws(RaftError) {
+    if message.type == .heartbeat, message.context != nil, !confirmsReads(of: MemberID(message.from)) {
+      var plain = message
+      plain.context = nil
+      return try receive(plain, now: now)
+    }
     guard history.admits(message, term: node.term, lastIndex: node.log.lastIndex) else { return }
     if isFromNewLeader(message), !history.admits(newLeader: message, tail: entries(through: node.log.lastIndex))
     {
@@ -119,11 +124,6 @@ package final class Replica {
     }
     // Entries would only fill the memory. The leader sends them again.
     if isStalled, message.type == .app { return }
-    if message.type == .heartbeat, message.context != nil, !confirmsReads(of: MemberID(message.from)) {
-      var plain = message
-      plain.context = nil
-      return try receive(plain, now: now)
-    }
     if message.type == .prop, mustWait(message, now: now) { return }
     if isWitness {
       if let kept: RaftMessage = try admitAsWitness(message) { try node.step(kept) }
