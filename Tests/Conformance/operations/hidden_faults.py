@@ -2,10 +2,13 @@
 
 usage: hidden_faults.py [case ...]
 """
+import contextlib
 import glob
 import os
 import re
 import shutil
+
+import grpc
 
 from support import originals
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, Load
@@ -88,6 +91,27 @@ def go_leader(score):
     disks[1].end("hang")
 
 
+def go_leader_full_disks(score):
+    if not may_mount():
+        return
+    originals.fetched()
+    with mounted(400) as place:
+        cluster = Cluster([originals.ETCD, OURS, OURS], STEADY, places={1: place + "/1", 2: place + "/2"})
+        leader = cluster.members[0]
+        cluster.lead(leader)
+        # The followers continue to write until they have used up their preallocated WAL files.
+        with contextlib.suppress(grpc.RpcError):
+            for _ in range(300):
+                fill(place)
+                leader.call("KV/Put", key=b"k", value=bytes(1 << 20))
+        for member in cluster.members[1:]:
+            expect(score, "the disk of %s is full" % member.name, member, "DISK FULL")
+        expect(score, "the Go leader is unhealthy", leader, "false")
+        os.remove(place + "/filler")
+        expect(score, "it is healthy again once there is space", leader, "true")
+        score.equal("and it accepts a write", ctl(leader, "put k v", PATIENT_ETCDCTL), (0, "OK\n"))
+
+
 def proxies(score):
     cluster = Cluster([OURS] * 3, STEADY)
     endpoints = [member.endpoint for member in cluster.members]
@@ -163,4 +187,4 @@ def users(score):
         score.check("remedies run as root", "--user=root member replace" in text, text)
 
 
-Score("hidden_faults").run([files, unreported_members, go_leader, proxies, http_mirror, full_witness, users])
+Score("hidden_faults").run([files, unreported_members, go_leader, go_leader_full_disks, proxies, http_mirror, full_witness, users])
