@@ -115,13 +115,25 @@ package final class ReadRights {
     if allowEverything(now: now) { return .allowed }
     let read = Read(token: token, user: user, key: key, rangeEnd: rangeEnd)
     if isOutage, remembers { return isRemembered(read) ? .allowed : .passOn }
+    if let verdict = verdictOrProbe(read, now: now) { return verdict }
+    checks[read]?.callers.append(caller())
+    return nil
+  }
+
+  /// Checks a read that is being forwarded, so that its current verdict applies during the next outage. Nobody waits for the reply.
+  package func refresh(_ key: Bytes, _ rangeEnd: Bytes, token: Bytes, user: Bytes, now: Instant) {
+    guard remembers, !allowEverything(now: now) else { return }
+    _ = verdictOrProbe(Read(token: token, user: user, key: key, rangeEnd: rangeEnd), now: now)
+  }
+
+  /// Returns nil while a probe for this read is under way.
+  private func verdictOrProbe(_ read: Read, now: Instant) -> Verdict? {
     if checks[.open]?.isValid(now: now) != true { probe(.open, now: now) }
     if let check = checks[read], check.isValid(now: now) { return check.verdict }
     guard checks.count < Limits.Mirror.rights, checkedBytes + read.byteCount <= Limits.Mirror.rightsBytes else {
       return .passOn
     }
     probe(read, now: now)
-    checks[read]?.callers.append(caller())
     return nil
   }
 

@@ -33,11 +33,15 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
       call.kind == .txn ? .txn(try call.txn(message)) : .range(try message.decoded(RangeRequest.self))
     if case .txn(let txn) = query, !txn.isReadOnly { return false }
     let access = access(to: query)
-    if access == .passOn { return false }
+    if access == .passOn {
+      refreshPermission(call, query)
+      return false
+    }
     (call.server.query, call.answer) = (query, self)
     if host.rights.allowEverything(now: host.now) {
       read(call, access)
     } else if let verdict = checkPermission(call, query) {
+      if verdict == .passOn { refreshPermission(call, query) }
       continueRead(call, verdict)
     } else {
       host.sendProbes()
@@ -66,11 +70,24 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   // MARK: Permissions
 
   /// A transaction needs the permission to read its whole namespace. Most clients have that or none, and a member decides for the others.
+  private func requiredRange(_ call: ProxyCall, _ query: ReadQuery) -> (Bytes, Bytes) {
+    if case .range(let range) = query { (range.key, range.rangeEnd) } else { call.namespace.into([0], [0]) }
+  }
+
   private func checkPermission(_ call: ProxyCall, _ query: ReadQuery) -> ReadRights.Verdict? {
-    let (key, end) =
-      if case .range(let range) = query { (range.key, range.rangeEnd) } else { call.namespace.into([0], [0]) }
+    let (key, end) = requiredRange(call, query)
     return host.rights.check(
       key, end, token: call.head.token?.bytes ?? [], user: call.head.user?.bytes ?? [], now: host.now, call)
+  }
+
+  /// A member serves this read, for example while the mirror reconnects, but the mirror may have to serve it during the next outage.
+  private func refreshPermission(_ call: ProxyCall, _ query: ReadQuery) {
+    guard mirror.store.isCopy else { return }
+    let (key, end) = requiredRange(call, query)
+    if case .range = query, !mirror.options.coverage.contains(key, end) { return }
+    host.rights.refresh(
+      key, end, token: call.head.token?.bytes ?? [], user: call.head.user?.bytes ?? [], now: host.now)
+    host.sendProbes()
   }
 
   fileprivate func continueRead(_ call: ProxyCall, _ verdict: ReadRights.Verdict) {

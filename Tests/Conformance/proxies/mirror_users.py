@@ -2,11 +2,15 @@
 
 usage: mirror_users.py [part ...]
 """
+import time
+
 from support.fronts import Watch, fetch, proxy, value
 from support.lib import OURS, Client, Score, Server, message, scratch, until
 
 score = Score("mirror_users")
 ANONYMOUS = ("error", 3)
+PERMISSION_DENIED = ("error", 7)
+OUT_OF_RANGE = ("error", 11)
 
 
 def member_with_users():
@@ -22,20 +26,20 @@ def member_with_users():
     return member, client
 
 
-def sign_in(client):
-    return (("token", client.call("Auth/Authenticate", name="root", password="pw", wait=True).token),)
+def sign_in(client, name="root"):
+    return (("token", client.call("Auth/Authenticate", name=name, password="pw", wait=True).token),)
 
 
 def mirror(member, data, *flags):
     return proxy(OURS, member.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", data, *flags)
 
 
-def serves_from_its_copy(front):
+def serves_from_its_copy(front, **options):
     client = Client(front.endpoint)
 
     def answered():
         return value(fetch("http://%s/metrics" % front.endpoint)[1], "etcd_proxy_mirror_reads_total")
-    return until(lambda: client.attempt("KV/Range", key=b"k")[0] == "ok" and answered() > 0)
+    return until(lambda: client.attempt("KV/Range", key=b"k", **options)[0] == "ok" and answered() > 0)
 
 
 def keeps_following():
@@ -95,4 +99,24 @@ def restart_in_an_outage():
             score.equal("and after a restart", client.attempt("KV/Range", key=b"k", serializable=serializable, timeout=6)[0], "error")
 
 
-score.run([keeps_following, restart_in_an_outage])
+def forwarded_reads():
+    """The last verdict on a read applies during an outage, even if the mirror forwarded that read."""
+    member, direct = member_with_users()
+    direct.call("Auth/UserAdd", name="reader", password="pw")
+    direct.call("Auth/UserGrantRole", user="reader", role="mirror")
+    direct.call("Auth/AuthEnable")
+    front = mirror(member, scratch("proxy"), "--mirror-user", "mirror:pw")
+    client, root, reader = Client(front.endpoint), sign_in(direct), sign_in(direct, "reader")
+    score.check("the mirror serves the reader", serves_from_its_copy(front, metadata=reader))
+    direct.call("Auth/UserRevokeRole", name="reader", role="mirror", metadata=root)
+    # The mirror forwards reads at a revision that it lacks. They are repeated, because it caches a verdict for up to a second.
+    for _ in range(8):
+        replies = [client.attempt("KV/Range", key=b"k", revision=1000, metadata=token)[:2] for token in (root, reader)]
+        time.sleep(0.5)
+    score.equal("the member lets only root read", replies, [OUT_OF_RANGE, PERMISSION_DENIED])
+    member.kill()
+    score.equal("root reads during the outage", client.attempt("KV/Range", key=b"k", metadata=root, timeout=20)[0], "ok")
+    score.equal("the former reader does not", client.attempt("KV/Range", key=b"k", metadata=reader, timeout=6)[0], "error")
+
+
+score.run([keeps_following, restart_in_an_outage, forwarded_reads])
