@@ -35,7 +35,8 @@ _logged = []
 def _end():
     for server in list(_running):
         server.kill()
-    shutil.rmtree(_scratch, ignore_errors=True)
+    # A file system that is still mounted here can be shared with other scenarios and the host, as the cgroup hierarchy is.
+    subprocess.run(["/bin/rm", "-rf", "--one-file-system", _scratch], stderr=subprocess.DEVNULL)
 
 
 # A crash in one of Python's native modules would otherwise leave no trace.

@@ -22,7 +22,7 @@ WHOLE = [
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",
     "proxy_certificates", "deployments", "watch_history", "formats_of_38", "false_alarms", "repair_restarts", "stop_checks", "hidden_faults",
     "reference_pages", "runner", "peer_handshakes", "chaos checkers", "release_stages", "release_volumes", "config_examples",
-    "credential_files", "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals"]
+    "credential_files", "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals", "scratch_cleanup"]
 
 # Scripts and cases of the lists above that `make test` leaves to `make proof`, because they take long or repeat a feature in another setting.
 DEFERRED = [
