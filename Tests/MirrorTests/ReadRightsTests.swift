@@ -61,6 +61,46 @@ import Testing
     #expect(read("early") == .passOn)
   }
 
+  @Test func `a denial rechecks the client's other reads, at a bounded rate and fairly`() {
+    let rights = ReadRights()
+    rights.remembers = true
+    var now = Instant(nanoseconds: 0)
+    var denied: Set = ["secret"]
+    @discardableResult func read(_ token: String, _ key: String) -> ReadRights.Verdict? {
+      rights.check(key.bytes, [], token: token.bytes, now: now, Caller { _ in })
+    }
+    /// Returns the tokens that were sent to a member.
+    @discardableResult func tick() -> [String] {
+      now = now + Limits.Mirror.tickInterval
+      rights.tick(now: now)
+      return rights.removeProbes().compactMap { probe in
+        let isDenied = probe.token.isEmpty || denied.contains(String(utf8: probe.range.key))
+        rights.replied(isDenied ? .permissionDenied : .futureRevision, to: probe.number, now: now)
+        return probe.token.isEmpty ? nil : String(utf8: probe.token)
+      }
+    }
+    for number in 0..<500 { read("busy", "k\(number)") }
+    for (token, key) in [("ann", "kept"), ("ann", "lost"), ("idle", "kept")] { read(token, key) }
+    tick()
+    denied.insert("lost")
+    for token in ["busy", "ann"] { read(token, "secret") }
+    tick()
+    var sent = [tick(), tick()]
+
+    rights.isOutage = true
+    #expect(read("ann", "lost") == .passOn)
+    #expect(read("ann", "kept") == .allowed)
+    #expect((0..<500).allSatisfy { read("busy", "k\($0)") == .allowed })
+    #expect(tick().isEmpty)
+
+    rights.isOutage = false
+    sent += (0..<200).map { _ in tick() }
+    #expect(sent.allSatisfy { $0.count <= Limits.Mirror.rechecksPerTick })
+    #expect(sent.joined().count { $0 == "busy" } == 500)
+    #expect(!sent.joined().contains("idle"))
+    #expect(sent.last == [])
+  }
+
   /// A cluster whose rights change at random, members that reply late or never, and clients that read all the time.
   @Test(arguments: 1...50)
   func `nobody reads a second after a right was taken away`(seed: UInt64) {

@@ -31,7 +31,7 @@ package final class ReadRights {
     package let range: RangeRequest
   }
 
-  private struct Read: Hashable {
+  struct Read: Hashable {
     var token: Bytes
     var user: Bytes = []
     var key: Bytes
@@ -51,9 +51,8 @@ package final class ReadRights {
   }
 
   private var checks: [Read: Check] = [:]
-  /// Of the reads in `checks` and in `remembered`.
+  /// Of the reads in `checks`.
   private var checkedBytes: Int = 0
-  private var rememberedBytes: Int = 0
   /// The reads whose probes are under way, by the probes' numbers.
   private var probed: [UInt64: Read] = [:]
   private var lastNumber: UInt64 = 0
@@ -68,14 +67,16 @@ package final class ReadRights {
   package var remembers = false
   /// The cluster cannot be reached. Ignored unless `remembers` is set.
   package var isOutage = false
-  private var remembered: Set<Read> = []
+  private var remembered: RememberedReads = .init()
+  /// False if no client could read during an outage, as after a restart with authentication enabled.
+  package var allowsAnyReadDuringOutage: Bool { !remembered.isEmpty }
   private var openProbedAt: Instant?
   /// Called when `wasOpen` has turned false, before any client hears a refusal.
   package var onAuthenticationEnabled: () -> Void = {}
   /// Authentication was off at the last check.
   package var wasOpen: Bool {
     get { remembered.contains(.open) }
-    set { newValue ? remember(.open) : forget(.open) }
+    set { newValue ? remembered.insert(.open) : remembered.noteDenial(of: .open) }
   }
 
   /// Forgets everything that was allowed only because authentication was off. Call it on any evidence that it is on.
@@ -83,7 +84,7 @@ package final class ReadRights {
     let never: Instant = Instant(nanoseconds: .min)
     guard wasOpen || openUntil != never else { return }
     openUntil = never
-    (remembered, rememberedBytes) = ([], 0)
+    remembered = RememberedReads()
     for (read, check) in checks where check.verdict == .allowed { removeCheck(of: read) }
     onAuthenticationEnabled()
   }
@@ -92,7 +93,7 @@ package final class ReadRights {
   package func forgetAll() {
     let callers: [any RightsCaller] = checks.values.flatMap(\.callers)
     (checks, checkedBytes, probed, probes) = ([:], 0, [:], [])
-    (remembered, rememberedBytes, openUntil, openProbedAt) = ([], 0, Instant(nanoseconds: .min), nil)
+    (remembered, openUntil, openProbedAt) = (RememberedReads(), Instant(nanoseconds: .min), nil)
     for caller in callers { caller.rightsReplied(.passOn) }
   }
 
@@ -167,25 +168,18 @@ package final class ReadRights {
     if checks.removeValue(forKey: read) != nil { checkedBytes -= read.byteCount }
   }
 
-  private func remember(_ read: Read) {
-    guard remembered.count < Limits.Mirror.rights, rememberedBytes + read.byteCount <= Limits.Mirror.rightsBytes
-    else { return }
-    if remembered.insert(read).inserted { rememberedBytes += read.byteCount }
-  }
-
-  private func forget(_ read: Read) { if remembered.remove(read) != nil { rememberedBytes -= read.byteCount } }
-
   private func isRemembered(_ read: Read) -> Bool { wasOpen || remembered.contains(read) }
 
   private func verdict(_ status: RPCStatus?, on read: Read, isLate: Bool) -> Verdict {
     let verdict = Self.verdict(status)
     switch verdict {
-    case .allowed: if remembers { remember(read) }
+    case .allowed: if remembers { remembered.insert(read) }
     case .refused:
       if read == .open { noteAuthenticationEnabled() }
-      forget(read)
+      remembered.noteDenial(of: read)
     // No member accepts forwarded users any more, so a revocation would go unnoticed.
-    case .passOn where !read.user.isEmpty && status?.code == .failedPrecondition: forget(read)
+    case .passOn where !read.user.isEmpty && status?.code == .failedPrecondition:
+      remembered.noteDenial(of: read)
     // The member may be out of reach: what it said last holds until the mirror knows more.
     case .passOn: return remembers && isRemembered(read) ? .allowed : .passOn
     }
@@ -210,6 +204,9 @@ package final class ReadRights {
     if isOpenUsed, openUntil - now < TimeSpan(nanoseconds: Limits.Mirror.rightTime.nanoseconds / 2) {
       isOpenUsed = false
       probe(.open, now: now)
+    }
+    if !isOutage {
+      for read in remembered.takeDue(limit: Limits.Mirror.rechecksPerTick) { probe(read, now: now) }
     }
     for (read, check) in checks where now - check.probedAt >= Limits.Mirror.rightTime {
       if check.verdict == nil, now - check.probedAt < Limits.Mirror.confirmationTimeout { continue }

@@ -382,7 +382,8 @@ package final class MirrorHost {
   package var isServingStale: Bool { staleSeconds > 0 && answersDuringOutage }
 
   package var answersDuringOutage: Bool {
-    mirror.isReadable && mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now))
+    mirror.isReadable && rights.allowsAnyReadDuringOutage
+      && mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now))
   }
 
   /// For replies while the cluster cannot be reached; otherwise 0.

@@ -99,8 +99,8 @@ def restart_in_an_outage():
             score.equal("and after a restart", client.attempt("KV/Range", key=b"k", serializable=serializable, timeout=6)[0], "error")
 
 
-def forwarded_reads():
-    """The last verdict on a read applies during an outage, even if the mirror forwarded that read."""
+def mirror_with_former_reader():
+    """The reader has read `k` from the mirror, and then lost its role. Returns the member, a client of the mirror, and two tokens."""
     member, direct = member_with_users()
     direct.call("Auth/UserAdd", name="reader", password="pw")
     direct.call("Auth/UserGrantRole", user="reader", role="mirror")
@@ -109,14 +109,51 @@ def forwarded_reads():
     client, root, reader = Client(front.endpoint), sign_in(direct), sign_in(direct, "reader")
     score.check("the mirror serves the reader", serves_from_its_copy(front, metadata=reader))
     direct.call("Auth/UserRevokeRole", name="reader", role="mirror", metadata=root)
-    # The mirror forwards reads at a revision that it lacks. They are repeated, because it caches a verdict for up to a second.
-    for _ in range(8):
-        replies = [client.attempt("KV/Range", key=b"k", revision=1000, metadata=token)[:2] for token in (root, reader)]
-        time.sleep(0.5)
-    score.equal("the member lets only root read", replies, [OUT_OF_RANGE, PERMISSION_DENIED])
+    return member, client, root, reader
+
+
+def only_root_reads_during_outage(member, client, root, reader):
     member.kill()
     score.equal("root reads during the outage", client.attempt("KV/Range", key=b"k", metadata=root, timeout=20)[0], "ok")
     score.equal("the former reader does not", client.attempt("KV/Range", key=b"k", metadata=reader, timeout=6)[0], "error")
 
 
-score.run([keeps_following, restart_in_an_outage, forwarded_reads])
+def forwarded_reads():
+    """The last verdict on a read applies during an outage, even if the mirror forwarded that read."""
+    member, client, root, reader = mirror_with_former_reader()
+    # The mirror forwards reads at a revision that it lacks. They are repeated, because it caches a verdict for up to a second.
+    for _ in range(8):
+        replies = [client.attempt("KV/Range", key=b"k", revision=1000, metadata=token)[:2] for token in (root, reader)]
+        time.sleep(0.5)
+    score.equal("the member lets only root read", replies, [OUT_OF_RANGE, PERMISSION_DENIED])
+    only_root_reads_during_outage(member, client, root, reader)
+
+
+def denied_transaction():
+    """A denial also ends the permissions that the mirror remembers for the client's other reads."""
+    member, client, root, reader = mirror_with_former_reader()
+    for _ in range(8):
+        client.call("KV/Range", key=b"k", metadata=root)
+        reply = client.attempt("KV/Txn", success=[{"request_range": {"key": b"k"}}], metadata=reader)[:2]
+        time.sleep(0.5)
+    score.equal("the transaction is denied", reply, PERMISSION_DENIED)
+    only_root_reads_during_outage(member, client, root, reader)
+
+
+def health_without_permissions():
+    """Permissions do not survive a restart, so a load balancer must prefer the mirrors that still have them."""
+    member, direct = member_with_users()
+    direct.call("Auth/AuthEnable")
+    arguments = (member, scratch("proxy"), "--mirror-user", "mirror:pw")
+    front = mirror(*arguments)
+    score.check("the mirror serves root", serves_from_its_copy(front, metadata=sign_in(direct)))
+    member.kill()
+    score.equal("it is healthy during an outage", fetch("http://%s/health" % front.endpoint)[0], 200)
+    front.process.terminate()
+    front.process.wait(60)
+    front = mirror(*arguments)
+    for page in ("health", "readyz"):
+        score.equal("/%s fails after a restart" % page, fetch("http://%s/%s" % (front.endpoint, page))[0], 503)
+
+
+score.run([keeps_following, restart_in_an_outage, forwarded_reads, denied_transaction, health_without_permissions])

@@ -70,6 +70,8 @@ extension Limits {
     package static var rights: Int { 65_536 }
     /// Bytes of the tokens and keys in each table of permissions. Reads that need more go to a member.
     package static var rightsBytes: Int { 32 * 1024 * 1024 }
+    /// After a denial, the client's remembered permissions are checked again at this rate: 100 per second for all clients together.
+    package static var rechecksPerTick: Int { 5 }
     /// Some changes of v2 keys have no event. If a confirmed index has not come after this time, it was such a change.
     package static var eventWaitTime: TimeSpan { .milliseconds(150) }
     /// The v2 tree is read anew at most this often, since it costs a member as much as reading each key.
