@@ -109,8 +109,10 @@ struct Deployment: Sendable {
     let security = Self.certificates.map {
       "--cacert \($0)/ca.pem --cert \($0)/client.pem --key \($0)/client.pem --user root:secret"
     }
+    // A Go member can reject a token that another one has just issued, and Go's etcdctl does not retry every call.
+    let targets = Self.isGo && security != nil ? [endpoints[0]] : endpoints
     return
-      "\(Self.etcdctl) --dial-timeout 30s --command-timeout 30s --endpoints \(endpoints.joined(separator: ",")) \(security ?? "")"
+      "\(Self.etcdctl) --dial-timeout 30s --command-timeout 30s --endpoints \(targets.joined(separator: ",")) \(security ?? "")"
   }
 }
 

@@ -111,7 +111,10 @@ extension Shared {
       let (command, lines) = ("\(Deployment.shared!.etcdctl) lock \(prefix)lock", Locked<[String]>([]))
       try await etcd.withSession(ttl: ttl) { session in
         let other = try await session.withLock("lock") { _ in
-          let other = Task { try await shell(command) { line in lines.update { $0.append(line) } } }
+          let other = Task {
+            defer { #expect(Task.isCancelled, "etcdctl exited early: \(lines.value)") }
+            try await shell(command) { line in lines.update { $0.append(line) } }
+          }
           try await eventually { try await contenders("lock") == 2 }
           #expect(!lines.value.contains { $0.hasPrefix(prefix) })
           return other
