@@ -9,6 +9,7 @@ import itertools
 import json
 import pathlib
 import threading
+import time
 
 import grpc
 
@@ -20,6 +21,7 @@ from support.witnesses import log_of
 
 PAUSE_SECONDS = 0.25
 LEASE_SECONDS = 60
+RENEWAL_SECONDS = 3
 # What a client may see while a process restarts. A member also loses its tokens then.
 TRANSIENT = ("UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED", "UNAUTHENTICATED")
 
@@ -65,10 +67,12 @@ class Application(Session):
         self.numbers, self.is_stopped, self.is_closed = itertools.count(), threading.Event(), threading.Event()
         self.leased_key = node.prefix + b"leased/" + node.name.encode()
         if self.writes:
+            self.renewed_at = time.monotonic()
             self.lease = self.call("Lease/LeaseGrant", TTL=LEASE_SECONDS).ID
             self.call("KV/Put", key=self.leased_key, value=b"first", lease=self.lease)
             self.leased_value = b"first"
             self.writer = self.repeat(self.write, self.is_stopped)
+            self.repeat(self.renew, self.is_stopped)
         self.repeat(self.watch, self.is_closed)
 
     def repeat(self, step, end):
@@ -87,8 +91,15 @@ class Application(Session):
         number = next(self.numbers)
         key = b"load/%s/%d" % (self.node.name.encode(), number)
         self.acknowledged.append((self.call("KV/Put", key=self.node.prefix + key, value=key).header.revision, key, key))
-        if number % 10 == 0:
-            list(self.client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=self.lease)]), 30, self.metadata()))
+
+    def renew(self):
+        """Runs independently of the writes, so that slow or failed writes cannot let the lease expire."""
+        now = time.monotonic()
+        if now - self.renewed_at < RENEWAL_SECONDS:
+            return
+        for reply in self.client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=self.lease)]), 10, self.metadata()):
+            assert reply.TTL > 0, "the lease at %s was gone %.0f s after its last renewal" % (self.node.name, time.monotonic() - self.renewed_at)
+            self.renewed_at = now
 
     @property
     def watched_revision(self):
