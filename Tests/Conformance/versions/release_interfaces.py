@@ -42,6 +42,8 @@ VARYING = [
     r"^(?!member|witness).* GET /(debug/vars|diagnosis|v2/stats/self): \.",
     r"^(?!member|witness).* GET /v2/stats/leader: (?!exists)",
     r"^(?!member|witness|standby).* GET /metrics: etcd_server_(failure_tolerance|voter_is_fit)\{",
+    # It is present only for a few seconds after a write, and the case `witness` makes none. The other cases show it.
+    r"^(witness|healthy|without a member).*\.newestSyncMedianSeconds ",
     # A healthy cluster has findings only on a busy machine. The case `witness` stops a member to get some.
     r"^(?!without a member).*\.(findings|mergedFindings)\[\]",
 ]
@@ -196,6 +198,7 @@ def deployed(release, has_users=False):
     assert deployment.ctl(release, "member", "can-stop", "m0", "--wait=2m")[0] == 0
     for member in deployment.members:
         await_samples(member)
+    assert until(lambda: any('certificate="peer",To=' in member.get("/metrics") for member in deployment.members), 90), "no peer certificates"
     if has_users:
         deployment.enable_users()
     yield deployment, client, signed_in(client) if has_users else ()
