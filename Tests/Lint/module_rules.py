@@ -1,0 +1,101 @@
+"""Module boundaries: what each module may import and use."""
+
+from itertools import takewhile
+
+from source_tree import code_with, expect_more_than, lines_with
+
+# A module imports only from its own layer and from earlier ones.
+LAYERS = ["Common", "Discovery", "Member", "Proxy"]
+FORBIDDEN_IMPORTS = {"Base": ["Platform"], "Services": ["Raft", "Replica"], "API": ["Raft", "Peers", "Bootstrap"], "Peers": ["API"]}
+LMDB_FOLDER = "Sources/Member/Storage/LMDB/"
+C_LIBRARY_FOLDERS = {
+    "CEtcdLibevent": ["Sources/Common/Event/"],
+    "CEtcdOpenSSL": ["Sources/Common/TLS/", "Sources/Member/Storage/"],
+    "CEtcdLibcurl": ["Sources/Common/Fetch/"],
+    "CEtcdExpat": ["Sources/Member/Backup/S3/"],
+    "CEtcdLMDB": [LMDB_FOLDER],
+    "CEtcdLibyaml": ["Sources/Common/Config/"],
+    "CEtcdCrypt": ["Sources/Member/API/Auth/"],
+    "CEtcdZlib": ["Sources/Common/Compression/"],
+}
+# Bytes and values in, values out.
+PURE_MODULES = ["Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "V2Tree", "Watchers", "StateMachine", "Replica", "Mirror", "Join", "Times"]
+IMPURE_CALLS = [
+    "clock_gettime", "gettimeofday", "cshim_monotonic_now", "cshim_realtime_now", "ContinuousClock",
+    "SystemRandomNumberGenerator", ".random(in:", ".randomElement()", ".shuffled()",
+    "getenv(", "fopen(", "cshim_open", "socket(", "usleep(",
+]
+
+
+def check_modules_are_found(tree):
+    yield from expect_more_than(200, tree.sources, "Sources", "Swift files")
+    yield from expect_more_than(30, tree.modules, "Package.swift", "modules")
+    for module in tree.modules:
+        if not tree.files_of(module.name):
+            yield module.folder, 1, f"found no files of the module {module.name}"
+
+
+def check_imports_are_recognized(tree):
+    if not {"Base", "Client"} <= {name for file in tree.files_of("Forwarding") for name in file.imports}:
+        yield "Tests/Lint/source_tree.py", 1, "imports are not recognized: Forwarding should import Base and Client"
+
+
+def forbid_imports(tree, module_name, others, reason):
+    for file in tree.files_of(module_name):
+        for other, number in file.imports.items():
+            if other in others:
+                yield file.path, number, f"{module_name} must not import {other}: {reason}"
+
+
+def check_import_direction(tree):
+    ranks = {}
+    for module in tree.libraries:
+        layer = module.folder.split("/")[1]
+        if layer in LAYERS:
+            ranks[module.name] = LAYERS.index(layer)
+        else:
+            yield module.folder, 1, f"{module.name} is in none of the layers {', '.join(LAYERS)}"
+    for name, rank in ranks.items():
+        later = [other for other in ranks if ranks[other] > rank]
+        yield from forbid_imports(tree, name, later, f"the order of layers is {', '.join(LAYERS)}")
+
+
+def check_forbidden_imports(tree):
+    for name, others in FORBIDDEN_IMPORTS.items():
+        yield from forbid_imports(tree, name, others, "see ARCHITECTURE.md")
+
+
+def check_pure_modules(tree):
+    for name in PURE_MODULES:
+        yield from forbid_imports(tree, name, ["Platform"], "a pure module has no threads")
+        for call in IMPURE_CALLS:
+            for file, number, _ in code_with(tree.files_of(name), call):
+                yield file.path, number, f"`{call}` in {name}: a pure module uses no clock, random numbers or I/O"
+
+
+def check_c_libraries(tree):
+    for library, folders in C_LIBRARY_FOLDERS.items():
+        for file, number, line in code_with(tree.sources, f"import {library}"):
+            if line.endswith(f"import {library}") and not file.path.startswith(tuple(folders)):
+                yield file.path, number, f"{library} may be imported only in {' and '.join(folders)}"
+
+
+def check_lmdb_is_contained(tree):
+    mentions = list(lines_with(tree.below("Sources/"), "LMDB"))
+    yield from expect_more_than(0, mentions, LMDB_FOLDER, "mentions of LMDB")
+    for file, number, _ in mentions:
+        if not file.path.startswith(LMDB_FOLDER):
+            yield file.path, number, f"LMDB may be named only in {LMDB_FOLDER}"
+
+
+def check_module_comments(tree):
+    for module in tree.libraries:
+        file = next((file for file in tree.files_of(module.name) if file.name == f"{module.name}.swift"), None)
+        if file is None:
+            yield module.folder, 1, f"there is no {module.name}.swift that describes the module"
+            continue
+        start = next((index for index, line in enumerate(file.lines) if line.startswith(f"// {module.name}: ")), None)
+        if start is None:
+            yield file.path, 1, f"no comment begins with `// {module.name}: `"
+        elif len(list(takewhile(lambda line: line.startswith("//"), file.lines[start:]))) < 3:
+            yield file.path, start + 1, "the module comment needs at least three lines: its purpose, what it may import and what it never does"
