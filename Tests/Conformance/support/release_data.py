@@ -6,10 +6,17 @@ import json
 import pathlib
 import urllib.error
 
+from support.clusters import STEADY, Cluster, ClusterMember
 from support.lib import ROOT, run, scratch
 from support.own_releases import EARLIER_RELEASE, LAST_RELEASE
 
 RELEASES = pathlib.Path(ROOT, "Tests", "Releases")
+
+
+def new_folder():
+    place = scratch("release")
+    pathlib.Path(place).mkdir()
+    return place
 
 
 def pack(folder, kind=""):
@@ -24,10 +31,34 @@ def unpacked(score, kind=""):
     """For each release that has an archive of this kind: its name, a folder with its files, and what the release read from them."""
     score.check("the last release has left files", (RELEASES / (LAST_RELEASE + kind + ".tar.xz")).exists())
     for description in sorted(RELEASES.glob("?" * len(LAST_RELEASE) + kind + ".json")):
-        place = scratch("release")
-        pathlib.Path(place).mkdir()
+        place = new_folder()
         succeed("tar", "-xJf", description.with_suffix(".tar.xz"), "-C", place)
         yield description.stem, place, json.loads(description.read_text())
+
+
+class StoredMember(ClusterMember):
+    """Its paths are relative to the cluster's folder, and so is its peer URL, a unix socket. The files therefore work in any place."""
+
+    @property
+    def peer_url(self):
+        return "unix://%s:2380" % self.name
+
+    def arguments(self):
+        return ["env", "-C", self.cluster.folder] + super().arguments()
+
+
+class StoredCluster(Cluster):
+    """No member is started yet. The one named w is a witness."""
+
+    def __init__(self, binary, folder, names=("m0", "m1", "m2", "w")):
+        self.folder, self.flags, self.pair = folder, STEADY + ["--snapshot-count", "25"], None
+        self.members = [StoredMember(self, name, binary, data=name, flags=["--witness"] * (name == "w")) for name in names]
+
+    def start(self, members):
+        for member in members:
+            member.start(wait=False)
+        for member in members:
+            member.wait_ready()
 
 
 def succeed(*words):

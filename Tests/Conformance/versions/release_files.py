@@ -1,4 +1,4 @@
-"""The files that each release wrote still open with all their content. `release_volumes.py` covers the volumes of `--join`.
+"""The files that each release wrote still open with all their content. `release_volumes.py` covers those that contain network addresses.
 
 usage: release_files.py [CASE ...]
        release_files.py write    adds the files of the last release to Tests/Releases, after `upgrades.py build_tools`
@@ -9,17 +9,19 @@ import os
 import pathlib
 import shutil
 
+import release_files_cases
 from support import bulk, damage
-from support.clusters import STEADY, Cluster, ClusterMember
-from support.fronts import proxy
-from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, message, plain, run, scratch, until
+from support.fronts import FrontProcess, proxy
+from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, free_port, message, plain, run, scratch, until
 from support.mounts import may_mount, mounted
 from support.own_releases import EARLIER, EARLIER_CTL
 from support.proxies import ask
-from support.release_data import add_root, describe, history_of, pack, signed_in, succeed, unpacked
+from support.release_data import StoredCluster, add_root, describe, history_of, pack, signed_in, succeed, unpacked
 from support.repairs import is_healthy, repair_of
 
 NAMESPACED_MIRROR = ["--namespace", "ns/", "--mirror", "all", "--stale", "always"]
+# These archives are from before 0.4.0, when a mirror stored its keys without the prefix.
+RELATIVE_COPIES = {"b87d74b5-namespace"}
 
 
 def content(server):
@@ -33,29 +35,21 @@ def content(server):
     return dict(found, users=list(client.call("Auth/UserList", metadata=signed_in(client)).users))
 
 
-class StoredMember(ClusterMember):
-    """Its paths are relative to the cluster's folder, and so is its peer URL, a unix socket. The files therefore work in any place."""
+class MirroredMember(Server):
+    """During an outage, a proxy serves its copy only if `--endpoints` is unchanged. A relative unix socket is the same in every run."""
+    SOCKET = "unix://member:2379"
 
-    @property
-    def peer_url(self):
-        return "unix://%s:2380" % self.name
+    def __init__(self, binary, place):
+        self.place = place
+        super().__init__(binary, data="data")
 
     def arguments(self):
-        return ["env", "-C", self.cluster.folder] + super().arguments()
+        return ["env", "-C", self.place, *super().arguments(), "--listen-client-urls", self.url + "," + self.SOCKET]
 
-
-class StoredCluster(Cluster):
-    """Three members with data and a witness, none of them started."""
-
-    def __init__(self, binary, folder):
-        self.folder, self.flags, self.pair = folder, STEADY + ["--snapshot-count", "25"], None
-        self.members = [StoredMember(self, name, binary, data=name, flags=["--witness"] * (name == "w")) for name in ("m0", "m1", "m2", "w")]
-
-    def start(self, members):
-        for member in members:
-            member.start(wait=False)
-        for member in members:
-            member.wait_ready()
+    def start_mirror(self, folder):
+        port = free_port()
+        return FrontProcess(["env", "-C", self.place, self.binary, "grpc-proxy", "start", "--listen-addr", "127.0.0.1:%d" % port,
+                             "--endpoints", self.SOCKET, *NAMESPACED_MIRROR, "--data-dir", folder + "/mirror"], port)
 
 
 def events_of(member):
@@ -124,8 +118,9 @@ def write_plain():
 
 def write_namespaced_mirror():
     place = scratch("release")
-    server = Server(EARLIER, data=place + "/data")
-    front = proxy(EARLIER, server.endpoint, *NAMESPACED_MIRROR, "--data-dir", place + "/mirror")
+    os.makedirs(place)
+    server = MirroredMember(EARLIER, place)
+    front = server.start_mirror(place)
     client = Client(front.endpoint)
     assert server.watched(1)
     for number in range(200):
@@ -175,6 +170,7 @@ def write():
     write_encrypted()
     write_namespaced_mirror()
     write_row_index()
+    release_files_cases.write()
 
 
 def restored(*source):
@@ -249,17 +245,19 @@ def encrypted_backups(score):
 
 
 def namespaced_mirror(score):
-    """Before 0.4.0, its keys were stored without the prefix."""
+    """A copy with relative keys is converted once, and one with absolute keys is used as it is."""
     for name, place, expected in unpacked(score, "-namespace"):
-        server = Server(OURS, data=place + "/data")
+        server = MirroredMember(OURS, place)
         server.stop()
         for start in ("first", "second"):
-            front = proxy(OURS, server.endpoint, *NAMESPACED_MIRROR, "--data-dir", place + "/mirror")
+            front = server.start_mirror(place)
             client = Client(front.endpoint)
             until(lambda client=client: client.attempt("KV/Range", key=b"k0")[0] == "ok")
             keys = client.call("KV/Range", key=b"\0", range_end=b"\0")
             keys.header.stale_seconds = 0
             score.equal("%s: the %s start serves the copy during an outage" % (name, start), plain(keys), expected)
+            score.equal("%s: whether the %s start converts it" % (name, start), "converting the mirror's copy" in front.tail(1000),
+                        start == "first" and name in RELATIVE_COPIES)
             if start == "first":
                 front.kill()
         Client(server.start().endpoint).call("KV/Put", key=b"ns/new")
@@ -272,19 +270,19 @@ def conversion_on_full_disk(score):
     if not may_mount():
         return
     for name, place, expected in unpacked(score, "-namespace"):
-        server = Server(OURS, data=place + "/data")
+        if name not in RELATIVE_COPIES:
+            continue
+        server = MirroredMember(OURS, place)
         server.stop()
         for recovery in ("restart", "reload"):
             with mounted(8) as disk:
-                def start(server=server, disk=disk):
-                    return proxy(OURS, server.endpoint, *NAMESPACED_MIRROR, "--data-dir", disk + "/mirror")
                 shutil.copytree(place + "/mirror", disk + "/mirror")
                 old, = pathlib.Path(disk).rglob("*.db")
                 filler = pathlib.Path(disk, "filler")
                 # Either the rows cannot be committed, or the new file cannot even be created.
                 free_bytes = {"restart": 40 << 10, "reload": 0}[recovery]
                 filler.write_bytes(bytes(shutil.disk_usage(disk).free - free_bytes))
-                front = start()
+                front = server.start_mirror(disk)
                 ask(front.port, "GET", "/metrics")
                 score.check("%s: the proxy starts with %d free bytes" % (name, free_bytes), "cannot convert" in front.tail(1000), front.tail())
                 score.check(name + ": and keeps the copy", old.exists())
@@ -295,7 +293,7 @@ def conversion_on_full_disk(score):
                     score.equal(name + ": failed attempts leave no files", len(list(old.parent.glob("*.db"))), 1)
                 front.kill()
                 server.kill()
-                front = start()
+                front = server.start_mirror(disk)
                 client = Client(front.endpoint)
                 until(lambda client=client: client.attempt("KV/Range", key=b"k0")[0] == "ok")
                 score.equal("%s: the keys are served after a %s" % (name, recovery), plain(client.call("KV/Range", key=b"\0", range_end=b"\0")), expected)
@@ -309,4 +307,5 @@ def row_index(score):
         score.equal(name + ": the keys and values", summary(server), expected)
 
 
-Score("release_files").run([files, cluster_files, encrypted_backups, namespaced_mirror, conversion_on_full_disk, row_index], also={"write": write})
+Score("release_files").run([files, cluster_files, encrypted_backups, namespaced_mirror, conversion_on_full_disk, row_index, *release_files_cases.CASES],
+                           also={"write": write})
