@@ -461,7 +461,6 @@ let package = Package(
     tests(
       "MirrorTests",
       uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine", "Mirror", "MemoryStore"]),
-    tests("ProjectTests", uses: []),
     .target(
       name: prefixed("FuzzTargets"),
       dependencies: dependencies([

@@ -9,7 +9,7 @@ import subprocess
 from support.clusters import PATIENT_ETCDCTL, Cluster
 from support.faults import Faults, library
 from support.lib import OURCTL, OURS, Client, Score, Server, free_port, need, run, scratch, until
-from support.own_releases import EARLIER
+from support.own_releases import ETCD_030
 
 need(OURS, "our etcd")
 CONTAINER = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
@@ -104,14 +104,14 @@ def repair(score):
 
 
 def rollback(score):
-    """An earlier release never unblocks these signals, so it must not inherit them blocked."""
-    need(EARLIER, "the last release")
+    """Release 0.3.0 never unblocks these signals, so it must not inherit them blocked."""
+    need(ETCD_030, "release 0.3.0")
     link = scratch("etcd")
     os.symlink(os.path.abspath(OURS), link)
     target = Target(PREFIXES[-1], binary=link)
     target.wait_ready()
     os.remove(link)
-    os.symlink(EARLIER, link)
+    os.symlink(ETCD_030, link)
     target.send(signal.SIGUSR2)
     assert until(lambda: "restarting member" in target.tail(200)), target.tail()
     target.wait_ready()

@@ -246,11 +246,11 @@ def grpc_only_port(score):
 
 
 def earlier_release(score):
-    need(own_releases.EARLIER, "the last release")
-    check_member(score, own_releases.EARLIER, "does not support")
+    need(own_releases.ETCD_030, "release 0.3.0")
+    check_member(score, own_releases.ETCD_030, "does not support")
     members = start_members(LISTING)
     enable_users(members[0])
-    earlier = ready(http_proxy(members, binary=own_releases.EARLIER))
+    earlier = ready(http_proxy(members, binary=own_releases.ETCD_030))
     check_forgeries(score, "an earlier proxy with a listed certificate", earlier)
     check_refusal(score, "an earlier proxy", ready(grpc_proxy([earlier], FORWARD)), "does not support")
 

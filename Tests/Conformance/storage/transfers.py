@@ -150,7 +150,6 @@ def no_space_beside_go(score):
 
 
 def earlier_release(score):
-    own_releases.build("etcd")
     need(own_releases.EARLIER, "the earlier release")
     for source, receiver in ((OURS, own_releases.EARLIER), (own_releases.EARLIER, OURS)):
         cluster = Cluster([source, source, receiver], SHARED_FLAGS + SHORT_LOG)

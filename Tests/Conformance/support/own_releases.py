@@ -7,10 +7,11 @@ import os
 import shutil
 import subprocess
 
+from support import originals
 from support.lib import ROOT, run, scratch
 
-LAST_RELEASE = "b87d74b5"
-CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "etcd-swift", "releases")
+LAST_RELEASE = "47e15770"
+CACHE = os.path.join(originals.CACHE, "releases")
 TOOLS = ("etcdctl", "etcdutl")
 
 
@@ -21,6 +22,9 @@ def program(commit, name="etcd"):
 EARLIER_RELEASE = os.environ.get("EARLIER_RELEASE", LAST_RELEASE)
 EARLIER = os.environ.get("EARLIER_ETCD", program(EARLIER_RELEASE))
 EARLIER_CTL = os.path.join(os.path.dirname(EARLIER), "etcdctl")
+# For the cases about a release that lacks a feature of 0.4.0. Only the soak builds it.
+RELEASE_030 = "b87d74b5"
+ETCD_030 = program(RELEASE_030)
 
 
 def starts(path):
