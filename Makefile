@@ -1,5 +1,5 @@
-# Build, run and test etcd in Swift. `make run`, `make test` and `make proof` do everything on a fresh Debian 12 with Swift 6.3, system
-# packages included.
+# Build, run and test etcd in Swift. `make demo` and `make test` do everything on a fresh Debian 12 with Swift 6.3, system packages
+# included. HACKING.md describes the targets.
 
 PREFIX ?= /usr/local
 # systemd also searches /usr/local/lib.
@@ -14,18 +14,25 @@ SEEDS ?= 30001-30600
 PROXY_SEEDS ?= 1-1000
 ACCIDENT_SEEDS ?= 1-150
 JOIN_SEEDS ?= 1-200
-# `make proof` runs the first of these seeds, and `make release-check` all of them.
+# `make proof` runs the first of these seeds, and `make soak` all of them.
 PROOF_SEEDS := SEEDS=30001-30150 PROXY_SEEDS=1-150 ACCIDENT_SEEDS=1-40 JOIN_SEEDS=1-50
 SECONDS ?=
-MINUTES ?= 1
+# How long `make soak` runs. For `make simulate`, the simulated time of each seed.
+MINUTES ?=
+# `make soak SUBJECT=proxies` runs only the stages of this subject.
+SUBJECT ?=
 # `make chaos CHAOS='--seed 7'` repeats a seed.
 CHAOS ?= --minutes 10
 # `make test ONLY=watch`: only the tests whose names contain this word are built and run.
 ONLY ?=
-# `make release-check STAGES='lint crashes'` runs only these stages.
+# `make release-check STAGES='proof upgrade'` runs only these stages.
 STAGES ?=
+# `make test MEANWHILE=build` makes this target with the CPU time that the tests leave.
+MEANWHILE ?=
 PYTHON := /usr/bin/python3
-# Builds that no change to this repository affects, shared by all clones: earlier releases, and the client library's dependencies.
+REQUIRE := @packaging/dependencies.sh
+ORIGINALS := $(PYTHON) Tests/Conformance/support/originals.py
+# What no change to this repository affects, shared by all clones: test servers, earlier releases, and the client library's dependencies.
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/etcd-swift
 
 # The programs and their tests need none of the packages on which the client library depends.
@@ -40,7 +47,9 @@ DEBUG_PROGRAMS := .build/debug
 SIMULATE := Tests/Simulate/run.sh --built
 UNIT_LOG := .build/unit.log
 UNIT_TARGETS := $(if $(ONLY),$(shell Tests/Support/targets.sh '$(ONLY)'))
-DEBUG_TARGETS := ONLY_TARGETS='$(if $(ONLY),$(if $(filter-out unit,$(MAKECMDGOALS)),etcd etcdctl etcdutl,Base) $(UNIT_TARGETS))'
+# The simulators run only in a release build.
+TEST_TARGETS := etcd etcdctl etcdutl WireGenerator Fuzzer $(notdir $(wildcard Tests/*Tests))
+DEBUG_TARGETS := ONLY_TARGETS='$(if $(ONLY),$(if $(filter-out unit,$(MAKECMDGOALS)),etcd etcdctl etcdutl,Base) $(UNIT_TARGETS),$(TEST_TARGETS))'
 # SwiftPM asks for batch mode, which Package.swift overrides, and the compiler says so twice for every module.
 QUIET := sed -u -e '/ignoring .-enable-batch-mode/d' -e '/Incremental compilation has been disabled/d'
 PROTOS := Sources/Common/Wire/Protos
@@ -51,13 +60,6 @@ CLIENT_PRODUCTS := $(CACHE)/client/debug
 CLIENT_BUILD := STRICT_ETCD_BUILD=1 swift build --package-path $(CLIENT) --scratch-path "$(CACHE)/client" -debug-info-format none \
 	--disable-build-manifest-caching
 
-LIBRARIES := libssl-dev libcurl4-openssl-dev libevent-dev liblmdb-dev libyaml-dev libcrypt-dev zlib1g-dev libexpat1-dev pkg-config binutils
-PACKAGERS := dpkg-dev patchelf curl ca-certificates binutils
-# The originals and independent clients that tests compare with.
-PEERS := etcd-server etcd-client golang-etcd-server-dev nghttp2-client nghttp2-proxy python3-grpcio python3-protobuf \
-	protobuf-compiler python3-etcd3gw python3-etcd golang-cfssl etcd-discovery dnsmasq-base iproute2 curl strace prometheus zsh \
-	fish google-perftools python3-cryptography python3-yaml debootstrap chromium chromium-driver python3-selenium valgrind \
-	haproxy nftables python3-pip $(PACKAGERS)
 # Debian 12 has no ruff. Unless one is on the PATH, this release is installed from PyPI.
 RUFF_RELEASE := 0.17.8
 OWN_RUFF := .build-ruff/$(RUFF_RELEASE)/bin/ruff
@@ -70,7 +72,7 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts
 .PHONY: install package clean libraries peers peer-packages proof-inputs chaos sanitize budgets release-check client client-build
-.PHONY: proof-build simulators release-status
+.PHONY: proof-build simulators release-status demo demo-build soak test-packages go-etcd last-release earlier-releases
 
 run: build
 	@echo
@@ -82,6 +84,18 @@ run: build
 	@echo
 	bin/etcd --data-dir $(DATA)
 
+# Succeeds if no source has changed since bin/ was built. The directories count too, because their times show a deleted file.
+IS_BIN_CURRENT := [ -x bin/etcd -a -x bin/etcdctl ] && [ -z "$$(find Package.swift Sources -newer bin/etcd -print -quit)" ]
+
+demo:
+	@$(IS_BIN_CURRENT) || $(MAKE) demo-build
+	@exec bash configs/cluster/demo.sh "$$($(IS_BIN_CURRENT) && echo bin || echo $(DEBUG_PROGRAMS))"
+
+# It has the flags of `make debug`, so that `make test` compiles none of these modules again.
+demo-build: libraries
+	@echo "bin/ is missing or outdated, so the demo uses a debug build. The first one takes a few minutes."
+	@ONLY_TARGETS='etcd etcdctl' bash -o pipefail -c "$(SWIFT) build $(DEBUG) 2>&1 | $(QUIET)"
+
 build: libraries
 	ONLY_TARGETS='$(RELEASE_TARGETS)' $(SWIFT) build $(RELEASE)
 	@mkdir -p bin
@@ -89,13 +103,13 @@ build: libraries
 	  strip -o bin/$$program.new .build/release/$$program && mv -f bin/$$program.new bin/$$program; done
 	@ls -l bin
 
-# The verdict on a change: style, unit tests, and the programs beside the originals. One debug build serves both kinds of tests: its
+# The verdict on a change: lint, unit tests, the API beside Go etcd, and the main path. One debug build serves all of these tests: its
 # checks of bounds and overflows are worth having there.
-test: libraries peer-packages
-	+$(call beside,$(MAKE) debug,nice $(MAKE) peers $(if $(ONLY),,lint))
-	$(MAKE) --assume-old=debug unit conformance
+test: test-packages
+	+$(call beside,$(MAKE) debug,nice $(MAKE) go-etcd $(if $(ONLY),,lint))
+	+$(call beside,$(MAKE) --assume-old=debug --assume-old=go-etcd unit conformance,$(if $(MEANWHILE),nice -n 19 $(MAKE) $(MEANWHILE),true))
 
-# What takes long: the release build, cost ceilings, series of crashes and losses, the simulator. The simulator uses the CPU time that
+# The rest of CI: the release build, cost ceilings, each feature and each kind of fault, and the simulators, which use the CPU time that
 # the scenarios leave.
 proof: proof-build
 	+$(call beside,$(MAKE) proof-inputs && $(PYTHON) Tests/Conformance/run.py --proof,nice $(MAKE) --assume-old=simulators simulate $(PROOF_SEEDS))
@@ -116,26 +130,32 @@ client-build:
 	    "$(CLIENT_PRODUCTS)/traced" .build-client; } 9> "$(CACHE)/client.lock"
 
 # What the comparisons of `make proof` install or start, beside the programs in bin/.
-proof-inputs:
-	$(call installed,lintian)
+proof-inputs: peers last-release
 	$(PYTHON) Tests/Conformance/operations/packages.py --prepare
-	$(PYTHON) Tests/Conformance/versions/upgrades.py build
+
+last-release: test-packages
+	$(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
+
+# Some of the soak's scenarios also need 0.3.0.
+earlier-releases: last-release
+	EARLIER_RELEASE=b87d74b5 $(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 
 # Three members on this machine, from configs/cluster, and a readonly proxy in front; Ctrl-C stops them.
 cluster: build
 	@bash configs/cluster/start.sh
 
 lint: lint-scripts
+	$(PYTHON) Tests/Lint/project.py
 	$(SWIFT) format lint --strict --recursive --parallel Package.swift Sources Tests
 
 # Every Python and shell file, but the older ones that ruff.toml and Tests/Lint/shell.sh name.
 lint-scripts: $(RUFF)
 	$(RUFF) check --quiet --no-cache
-	$(call installed,shellcheck)
+	$(REQUIRE) lint
 	Tests/Lint/shell.sh
 
 $(OWN_RUFF):
-	$(call installed,python3-venv)
+	$(REQUIRE) ruff
 	$(PYTHON) -m venv .build-ruff/$(RUFF_RELEASE)
 	$(@D)/python -m pip install --quiet --only-binary :all: ruff==$(RUFF_RELEASE)
 
@@ -143,22 +163,24 @@ debug: libraries
 	$(DEBUG_TARGETS) bash -o pipefail -c "$(SWIFT) build $(DEBUG) --build-tests 2>&1 | $(QUIET)"
 
 # The log has thousands of lines. This prints the skipped tests, or after a failure the end of the log and the failed tests.
-unit: debug
+unit: debug go-etcd
 ifneq ($(if $(ONLY),$(UNIT_TARGETS),all),)
-	$(DEBUG_PROGRAMS)/etcd-swiftPackageTests.xctest --testing-library swift-testing $(if $(ONLY),--filter '(?i)$(ONLY)') > $(UNIT_LOG) 2>&1 || \
+	eval "export $$($(ORIGINALS) --variables)" && \
+	  $(DEBUG_PROGRAMS)/etcd-swiftPackageTests.xctest --testing-library swift-testing $(if $(ONLY),--filter '(?i)$(ONLY)') > $(UNIT_LOG) 2>&1 || \
 	  { tail -n 100 $(UNIT_LOG); grep -a -A 3 '✘' $(UNIT_LOG); exit 1; }
 	@grep -a -e '➜' -e 'Test run with' $(UNIT_LOG)
+	@case "$$CI" in ''|false|0) ;; *) ! grep -aq '➜' $(UNIT_LOG) || { echo 'FAILED: CI allows no skipped test'; exit 1; } ;; esac
 else
 	@echo 'No unit test has "$(ONLY)" in its name.'; $(if $(filter conformance,$(MAKECMDGOALS)),,false)
 endif
 
-conformance: debug
+conformance: debug go-etcd
 	SWIFT_ETCD=$(CURDIR)/$(DEBUG_PROGRAMS)/etcd SWIFT_ETCDCTL=$(CURDIR)/$(DEBUG_PROGRAMS)/etcdctl \
 	  $(PYTHON) Tests/Conformance/run.py $(if $(ONLY),-k '$(ONLY)') $(if $(and $(UNIT_TARGETS),$(filter unit,$(MAKECMDGOALS))),--allow-empty)
 
 # Whole clusters in simulated time, under faults; a failing seed prints how to see it again. A simulator has one thread.
 simulate: simulators
-	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(MINUTES) && \
+	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(or $(MINUTES),1) && \
 	  SIMULATOR=simulate-join $(SIMULATE) --seeds $(JOIN_SEEDS),\
 	  $(SIMULATE) --scenes --seeds 1-40 --minutes 2 && $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) --minutes 0.5 && \
 	  $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)
@@ -171,21 +193,23 @@ mutants: libraries
 	Tests/Simulate/mutants.sh
 
 # 1,000 kills on five members in turn. Every restart reads the whole log, so the cost for one member grows quadratically.
-crash: build
+crash: build go-etcd
 	set -e; for seed in 1 2 3 4 5; do $(PYTHON) Tests/Conformance/storage/crashes.py 200 $$seed; done
 
 # Random configurations under random faults, on real processes; see docs/chaos.md.
-chaos: build peers
-	$(PYTHON) Tests/Conformance/versions/upgrades.py build
+chaos: build peers last-release
 	$(PYTHON) Tests/Conformance/chaos/chaos.py $(CHAOS)
 
-sanitize: build peers
-	$(PYTHON) Tests/Conformance/versions/upgrades.py build
+sanitize: build peers earlier-releases
 	Tests/Sanitize/run.sh address
 	Tests/Sanitize/run.sh thread
 
-# CI's tests, and everything that CI has no time for. It takes hours on an otherwise idle machine, and continues where it was interrupted.
-release-check:
+# Everything that CI has no time for. It continues where it was interrupted.
+soak: peer-packages
+	@$(PYTHON) Tests/ReleaseCheck/release_check.py --soak $(if $(MINUTES),--minutes '$(MINUTES)') $(SUBJECT)
+
+# CI, one pass of the soak's scenarios, the upgrade and the sanitizers. It takes hours, and also continues where it was interrupted.
+release-check: peer-packages
 	@$(PYTHON) Tests/ReleaseCheck/release_check.py $(STAGES)
 
 release-status:
@@ -198,13 +222,13 @@ bench: budgets
 budgets: build peers
 	$(PYTHON) Tests/Conformance/run.py --budgets
 
-fuzz: build
+fuzz: build go-etcd
 	Tests/Fuzz/run.sh $(SECONDS_PER_FUZZ)
 	$(PYTHON) Tests/Conformance/clients/live_fuzzing.py --seconds $(SECONDS_PER_FUZZ)
 
 # protoc reads the schema, and our plugin writes the code.
 messages:
-	$(call installed,protobuf-compiler)
+	$(REQUIRE) build messages
 	$(SWIFT) build $(DEBUG) --product wiregen
 	protoc -I $(PROTOS) --plugin=protoc-gen-wire=$(DEBUG_PROGRAMS)/wiregen --wire_out=Sources/Common/Wire/Generated $(PROTOS)/*.proto
 	$(CLIENT_BUILD) --product protoc-gen-swift
@@ -219,30 +243,24 @@ install: $(if $(PROGRAMS),,build)
 
 # A Debian package, an archive whose programs need only the C library, an OCI image and the Helm chart, in dist/.
 package: $(if $(PROGRAMS),,build)
-	$(call installed,$(PACKAGERS))
+	$(REQUIRE) package
 	PROGRAMS='$(PROGRAMS)' packaging/package.sh
 
 clean:
-	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread .build-client $(CLIENT)/.build bin dist
-
-# Installs what is missing, and nothing else; needs root or sudo only then. The policy file keeps Debian from
-# starting an etcd of its own on the ports that `make run` uses.
-define installed
-	@missing=""; for package in $(1); do \
-	  dpkg-query -W -f '$${Status}' $$package 2>/dev/null | grep -q 'ok installed' || missing="$$missing $$package"; done; \
-	if [ -n "$$missing" ]; then echo "installing$$missing"; sudo=""; [ "$$(id -u)" = 0 ] || sudo=sudo; \
-	  policy=/usr/sbin/policy-rc.d; made=""; \
-	  [ -e $$policy ] || { printf '#!/bin/sh\nexit 101\n' | $$sudo tee $$policy >/dev/null; $$sudo chmod 755 $$policy; made=1; }; \
-	  $$sudo apt-get update -qq && \
-	  DEBIAN_FRONTEND=noninteractive $$sudo apt-get install -y -qq -o DPkg::Lock::Timeout=300 --no-install-recommends$$missing >/dev/null; code=$$?; \
-	  [ -z "$$made" ] || $$sudo rm -f $$policy; exit $$code; fi
-endef
+	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread .build-client .build-packages $(CLIENT)/.build bin dist
 
 libraries:
-	$(call installed,$(LIBRARIES))
+	$(REQUIRE) build
 
-peer-packages:
-	$(call installed,$(PEERS))
+# Only this step of `make test` can need root.
+test-packages:
+	$(REQUIRE) build lint test $(if $(filter $(OWN_RUFF),$(RUFF)),ruff)
+
+go-etcd: test-packages
+	@$(ORIGINALS)
+
+peer-packages: test-packages
+	$(REQUIRE) package proof
 
 peers: peer-packages
-	@$(PYTHON) Tests/Conformance/support/originals.py
+	@$(ORIGINALS) --all

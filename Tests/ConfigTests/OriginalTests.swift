@@ -169,7 +169,7 @@ struct OriginalTests {
   }
 }
 
-private let original = "/usr/bin/etcd"
+private let original = ProcessInfo.processInfo.environment["GO_ETCD"] ?? ""
 
 /// Ports of the system's choice, for mistakes that are only seen after listening.
 private let harmless = [

@@ -1,13 +1,14 @@
 import EtcdGolden
+import Glibc
 import Testing
 
-/// The test scripts of Go's raft, installed by the package `golang-etcd-server-dev`.
+/// The test scripts of Go's raft, from the source of Go etcd 3.4. `make unit` sets GO_SOURCE.
 enum GoScripts {
-  static let root = "/usr/share/gocode/src/go.etcd.io/etcd/raft"
+  static let root = (getenv("GO_SOURCE").map { String(cString: $0) } ?? "") + "/raft"
 
-  /// Without the package, the tests are reported as skipped.
+  /// Without the source, the tests are reported as skipped.
   static var installed: ConditionTrait {
-    .enabled(if: Transcript.files(in: root) != nil, "golang-etcd-server-dev is not installed")
+    .enabled(if: Transcript.files(in: root) != nil, "GO_SOURCE does not name the source of etcd 3.4")
   }
 
   /// The scripts of a folder. If there are none, the folder itself: that fails, where no arguments would pass.

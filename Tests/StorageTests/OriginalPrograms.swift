@@ -4,10 +4,10 @@ import Glibc
 
 @testable import EtcdStorage
 
-/// Programs of the original etcd, if they are installed.
+/// The programs of Go etcd 3.4. `make unit` sets these variables.
 enum Original {
-  static let etcd = "/usr/bin/etcd"
-  static let etcdctl = "/usr/bin/etcdctl"
+  static let etcd = ProcessInfo.processInfo.environment["GO_ETCD"] ?? ""
+  static let etcdctl = ProcessInfo.processInfo.environment["GO_ETCDCTL"] ?? ""
   static var isInstalled: Bool {
     [etcd, etcdctl].allSatisfy { FileManager.default.isExecutableFile(atPath: $0) }
   }

@@ -7,7 +7,10 @@ from support.clusters import STEADY
 from support.lib import *
 from support.lib import _running
 
-SERVICE = os.environ.get("GO_DISCOVERY", "/usr/bin/discovery.etcd.io")
+SERVICE = originals.GO_34["GO_DISCOVERY"]
+# That program exits unless this file exists, so it gets a private /etc.
+WITH_CONFIGURATION = ["unshare", *["--map-root-user"] * bool(os.geteuid()), "--mount", "sh", "-ec",
+                      'mount -t tmpfs tmpfs /etc; mkdir /etc/etcd-discovery; : > /etc/etcd-discovery/etcd-discovery.conf; exec "$@"', "sh"]
 score = Score("tokens")
 
 
@@ -46,7 +49,7 @@ class GoService:
         self.start()
 
     def start(self):
-        self.process = Process([SERVICE, "-a", "127.0.0.1:%d" % self.port, "-e", self.store.url, "-h", self.url], self.port)
+        self.process = Process([*WITH_CONFIGURATION, SERVICE, "-a", "127.0.0.1:%d" % self.port, "-e", self.store.url, "-h", self.url], self.port)
 
     def token(self, size):
         with urllib.request.urlopen("%s/new?size=%s" % (self.url, size), timeout=10) as reply:
@@ -638,5 +641,8 @@ PARTS = {"bootstrap": part_bootstrap, "own": part_own, "mixed": part_mixed, "pro
 
 if __name__ == "__main__":
     need(SERVICE, "Debian's etcd-discovery")
+    if run([*WITH_CONFIGURATION, "true"])[0]:
+        print("SKIPPED: Debian's etcd-discovery needs the permission to create a mount namespace")
+        sys.exit(0)
     need(GO, "Debian's etcd")
     score.run(PARTS)

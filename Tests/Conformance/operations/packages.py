@@ -11,7 +11,6 @@ from support.workstation import *
 from support.lib import _running
 
 score = Score("packages")
-DIST = os.path.join(originals.FOLDER, "dist")
 # The case `guide` follows these in order. Each guide continues with the cluster that the previous one leaves.
 # The other guides have their own cases.
 GUIDES = ["install.md", "deploy-cluster.md", "users.md", "deploy-proxies.md", "rotate-ca.md", "monitoring.md", "snapshots.md", "replace-member.md",
@@ -23,7 +22,7 @@ SKIPPED_SECTIONS = {"Practice on one machine", "Convert a data directory manuall
 def prepare():
     """Makes the packages, and fetches what the machines need to install them. Side by side, one process does it for all."""
     need_machines()
-    os.makedirs(originals.FOLDER, exist_ok=True)
+    os.makedirs(os.path.dirname(DIST), exist_ok=True)
     with open(DIST + ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not is_fresh():

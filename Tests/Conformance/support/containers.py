@@ -6,10 +6,9 @@ import pathlib
 import shlex
 import sys
 
-from support import originals
 from support.fleet import GATEWAY
 from support.lib import OURCTL, OURS, ROOT, scratch
-from support.machines import command, need_machines
+from support.machines import DIST, command, need_machines
 
 
 def need_image():
@@ -17,7 +16,7 @@ def need_image():
     if "--list" in sys.argv or os.environ.get("SWIFT_IMAGE"):
         return
     need_machines()
-    dist = pathlib.Path(originals.FOLDER, "dist")
+    dist = pathlib.Path(DIST)
     newest = max(os.path.getmtime(path) for path in (OURS, OURCTL, *pathlib.Path(ROOT, "packaging").iterdir()))
     if OURS != os.path.join(ROOT, "bin/etcd") or not (dist / "done").exists() or (dist / "done").stat().st_mtime < newest:
         dist = pathlib.Path(scratch("dist"))

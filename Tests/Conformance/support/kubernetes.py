@@ -1,6 +1,6 @@
 """A real control plane of Kubernetes on loopback, and the etcd under it, started with the command of docs/kubernetes.md.
 
-The programs are in the folder that KUBERNETES_BIN names, on the PATH, or in `.originals/kubernetes`. If they are nowhere, micromamba
+The programs are in the folder that KUBERNETES_BIN names, on the PATH, or in the cache of `originals.py`. If they are nowhere, micromamba
 installs them there from conda-forge.
 """
 import functools
@@ -43,7 +43,7 @@ def install() -> None:
     """Of several processes, one installs and the others wait for it."""
     if os.environ.get("KUBERNETES_BIN"):
         raise originals.Missing("the folder that KUBERNETES_BIN names lacks one of " + ", ".join(PROGRAMS))
-    originals.from_conda_forge("kubernetes", ["kubernetes-server", "kubernetes-client"], PROGRAMS)
+    originals.kubernetes(PROGRAMS)
 
 
 def need_kubernetes() -> None:

@@ -12,8 +12,8 @@ ROOT = originals.ROOT
 OURS = os.environ.get("SWIFT_ETCD", os.path.join(ROOT, "bin", "etcd"))
 OURCTL = os.environ.get("SWIFT_ETCDCTL", os.path.join(ROOT, "bin", "etcdctl"))
 OURUTL = os.environ.get("SWIFT_ETCDUTL", os.path.join(os.path.dirname(OURCTL), "etcdutl"))
-GO = os.environ.get("GO_ETCD", "/usr/bin/etcd")
-GOCTL = os.environ.get("GO_ETCDCTL", "/usr/bin/etcdctl")
+GO, GOCTL = originals.GO_34["GO_ETCD"], originals.GO_34["GO_ETCDCTL"]
+os.environ["PATH"] = os.pathsep.join(dict.fromkeys(os.get_exec_path() + originals.PATH))
 # The release of etcd that ours are to clients and peers.
 with open(os.path.join(ROOT, "Sources", "Common", "Base", "Base.swift")) as _source:
     VERSION = re.search(r'let etcdVersion = "(.*)"', _source.read())[1]

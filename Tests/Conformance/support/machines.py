@@ -9,7 +9,9 @@ from support.lib import *
 from support.lib import _running
 
 RELEASE = "bookworm"
-BASE = os.path.join(originals.FOLDER, RELEASE)
+# These depend on the programs under test, so each clone has its own.
+FOLDER = os.path.join(originals.ROOT, ".build-packages")
+BASE, DIST = os.path.join(FOLDER, RELEASE), os.path.join(FOLDER, "dist")
 # Every Debian server has these, but debootstrap's smallest variant does not.
 USUAL = ["systemd-sysv", "iproute2"]
 NETWORK = "10.77.0."
@@ -51,7 +53,7 @@ def command(words, **more):
 
 def base():
     """The root file system that all machines share. Made once; side by side, one process makes it and the others wait."""
-    os.makedirs(originals.FOLDER, exist_ok=True)
+    os.makedirs(FOLDER, exist_ok=True)
     with open(BASE + ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(BASE):

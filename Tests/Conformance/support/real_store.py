@@ -1,6 +1,6 @@
 """A real S3 server on loopback: `rclone serve s3`, with one bucket in a directory.
 
-The program is the one that RCLONE names, or in `.originals/rclone`. If it is not there, micromamba installs it from conda-forge.
+The program is the one that RCLONE names, or in the cache of `originals.py`. If it is not there, micromamba installs it from conda-forge.
 Debian 12's rclone is too old to serve S3, so the PATH is not searched.
 """
 import os

@@ -15,9 +15,10 @@ from cryptography import x509
 
 from support import machines, pki
 from support.lib import OURS, Client, Server, need, scratch, started, until
+from support.originals import HAPROXY
 from support.readonly_fronts import enable_users
 
-HAPROXY, NFT = "/usr/sbin/haproxy", "/usr/sbin/nft"
+NFT = "/usr/sbin/nft"
 NAME = "etcd.test"
 MEMBERS, MIRRORS, BALANCER = (1, 2, 3), (4, 5), 6
 CLIENT_PORT, PEER_PORT = 2379, 2380

@@ -10,7 +10,7 @@ usage: end_to_end.py [--tests-37 FOLDER] [--original] [--all] [-k WORD] [-j COUN
   -v                 print everything, not only what the failed ones say
 
 3.5: Debian's later releases have the source of the cases, what they import, and a Go compiler. The first run fetches them into
-`.originals/end-to-end` (800 MB), and compiles: two minutes of processor time.
+the cache of `originals.py` (800 MB), and compiles: two minutes of processor time.
 
 3.7: no registry has the cases. FOLDER is `tests` in the source of etcd 3.7, with the test programs `e2e/e2e.test` and `common/common.test`
 (build tag `e2e`). Cases of the second one are named like `common/TestKVPut`. GO_ETCD_36 names the release before, and GO_ETCD_37 the original.
