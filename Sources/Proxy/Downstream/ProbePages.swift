@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdHTTP
 import EtcdPlatform
+import EtcdTelemetry
 
 /// A proxy's `/livez` and `/readyz`, in the format of a member's.
 ///
@@ -22,12 +23,14 @@ package struct ProbePages {
       [("shutdown", { $0(Self.isShuttingDown.isRaised ? "the proxy is shutting down" : nil) })] + readiness
   }
 
-  static func serves(_ exchange: Exchange) -> Bool {
+  package static func serves(_ exchange: Exchange) -> Bool {
     exchange.isPage(livenessPath) || exchange.isPage(readinessPath)
   }
 
   func serve(_ exchange: Exchange) {
-    guard exchange.method == .get || exchange.method == .head else {
+    guard exchange.method == .get || exchange.method == .head || exchange.isOptionsProbe else {
+      // A preflight request must succeed, or a web page could not read why the proxy is not ready.
+      if exchange.method == .options { return exchange.respond(200) }
       return PlainText.methodNotAllowed(exchange, allow: "GET")
     }
     let query = Query((exchange.query ?? "").bytes)

@@ -11,13 +11,15 @@ package enum CertificateName {
   /// Whether a request could gain anything from a certificate without a common name.
   ///
   /// Such a user has no permission for any key, so calls about keys fail either way. They keep the error "permission denied", which
-  /// `etcdctl endpoint health` takes for success. That command then lists the alarms, which `/health` shows to everybody, and which a
-  /// client with a certificate of its own may list at a member too.
-  static func emptyNameMatters(to head: CallHead?, _ exchange: Exchange) -> Bool {
-    guard let head, head.encoding == .grpc else { return true }
+  /// `etcdctl endpoint health` takes for success. That command then lists the alarms, which `/health` shows to everybody. Raising or
+  /// disarming an alarm needs root.
+  ///
+  /// - Parameter isGRPC: the member gets a gRPC call, which the proxy may have translated from JSON.
+  static func emptyNameMatters(to head: CallHead?, isGRPC: Bool) -> Bool {
+    guard let head, isGRPC else { return true }
     switch head.route.kind {
-    case .range, .rangeStream, .put, .deleteRange, .txn, .watch: return false
-    default: return head.route.method.name != "Alarm" || exchange.connection?.certificateName == nil
+    case .range, .rangeStream, .put, .deleteRange, .txn, .watch: return head.encoding != .grpc
+    default: return head.route.method.name != "Alarm"
     }
   }
 

@@ -36,7 +36,7 @@ final class ForwardedHeaders {
     exchange.forwardTimeout(to: &request.headers)
     if member.url.scheme.isSecure {
       let isTakenForUser = tls.hasCommonName && !connection.isListed
-      if isTakenForUser || CertificateName.emptyNameMatters(to: forwarded.head, exchange) {
+      if isTakenForUser || CertificateName.emptyNameMatters(to: forwarded.head, isGRPC: isGRPC) {
         CertificateName.disclaim(&request.headers, target: !isGRPC && isTakenForUser ? exchange.target : nil)
       }
       // Without this field, the JSON gateway of a Go member acts as the user in the member's own certificate.

@@ -89,6 +89,9 @@ final class Admission {
     }
     if isReadOnly, !isCall, !isReadingPage(exchange) { return refuse { refusePage(exchange) } }
     if !isForGateway, status.serves(exchange) {
+      if ProbePages.serves(exchange), let fields = settings.access.fields(for: exchange) {
+        exchange.replyFields = fields
+      }
       return !settings.hasOwnHealth || settings.access.admitsHost(exchange, log)
     }
     guard settings.forwardsPages || isServedWithoutPages(exchange) else {

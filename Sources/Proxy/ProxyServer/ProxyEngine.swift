@@ -27,7 +27,6 @@ final class ProxyEngine {
 
   private let loop: EventLoop
   let members: UpstreamMembers
-  private let forwardsPages: Bool
   private var ports: ClientPortSettings
   private var retryTimer: Timer?
   private var isServing: Bool = false
@@ -38,7 +37,7 @@ final class ProxyEngine {
     _ http: HTTPServer, _ members: UpstreamMembers, _ settings: PipelineSettings, _ ports: ClientPortSettings,
     spans: SpanQueue? = nil, seed: UInt64, log: Log
   ) throws {
-    (loop, self.members, forwardsPages, self.log) = (members.loop, members, settings.forwardsPages, log)
+    (loop, self.members, self.log) = (members.loop, members, log)
     self.ports = ports
     var settings = settings
     if BridgeChannel.toParent != nil { settings.mirrorDirectory = nil }
@@ -95,8 +94,7 @@ final class ProxyEngine {
   func start() {
     isServing = true
     server.start { [unowned self] contexts in
-      // As in Go, replies of the gRPC proxy's own pages go without a date.
-      if forwardsPages { for context in contexts { setDate(context) } }
+      for context in contexts { setDate(context) }
       pipeline.tick(at: loop.now)
     }
     pipeline.sources.start()

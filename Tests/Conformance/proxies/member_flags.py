@@ -6,7 +6,7 @@ import pathlib
 import time
 
 from support.clusters import STEADY, Cluster
-from support.callers import Front, callers, failure_of, fronts
+from support.callers import GRPC, Front, callers, failure_of, fronts
 from support.fronts import proxy
 from support.lib import GOCTL, NEWER, OURCTL, OURS, Client, Score, Server, free_port, need_newer, run, scratch, until
 from support.pki_files import certificate_files
@@ -117,16 +117,23 @@ def certificate_without_a_name(score):
     upstream = ["--cert=" + files["cert"], "--key=" + files["key"], "--cacert=" + files["ca"]]
     proxies = [Front([member], "HTTP", source, http_flags=tls) for source in ("plain", "shared")] + [Front([member], "gRPC", "shared", upstream)]
     calls = {"Lease/LeaseGrant": {"TTL": 60}, "Lease/LeaseLeases": {}, "Lease/LeaseKeepAlive": {"ID": lease}, "Lease/LeaseRevoke": {"ID": lease},
-             "Maintenance/Status": {}, "Maintenance/Alarm": {}}
+             "Maintenance/Status": {}}
     for caller in callers(front.wait_ready() for front in proxies):
         for method, fields in calls.items():
             score.equal("%s: anonymous %s" % (caller, method), failure_of(caller.call, method, **fields), direct.attempt(method, **fields)[1:])
+        if not isinstance(caller, GRPC):
+            score.equal("%s: anonymous alarm list" % caller, failure_of(caller.call, "Maintenance/Alarm"), direct.attempt("Maintenance/Alarm")[1:])
+        for action in ("ACTIVATE", "DEACTIVATE"):
+            score.check("%s: anonymous %s of an alarm" % (caller, action), failure_of(caller.call, "Maintenance/Alarm", action=action, alarm=1)[0] in (3, 7))
         score.equal("%s: root is served" % caller, len(caller.call("Lease/LeaseLeases", root).leases), 1)
         score.check("%s: an anonymous read" % caller, failure_of(caller.call, "KV/Range", key=b"k")[0] in (3, 7))
     front = proxy(OURS, member.endpoint, *upstream, *tls)
     for tool in (OURCTL, GOCTL):
         code, out, err = run([tool, "--endpoints=https://" + front.endpoint, "--command-timeout=30s", "--dial-timeout=30s", *upstream, "endpoint", "health"])
         score.check("a health check with only a certificate passes, as at a member", code == 0, out + err)
+        for sidecar in proxies:
+            code, out, err = run([tool, "--endpoints=127.0.0.1:%d" % sidecar.port, "--command-timeout=30s", "--dial-timeout=30s", "endpoint", "health"])
+            score.check(sidecar.name + ": a health check without a certificate passes", code == 0, out + err)
 
 
 def connection_flags(score):

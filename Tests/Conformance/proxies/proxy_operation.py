@@ -15,7 +15,8 @@ import socket
 import grpc
 from support.fronts import FrontProcess, fetch
 from support.lib import GO, OURS, Client, Score, Server, free_port, message, need, run, scratch, until, value
-from support.own_releases import EARLIER
+from support.own_releases import EARLIER, ETCD_030
+from support.proxies import ask
 
 COMMANDS = {"http": [], "grpc": ["grpc-proxy", "start"], "gateway": ["gateway", "start"]}
 OUTCOMES = {signal.SIGHUP: "configuration (not )?reloaded", signal.SIGUSR2: "upgrade (complete|refused)"}
@@ -229,15 +230,26 @@ def refused_upgrades(score):
 
 
 def earlier_release(score):
-    need(EARLIER, "the previous release")
+    need(EARLIER, "the last release")
+    member = Server(OURS)
+    for kind in COMMANDS:
+        front = start(kind, member)
+        for program in (EARLIER, OURS):
+            front.install(program)
+            front.send(signal.SIGUSR2, awaited="upgrade complete")
+            score.equal("%s: serves with %s" % (kind, program), (os.path.samefile("/proc/%d/exe" % front.pid, program), front.put()), (True, 200))
+
+
+def release_030(score):
+    need(ETCD_030, "release 0.3.0")
     member = Server(OURS)
     front = start("http", member)
-    for program in (EARLIER, OURS):
+    for program in (ETCD_030, OURS):
         front.install(program)
         front.send(signal.SIGUSR2, awaited="started listening")
         score.equal("the same process serves with " + program, (os.path.samefile("/proc/%d/exe" % front.pid, program), front.put()), (True, 200))
     front = start("grpc", member)
-    front.install(EARLIER)
+    front.install(ETCD_030)
     score.check("a release that lacks a flag does not take over", re.search("upgrade refused.*config-file", front.send(signal.SIGUSR2)))
 
 
@@ -306,6 +318,17 @@ def supervised(score):
             score.equal(kind + ": exit status", front.server.process.wait(60), 0 if container else -signal.SIGTERM)
 
 
+def check_probe_methods(score, fronts, readiness):
+    """HAProxy probes with OPTIONS, and a dashboard on another origin needs the CORS headers."""
+    for kind in ("http", "grpc"):
+        for path, status in (("/livez", 200), ("/readyz", readiness)):
+            for method in ("GET", "HEAD", "OPTIONS"):
+                reply = ask(fronts[kind].port, method, path)
+                score.equal("%s: %s %s" % (kind, method, path), (reply.status, reply.get("access-control-allow-origin")), (status, "*"))
+        reply = ask(fronts[kind].port, "OPTIONS", "/readyz", fields=[("Origin", "http://other.test")])
+        score.equal(kind + ": a preflight passes, but allows no unlisted origin", (reply.status, reply.all("access-control-allow-origin")), (200, []))
+
+
 def probes(score):
     member = Server(OURS)
     direct = Client(member.endpoint)
@@ -317,9 +340,11 @@ def probes(score):
     score.check("NOSPACE fails /health", fronts["http"].becomes("/health", 503))
     for kind, front in fronts.items():
         score.check(kind + ": ready despite NOSPACE", front.becomes("/readyz", 200))
+    check_probe_methods(score, fronts, 200)
     member.kill()
     for kind, front in fronts.items():
         score.equal(kind + ": live but not ready in an outage", (front.becomes("/readyz", 503), front.page("/livez")), (True, (200, "ok\n")))
+    check_probe_methods(score, fronts, 503)
     score.check("a mirror that serves stale data is ready", mirror.becomes("/readyz", 200))
     with linger(mirror):
         mirror.send(signal.SIGUSR2, awaited="upgrade complete")
@@ -377,4 +402,4 @@ def members(score):
 
 
 Score("proxy_operation").run([check_config, reload_mode, reload_limits, reload_endpoints, refused_upgrades, listen_address, during_upgrade, supervised,
-                              probes, stop_during_upgrade, hung_endpoint, reload_timeout, earlier_release, members])
+                              probes, stop_during_upgrade, hung_endpoint, reload_timeout, earlier_release, release_030, members])

@@ -117,3 +117,8 @@ package struct AccessControl {
     ]
   }
 }
+
+extension Exchange {
+  /// An OPTIONS request that is not a browser's preflight request. HAProxy's health checks use that method by default.
+  package var isOptionsProbe: Bool { method == .options && !headers.contains("origin") }
+}
