@@ -15,6 +15,7 @@ from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.faults import Faults
 from support.fronts import FrontProcess, fetch
 from support.lib import OURCTL, OURS, Score, Server, free_port, need, run, scratch, until
+from support.proxies import ask
 from support.relays import Relay
 
 need(OURS, "our etcd")
@@ -55,6 +56,7 @@ def status_in(phase, port, holds=lambda status: True, tls=False):
 def check_probes(score, port):
     paths = {"/livez": 200, "/readyz": 503, "/health": 503, "/health?serializable=true": 503, "/metrics": 200}
     score.equal("it is live and not ready", {path: get(port, path)[0] for path in paths}, paths)
+    score.equal("HAProxy's default probe does not pass either", [ask(port, "OPTIONS", path).status for path in ("/readyz", "/health")], [405, 405])
 
 
 def alerts(*members):

@@ -43,8 +43,11 @@ package struct WaitingPages {
   {
     let (table, deadline) = (clientTable, loop.clock + patience)
     let pages = Pages(table, access: access, log: log)
-    // As at a serving member, the metrics port has no access control.
-    pages.isExempt = { !$0.isOnClientPort }
+    // As at a serving member, the metrics port has no access control. Access control also answers every OPTIONS request with status 200,
+    // which a load balancer would take for readiness.
+    pages.isExempt = {
+      !$0.isOnClientPort || $0.isOptionsProbe && ["/readyz", "/health"].contains(where: $0.path.hasPrefix)
+    }
     return StandIn(pages) { [unowned loop] head in
       if head.path == MemberStatus.path || head.path == "/livez" || recoveryPages[head.path] != nil {
         return .answer
