@@ -158,13 +158,13 @@ package final class JoinAgent {
 
   private func remember(_ view: MemberView) {
     keeper.record.learn(from: view)
-    keeper.record.unmanaged = view.unmanagedLearners { peers.transport.activeSince($0) != nil }
     keeper.record.size = [keeper.record.size, view.latestSize(configured: member.settings.join.clusterSize)]
       .compactMap(\.self).max()
     // Before the member serves, its membership may be one of the past.
     if clients.isServing {
       for text in exchange(&keeper.record.events, with: []) { recorder?.decided(text) }
       keeper.record.membership = nil
+      keeper.record.unmanaged = view.unmanagedLearners { peers.transport.activeSince($0) != nil }
       keeper.record.addresses = view.own.seats.flatMap(\.peerURLs).sorted()
       keeper.record.peerURLs = view.own.seat(replica.id)?.peerURLs ?? []
     }

@@ -103,8 +103,7 @@ def write_unmanaged(fleet):
     place = scratch("release")
     voter, learner = hosts = hosts_in(place, fleet, 2)
     fleet.publish([voter])
-    # Release 0.4.0 drops the record at a restart unless the learner is in a Raft snapshot.
-    await_voters(start([voter], "--cluster-size", "1", "--snapshot-count", "1"))
+    await_voters(start([voter], "--cluster-size", "1"))
     voter.must("member", "add", learner.name, "--learner", "--peer-urls", "http://%s:2380" % learner.address)
     learner.command = [EARLIER, *learner.static_command()[1:]]
     learner.start("--initial-cluster-state", "existing", "--initial-cluster", ",".join("%s=http://%s:2380" % (host, host.address) for host in hosts))
