@@ -171,10 +171,12 @@ extension ServerConnection {
   /// Ends the slowest incomplete requests when all of them together hold too many bytes.
   private func endSlowRequests() {
     guard let h2, !h2.isDead else { return }
-    let slowest = h2.streams.all.map { unsafeDowncast($0, to: Exchange.self) }
+    func rate(of exchange: Exchange) -> Double {
+      Double(exchange.receivedBytes) / max(0.001, (now - exchange.beganAt).seconds)
+    }
+    let incomplete: [Exchange] = h2.streams.all.map { unsafeDowncast($0, to: Exchange.self) }
       .filter { $0.memory.gatheredBytes > 0 && context.handler.awaitsBody($0) }
-      .map { (exchange: $0, rate: Double($0.receivedBytes) / max(0.001, (now - $0.beganAt).seconds)) }
-      .sorted { $0.rate < $1.rate }
+    let slowest = incomplete.map { (exchange: $0, rate: rate(of: $0)) }.sorted { $0.rate < $1.rate }
     for (exchange, _) in slowest where gatheredBytes > Limits.Connection.incompleteRequestBytes / 4 * 3 {
       context.handler.requestStalled(exchange)
       setGathered(exchange, 0)

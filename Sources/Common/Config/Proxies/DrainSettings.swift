@@ -6,9 +6,11 @@ package struct DrainSettings: Sendable {
   package var delay: TimeSpan = .zero
 
   func fault(flagPrefix: String) -> String? {
-    [("timeout", timeout), ("delay", delay)].first { $0.1 < .zero || $0.1 > .seconds(24 * 3600) }.map {
-      "invalid --\(flagPrefix)drain-\($0) \(GoDuration.text($1)): it must be between 0s and 24h"
+    for (name, span) in [("timeout", timeout), ("delay", delay)]
+    where span < TimeSpan.zero || span > TimeSpan.seconds(24 * 3600) {
+      return "invalid --\(flagPrefix)drain-\(name) \(GoDuration.text(span)): it must be between 0s and 24h"
     }
+    return nil
   }
 
   static let helpOfTimeout: String =
