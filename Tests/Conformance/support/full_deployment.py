@@ -34,6 +34,10 @@ GRPC_PROXIES = {
     "namespace-mirror": "--namespace=app/ --mirror=all --mirror-user=root:root",
     "leasing": "--experimental-leasing-prefix=app/owners/",
 }
+# These listen without TLS, as a proxy beside its application does.
+SIDECARS = ("http-sidecar", "grpc-sidecar")
+# Only the HTTP sidecar allows this origin.
+ORIGIN = "https://dashboard.test:443"
 # The other proxies have a list of addresses, which is recorded differently in their saved state.
 JOINING_PROXIES = ("readonly", "mirror", "gateway")
 
@@ -69,7 +73,7 @@ class Node(Server):
 
     @property
     def url(self):
-        return "https://" + self.endpoint
+        return ("http://" if self.name in SIDECARS else "https://") + self.endpoint
 
     def arguments(self):
         return [self.binary, *self.flags]
@@ -88,7 +92,7 @@ class Node(Server):
 
 
 class Deployment:
-    def __init__(self, release, member_flags=()):
+    def __init__(self, release, member_flags=(), has_sidecars=False):
         self.backups, self.backup_key = scratch("backups"), scratch("key")
         os.makedirs(self.backups)
         pathlib.Path(self.backup_key).write_text(os.urandom(32).hex())
@@ -101,6 +105,8 @@ class Deployment:
         self.proxies = [Node(name, release) for name in (*HTTP_PROXIES, *GRPC_PROXIES, "gateway")]
         for proxy in self.proxies:
             proxy.flags = self.proxy_flags(proxy)
+        if has_sidecars:
+            self.proxies += self.sidecars(release)
         self.has_users = False
         for member in self.members:
             member.start(wait=False)
@@ -137,6 +143,13 @@ class Deployment:
                     "--listen-addr", node.endpoint, "--advertise-client-url", node.endpoint, "--metrics-addr", node.metrics_url]
         return ["gateway", "start", *self.upstream(node), "--cert", pair(""), "--key", pair(""), "--listen-addr", node.endpoint,
                 "--metrics-addr", node.metrics_url.removeprefix("http://")]
+
+    def sidecars(self, release):
+        http_proxy, grpc_proxy = nodes = [Node(name, release) for name in SIDECARS]
+        http_proxy.flags = ["--proxy=readonly", *self.join, *files(""), "--data-dir", http_proxy.data, "--listen-client-urls", http_proxy.url, "--cors", ORIGIN]
+        grpc_proxy.flags = ["grpc-proxy", "start", "--endpoints", self.endpoints, *shown(""), "--data-dir", grpc_proxy.data,
+                            "--listen-addr", grpc_proxy.endpoint, "--advertise-client-url", grpc_proxy.endpoint]
+        return nodes
 
     def enable_users(self):
         """Each user's password is its name."""

@@ -1,4 +1,4 @@
-"""No flag, route, metric or output field of the last release is gone.
+"""No flag, route, status, header, metric, output field or exit code of the last release is gone.
 
 Each case surveys both releases in the same way, and requires everything that it found in the last one to be in this one too. The commands to
 survey come from the last release's help, and the routes from its source.
@@ -8,6 +8,7 @@ usage: release_interfaces.py [CASE ...]    after `upgrades.py build_tools`
 import contextlib
 import functools
 import http.client
+import itertools
 import json
 import pathlib
 import re
@@ -17,31 +18,45 @@ import time
 import grpc
 from google.protobuf import json_format
 
-from support.certified import METHODS
-from support.clusters import STEADY
-from support.full_deployment import LAST, THIS, Deployment, connect, http_connection, need_last_release
+from support.certified import METHODS, shown
+from support.clusters import PATIENT_ETCDCTL, STEADY
+from support.full_deployment import LAST, ORIGIN, THIS, Deployment, connect, http_connection, need_last_release
 from support.interfaces import commands_in, fields_in, flags_in
-from support.lib import ROOT, Score, Server, free_port, message, run, scratch, until
-from support.own_releases import EARLIER_RELEASE
+from support.lib import GOCTL, NEWERCTL, ROOT, Score, Server, free_port, message, need_newer, run, scratch, until
+from support.own_releases import EARLIER_RELEASE, RELEASE_030
 from support.release_data import signed_in, succeed
 from support.witnesses import WitnessCluster
 
-# Both lists hold patterns for "SUBJECT: ITEM". These changes since 0.3.0 are intended. Empty the list after a release.
-CHANGED = [
-    # A proxy with an isolated namespace lists itself instead of the members, and a proxy has no member ID or peer URL.
-    r"^namespace client port, POST /v3/cluster/member/list: \.(header\.(member_id|raft_term)|members\[\]\.(ID|peerURLs))",
-    # It refuses a forbidden call before it parses the request.
-    r"^namespace client port, POST /v3/(auth/(disable|enable|role/|user/)|cluster/|kv/compaction|maintenance/).*: status 400",
-    r"^namespace client port, POST /v3/maintenance/snapshot: \.(code|error|message) ",
-    # These responses no longer come from a single member: proxies answer probes themselves, and share JSON watches and renewals.
-    r"(GET /livez|GET /readyz|^grpc client port, POST /v3/(watch|lease/keepalive)): header x-etcd-member",
+# These lists hold patterns for "SUBJECT: ITEM". The first two name the intended changes of a release.
+METHOD_REFUSAL = r"(status 405|allows GET|header (allow|x-content-type-options|content-type))"
+CHANGED_IN_050 = [
+    # These restore what 0.3.0 did.
+    r"^(?!member|witness|standby).*OPTIONS /(livez|readyz)(\?verbose)?: " + METHOD_REFUSAL,
+    r"^standby client port, OPTIONS /(health|readyz)\S*: (status 200|header access-control)",
+    r"sidecar.* without a user, .*(Maintenance/Alarm: code|(alarm list|endpoint health): exit status 1)",
+    r"^(?!member).* without a user, POST /v3/maintenance/alarm: (status 400|\.(code|error|message) |header trailer)",
 ]
+CHANGED_IN_040 = [
+    # A proxy with an isolated namespace lists itself instead of the members, and a proxy has no member ID or peer URL.
+    r"^namespace client port.*, POST /v3/cluster/member/list: \.(header\.(member_id|raft_term)|members\[\]\.(ID|peerURLs))",
+    # It refuses a forbidden call before it parses the request.
+    r"^namespace client port.*, POST /v3/(auth/(disable|enable|role/|user/)|cluster/|kv/compaction|maintenance/).*: status 400",
+    r"^namespace client port.*, POST /v3/maintenance/snapshot: \.(code|error|message) ",
+    # These responses no longer come from a single member: proxies answer probes themselves, and share JSON watches and renewals.
+    r"((GET|HEAD) /(livez|readyz)(\?verbose)?|^grpc\S* client port.*, POST /v3/(watch|lease/keepalive)): header x-etcd-member",
+    # A proxy's probes accept HEAD, and a standby answers preflight requests.
+    r"(^(?!member|witness|standby).*HEAD /(livez|readyz)\S*|^standby client port, (cross-origin OPTIONS \S+|OPTIONS /(livez|metrics))): " + METHOD_REFUSAL,
+    # A closed security hole: a client without a user got the permissions of the proxy's certificate. Its refusals have other codes too.
+    r"^(?!member|m0|gateway).* without a user, .*((?i:lease/\w+|maintenance/status|member.?list)|endpoint status): (?!exists)",
+    r"^(?!member|gateway).* without a user, (POST /v3/kv/\w+: status 403|\S+/Downgrade: code)",
+]
+CHANGED = CHANGED_IN_040 if EARLIER_RELEASE == RELEASE_030 else CHANGED_IN_050
 # These differ between two runs of one release, and are compared elsewhere.
 VARYING = [
     # They depend on whether a proxy happens to ask the leader. The members' own ports show them all.
     r"^(?!member|witness).* GET /(debug/vars|diagnosis|v2/stats/self): \.",
     r"^(?!member|witness).* GET /v2/stats/leader: (?!exists)",
-    r"^(?!member|witness|standby).* GET /metrics: etcd_server_(failure_tolerance|voter_is_fit)\{",
+    r"^(?!member|witness|standby).* /metrics: etcd_server_(failure_tolerance|voter_is_fit)\{",
     # It is present only for a few seconds after a write, and the case `witness` makes none. The other cases show it.
     r"^(witness|healthy|without a member).*\.newestSyncMedianSeconds ",
     # A healthy cluster has findings only on a busy machine. The case `witness` stops a member to get some.
@@ -58,6 +73,13 @@ REQUESTS = {
     "/v3/kv/deleterange": {"key": "eA=="}, "/v3/watch": {"create_request": KEY}, "/v3/lease/grant": {"TTL": 3600}, "/v3/lease/leases": {},
     "/v3/lease/keepalive": {"ID": 7}, "/v3/lease/timetolive": {"ID": 7, "keys": True}, "/v3/cluster/member/list": {}, "/v3/auth/status": {},
     "/v3/maintenance/status": {}, "/v3/maintenance/hash": {}, "/v3/maintenance/alarm": {}}
+# Load balancers and browsers ask for these in other ways too. HAProxy's default method is OPTIONS.
+PROBES = ["/", "/health", "/livez", "/readyz", "/readyz?verbose", "/readyz/linearizable_read", "/metrics", "/version", "/v2/keys/k", "/v3/kv/range"]
+# A client depends on the values of these headers, and not only on their presence. The framing of a response can change.
+VALUED_HEADERS = ("access-control-", "content-type", "cache-control")
+FRAMING_HEADERS = ("content-length", "transfer-encoding", "connection")
+# What monitoring runs at any endpoint, with or without a user.
+CHECK_COMMANDS = ["endpoint health", "endpoint status", "alarm list", "member list", "get k"]
 FORMATS = ("simple", "json", "fields", "table")
 # Each list runs once for each format, so it ends in a state in which it can begin again.
 COMMANDS = [
@@ -140,8 +162,9 @@ def http_items(connection, path, method, body, headers):
     if reply.status >= 500:
         return {"exists"}
     found = {"exists", "status %d" % reply.status} | {"allows " + name for name in re.findall(r"\w+", reply.getheader("allow", ""))}
-    if reply.status == 200:
-        found |= {"header " + name.lower() for name, _ in reply.getheaders() if "etcd" in name.lower() or "raft" in name.lower()}
+    for name, value in ((name.lower(), value) for name, value in reply.getheaders()):
+        if name not in FRAMING_HEADERS:
+            found.add("header " + name + (" " + value) * name.startswith(VALUED_HEADERS))
     return found | fields_in(text)
 
 
@@ -152,7 +175,7 @@ def grpc_items(client, method, token):
     try:
         next(call, None)
     except grpc.RpcError as error:
-        return set() if error.code().name in ("UNIMPLEMENTED", "UNAVAILABLE") else {"exists"}
+        return set() if error.code().name in ("UNIMPLEMENTED", "UNAVAILABLE") else {"exists", "code " + error.code().name}
     call.cancel()
     return {"exists", "succeeds"}
 
@@ -168,6 +191,8 @@ def port_items(name, url, token=()):
             yield "%s, POST %s" % (name, path), http_items(connection, path, "POST", json.dumps(REQUESTS[path]) if path in REQUESTS else "{,", headers)
         for path in pages:
             yield "%s, GET %s" % (name, path), http_items(connection, path, "GET", None, headers)
+        for path, method, origin in itertools.product(PROBES, ("GET", "HEAD", "OPTIONS"), ([], [("Origin", ORIGIN)])):
+            yield "%s, %s%s %s" % (name, "cross-origin " * len(origin), method, path), http_items(connection, path, method, None, headers + origin)
 
 
 def node_items(name, node, token=()):
@@ -185,9 +210,9 @@ def await_samples(member):
 
 
 @contextlib.contextmanager
-def deployed(release, has_users=False):
+def deployed(release, has_users=False, has_sidecars=False):
     """A deployment with a key of each API, a lease and a backup, a client of it, and root's token."""
-    deployment = Deployment(release, ["--enable-pprof", "--metrics=extensive", "--serve-discovery"])
+    deployment = Deployment(release, ["--enable-pprof", "--metrics=extensive", "--serve-discovery"], has_sidecars)
     client = connect(deployment.members[0].url)
     client.call("Lease/LeaseGrant", ID=7, TTL=3600)
     for key in (b"k", b"app/k", b"lock/7"):
@@ -218,6 +243,25 @@ def ports_with_users(release):
     return ports(release, has_users=True)
 
 
+def anonymous(release):
+    """Clients without a user in a cluster with users. Behind a sidecar, they have no certificate either."""
+    with deployed(release, has_users=True, has_sidecars=True) as (deployment, _, _):
+        for node in (*deployment.members, *deployment.proxies):
+            yield from port_items("%s client port without a user" % ("member" if node in deployment.members else node.name), node.url)
+
+
+def exit_codes(release):
+    """Servers and tools are upgraded separately, so the tools of the last release and of Go etcd must keep working too."""
+    need_newer()
+    tools = {"etcdctl": release.etcdctl, "the last etcdctl": LAST.etcdctl, "etcdctl 3.4": GOCTL, "etcdctl 3.5": NEWERCTL}
+    with deployed(release, has_users=True, has_sidecars=True) as (deployment, _, _):
+        nodes = (deployment.members[0], *deployment.proxies)
+        for node, tool, user, command in itertools.product(nodes, tools, ([], ["--user=root:root"]), CHECK_COMMANDS):
+            tls = shown("") if node.url.startswith("https") else []
+            code = run([tools[tool], "--endpoints", node.url, *tls, *user, *command.split()], env=PATIENT_ETCDCTL)[0]
+            yield "%s %s, %s %s" % (node.name, "as root" if user else "without a user", tool, command), {"exit status %d" % code}
+
+
 def witness(release):
     metrics_url = "http://127.0.0.1:%d" % free_port()
     cluster = WitnessCluster([release.etcd] * 2, STEADY, {"w": ["--listen-metrics-urls", metrics_url]}, witness_binary=release.etcd)
@@ -237,7 +281,7 @@ def witness(release):
 
 def output_items(result):
     code, out, _ = result
-    return fields_in(out) | ({"succeeds"} if code == 0 else set())
+    return fields_in(out) | {"exit status %d" % code}
 
 
 def commands(release):
@@ -275,5 +319,5 @@ def single_member(release):
     yield "access log", fields_in(pathlib.Path(access_log).read_text())
 
 
-SURVEYS = [flags, declarations, ports, ports_with_users, witness, commands, single_member]
+SURVEYS = [flags, declarations, ports, ports_with_users, anonymous, exit_codes, witness, commands, single_member]
 Score("release_interfaces").run({survey.__name__: lambda score, survey=survey: compare(score, survey) for survey in SURVEYS})
