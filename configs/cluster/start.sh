@@ -3,41 +3,12 @@
 set -eu
 configs=$(dirname "$0")/..
 members=127.0.0.1:12379,127.0.0.1:22379,127.0.0.1:32379
-started=()
-trap 'kill "${started[@]}" 2> /dev/null || true; wait' EXIT
-trap exit INT TERM
+# shellcheck source=configs/cluster/processes.sh
+. "$configs/cluster/processes.sh" bin
 
-start() {
-  bin/etcd --config-file "$configs/$1.yml" &
-  started+=($!)
-}
-
-# Exits if any process has exited, so that its error is the last output.
-check_running() {
-  local process
-  for process in "${started[@]}"; do kill -0 "$process" 2> /dev/null || exit 1; done
-}
-
-# Succeeds if the endpoint answers a read. With authentication enabled, an authentication error counts as success.
-answers() {
-  local output
-  output=$(env -i bin/etcdctl --endpoints "$1" --command-timeout 1s get health 2>&1) || [[ $output == *"user name is empty"* ]]
-}
-
-# Waits until all these endpoints answer.
-await() {
-  local endpoint
-  for endpoint in ${1//,/ }; do
-    until answers "$endpoint"; do
-      check_running
-      sleep 0.2
-    done
-  done
-}
-
-for name in m1 m2 m3; do start cluster/$name; done
+for name in m1 m2 m3; do start --config-file "$configs/cluster/$name.yml"; done
 await $members
-start proxy-readonly
+start --config-file "$configs/proxy-readonly.yml"
 await 127.0.0.1:2379
 # The members log the cluster version shortly after they start serving.
 sleep 1
