@@ -38,6 +38,7 @@ for target; do
       while read -r name; do rm "$corpus/$name"; done
   fi
   echo "$target: ${runs:-?} executions, $finds crashes, $(ls "$corpus" | wc -l) inputs in the corpus"
+  [ $finds = 0 ] || echo "FAILED: the fuzzer crashed $target; see $log"
   [ $finds = 0 ] || grep -m1 -E 'invariant broken|Fatal error|ERROR: ' "$log" || true
 done
 exit $status

@@ -1,80 +1,34 @@
-"""Runs the stages of the release check that have no result for the current commit, and prints the result of every stage.
+"""Runs the stages of the release check or of the soak that have no valid result, and prints the result of every stage.
 
-A stage that has passed or failed never runs again for that commit. A stage that was interrupted, or that skipped a test, does.
-The exit code is 0 only when all stages have passed.
+A stage that has passed or failed does not run again until a file that it uses changes. A stage that was interrupted, or that skipped a test,
+does. The release check succeeds only when all its stages have passed. A soak succeeds if no stage has failed.
 """
 import argparse
 import collections
 import contextlib
 import fcntl
+import math
 import os
+import random
 import re
 import signal
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
-from stages import STAGE_SECONDS, STAGES
+from records import FAILED, FAILURE, NOT_RUN, PASSED, SKIP, SKIPPED, Record, git, records_folder
+from stages import FRESH, RELEASE, SOAK, STAGE_SECONDS
 
-PASSED, FAILED, SKIPPED, NOT_RUN = "passed", "failed", "skipped", "not run"
-# How the conformance tests, the simulator, its mutants and the unit tests report a failure or a skipped test.
-FAILURE: re.Pattern[str] = re.compile(r"^(?:FAIL|FINDING|MISSED|✘).*", re.M)
-SKIP: re.Pattern[str] = re.compile(r"^(?:SKIPPED|➜).*", re.M)
+RATIO: re.Pattern[str] = re.compile(r"^RATIO: (.*)", re.M)
 STOP_SIGNALS: tuple[signal.Signals, ...] = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 # The time that a stage gets to stop its servers.
 STOP_SECONDS: int = 20
-# These would reduce a stage to some of its tests, or point it at programs that were not built from the commit.
+# These would reduce a stage to some of its tests, or point it at programs that were not built from this tree.
 IGNORED_VARIABLES: set[str] = {
     "MAKEFLAGS", "ONLY", "TEST_FILTER", "SEEDS", "PROXY_SEEDS", "ACCIDENT_SEEDS", "JOIN_SEEDS", "SCENES", "SECONDS", "MINUTES", "CHAOS_MINUTES",
-    "SWIFT_ETCD", "SWIFT_ETCDCTL", "SWIFT_ETCDUTL", "EARLIER_ETCD", "PROGRAMS"}
-
-
-def git(*words: str) -> str:
-    done = subprocess.run(["git", *words], stdout=subprocess.PIPE, text=True)
-    if done.returncode:
-        sys.exit("The release check records its results by commit, so it needs a Git checkout.")
-    return done.stdout.strip()
-
-
-class Results:
-    """The results and logs of one commit. They are kept in the Git directory, where `make clean` and `git clean` do not remove them."""
-
-    def __init__(self) -> None:
-        self.commit: str = git("rev-parse", "HEAD")
-        self.folder: Path = Path(git("rev-parse", "--git-common-dir"), "release-check", self.commit)
-        self.folder.mkdir(parents=True, exist_ok=True)
-
-    def log(self, stage: str) -> Path:
-        return self.folder / (stage + ".log")
-
-    def read(self, stage: str) -> tuple[str, str]:
-        """The result, and a detail for the report."""
-        with contextlib.suppress(FileNotFoundError):
-            result, _, detail = (self.folder / (stage + ".result")).read_text().partition("\n")
-            return result, detail
-        # A failure also counts if the check was stopped before the end of the stage.
-        failure = self.search(stage, FAILURE)
-        return (FAILED, failure) if failure else (NOT_RUN, "")
-
-    def search(self, stage: str, pattern: re.Pattern[str]) -> str:
-        found = pattern.search(self.log(stage).read_text(errors="replace")) if self.log(stage).exists() else None
-        return found[0][:150] if found else ""
-
-    def write(self, stage: str, result: str, detail: str) -> None:
-        with open(self.folder / "new", "w") as file:
-            file.write(result + "\n" + detail)
-            file.flush()
-            os.fsync(file.fileno())
-        os.replace(file.name, self.folder / (stage + ".result"))
-
-    def clear(self, stage: str) -> None:
-        (self.folder / (stage + ".result")).unlink(missing_ok=True)
-        self.log(stage).unlink(missing_ok=True)
-
-    def require_unchanged_tree(self) -> None:
-        if git("status", "--porcelain") or git("rev-parse", "HEAD") != self.commit:
-            sys.exit("The working tree differs from commit %.8s, so no result can be recorded for it. Commit or stash your changes." % self.commit)
+    "SWIFT_ETCD", "SWIFT_ETCDCTL", "SWIFT_ETCDUTL", "EARLIER_ETCD", "EARLIER_RELEASE", "PROGRAMS"}
 
 
 def stop(process: subprocess.Popen[bytes]) -> None:
@@ -89,54 +43,97 @@ def stop(process: subprocess.Popen[bytes]) -> None:
         os.killpg(process.pid, signal.SIGKILL)
 
 
-def run(stage: str, results: Results, lock: int) -> tuple[str, str]:
-    """Runs a stage and returns its result. The stage inherits the lock, so that no second check starts beside it if this process is killed."""
+def run(record: Record, lock: int, deadline: float) -> None:
+    """Runs a stage and records its result. The stage inherits the lock, so that no second run starts beside it if this process is killed."""
     began = time.monotonic()
-    environment = {name: value for name, value in os.environ.items() if name not in IGNORED_VARIABLES} | {"PYTHONUNBUFFERED": "1"}
-    results.clear(stage)
-    with results.log(stage).open("ab") as log:
-        process = subprocess.Popen(STAGES[stage], shell=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment,
+    earlier = record.read()
+    environment = {name: value for name, value in os.environ.items() if name not in IGNORED_VARIABLES}
+    environment.update(PYTHONUNBUFFERED="1", STAGE_PROGRESS=str(record.progress.resolve()), SEED=str(random.randrange(10**6, 10**9)))
+    record.begin()
+    with record.log.open("ab") as log:
+        process = subprocess.Popen(record.stage.command, shell=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment,
                                    start_new_session=True, pass_fds=[lock])
-        try:
-            code = process.wait(STAGE_SECONDS)
-        except subprocess.TimeoutExpired:
+    try:
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(min(STAGE_SECONDS, deadline - began))
+    finally:
+        # Stopping the servers makes running tests fail, so only what the log says now counts.
+        result = outcome(record, process.returncode, time.monotonic() - began) or earlier
+        is_current = record.is_current
+        record.write(*(result if is_current else earlier))
+        if process.returncode is None:
             stop(process)
-            return FAILED, "did not finish within %d s" % STAGE_SECONDS
-        except KeyboardInterrupt:
-            # Stopping the servers makes running tests fail, so only what the log says now counts.
-            results.write(stage, *results.read(stage))
-            stop(process)
-            raise
-    failure, skip = results.search(stage, FAILURE), results.search(stage, SKIP)
-    if code or failure:
-        return FAILED, failure or "exit code %d" % code
-    return (SKIPPED, skip) if skip else (PASSED, "%.0f s" % (time.monotonic() - began))
+        if not is_current:
+            record.progress.unlink(missing_ok=True)
+            sys.exit("A file that the stage %s uses changed while it ran, so its result (%s) was not recorded." % (record.name, result[0]))
 
 
-def run_pending(stages: list[str], results: Results) -> None:
-    with open(results.folder.parent / "lock", "w") as lock:
+def outcome(record: Record, code: int | None, seconds: float) -> tuple[str, str] | None:
+    """The result of a stage with this exit code, or None if the stage was cut short without a failure."""
+    if failures := record.search(FAILURE):
+        return FAILED, failures[0]
+    if code is None:
+        return (FAILED, "did not finish within %d s" % STAGE_SECONDS) if seconds >= STAGE_SECONDS else None
+    if code:
+        return FAILED, "exit code %d" % code
+    skips = record.search(SKIP)
+    return (SKIPPED, skips[0]) if skips else (PASSED, "%.0f s" % seconds)
+
+
+def is_pending(record: Record) -> bool:
+    return record.read()[0] in (NOT_RUN, SKIPPED)
+
+
+def soak_order(names: list[str], repeats: bool) -> Iterator[Record]:
+    """The stage that has waited longest comes first, so a series of short soaks reaches every stage, even while the source changes."""
+    def records() -> Iterator[Record]:
+        return (Record(name, SOAK[name]) for name in names)
+
+    def is_repeatable(record: Record) -> bool:
+        return record.name in FRESH and record.read()[0] == PASSED
+
+    names = [record.name for record in sorted(records(), key=lambda record: record.last_run)]
+    yield from (record for record in records() if is_pending(record) or is_repeatable(record))
+    while repeats and (names := [record.name for record in records() if is_repeatable(record)]):
+        yield from records()
+
+
+def release_order(names: list[str]) -> Iterator[Record]:
+    for name in names:
+        if git("status", "--porcelain"):
+            sys.exit("The release check tests a commit, but the working tree differs from it. Commit or stash your changes.")
+        if is_pending(record := Record(name, RELEASE[name])):
+            yield record
+
+
+def run_all(records: Iterator[Record], seconds: float) -> None:
+    with open(records_folder() / "lock", "w") as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            sys.exit("Another release check, or a stage that it started, is still running. `fuser %s` lists the processes." % lock.name)
-        results.require_unchanged_tree()
-        for stage in [stage for stage in stages if results.read(stage)[0] in (NOT_RUN, SKIPPED)]:
-            print("%s: running; the output is in %s" % (stage, results.log(stage)), flush=True)
-            result, detail = run(stage, results, lock.fileno())
-            results.require_unchanged_tree()
-            results.write(stage, result, detail)
-            print("%s: %s (%s)" % (stage, result, detail), flush=True)
+            sys.exit("Another soak or release check, or a stage that it started, is still running. `fuser %s` lists the processes." % lock.name)
+        deadline = time.monotonic() + seconds
+        for record in records:
+            print("%s: running; the output is in %s" % (record.name, record.log), flush=True)
+            run(record, lock.fileno(), deadline)
+            if time.monotonic() >= deadline:
+                return print("The time is up. Run the command again to continue.")
+            print("%s: %s (%s)" % (record.name, *record.read()), flush=True)
 
 
-def report(results: Results) -> bool:
-    """Prints every stage, and returns whether all have passed."""
-    rows = {stage: results.read(stage) for stage in STAGES}
-    print("\nRelease check of commit %.8s. The logs are in %s." % (results.commit, results.folder))
-    for stage, (result, detail) in rows.items():
-        print(("  %-8s %-22s %s" % (result, stage, detail)).rstrip())
-    counts = collections.Counter(result for result, _ in rows.values())
+def report(records: list[Record]) -> set[str]:
+    """Prints every stage, and returns the results that occur."""
+    print()
+    for record in records:
+        result, detail = record.read()
+        if result == NOT_RUN and record.progress.exists():
+            detail = "%d scenarios have passed so far" % len(record.progress.read_text().splitlines())
+        print(("  %-8s %-22s %s" % (result, record.name, detail)).rstrip())
+        for line in record.search(RATIO) + ["see %s" % record.log] * (result == FAILED):
+            print(" " * 34 + line)
+    counts = collections.Counter(record.read()[0] for record in records)
     print("stages: " + ", ".join("%d %s" % (counts[result], result) for result in (PASSED, FAILED, SKIPPED, NOT_RUN)))
-    return counts[PASSED] == len(STAGES)
+    return set(counts)
 
 
 def interrupt(*_: object) -> None:
@@ -148,23 +145,32 @@ def interrupt(*_: object) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("stages", nargs="*", metavar="STAGE", help="run only these stages")
+    parser.add_argument("subjects", nargs="*", metavar="SUBJECT", help="run only the stages named SUBJECT or SUBJECT-...")
+    parser.add_argument("--soak", action="store_true", help="run the stages of the soak")
+    parser.add_argument("--minutes", type=float, default=math.inf, help="stop after this time")
     parser.add_argument("--status", action="store_true", help="print the results without running anything")
     options = parser.parse_args()
-    if unknown := [stage for stage in options.stages if stage not in STAGES]:
-        parser.error("no stage is named %s. The stages are: %s" % (unknown[0], ", ".join(STAGES)))
+    stages = SOAK if options.soak else RELEASE
+    matches = {subject: [name for name in stages if (name + "-").startswith(subject + "-")] for subject in options.subjects or stages}
+    if unknown := [subject for subject, found in matches.items() if not found]:
+        parser.error("no stage is named %s. The stages are: %s" % (unknown[0], ", ".join(stages)))
+    if not options.minutes > 0:
+        parser.error("the number of minutes must be positive")
+    names = [name for name in stages if any(name in found for found in matches.values())]
     os.chdir(Path(__file__).resolve().parents[2])
-    results = Results()
     for number in STOP_SIGNALS:
         # `nohup` must keep its effect.
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, interrupt)
+    is_interrupted = False
     try:
         if not options.status:
-            run_pending([stage for stage in STAGES if stage in (options.stages or STAGES)], results)
+            run_all(soak_order(names, repeats=options.minutes < math.inf) if options.soak else release_order(names), 60 * options.minutes)
     except KeyboardInterrupt:
-        print("Interrupted. Run `make release-check` again to continue.")
-    sys.exit(0 if report(results) else 1)
+        print("Interrupted. Run the command again to continue.")
+        is_interrupted = True
+    results = report([Record(name, stages[name]) for name in (names if options.soak else stages)])
+    sys.exit(is_interrupted or (FAILED in results if options.soak else results != {PASSED}))
 
 
 if __name__ == "__main__":

@@ -1,74 +1,111 @@
-"""The stages of the release check, in their order.
+"""The stages of the soak and of the release check, in their order.
 
-Each stage is a shell command that runs in the repository's root. It first builds what it needs, so it never tests the programs of another commit.
-The longest builds also have stages of their own, which keeps the later ones short.
+Each stage is a shell command that runs in the repository's root. It first builds what it needs, so it never tests outdated programs.
 """
 from pathlib import Path
+from typing import NamedTuple
 
-# A stage that takes longer fails. Split a stage that needs more than 20 minutes on two cores.
-STAGE_SECONDS: int = 30 * 60
-CHAOS_STAGES: int = 12
+from inputs import EVERYTHING, SIMULATORS, scripts_in
+
+
+class Stage(NamedTuple):
+    command: str
+    # Git pathspecs. A result is valid while the command and these files are unchanged.
+    inputs: list[str]
+
+
+# A stage that takes longer is stuck, and fails.
+STAGE_SECONDS: int = 2 * 60 * 60
 MUTANT_STAGES: int = 8
 MUTANTS: list[str] = sorted(path.stem for path in (Path(__file__).resolve().parent.parent / "Simulate" / "Mutations").glob("*.patch"))
-# Release 0.2.0, whose known bugs the chaos test must find.
-OLDER_RELEASE: str = "export EARLIER_RELEASE=cb27cf38; "
+FOLDERS: list[str] = ["proxies", "discovery", "cluster", "storage", "api", "clients", "tools", "operations", "versions", "chaos", "costs"]
+# The chaos test must find the known bugs of 0.2.0.
+FROM_020: str = "export EARLIER_RELEASE=cb27cf38; "
+FROM_030: str = "export EARLIER_RELEASE=b87d74b5; "
 NEEDS_LATEST_GO: str = ('test -x "$GO_ETCD_36" -a -x "$GO_ETCD_37" || '
                         '{ echo "SKIPPED: set GO_ETCD_36 and GO_ETCD_37 to the paths of Go etcd 3.6 and 3.7"; exit; }; ')
-UPGRADES: list[str] = ["versions/upgrades.py build_tools", "run.py upgrades", "storage/backup_histories.py releases"]
+UPGRADES: list[str] = ["run.py upgrades", "storage/backup_histories.py releases"]
+# The runner sets this variable, so that an interrupted stage continues with the scenarios that have not passed.
+RESUME: str = 'run.py --resume "$STAGE_PROGRESS" '
 
 
-def conformance(*scripts: str, targets: str = "peers build") -> str:
-    """Makes the targets, and then runs these scripts of Tests/Conformance."""
-    return " && ".join(["make " + targets] + ["/usr/bin/python3 Tests/Conformance/" + script for script in scripts])
+def conformance(*scripts: str, targets: str = "", folders: tuple[str, ...] | list[str] = (), first: str = "") -> Stage:
+    """Makes the targets, and then runs these scripts of Tests/Conformance. `folders` are those from which run.py takes its scenarios."""
+    commands = ["make peers build " + targets] + ["/usr/bin/python3 Tests/Conformance/" + script for script in scripts]
+    return Stage(first + " && ".join(commands), scripts_in(*folders, *(script.split("/")[0] for script in scripts if "/" in script)))
 
 
-def split(name: str, count: int, command: str) -> dict[str, str]:
-    """Divides the scenarios of a command that ends with the arguments of run.py among several stages."""
-    return {"%s-%d" % (name, part): "%s --part %d %d" % (command, part, count) for part in range(1, count + 1)}
+def scenarios(folder: str) -> Stage:
+    targets = {"clients": "client-build", "proxies": "earlier-releases", "operations": "earlier-releases proof-inputs", "api": "", "tools": "", "costs": ""}
+    return conformance(RESUME + "--soak " + folder, targets=targets.get(folder, "last-release"), folders=[folder])
 
 
-def sanitizer_stages(kind: str) -> dict[str, str]:
-    command = "%s && Tests/Sanitize/run.sh %s " % (conformance("versions/upgrades.py build"), kind)
-    parts = {"build": "--build", "api": "api clients versions", "cluster": "cluster storage", "proxies": "proxies discovery",
-             "tools": "tools operations chaos", "chaos": "--chaos"}
-    return {"%s-%s" % (kind, part): command + arguments for part, arguments in parts.items()}
+def sanitizer(kind: str) -> dict[str, Stage]:
+    parts = {"api": "api clients versions", "cluster": "cluster storage", "proxies": "proxies discovery", "tools": "tools operations chaos",
+             "chaos": "--chaos"}
+    return {"%s-%s" % (kind, part): Stage("make peers build earlier-releases && Tests/Sanitize/run.sh %s %s" % (kind, arguments),
+                                          scripts_in(*arguments.lstrip("-").split()) + ["Tests/Sanitize"]) for part, arguments in parts.items()}
 
 
-STAGES: dict[str, str] = {
-    "lint": "make lint",
-    "unit": "make peers unit",
-    "conformance": "make peers conformance",
-    "build": "make peers build simulators proof-inputs",
-    "client": "make client",
-    **split("proof", 2, conformance("run.py --proof", targets="peers build client-build proof-inputs")),
-    "simulator": "make simulate",
-    **split("extended", 2, conformance("run.py --extended", targets="peers build proof-inputs")),
-    **split("budgets", 2, conformance("run.py --budgets")),
-    "latest-go": NEEDS_LATEST_GO + conformance("run.py --latest-go", "versions/beside_36_and_37.py features", "run.py --budgets range_streams"),
-    "last-release": conformance(*UPGRADES),
-    "full-upgrade": conformance("versions/upgrades.py build_tools", "versions/full_upgrade.py"),
-    "interfaces": conformance("versions/upgrades.py build_tools", "versions/release_interfaces.py"),
-    "older-release": OLDER_RELEASE + conformance(*UPGRADES),
-    "crashes": "make crash",
-    "long-backups": conformance("storage/backups.py long"),
-    "long-join": conformance("discovery/join.py ten_generations"),
-    "long-client": conformance("clients/swift_client.py long long_go", targets="peers build client-build"),
-    "client-partitions": conformance("clients/swift_partitions.py long", targets="peers build client-build"),
-    # The library's tests use a debug build, and the optimizer has bugs of its own.
-    "client-optimized": ("make peers build && swift build --package-path Tests/ClientLibrary -c release -debug-info-format none --product benchmark"
-                         " && /usr/bin/python3 Tests/Benchmarks/swift_client.py"),
-    "client-application": conformance("clients/swift_package.py long"),
-    "end-to-end": conformance("versions/end_to_end.py"),
-    **{"mutants-%d" % (part + 1): "make libraries && Tests/Simulate/mutants.sh " + " ".join(MUTANTS[part::MUTANT_STAGES]) for part in range(MUTANT_STAGES)},
-    "no-mutant": "make libraries && Tests/Simulate/mutants.sh none",
-    # The stage above has run the first 600 seeds.
-    **{"join-simulator-%d" % part: "make simulators && SIMULATOR=simulate-join Tests/Simulate/run.sh --built --seeds " + seeds
-       for part, seeds in enumerate(["601-2100", "2101-3600"], 1)},
-    **sanitizer_stages("address"),
-    **sanitizer_stages("thread"),
-    "old-bugs-found": OLDER_RELEASE + conformance("versions/upgrades.py build_tools", "chaos/chaos.py old_ --jobs 2"),
-    "old-bugs-fixed": "make chaos CHAOS='old_ --fixed --jobs 2'",
-    # Beside the extended scenarios, a login can take longer than the timeout of the chaos clients.
-    "chaos-seeds": "make chaos CHAOS='--seeds 16-17 --jobs 2'",
-    **{"chaos-%d" % (part + 1): "make chaos CHAOS='--minutes 15 --jobs 2'" for part in range(CHAOS_STAGES)},
+# CI's tests include the linters and the commands in the manual, so they use every file.
+CI: dict[str, Stage] = {"test": Stage("make test", EVERYTHING), "proof": Stage("make proof", EVERYTHING)}
+
+SCENARIOS: dict[str, Stage] = {
+    **{folder: scenarios(folder) for folder in FOLDERS},
+    "latest-go": conformance(RESUME + "--latest-go", "versions/beside_36_and_37.py features", folders=["api", "operations"], first=NEEDS_LATEST_GO),
 }
+
+UPGRADE: dict[str, Stage] = {
+    "upgrade": conformance("versions/full_upgrade.py", targets="last-release"),
+    "upgrade-interfaces": conformance("versions/release_interfaces.py", targets="last-release"),
+}
+
+SANITIZERS: dict[str, Stage] = sanitizer("address") | sanitizer("thread")
+
+# It reports ratios, and enforces none.
+SPEED: dict[str, Stage] = {
+    "speed": Stage('make peers build && /usr/bin/python3 Tests/Conformance/api/range_streams.py cost && '
+                   'env ${GO_ETCD_37:+"GO_ETCD=$GO_ETCD_37"} /usr/bin/python3 Tests/Benchmarks/deployment.py '
+                   '$(test -n "$BENCHMARK_TOOL" || echo --workload kubernetes)', scripts_in("api") + ["Tests/Benchmarks"]),
+}
+
+# Every run of these tries something new, so a soak repeats them while it has time.
+FRESH: dict[str, Stage] = {
+    "simulator-fresh": Stage("make simulate SECONDS=180 PROXY_SEEDS=$SEED-$((SEED + 99)) ACCIDENT_SEEDS=$SEED-$((SEED + 19)) "
+                             "JOIN_SEEDS=$SEED-$((SEED + 49))", SIMULATORS),
+    "chaos-fresh": conformance("chaos/chaos.py --minutes 10 --jobs 2", targets="last-release"),
+    "fuzz": Stage("make peers fuzz SECONDS_PER_FUZZ=20", scripts_in("clients") + ["Tests/Fuzz", "Tests/Support", ":!Tests/Fuzz/corpus"]),
+    "overload": conformance("run.py --proof --overload", targets="client-build proof-inputs", folders=FOLDERS),
+}
+
+LONG: dict[str, Stage] = {
+    "simulator": Stage("make simulate", SIMULATORS),
+    # The stage `mutants-none` runs the first 600 seeds.
+    **{"simulator-join-%d" % part: Stage("make simulators && SIMULATOR=simulate-join Tests/Simulate/run.sh --built --seeds " + seeds, SIMULATORS)
+       for part, seeds in enumerate(["601-2100", "2101-3600"], 1)},
+    **{"mutants-%d" % (part + 1): Stage("make libraries && Tests/Simulate/mutants.sh " + " ".join(MUTANTS[part::MUTANT_STAGES]), SIMULATORS)
+       for part in range(MUTANT_STAGES)},
+    "mutants-none": Stage("make libraries && Tests/Simulate/mutants.sh none", SIMULATORS),
+    "budgets": conformance(RESUME + "--budgets", folders=FOLDERS),
+    "upgrade-0.3.0": conformance(*UPGRADES, "versions/release_interfaces.py", "chaos/restore_times.py earlier_release", "storage/transfers.py earlier_release",
+                                 "cluster/broken_links.py earlier_followers", "discovery/join_neighbors.py rolling_upgrade",
+                                 targets="last-release", first=FROM_030),
+    "upgrade-0.2.0": conformance(*UPGRADES, targets="last-release", folders=["versions"], first=FROM_020),
+    "storage-crashes": Stage("make peers crash", scripts_in("storage")),
+    "storage-backups": conformance("storage/backups.py long"),
+    "discovery-join": conformance("discovery/join.py ten_generations"),
+    "clients-kills": conformance("clients/swift_client.py long long_go", targets="client-build"),
+    "clients-partitions": conformance("clients/swift_partitions.py long", targets="client-build"),
+    # The library's tests use a debug build, and the optimizer has bugs of its own.
+    "clients-optimized": Stage("make peers build && swift build --package-path Tests/ClientLibrary -c release -debug-info-format none --product benchmark"
+                               " && /usr/bin/python3 Tests/Benchmarks/swift_client.py", scripts_in("clients") + ["Tests/Benchmarks"]),
+    "clients-application": conformance("clients/swift_package.py long"),
+    "versions-end-to-end": conformance("versions/end_to_end.py"),
+    "chaos-old-bugs-found": conformance("chaos/chaos.py old_ --jobs 2", targets="last-release", first=FROM_020),
+    "chaos-old-bugs-fixed": conformance("chaos/chaos.py old_ --fixed --jobs 2", targets="last-release"),
+    # Beside other scenarios, a login can take longer than the timeout of the chaos clients.
+    "chaos-seeds": conformance("chaos/chaos.py --seeds 16-17 --jobs 2", targets="last-release"),
+}
+
+RELEASE: dict[str, Stage] = CI | SCENARIOS | UPGRADE | SANITIZERS | SPEED
+SOAK: dict[str, Stage] = SCENARIOS | FRESH | UPGRADE | LONG | SANITIZERS
