@@ -1,14 +1,15 @@
-"""Runs the conformance scenarios in parallel, each exactly once. `support/suites.py` lists them.
+"""Runs the conformance scenarios in parallel, each exactly once. `support/suites.py` lists them, and `support/tiers.py` those of CI.
 
-usage: run.py [--proof | --extended | --latest-go | --client | --sanitized | --budgets] [--part N COUNT] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
+usage: run.py [--proof | --soak | --latest-go | --client | --sanitized | --budgets] [--overload] [--resume FILE] [-k WORD] [-j COUNT] [-v] [SCRIPT | FOLDER ...]
 
   --proof      the scenarios of `make proof` instead of those of `make test`
-  --extended   the longer variants that only `make release-check` runs
+  --soak       all scenarios that neither of these runs
   --latest-go  the comparisons with Go etcd 3.6 and 3.7
   --client     the scenarios of `make client`
-  --sanitized  the short scenarios of both, except those that cannot run under a sanitizer
+  --sanitized  the short scenarios, except those that cannot run under a sanitizer
   --budgets    the scenarios with bounds on time, with these bounds enforced
-  --part N COUNT  only the Nth of COUNT equal parts of the scenarios, counted from 1
+  --overload   up to ten scenarios per core, to expose races
+  --resume FILE  leave out the scenarios that this file lists, and add those that pass
   -k WORD      only cases whose name, or whose script's name, holds this word, in any case
   -j COUNT     at most so many processes at a time
   -v           print everything, not only what the failed ones say
@@ -16,18 +17,21 @@ usage: run.py [--proof | --extended | --latest-go | --client | --sanitized | --b
   FOLDER       all scripts of this folder: `storage`
 
 A scenario fails if a check fails, if its process fails, or if it reports neither a check nor a reason to be skipped. A run without any
-scenario fails too, unless it has --allow-empty.
+scenario fails too, unless it has --allow-empty. If the variable CI is set, so does a scenario that skips anything.
 """
 import argparse, concurrent.futures, glob, os, re, resource, signal, subprocess, sys, tempfile, threading, time
 from support import acceptance_rows, originals
-from support.suites import ALONE, BUDGETS, CLIENT, DEFERRED, EXTENDED, HEAVY, LATEST_GO, LONG, SHORT_CLIENT, SPLIT, UNSANITIZED, WAITING_BUDGETS, WHOLE
+from support.suites import ALONE, BUDGETS, CLIENT, EXTENDED, HEAVY, LATEST_GO, LONG, SPLIT, UNSANITIZED, WAITING_BUDGETS, WHOLE
+from support.tiers import PROOF, QUICK
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # The suites name a script without its folder, so no two scripts may have the same name.
 FOLDERS = {os.path.basename(path)[:-3]: os.path.dirname(path) for path in glob.glob("*/*.py", root_dir=HERE) if not path.startswith("support/")}
-CORES = os.cpu_count() or 1
+CORES = len(os.sched_getaffinity(0))
+IS_CI = os.environ.get("CI", "") not in ("", "false", "0")
 # A case waits for servers, time-outs and elections most of its time.
-SIDE_BY_SIDE = 10 * CORES
+SIDE_BY_SIDE = 3 * CORES
+OVERLOAD = 10 * CORES
 # Beyond so many jobs, the next one waits while more threads than this want a processor or the disk. On a slow machine leases would end, and
 # calls time out, between two steps of a case.
 CROWD = 2 * CORES
@@ -64,7 +68,11 @@ class Job:
             self.failed = 1
             if "FAILED" not in self.output:
                 self.output += "FAILED %s ended with %d after %d s\n" % (self.name, self.process.returncode, self.seconds)
-        self.is_skipped = not self.passed and not self.failed and bool(re.search(r"^SKIPPED", self.output, re.M))
+        self.skips = re.findall(r"^SKIPPED.*", self.output, re.M)
+        if self.skips and IS_CI:
+            self.failed += 1
+            self.output += "FAILED %s may skip nothing in CI: %s\n" % (self.name, self.skips[0])
+        self.is_skipped = not self.passed and not self.failed and bool(self.skips)
         if not (self.passed or self.failed or self.is_skipped):
             self.failed = 1
             self.output += "FAILED %s reported no check\n" % self.name
@@ -183,25 +191,22 @@ def available(lines):
         try:
             originals.programs(release[1:])
         except originals.Missing as reason:
+            if IS_CI:
+                sys.exit("FAILED: CI may not skip the comparisons with %s: %s" % (release[1:], reason))
             missing[release] = reason
             print("SKIPPED, all comparisons with %s: %s" % (release[1:], reason), flush=True)
     return [line for line in lines if not missing.keys() & set(line.split())]
 
 
-def spread(few, many):
-    """Both lists as one, with the few at equal distances."""
-    step = len(many) // len(few)
-    return [line for number, one in enumerate(few) for line in [one] + many[number * step:(number + 1) * step]] + many[len(few) * step:]
-
-
 def main():
     parser = argparse.ArgumentParser(usage=__doc__.split("usage: ")[1].split("\n")[0])
     suite = parser.add_mutually_exclusive_group()
-    for name in ("--proof", "--extended", "--latest-go", "--client", "--sanitized", "--budgets"):
+    for name in ("--proof", "--soak", "--latest-go", "--client", "--sanitized", "--budgets"):
         suite.add_argument(name, action="store_true")
     parser.add_argument("-k", action="append", default=[], metavar="WORD", type=str.lower)
     parser.add_argument("-j", type=int, default=SIDE_BY_SIDE, metavar="COUNT")
-    parser.add_argument("--part", type=int, nargs=2, metavar=("N", "COUNT"))
+    parser.add_argument("--overload", dest="j", action="store_const", const=OVERLOAD)
+    parser.add_argument("--resume", type=argparse.FileType("a+"), default=os.devnull, metavar="FILE")
     parser.add_argument("--allow-empty", action="store_true")
     parser.add_argument("-v", action="store_true")
     parser.add_argument("scripts", nargs="*", metavar="SCRIPT")
@@ -212,16 +217,15 @@ def main():
         # Without a cache, each of the hundreds of processes would compile the support modules again.
         if os.environ.pop("PYTHONDONTWRITEBYTECODE", None):
             os.environ["PYTHONPYCACHEPREFIX"] = bytecode
-        part, parts = options.part or (1, 1)
-        if not 1 <= part <= parts:
-            parser.error("--part N COUNT needs an N from 1 to COUNT")
-        phases = [(jobs[part - 1::parts], width) for jobs, width in select(options)]
+        phases = select(options)
         if not (any(jobs for jobs, _ in phases) or options.allow_empty):
             sys.exit("FAILED: no scenario matches")
         os.environ.update(CONFORMANCE_CHECKS_LOG=checks.name, CONFORMANCE_BUDGETS="1" * options.budgets, CONFORMANCE_SANITIZED="1" * options.sanitized)
-        jobs = [job for jobs, width in phases for job in run(jobs, min(width, options.j), options)]
-        is_complete = not (options.scripts or options.k or options.client or options.sanitized or options.budgets or options.extended or options.latest_go)
-        uncovered = acceptance_rows.missing(checks.read().splitlines()) if is_complete and not options.proof and parts == 1 else []
+        options.resume.seek(0)
+        passed = options.resume.read().splitlines()
+        jobs = [job for jobs, width in phases for job in run([job for job in jobs if job.name not in passed], min(width, options.j), options)]
+        is_complete = options.proof and not (options.scripts or options.k or passed)
+        uncovered = acceptance_rows.missing(checks.read().splitlines()) if is_complete else []
     summarise(jobs, uncovered, time.time() - began)
 
 
@@ -233,26 +237,33 @@ def select(options):
         lines = [line for group, _ in groups for line in group]
         chosen = available(named(options.scripts, lines) if options.scripts else lines)
         with concurrent.futures.ThreadPoolExecutor(CORES) as pool:
-            found = dict(zip(chosen, pool.map(lambda line: jobs_of(line, options.k, [] if options.budgets else long), chosen)))
+            found = dict(zip(chosen, pool.map(lambda line: jobs_of(line, options.k, [] if options.budgets or options.client else long), chosen)))
         return [([job for line in group for job in found.get(line, [])], width) for group, width in groups]
 
-    def short_jobs(is_wanted):
-        (jobs, _), = phases((short, options.j))
-        return [job for job in jobs if is_wanted(job)]
+    def only(is_wanted, groups):
+        return [([job for job in jobs if is_wanted(job)], width) for jobs, width in groups]
+
+    def by_weight(lines):
+        """Each of these lines once, with those that need the machine to themselves in the later phases."""
+        lines = list(dict.fromkeys(lines))
+        return phases(([line for line in lines if line not in HEAVY + ALONE], options.j),
+                      ([line for line in lines if line in HEAVY], CORES), ([line for line in lines if line in ALONE], 1))
 
     short = [line for line in WHOLE + SPLIT if line not in long]
     if options.budgets:
         return phases((BUDGETS, 1), (WAITING_BUDGETS, 2 * CORES))
-    if options.client or options.extended or options.latest_go:
-        return phases((CLIENT if options.client else EXTENDED if options.extended else LATEST_GO, options.j))
+    if options.client or options.latest_go:
+        return phases((CLIENT if options.client else LATEST_GO, options.j))
     if options.sanitized:
-        return [(short_jobs(lambda job: not job.is_among(UNSANITIZED)), options.j)]
-    if options.scripts:
-        return phases((EXTENDED + LATEST_GO + LONG + short, options.j), (HEAVY, CORES), (ALONE, 1))
+        return only(lambda job: not job.is_among(UNSANITIZED), phases((short, options.j)))
     if options.proof:
-        (jobs, width), *later = phases((spread(SHORT_CLIENT, LONG), options.j), (HEAVY, CORES), (ALONE, 1))
-        return [(jobs + short_jobs(lambda job: job.is_among(DEFERRED)), width), *later]
-    return [(short_jobs(lambda job: options.k or not job.is_among(DEFERRED)), options.j)]
+        return by_weight(PROOF)
+    if options.soak:
+        in_ci = QUICK + PROOF
+        return only(lambda job: job.name not in in_ci, by_weight(line for line in EXTENDED + LONG + CLIENT + short + HEAVY + ALONE if line not in in_ci))
+    if options.scripts:
+        return by_weight(EXTENDED + LATEST_GO + LONG + short + HEAVY + ALONE)
+    return by_weight(short if options.k else QUICK)
 
 
 def run(jobs, side_by_side, options):
@@ -260,7 +271,10 @@ def run(jobs, side_by_side, options):
     pool, admission = concurrent.futures.ThreadPoolExecutor(side_by_side), Admission()
     try:
         for done in concurrent.futures.as_completed([pool.submit(admission.run, job) for job in jobs]):
-            done.result().report(options.v or options.budgets)
+            job = done.result()
+            job.report(options.v or options.budgets)
+            if not (job.failed or job.skips):
+                print(job.name, file=options.resume, flush=True)
     except (KeyboardInterrupt, SystemExit):
         admission.is_closed = True
         pool.shutdown(wait=False, cancel_futures=True)

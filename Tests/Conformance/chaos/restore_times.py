@@ -331,6 +331,7 @@ def gap(score):
 def earlier_release(score):
     """Backups without proofs, and a folder that both releases write to and read."""
     need(EARLIER, "the last release")
+    need(EARLIER_CTL, "the last release's etcdctl")
     absent(score, EARLIER)
     single(score, EARLIER)
     cluster, states = BackedUpCluster([OURS], ["--backup-interval", "2s"]), []
@@ -342,7 +343,7 @@ def earlier_release(score):
         with crashed(cluster, [member]):
             member.binary = binary
     cluster.finish()
-    for tool in filter(os.path.exists, (OURCTL, EARLIER_CTL)):
+    for tool in (OURCTL, EARLIER_CTL):
         code, said = ctl("backup", "verify", cluster.place, tool=tool)
         score.check("both releases verify the folder", code == 0, said)
         score.equal("and restore from it", [(restore(cluster.place, moment, tool).revision, moment) for _, moment in states], states)

@@ -65,6 +65,8 @@ def build(score, package, *words):
         paths = [path for path in ("/usr/include/" + name for name in HEADERS) if os.path.exists(path)]
         mounts = "".join("mount --bind %s %s && " % (empty if os.path.isdir(path) else "/dev/null", path) for path in paths)
         command = ["unshare", "--mount", "sh", "-c", mounts + 'exec "$@"', "sh", *command]
+    else:
+        print("SKIPPED: only root can hide the headers of the C libraries")
     code, out, err = run(command, timeout=3600, env={"PKG_CONFIG_LIBDIR": empty})
     score.check("the application builds", code == 0, (out + err)[-3000:])
 

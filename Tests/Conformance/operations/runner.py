@@ -11,23 +11,24 @@ from support.lib import HERE, Score, run, scratch
 PASSES = 'print("stand_in: 30 passed, 0 failed")'
 
 
-def output(script, uncovered=(), arguments=()):
+def output(script, uncovered=(), arguments=(), ci="", quick=("stand_in",)):
     """The runner's exit code and output."""
     root = pathlib.Path(scratch("suite"))
     files = {"cases/stand_in.py": script,
              "support/originals.py": "",
              "support/acceptance_rows.py": "def missing(names): return %r" % list(uncovered),
-             "support/suites.py": "WHOLE = ['stand_in']\nALONE = BUDGETS = DEFERRED = LONG = SPLIT = CLIENT = UNSANITIZED = []\n"
-                                  "EXTENDED = HEAVY = LATEST_GO = SHORT_CLIENT = WAITING_BUDGETS = []"}
+             "support/tiers.py": "QUICK = PROOF = %r" % list(quick),
+             "support/suites.py": "WHOLE = ['stand_in']\nALONE = BUDGETS = LONG = SPLIT = CLIENT = UNSANITIZED = []\n"
+                                  "EXTENDED = HEAVY = LATEST_GO = WAITING_BUDGETS = []"}
     for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
-    code, out, err = run([sys.executable, shutil.copy(HERE + "/../run.py", root), *arguments], timeout=120)
+    code, out, err = run([sys.executable, shutil.copy(HERE + "/../run.py", root), *arguments], timeout=120, env={"CI": ci})
     return code, out + err
 
 
-def verdict(script, uncovered=(), arguments=()):
-    code, text = output(script, uncovered, arguments)
+def verdict(script, uncovered=(), arguments=(), ci="", quick=("stand_in",)):
+    code, text = output(script, uncovered, arguments, ci, quick)
     return code, text.splitlines()[-1]
 
 
@@ -46,14 +47,24 @@ def failing(score):
         score.equal("a scenario that %s fails the run" % name, verdict(script), (1, "scenarios: 0 passed, 1 failed, 0 skipped"))
     summary = output("raise OSError('no port')")[1].partition("slowest: ")[2]
     score.check("the summary repeats an exception", "OSError: no port" in summary, summary)
-    score.equal("an acceptance row without a check fails the run", verdict(PASSES, ["some row"])[0], 1)
+    score.equal("an acceptance row without a check fails the run", verdict(PASSES, ["some row"], ["--proof"])[0], 1)
     score.equal("a word that selects nothing fails the run", verdict("", arguments=["-k", "typo"]), (1, "FAILED: no scenario matches"))
 
 
-def parts(score):
-    score.equal("a scenario is in exactly one part", [verdict(PASSES, arguments=["--part", part, "2"])[1] for part in "12"],
+def skipping_in_ci(score):
+    for name, script in (("scenario", 'print("SKIPPED: no peer")'), ("check", 'print("SKIPPED: no peer"); ' + PASSES)):
+        score.equal("a skipped %s fails in CI" % name, verdict(script, ci="true"), (1, "scenarios: 0 passed, 1 failed, 0 skipped"))
+
+
+def tiers(score):
+    score.equal("the soak runs exactly what CI does not", [verdict(PASSES, arguments=["--soak"], quick=quick)[1] for quick in ([], ["stand_in"])],
                 ["scenarios: 1 passed, 0 failed, 0 skipped", "FAILED: no scenario matches"])
-    score.equal("a part that does not exist is refused", verdict(PASSES, arguments=["--part", "0", "2"])[0], 2)
 
 
-Score("runner").run([passing, failing, parts])
+def resuming(score):
+    arguments = ["--resume", scratch("progress")]
+    runs = [verdict(script, arguments=arguments)[1][11:29] for script in ("", 'print("SKIPPED: no peer"); ' + PASSES, PASSES, "")]
+    score.equal("only a complete pass is not repeated", runs, ["0 passed, 1 failed", "1 passed, 0 failed", "1 passed, 0 failed", "0 passed, 0 failed"])
+
+
+Score("runner").run([passing, failing, skipping_in_ci, tiers, resuming])

@@ -6,6 +6,8 @@ from support.clusters import PATIENT_ETCDCTL
 from support.lib import *
 
 need(OURS, "our etcd")
+need(OURCTL, "our etcdctl")
+need(GOCTL, "Debian's etcd-client")
 V3 = {"ETCDCTL_API": "3", **PATIENT_ETCDCTL}
 
 
@@ -37,10 +39,9 @@ def finish(score, name, process):
 
 def status_line(score, name, port):
     for ctl in (GOCTL, OURCTL):
-        if os.path.exists(ctl):
-            code, out, err = run([ctl, "--endpoints", "http://127.0.0.1:%d" % port, "endpoint", "status"], env=V3)
-            score.check(name + ": endpoint status by " + ctl.split("/")[1],
-                        re.match(r"http://127.0.0.1:%d, [0-9a-f]{15,16}, 3\.7\.1, \d+ kB, true, false, 2, \d, \d, $" % port, out.strip("\n")) is not None, out + err)
+        code, out, err = run([ctl, "--endpoints", "http://127.0.0.1:%d" % port, "endpoint", "status"], env=V3)
+        score.check(name + ": endpoint status by " + ctl,
+                    re.match(r"http://127.0.0.1:%d, [0-9a-f]{15,16}, 3\.7\.1, \d+ kB, true, false, 2, \d, \d, $" % port, out.strip("\n")) is not None, out + err)
 
 
 def flags(score):
@@ -55,9 +56,8 @@ def flags(score):
     status_line(score, "flags", client)
     text = open(log).read()
     score.check("the guide's member id", "8e9e05c52164694d" in text and "cdf818194e3a8c32" in text, text)
-    if os.path.exists(GOCTL):
-        out = run([GOCTL, "--endpoints", "http://127.0.0.1:%d" % client, "endpoint", "status"], env=V3)[1]
-        score.check("the guide's line", re.match(r"http://127\.0\.0\.1:\d+, 8e9e05c52164694d, 3\.7\.1, \d+ kB, true, false, 2, 4, 4, $", out.strip("\n")) is not None, out)
+    out = run([GOCTL, "--endpoints", "http://127.0.0.1:%d" % client, "endpoint", "status"], env=V3)[1]
+    score.check("the guide's line", re.match(r"http://127\.0\.0\.1:\d+, 8e9e05c52164694d, 3\.7\.1, \d+ kB, true, false, 2, 4, 4, $", out.strip("\n")) is not None, out)
     reply = urllib.request.urlopen("http://127.0.0.1:%d/members" % peer)
     members = json.loads(reply.read())
     score.equal("members on the peer port", (members[0]["id"], members[0]["name"], reply.headers["X-Etcd-Cluster-ID"]), (10276657743932975437, "default", "cdf818194e3a8c32"))
@@ -183,8 +183,6 @@ def secure(score):
                                       "--cert-file", place + "/server.pem", "--key-file", place + "/server-key.pem", "--trusted-ca-file", place + "/ca.pem", "--client-cert-auth"])
     with_pair = ["--cacert", place + "/ca.pem", "--cert", place + "/client.pem", "--key", place + "/client-key.pem"]
     for ctl in (GOCTL, OURCTL):
-        if not os.path.exists(ctl):
-            continue
         base = [ctl, "--endpoints", url]
         done = run(base + with_pair + ["put", "secret", "1"], env=V3)
         score.check("TLS: a client with its certificate", done[0] == 0 and done[1] == "OK\n", repr(done))
@@ -215,9 +213,8 @@ def unix_and_v6(score):
             print("SKIPPED: no IPv6 here")
             return
     process, log = own(score, "IPv6", [OURS, "--data-dir", data, "--listen-client-urls", v6, "--advertise-client-urls", v6, "--listen-peer-urls", "http://127.0.0.1:%d" % peer])
-    if os.path.exists(GOCTL):
-        done = run([GOCTL, "--endpoints", v6, "put", "a", "6"], env=V3)
-        score.check("IPv6: put", done[1] == "OK\n", repr(done))
+    done = run([GOCTL, "--endpoints", v6, "put", "a", "6"], env=V3)
+    score.check("IPv6: put", done[1] == "OK\n", repr(done))
     finish(score, "IPv6", process)
 
 

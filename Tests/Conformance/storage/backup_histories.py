@@ -387,7 +387,7 @@ def deletions(score):
 
 def releases(score):
     """One chain goes through an upgrade and a rollback, and the tools of both releases restore it."""
-    if not os.path.exists(EARLIER):
+    if not (os.path.exists(EARLIER) and os.path.exists(EARLIER_CTL)):
         return print("SKIPPED: the last release is not built")
     place = new_place()
     server, revisions = twin(place, binary=EARLIER), []
@@ -412,7 +412,7 @@ def releases(score):
     put(server.start(), "2")
     server.stop()
     score.equal("the last release goes on in a new folder too", len(glob.glob(place + "/*/*/*")), 1)
-    for source in ([file], ["--from", place]) if os.path.exists(EARLIER_CTL) else ():
+    for source in ([file], ["--from", place]):
         data = scratch("restored")
         code, _, err = run([EARLIER_CTL, "snapshot", "restore", *source, "--data-dir", data, *AS_TWIN], env={"ETCDCTL_API": "3"})
         score.equal("its tool restores %s %s" % (source, err), get(twin(data=data, binary=EARLIER)), ["2"])

@@ -11,6 +11,7 @@ from support.damage import frozen
 from support.lib import *
 
 need(OURS, "our etcd")
+need(GO, "Debian's etcd-server")
 KILLS = int(sys.argv[1]) if len(sys.argv) > 1 else 200
 SEED = int(sys.argv[2]) if len(sys.argv) > 2 else 1
 WRITERS = 8
@@ -81,7 +82,7 @@ def main():
             score.check("kill %d (seed %d): writer %d" % (kill, SEED, i), w.acknowledged <= stored <= w.sent,
                         "stored %d, acknowledged %d, sent %d" % (stored, w.acknowledged, w.sent))
             sent[i] = w.sent
-        if os.path.exists(GO) and (kill % 10 == 0 or kill == KILLS):
+        if kill % 10 == 0 or kill == KILLS:
             ours = client.call("Maintenance/HashKV", revision=0, timeout=60)
             copy = scratch("replay")
             # A running member creates and removes temporary files.

@@ -10,6 +10,7 @@ from support.stores import *
 need(GO, "Debian's etcd-server")
 need(GOCTL, "Debian's etcd-client")
 need(OURS, "our etcd")
+need(OURCTL, "our etcdctl")
 os.environ.update(PATIENT_ETCDCTL)
 
 
@@ -21,8 +22,6 @@ def save_and_restore(score, title, source, ctl_save, ctl_restore, binary):
     if not score.check(title + ": save", code == 0, out + err):
         return
     for ctl in (GOCTL, OURCTL):
-        if not os.path.exists(ctl):
-            continue
         code, out, err = run([ctl, "snapshot", "status", file, "-w", "json"], env=V3)
         if score.check(title + ": status by " + os.path.basename(os.path.dirname(ctl)), code == 0, out + err):
             status = json.loads(out)
@@ -180,12 +179,11 @@ def snapshots(score):
         score.equal("HashKV at %d" % rev, hashes(Client(ours.endpoint), rev), hashes(Client(go.endpoint), rev))
     save_and_restore(score, "ours to Go", ours, GOCTL, GOCTL, GO)
     save_and_restore(score, "Go to ours, restored by Go's tool", go, GOCTL, GOCTL, OURS)
-    if os.path.exists(OURCTL):
-        save_and_restore(score, "ours to Go, saved and restored by our tool", ours, OURCTL, OURCTL, GO)
-        save_and_restore(score, "Go to ours by our tool", go, OURCTL, OURCTL, OURS)
+    save_and_restore(score, "ours to Go, saved and restored by our tool", ours, OURCTL, OURCTL, GO)
+    save_and_restore(score, "Go to ours by our tool", go, OURCTL, OURCTL, OURS)
     ours.kill()
     go.kill()
 
 
 Score("data_exchange").run({"snapshots": snapshots, "killed": lambda score: take_over(score, "killed"), "stopped": lambda score: take_over(score, "stopped"),
-                       **({part.__name__: part for part in (v2_keys, copied_store, damaged_file, interrupted_restore)} if os.path.exists(OURCTL) else {})})
+                       **{part.__name__: part for part in (v2_keys, copied_store, damaged_file, interrupted_restore)}})

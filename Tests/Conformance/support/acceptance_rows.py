@@ -18,7 +18,7 @@ def missing(names: Iterable[str]) -> list[str]:
 
 
 def required() -> list[str]:
-    """The rows that `make test` must cover."""
+    """The rows that `make proof` must cover."""
     exceptions: dict[str, str] = runpy.run_path(str(CASES / "exceptions.py"))["EXCEPTIONS"]
     rows: list[list[str]] = [line.split() for line in (CASES / "rows.txt").read_text().splitlines() if line and line[0] != "#"]
     return [row for row, tier in rows if tier != OPTIONAL_TIER and row not in exceptions]

@@ -1,6 +1,6 @@
 """Imitated API servers of Kubernetes before one cluster: processes that call, and one with all their watch caches.
 
-They need no further program, so `make test` uses them. kubernetes.py starts a real one.
+They need no further program, so CI uses them. kubernetes.py starts a real one.
 """
 import multiprocessing, select
 from support.apiserver import *

@@ -1,4 +1,4 @@
-"""Which scenarios each make target runs.
+"""All scenarios. `tiers.py` selects those of CI, and `make soak` runs the rest.
 
 A line is the name of a script, without its folder, and its arguments. `@3.5` compares with that release of Go etcd instead of Debian 12's
 3.4. The scenarios for 3.6 and 3.7 run only if GO_ETCD_36 and GO_ETCD_37 name these programs. In each list, the longest scenarios come first.
@@ -22,30 +22,15 @@ WHOLE = [
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",
     "proxy_certificates", "deployments", "watch_history", "formats_of_38", "false_alarms", "repair_restarts", "stop_checks", "hidden_faults",
     "reference_pages", "runner", "peer_handshakes", "chaos checkers", "release_stages", "release_volumes", "config_examples",
-    "credential_files", "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals", "scratch_cleanup"]
-
-# Scripts and cases of the lists above that `make test` leaves to `make proof`, because they take long or repeat a feature in another setting.
-DEFERRED = [
-    "several_addresses", "tracing", "tenant_ledger", "tenants", "forwarded_identity",
-    "large_stores", "release_files row_index", "pipeline backpressure", "pipeline limits", "pipeline namespace", "member_flags",
-    "proxy_operation", "proxy_saved_state", "config_examples", "credential_files", "phases", "transfers", "aged_stores", "restore_times",
-    "console", "etcdutl", "etcdctl_v2",
-    "etcdctl_cluster", "witness_tools", "member_replace", "followers", "peer_links", "large_deletions", "guides", "proxy_certificates",
-    "extreme_inputs", "range_streams", "certificates", "backup_checks", "backup_histories", "proxy_history", "log_lines", "hidden_faults",
-    "stop_checks", "false_alarms", "random_damage", "repair_restarts", "events", "undelete", "failing_disks", "kubernetes_calls", "leasing lost",
-    "http_proxy kills", "http_proxy crowds", "http_proxy limits", "grpc_proxy keepalives", "grpc_proxy leaderless", "srv_records gateway_moves",
-    "srv_records grpcproxy", "membership learner", "membership mixed", "witness beside_34", "witness two_places", "self_repair tables",
-    "self_repair pages", "auth methods", "auth streams", "auth etcdctl", "join addresses", "join resize", "join replacement", "join returning",
-    "join all_volumes", "join adoption", "join other_names", "join silent_address", "join lost_majority", "join restores",
-    "join leaving", "join split_by_clone", "join with_witness", "join idle_connections", "recovery_commands", "join_neighbors",
-    "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals"]
+    "credential_files", "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals", "scratch_cleanup",
+    "main_path", "system_packages"]
 
 
 def at_once(kind, *cases):
     return "acceptance %s --at-once 200 %s" % (kind, " ".join(cases))
 
 
-# The acceptance cases run at each kind of endpoint (`endpoints.py`), beside each Go release, and with one or 200 calls at once. CI covers
+# The acceptance cases run at each kind of endpoint (`endpoints.py`), beside each Go release, and with one or 200 calls at once. The list covers
 # pairs of these values instead of all combinations: a kind gets every case once, and one case concurrently, beside the other Go release.
 CONCURRENT_CASES = ["KV-15", "TXN-11", "LEASE-03", "LEASE-09"]
 CONCURRENT_KINDS = ["--at member", "--at follower", "@3.5 --at follower-of-go", "--at go-follower", "--at grpc-proxy", "--at mirror", "--at http-proxy",
@@ -57,7 +42,7 @@ MATRIX += [at_once(kind, CONCURRENT_CASES[number % len(CONCURRENT_CASES)]) for n
 MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
     "v2 keys fields random history", "grpc_services KV TXN WATCH LEASE", "concurrency CONC-03 CONC-06 CONC-10", "json_gateway GW-04 GW-08 GW-11")]
 
-# The long scenarios of `make proof`.
+# The long scenarios. A case that this list or a later one names is left out wherever a list names only its script.
 LONG = [
     "health_table three", "backups clocks", "leader_priority once_a_minute", "console state keyboard full", "console rights fronts lists locks",
     "chaos stale_reads missing_fsync", "packages", "migration", "night", "recovery", "backups throttled", "backup_checks real_store",
@@ -72,7 +57,7 @@ LONG = [
     "transfers earlier_release", "forwarded_identity earlier_release", "stop_signals rollback", "helm_chart package templates tenants",
     "console_tenants callers certificates"] + MATRIX
 
-# `make proof` runs one of these per core. They measure memory, flood a port, or run several clusters.
+# One of these runs per core. They measure memory, flood a port, or run several clusters.
 HEAVY = [
     "helm_pods lifecycle",
     "bad_clients", "chaos --seeds 14-15 --jobs 2", "crowded_ports", "workload_costs heap instructions memory", "memory_formulas", "witness costs",
@@ -80,11 +65,10 @@ HEAVY = [
 # Their leases of five seconds would expire on an overloaded machine.
 HEAVY += ["reloads_under_load http_proxy gateway", "reloads_under_load grpc_proxy mirror"]
 
-# `make proof` runs these one at a time, because what they count depends on how requests are batched or scheduled.
+# These run one at a time, because what they count depends on how requests are batched or scheduled.
 ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth guessing", "grpc_proxy profiles", "mirror reads"]
 
-# Only `make release-check` runs these. Each is a longer run or another setting of a kind of fault that CI covers. A case that is named here
-# is left out wherever a list names only its script.
+# Longer runs and other settings of the scenarios above.
 EXTENDED = [
     "kubernetes_tenants short", "helm_pods tenants", "console_tenants usage without_tenants",
     "join_proxies unrelated_cluster", "helm_chart releases", "helm_pods upgrades", "helm_pods without_backups", "helm_pods existing_secrets",
@@ -106,12 +90,10 @@ LATEST_GO += ["acceptance %s --at %s" % (release, kind) for release in ("@3.6", 
 
 # `make client` runs each case of these scripts as a scenario. They need the build of Tests/ClientLibrary.
 CLIENT = ["swift_client", "swift_package", "swift_partitions", "swift_traces"]
-SHORT_CLIENT = ["swift_client leader_kills", "swift_package example programs warnings", "swift_partitions short"]
-SHORT_CLIENT += ["swift_client faults_secure", "swift_client go_35_faults_secure", "swift_traces"]
-# `make proof` runs each kind of endpoint once, about half of them with TLS and users. Each case runs 45 tests at once, which need up to half
-# a minute of CPU time in one burst. Meanwhile, a session of 12 seconds must be renewed, and contended updates must finish in 30 seconds.
-HEAVY += ["swift_client " + kind for kind in ("http_proxy", "gateway", "namespace", "leasing")]
-HEAVY += ["swift_client %s_secure" % kind for kind in ("go_35", "members", "grpc_proxy", "mirror")]
+# Each of these runs 45 tests at once, which need up to half a minute of CPU time in one burst. Meanwhile, a session of 12 seconds must
+# be renewed, and contended updates must finish in 30 seconds.
+HEAVY += ["swift_client " + kind + security for security in ("", "_secure") for kind in (
+    "members", "go_34", "go_35", "http_proxy", "grpc_proxy", "mirror", "gateway")] + ["swift_client namespace", "swift_client leasing"]
 
 # `make budgets` runs the cases that call `Score.budget`, or that have tighter deadlines under `IS_BENCHMARK`. These mostly wait for timeouts,
 # so two of them share a core.

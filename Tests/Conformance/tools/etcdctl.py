@@ -11,6 +11,7 @@ from support.lib import *
 need(GO, "Debian's etcd-server")
 need(GOCTL, "Debian's etcd-client")
 need(OURS, "our etcd")
+need(OURCTL, "our etcdctl")
 V3 = {"ETCDCTL_API": "3"}
 CLEAN = {k: v for k, v in os.environ.items() if not k.startswith("ETCD")}
 # Commands run with their default timeout of five seconds, which a few slow fsyncs would use up.
@@ -193,7 +194,7 @@ def scripts(score, parts):
     wanted = {("go", "go"): (GOCTL, GO)}
     if "server" in parts:
         wanted["go", "ours"] = GOCTL, OURS
-    if "tool" in parts and os.path.exists(OURCTL):
+    if "tool" in parts:
         wanted["ours", "go"] = OURCTL, GO
         wanted["go", "ours"] = GOCTL, OURS
         wanted["ours", "ours"] = OURCTL, OURS
@@ -467,9 +468,7 @@ LIVE = [
 
 def live(score):
     servers = {"go": Server(GO, flags=NO_FSYNC), "ours": Server(OURS, flags=NO_FSYNC)}
-    tools = {"go": GOCTL}
-    if os.path.exists(OURCTL):
-        tools["ours"] = OURCTL
+    tools = {"go": GOCTL, "ours": OURCTL}
     pairs = [(tool, server) for tool in tools for server in servers]
 
     def attempt(scenario, tool, server):
@@ -551,8 +550,6 @@ def passwords(score):
 
 
 def shells(score):
-    if not os.path.exists(OURCTL):
-        return
     folder = scratch("bin")
     os.makedirs(folder)
     os.symlink(os.path.abspath(OURCTL), os.path.join(folder, "etcdctl"))
@@ -588,8 +585,7 @@ def shells(score):
 
 def steps(score):
     scripts(score, ["server", "tool"])
-    if os.path.exists(OURCTL):
-        own_ways(score)
+    own_ways(score)
 
 
 if __name__ == "__main__":

@@ -290,6 +290,8 @@ def files_in_use(score):
         for words in (["defrag"], ["migrate", "--target-version", "3.5"]):
             code = run([OURUTL, *words, "--data-dir", server.data])[0]
             score.equal("%s by root leaves the files with their owner" % words[0], (code, run(["find", server.data, "-uid", "0"])[1]), (0, ""))
+    else:
+        print("SKIPPED: only root can give the files to another user")
     handed(server, OURS).stop()
 
 

@@ -1,0 +1,65 @@
+"""The scenarios that CI runs, written as the lines of `suites.py`. `make soak` runs all others.
+
+CI has a scenario for each feature and for each kind of fault. The same feature in another setting, or a longer run, belongs to the soak.
+"""
+
+
+def each(script, cases):
+    """One scenario for each case."""
+    return ["%s %s" % (script, case) for case in cases.split()]
+
+
+# `make test` runs these on the debug build. They need no root, and only the group `test` of packaging/dependencies.txt.
+QUICK = [
+    "acceptance", "main_path", "grpc_services", "v2 keys fields", "json_gateway GW-02 GW-04", "concurrency CONC-03 CONC-06 CONC-10", "auth management",
+    *each("readonly", "every_call every_page"), "reference_pages", "runner", "system_packages"]
+
+# These mostly wait, so they start first.
+SLOW = [
+    "http_pages", "v2", "acceptance", "release_volumes", "upgrades rolling", "restore_times earlier_release", "packages services",
+    "hanging_disks single_member silent_behind_gateway full_disk_with_priority", "slow_disks", "swift_partitions short"]
+
+# With SLOW, these cover every row of the acceptance list, which `run.py --proof` checks.
+API = [
+    "json_gateway", "concurrency", *each("auth", "permissions signed life certificates exchange plain v2_users"), "v2_cluster mixed",
+    *each("tokens", "dead mixed bootstrap proxy bad name flags"), *each("srv_records", "https http missing gateway grpcproxy_tls"),
+    "kubernetes_calls calls", "range_streams members", "watch_history", *each("revoked_access", "simple_tokens certificate_users"),
+    "console keys hostile off deleted certificate", "client_ports", *each("trust_files", "damaged revocations"), "http_transport frames"]
+
+PROXIES = [
+    "tcp_gateway", *each("http_proxy", "v2 v3 tls drain golden loops"), *each("grpc_proxy", "cache failover watches leases secure users"),
+    *each("readonly", "inspected_bodies websockets"), *each("mirror", "outage rights http_proxy"), "mirror_users keeps_following",
+    *each("namespaces", "isolation foreign_keys"), "leasing others", *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
+    *each("tenants", "certificates over_quota"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
+    *each("proxy_operation", "probes reload_mode earlier_release"), "proxy_saved_state shared_directory", "member_roles promotion",
+    "member_metrics client_port", "unsent_writes", "proxy_history restores"]
+
+CLUSTERS = [
+    *each("membership", "changes removed"), *each("join", "bootstrap lost_volume clone"), "recovery_commands lost_majority",
+    *each("witness", "clients changes"), "leader_priority highest", *each("histories", "restores second_cluster"), "peer_handshakes",
+    "phases no_quorum", "large_stores cold_restart"]
+
+TOOLS = [
+    "etcdctl live", "etcdctl_v2 live_on_ours", "member_replace dead", *each("doctor", "alerts proxies coverage"), "events deletions", "undelete rules",
+    "auth_apply ours", *each("backups", "moments bucket"), "backup_checks encrypted", "tracing member_spans proxy_spans", "flag_values", "guides readme",
+    "deployments local_cluster", "config_examples coverage readonly_proxy", "helm_chart package templates tenants", "release_stages", "scratch_cleanup"]
+
+RELEASES = ["release_files", "backup_histories releases", "migration users", "beside_35", "data_exchange snapshots killed"]
+
+FAULTS = [
+    # Killed and paused processes.
+    "crashes 10", "recovery killed", "recovery paused", "stale_connections paused_member",
+    # Partitions and silent connections.
+    "broken_links ours", "stale_connections dropped_flows", "srv_records unresolvable",
+    # Full, failing and damaged disks, and volumes that were rolled back.
+    "failing_disks full_by_writes read_only broken", "quota", "damaged_logs", *each("self_repair", "values logs old_copy"), "transfers crash_in_install",
+    # Clocks that differ, and bad input.
+    "peer_links clocks", "live_fuzzing --seconds 2", "bad_clients rapid CONTINUATION bombs",
+    # Random faults, including power loss.
+    "chaos checkers", "chaos --seeds 14-15 --jobs 2"]
+
+CLIENT_LIBRARY = ["swift_client members_secure", "swift_package example programs warnings"]
+COSTS = ["workload_costs heap instructions memory", "request_costs", "workload_costs replicated_put"]
+
+# `make proof` runs these on the release build.
+PROOF = SLOW + FAULTS + API + CLUSTERS + TOOLS + RELEASES + CLIENT_LIBRARY + PROXIES + COSTS
