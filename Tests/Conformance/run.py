@@ -155,7 +155,16 @@ def cases_of(script, release):
     if done.returncode:
         sys.exit("FAILED %s cannot list its cases" % script)
     # A script whose programs are missing says so instead.
-    return [] if done.stdout.startswith("SKIPPED") else done.stdout.splitlines()
+    if done.stdout.startswith("SKIPPED"):
+        skip(script, done.stdout.removeprefix("SKIPPED:").strip())
+        return []
+    return done.stdout.splitlines()
+
+
+def skip(what, reason):
+    if IS_CI:
+        sys.exit("FAILED: CI may not skip %s: %s" % (what, reason))
+    print("SKIPPED, %s: %s" % (what, reason), flush=True)
 
 
 def jobs_of(line, words, others):
@@ -191,10 +200,8 @@ def available(lines):
         try:
             originals.programs(release[1:])
         except originals.Missing as reason:
-            if IS_CI:
-                sys.exit("FAILED: CI may not skip the comparisons with %s: %s" % (release[1:], reason))
             missing[release] = reason
-            print("SKIPPED, all comparisons with %s: %s" % (release[1:], reason), flush=True)
+            skip("all comparisons with " + release[1:], reason)
     return [line for line in lines if not missing.keys() & set(line.split())]
 
 
