@@ -111,7 +111,9 @@ BUDGETS = [
 BUDGETS += ["reloads_under_load %s_full" % kind for kind in ("http_proxy", "grpc_proxy", "gateway", "mirror")]
 
 # `make sanitize` leaves these out. They test the command-line tools or the test runner, and only `etcd` is instrumented.
-UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "reference_pages"]
+UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "reference_pages", "release_stages", "system_packages"]
+# The demo needs `etcdctl` beside `etcd`. `tokens` and `srv_records` cover the same discovery.
+UNSANITIZED += ["main_path"]
 # This one deletes the running program, without whose symbols no suppression matches. `self_repair` covers the same restarts.
 UNSANITIZED += ["repair_restarts"]
 # This one sends SIGSEGV, which the member passes on to the sanitizer's handler.
