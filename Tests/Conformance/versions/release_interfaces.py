@@ -34,6 +34,7 @@ CHANGED_IN_050 = [
     r"^(?!member|witness|standby).*OPTIONS /(livez|readyz)(\?verbose)?: " + METHOD_REFUSAL,
     r"^standby client port, OPTIONS /(health|readyz)\S*: (status 200|header access-control)",
     r"sidecar.* without a user, .*(Maintenance/Alarm: code|(alarm list|endpoint health): exit status 1)",
+    # Wherever a proxy translates a JSON call, listing the alarms follows the rule for gRPC.
     r"^(?!member).* without a user, POST /v3/maintenance/alarm: (status 400|\.(code|error|message) |header trailer)",
 ]
 CHANGED_IN_040 = [
@@ -50,13 +51,15 @@ CHANGED_IN_040 = [
     r"^(?!member|m0|gateway).* without a user, .*((?i:lease/\w+|maintenance/status|member.?list)|endpoint status): (?!exists)",
     r"^(?!member|gateway).* without a user, (POST /v3/kv/\w+: status 403|\S+/Downgrade: code)",
 ]
-CHANGED = CHANGED_IN_040 if EARLIER_RELEASE == RELEASE_030 else CHANGED_IN_050
+CHANGED = CHANGED_IN_050 + (CHANGED_IN_040 if EARLIER_RELEASE == RELEASE_030 else [])
 # These differ between two runs of one release, and are compared elsewhere.
 VARYING = [
     # They depend on whether a proxy happens to ask the leader. The members' own ports show them all.
     r"^(?!member|witness).* GET /(debug/vars|diagnosis|v2/stats/self): \.",
     r"^(?!member|witness).* GET /v2/stats/leader: (?!exists)",
     r"^(?!member|witness|standby).* /metrics: etcd_server_(failure_tolerance|voter_is_fit)\{",
+    # A mirror forwards a v2 read whenever it cannot confirm that its copy is current.
+    r"^\S*mirror client port.* /v2/keys\S*: header x-etcd-member",
     # It is present only for a few seconds after a write, and the case `witness` makes none. The other cases show it.
     r"^(witness|healthy|without a member).*\.newestSyncMedianSeconds ",
     # A healthy cluster has findings only on a busy machine. The case `witness` stops a member to get some.
