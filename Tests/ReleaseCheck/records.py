@@ -16,7 +16,8 @@ SKIP: re.Pattern[str] = re.compile(r"^(?:SKIPPED|➜).*", re.M)
 
 
 def git(*words: str) -> str:
-    done = subprocess.run(["git", *words], stdout=subprocess.PIPE, text=True)
+    # A session of its own keeps Ctrl-C from killing Git while a result is being recorded.
+    done = subprocess.run(["git", *words], stdout=subprocess.PIPE, text=True, start_new_session=True)
     if done.returncode:
         sys.exit("The soak and the release check keep their results in the Git directory, so they need a Git checkout.")
     return done.stdout.strip()

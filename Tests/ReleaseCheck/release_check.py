@@ -29,6 +29,8 @@ STOP_SECONDS: int = 20
 IGNORED_VARIABLES: set[str] = {
     "MAKEFLAGS", "ONLY", "TEST_FILTER", "SEEDS", "PROXY_SEEDS", "ACCIDENT_SEEDS", "JOIN_SEEDS", "SCENES", "SECONDS", "MINUTES", "CHAOS_MINUTES",
     "SWIFT_ETCD", "SWIFT_ETCDCTL", "SWIFT_ETCDUTL", "EARLIER_ETCD", "EARLIER_RELEASE", "PROGRAMS"}
+# The handler only records a signal. An exception could arrive just as a stage starts, and leave that stage running.
+received_signals: list[int] = []
 
 
 def stop(process: subprocess.Popen[bytes]) -> None:
@@ -53,19 +55,17 @@ def run(record: Record, lock: int, deadline: float) -> None:
     with record.log.open("ab") as log:
         process = subprocess.Popen(record.stage.command, shell=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment,
                                    start_new_session=True, pass_fds=[lock])
-    try:
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            process.wait(min(STAGE_SECONDS, deadline - began))
-    finally:
-        # Stopping the servers makes running tests fail, so only what the log says now counts.
-        result = outcome(record, process.returncode, time.monotonic() - began) or earlier
-        is_current = record.is_current
-        record.write(*(result if is_current else earlier))
-        if process.returncode is None:
-            stop(process)
-        if not is_current:
-            record.progress.unlink(missing_ok=True)
-            sys.exit("A file that the stage %s uses changed while it ran, so its result (%s) was not recorded." % (record.name, result[0]))
+    while process.poll() is None and not received_signals and time.monotonic() < min(began + STAGE_SECONDS, deadline):
+        time.sleep(0.05)
+    # Stopping the servers makes running tests fail, so only what the log says now counts.
+    result = outcome(record, process.returncode, time.monotonic() - began) or earlier
+    is_current = record.is_current
+    record.write(*(result if is_current else earlier))
+    if process.returncode is None:
+        stop(process)
+    if not is_current:
+        record.progress.unlink(missing_ok=True)
+        sys.exit("A file that the stage %s uses changed while it ran, so its result (%s) was not recorded." % (record.name, result[0]))
 
 
 def outcome(record: Record, code: int | None, seconds: float) -> tuple[str, str] | None:
@@ -116,8 +116,8 @@ def run_all(records: Iterator[Record], seconds: float) -> None:
         for record in records:
             print("%s: running; the output is in %s" % (record.name, record.log), flush=True)
             run(record, lock.fileno(), deadline)
-            if time.monotonic() >= deadline:
-                return print("The time is up. Run the command again to continue.")
+            if received_signals or time.monotonic() >= deadline:
+                return print("%s. Run the command again to continue." % ("Interrupted" if received_signals else "The time is up"))
             print("%s: %s (%s)" % (record.name, *record.read()), flush=True)
 
 
@@ -134,13 +134,6 @@ def report(records: list[Record]) -> set[str]:
     counts = collections.Counter(record.read()[0] for record in records)
     print("stages: " + ", ".join("%d %s" % (counts[result], result) for result in (PASSED, FAILED, SKIPPED, NOT_RUN)))
     return set(counts)
-
-
-def interrupt(*_: object) -> None:
-    """Further signals are ignored, so that they cannot cut the cleanup short."""
-    for number in STOP_SIGNALS:
-        signal.signal(number, signal.SIG_IGN)
-    raise KeyboardInterrupt
 
 
 def main() -> None:
@@ -161,16 +154,11 @@ def main() -> None:
     for number in STOP_SIGNALS:
         # `nohup` must keep its effect.
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:
-            signal.signal(number, interrupt)
-    is_interrupted = False
-    try:
-        if not options.status:
-            run_all(soak_order(names, repeats=options.minutes < math.inf) if options.soak else release_order(names), 60 * options.minutes)
-    except KeyboardInterrupt:
-        print("Interrupted. Run the command again to continue.")
-        is_interrupted = True
+            signal.signal(number, lambda received, _: received_signals.append(received))
+    if not options.status:
+        run_all(soak_order(names, repeats=options.minutes < math.inf) if options.soak else release_order(names), 60 * options.minutes)
     results = report([Record(name, stages[name]) for name in (names if options.soak else stages)])
-    sys.exit(is_interrupted or (FAILED in results if options.soak else results != {PASSED}))
+    sys.exit(bool(received_signals) or (FAILED in results if options.soak else results != {PASSED}))
 
 
 if __name__ == "__main__":

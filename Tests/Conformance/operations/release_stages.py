@@ -73,6 +73,13 @@ def resuming(score):
     score.equal("an unknown stage is an error", repository.check("d"), (2, [], []))
 
 
+def early_signal(score):
+    """The stage sends the signal as its first action, and again while it is being stopped."""
+    repository = Repository({"a": "trap 'kill $PPID; exit' TERM; echo $$ > ../pid; kill $PPID; sleep 120"})
+    score.equal("the stage has no result", repository.check(), (1, ["a"], ["not run"]))
+    score.check("and is stopped", not os.path.exists("/proc/%d" % int((repository.folder / "pid").read_text())))
+
+
 def failing(score):
     repository = Repository({"a": "test -e ../tried || { touch ../tried; false; }", "b": "true"})
     score.equal("a failure does not stop later stages", repository.check(), (1, ["a", "b"], ["failed", "passed"]))
@@ -139,4 +146,4 @@ def real_inputs(score):
     score.equal("every folder has a stage", set(FOLDERS), {link.parent.name for link in pathlib.Path(ROOT, "Tests/Conformance").glob("*/support")})
 
 
-Score("release_stages").run([resuming, failing, killed, skipping, changed_tree, soak, real_inputs])
+Score("release_stages").run([resuming, early_signal, failing, killed, skipping, changed_tree, soak, real_inputs])
