@@ -33,6 +33,8 @@ PUT = message("PutRequest")(key=b"watched", value=VALUE)
 FLAGS = [*bulk.FLAGS, "--threads=1"]
 # Timers and scrubs add to some rounds, whereas a more expensive request adds to all of them. The lowest count is therefore the cost.
 ROUNDS = 3
+# A round of replicated puts takes a second, and the background work of three members disturbs up to half of them, often several in a row.
+PUT_ROUNDS = 8
 
 
 def send(url, method, request, count, *options):
@@ -47,9 +49,9 @@ def check(score, workload, costs):
         score.check("%s: %s <= %s" % (workload, name, ceiling), 0 < cost <= ceiling, "but it is %.2f" % cost)
 
 
-def lowest(count, work, operations):
+def lowest(count, work, operations, round_count=ROUNDS):
     """What `count(work)` returns, per operation."""
-    rounds = [count(work) for _ in range(ROUNDS)]
+    rounds = [count(work) for _ in range(round_count)]
     return {name: min(counts[name] for counts in rounds) / operations for name in rounds[0]}
 
 
@@ -112,11 +114,11 @@ def replicated_put(score):
     def work():
         # At this rate, all members finish a put before the next one. A slower machine batches them, which only lowers the counts.
         send("https://" + leader.endpoint, "KV/Put", PUT, puts, "--rps=100")
-    check(score, "replicated put", lowest(counter.during, work, puts))
+    check(score, "replicated put", lowest(counter.during, work, puts, PUT_ROUNDS))
     calls = [traced(member, work) for member in cluster.members]
     check(score, "replicated put", {"system calls": sum(sum(each.values()) for each in calls) / puts,
                                     "fsyncs": sum(each.get("fdatasync", 0) + each.get("fsync", 0) for each in calls) / puts})
-    score.equal("every put was applied", leader.status().header.revision - revision, puts * (ROUNDS + len(calls)))
+    score.equal("every put was applied", leader.status().header.revision - revision, puts * (PUT_ROUNDS + len(calls)))
 
 
 def memory(score):
