@@ -156,7 +156,7 @@ def cases_of(script, release):
         sys.exit("FAILED %s cannot list its cases" % script)
     # A script whose programs are missing says so instead.
     if done.stdout.startswith("SKIPPED"):
-        skip(script, done.stdout.removeprefix("SKIPPED:").strip())
+        skip(script, done.stdout.splitlines()[0].removeprefix("SKIPPED: "))
         return []
     return done.stdout.splitlines()
 
