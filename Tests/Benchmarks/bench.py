@@ -1,8 +1,9 @@
 """Ours beside Debian's etcd in one run: each budget of the design, measured and judged.
 
-usage: bench.py [row name fragment ...]
+usage: bench.py [--ratios] [row name fragment ...]
 Prints a table: figure of Go etcd, figure of ours, ratio, budget. Needs h2load (nghttp2-client), python3-grpcio and
 a machine that does nothing else. CPU is user + system time of the server from /proc; p50 and p99 come from h2load's log.
+With --ratios, it judges nothing, and prints the lines that the release check reports.
 """
 import base64, json, os, struct, sys, threading
 from support.clusters import *
@@ -10,7 +11,7 @@ import front_rows, proxied
 
 need(GO, "Debian's etcd-server")
 need("/usr/bin/h2load", "h2load of nghttp2-client")
-ONLY = sys.argv[1:]
+ONLY = [word for word in sys.argv[1:] if word != "--ratios"]
 TICK = os.sysconf("SC_CLK_TCK")
 ROWS = []  # name, unit, go, ours, budget
 
@@ -341,6 +342,10 @@ def main():
     for part in (reads_and_puts, three_members, gateway, scrapes, v2, idle, watchers, http_proxy, fronts_gateway, fronts_grpc_proxy, transfers, million):
         if wanted(part.__name__):
             part()
+    if "--ratios" in sys.argv:
+        for name, _, go, ours, _ in ROWS:
+            print("RATIO: %s: %.2f of Go etcd %s" % (name, ours / go if go else 0, release(GO)))
+        return
     over = [r[0] for r in ROWS if r[4] is not None and r[3] > r[4]]
     print("within budget: %d of %d%s" % (sum(1 for r in ROWS if r[4] is not None) - len(over),
                                          sum(1 for r in ROWS if r[4] is not None), "; over: " + ", ".join(over) if over else ""))

@@ -170,10 +170,6 @@ def main():
     go_name = "Go etcd " + run([GO, "--version"])[1].split()[2]
     rows = medians(options.programs, options.rounds, lambda program: run_round(program, options.workloads))
     print(f"Beside {go_name}:", table(rows, "cpu_us", "rate"), table(rows, "p99_ms", "resident_mib"), sep="\n\n")
-    # The release check reports these lines.
-    for title, row in rows.items():
-        print(f"RATIO: {title}: {row['Swift'].rate / row['Go'].rate:.2f} times the throughput of {go_name}, "
-              f"with {row['Swift'].cpu_us / row['Go'].cpu_us:.2f} of its CPU time")
     if options.chart:
         options.chart.write_text(chart(rows, go_name), encoding="utf-8")
 

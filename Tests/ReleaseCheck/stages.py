@@ -65,8 +65,8 @@ SANITIZERS: dict[str, Stage] = sanitizer("address") | sanitizer("thread")
 # It reports ratios, and enforces none.
 SPEED: dict[str, Stage] = {
     "speed": Stage('make peers build && /usr/bin/python3 Tests/Conformance/api/range_streams.py cost && '
-                   'env ${GO_ETCD_37:+"GO_ETCD=$GO_ETCD_37"} /usr/bin/python3 Tests/Benchmarks/deployment.py '
-                   '$(test -n "$BENCHMARK_TOOL" || echo --workload kubernetes)', scripts_in("api") + ["Tests/Benchmarks"]),
+                   'env ${GO_ETCD_37:+"GO_ETCD=$GO_ETCD_37"} /usr/bin/python3 Tests/Benchmarks/bench.py --ratios three_members',
+                   scripts_in("api") + ["Tests/Benchmarks"]),
 }
 
 # Every run of these tries something new, so a soak repeats them while it has time.
