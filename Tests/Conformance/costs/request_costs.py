@@ -176,10 +176,15 @@ def allocations(score):
 
 def idle(score):
     """What is resident once a process has given back what only its start needed."""
-    member = Server(OURS)
-    proxy = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer])
+    # A page fault maps a whole folio of the page cache, and the size of the folios depends on how the file was written or read. That
+    # changes the result by megabytes, so the processes run a copy that was written one page at a time.
+    program = scratch("etcd")
+    subprocess.check_call(["dd", "if=" + OURS, "of=" + program, "bs=%d" % os.sysconf("SC_PAGESIZE"), "status=none"])
+    os.chmod(program, 0o755)
+    member = Server(program)
+    proxy = Proxy(program, "on", ["http://127.0.0.1:%d" % member.peer])
     fronts = [(kind, free_port()) for kind in ("gateway", "grpc-proxy")]
-    fronts = [(kind, FrontProcess([OURS, kind, "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint], port))
+    fronts = [(kind, FrontProcess([program, kind, "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint], port))
               for kind, port in fronts]
     time.sleep(1)
     for name, made, ceiling in [("member", member, 16), ("HTTP proxy", proxy, 10)] + [(kind, front, 10) for kind, front in fronts]:
