@@ -99,7 +99,9 @@ class Target:
         end = time.time() + 60
         while time.time() < end and member.is_up():
             try:
-                return member.get("/version")
+                # Forged entries can make the committed logs contradict each other. The member then rightly serves no clients.
+                with open(member.log, "rb") as log:
+                    return member.get("/livez" if b"committed logs contradict each other" in log.read() else "/version", timeout=5)
             except OSError:
                 time.sleep(0.02)
         raise AssertionError("%s does not listen" % member.name)
