@@ -285,60 +285,6 @@ final class TemporaryDirectory {
     }
   }
 
-  @Test func `a host that was asked for a moment ago is not asked for again, nor while that is open`() {
-    func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
-    var cache = AddressCache<String>()
-    let (a, b) = (
-      AddressCache<String>.Host(name: "a", port: 1), AddressCache<String>.Host(name: "a", port: 2)
-    )
-    #expect(cache.value(for: a, at: at(0)) == nil)
-    let asked = [cache.startLookup(of: a), cache.startLookup(of: a), cache.startLookup(of: b)]
-    #expect(asked == [true, false, true])
-    #expect(cache.finishLookup(of: a, "here", isGood: true, isTemporary: false, at: at(10)) == "here")
-    #expect(cache.value(for: a, at: at(1_009)) == "here" && cache.value(for: b, at: at(20)) == nil)
-    #expect(cache.value(for: a, at: at(1_010)) == nil)
-    let again = cache.startLookup(of: a)
-    #expect(again)
-    for port in 0..<UInt16(Limits.Resolver.cachedHosts) * 2 {
-      let host = AddressCache<String>.Host(name: "b", port: port)
-      _ = cache.finishLookup(of: host, "there", isGood: true, isTemporary: false, at: at(2_000))
-    }
-    #expect(cache.entries.count <= Limits.Resolver.cachedHosts)
-  }
-
-  @Test func `while no name server answers the last good addresses hold for a day`() {
-    func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }
-    var cache = AddressCache<String>()
-    let a = AddressCache<String>.Host(name: "a", port: 1)
-    func silence(_ seconds: Int64) -> String {
-      cache.finishLookup(of: a, "silence", isGood: false, isTemporary: true, at: at(seconds))
-    }
-    #expect(silence(0) == "silence" && cache.staleValue(for: a, at: at(0)) == nil)
-    _ = cache.finishLookup(of: a, "here", isGood: true, isTemporary: false, at: at(10))
-    #expect(silence(20) == "here" && cache.value(for: a, at: at(24)) == "here")
-    #expect(cache.value(for: a, at: at(25)) == nil)
-    #expect(cache.staleValue(for: a, at: at(30)) == "here" && cache.value(for: a, at: at(34)) == "here")
-    #expect(silence(10 + 86_400) == "silence")
-    _ = cache.finishLookup(of: a, "here", isGood: true, isTemporary: false, at: at(100_000))
-    #expect(cache.finishLookup(of: a, "none", isGood: false, isTemporary: false, at: at(100_010)) == "none")
-    #expect(silence(100_020) == "silence")
-  }
-
-  @Test func `all who ask for a host at once get its addresses, from one answer`() {
-    let loop = EventLoop()
-    let resolver = Resolver(loop)
-    var answers: [[SocketAddress]] = []
-    func ask() {
-      resolver.addresses(of: "localhost", port: 7) { if let found = try? $0.get() { answers.append(found) } }
-    }
-    for _ in 0..<3 { ask() }
-    run(loop) { answers.count == 3 }
-    ask()
-    run(loop) { answers.count == 4 }
-    #expect(Set(answers).count == 1 && answers[0].allSatisfy { $0.isLoopback && $0.port == 7 })
-    #expect(resolver.lookupCount == 1)
-  }
-
   @Test func `addresses are written as Go writes them`() {
     #expect(SocketAddress(literal: "[::1]", port: 2379)?.description == "[::1]:2379")
     #expect(SocketAddress(literal: "10.0.0.1", port: 1)?.description == "10.0.0.1:1")

@@ -1,62 +1,66 @@
 import EtcdBase
 
 /// Caches the results of name look-ups for `Limits.Resolver.cacheTime`, failures included. While no name server replies, the last
-/// good result stays in use, as RFC 8767 suggests.
+/// good result stays in use, as RFC 8767 suggests. Its age does not matter, because a connection may last for months without a look-up.
 ///
 /// The system's resolver reports no time to live and queries the name servers each time. Without a cache, a client that retries
 /// ten times a second would query them as often.
-struct AddressCache<Value> {
-  struct Host: Hashable {
-    var name: String
-    var port: UInt16
+struct AddressCache {
+  private struct Entry {
+    var usedAt: Instant
+    var searchList: Resolver.SearchList = .asConfigured
+    var last: (result: Resolver.Addresses, until: Instant)?
+
+    var isGood: Bool { if case .success = last?.result { true } else { false } }
+    /// The lowest is evicted first, so that names that do not resolve cannot displace known addresses.
+    var rank: (Int, Instant) { (isGood || searchList != .asConfigured ? 1 : 0, usedAt) }
   }
 
-  struct Entry {
-    var value: Value
-    var until: Instant
-    var isGood: Bool
-    /// When the look-up succeeded.
-    var since: Instant
-  }
+  /// By name in lower case.
+  private var entries: [String: Entry] = [:]
 
-  private(set) var entries: [Host: Entry] = [:]
-  private var pending: Set<Host> = []
+  var count: Int { entries.count }
 
   /// The cached result, if it is fresh.
-  func value(for host: Host, at now: Instant) -> Value? {
-    guard let entry = entries[host], now < entry.until else { return nil }
-    return entry.value
+  mutating func freshResult(for name: String, at now: Instant) -> Resolver.Addresses? {
+    use(name, at: now) { $0.last.flatMap { now < $0.until ? $0.result : nil } }
   }
 
-  /// Registers a look-up. False if one for the same host is already running: its result serves both.
-  mutating func startLookup(of host: Host) -> Bool { pending.insert(host).inserted }
+  /// The last good result, which then stays fresh for `Limits.Resolver.staleUseTime`; nil without one.
+  mutating func staleResult(for name: String, at now: Instant) -> Resolver.Addresses? {
+    use(name, at: now) { entry in
+      guard entry.isGood else { return nil }
+      entry.last?.until = now + Limits.Resolver.staleUseTime
+      return entry.last?.result
+    }
+  }
 
   /// Stores the result of a look-up and returns the one to use.
-  ///
-  /// - Parameter isTemporary: no name server replied, so `value` says nothing about the host.
-  mutating func finishLookup(
-    of host: Host, _ value: Value, isGood: Bool, isTemporary: Bool, at now: Instant
-  ) -> Value {
-    pending.remove(host)
-    if isTemporary, let stale = staleValue(for: host, at: now) { return stale }
-    removeOldEntries(at: now)
-    entries[host] = Entry(
-      value: value, until: now + Limits.Resolver.cacheTime, isGood: isGood, since: now)
-    return value
-  }
-
-  /// The last good result, which then stays valid for `Limits.Resolver.staleUseTime`; nil without one.
-  mutating func staleValue(for host: Host, at now: Instant) -> Value? {
-    guard let entry = entries[host], entry.isGood, now - entry.since < Limits.Resolver.staleTime else {
-      return nil
+  mutating func store(_ result: Resolver.Addresses, for name: String, at now: Instant) -> Resolver.Addresses {
+    if case .failure(let failure) = result, failure.isTemporary, let stale = staleResult(for: name, at: now) {
+      return stale
     }
-    entries[host]?.until = now + Limits.Resolver.staleUseTime
-    return entry.value
+    use(name, at: now) { $0.last = (result, now + Limits.Resolver.cacheTime) }
+    return result
   }
 
-  private mutating func removeOldEntries(at now: Instant) {
-    guard entries.count >= Limits.Resolver.cachedHosts else { return }
-    entries = entries.filter { now < $0.value.until }
-    if entries.count >= Limits.Resolver.cachedHosts { entries = [:] }
+  func searchList(for name: String) -> Resolver.SearchList {
+    entries[name.lowercased()]?.searchList ?? .asConfigured
+  }
+
+  /// Discards the cached result if the rule becomes stricter, because the search list may have led to another host.
+  mutating func restrictSearchList(for name: String, to rule: Resolver.SearchList, at now: Instant) {
+    use(name, at: now) { if rule > $0.searchList { $0 = Entry(usedAt: now, searchList: rule) } }
+  }
+
+  private mutating func use<Value>(_ name: String, at now: Instant, _ body: (inout Entry) -> Value) -> Value {
+    let key = name.lowercased()
+    if entries[key] == nil, count >= Limits.Resolver.cachedHosts,
+      let evicted = entries.min(by: { $0.value.rank < $1.value.rank })
+    {
+      entries[evicted.key] = nil
+    }
+    entries[key]?.usedAt = now
+    return body(&entries[key, default: Entry(usedAt: now)])
   }
 }

@@ -57,9 +57,7 @@ package final class ClientNameCache {
   package func names(
     of address: SocketAddress, satisfy: @escaping ([String]) -> Bool, _ done: @escaping (Bool) -> Void
   ) {
-    var address = address
-    if case .ip(let bytes, _, let scope) = address.kind { address.kind = .ip(bytes, port: 0, scope: scope) }
-    find(.names(address), Waiter(accepts: satisfy, done: done))
+    find(.names(address.with(port: 0)), Waiter(accepts: satisfy, done: done))
   }
 
   private func find(_ lookup: Lookup, _ waiter: Waiter) {

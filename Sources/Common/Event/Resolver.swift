@@ -1,9 +1,11 @@
+import CEtcdShim
 import EtcdBase
 import EtcdPlatform
 import Glibc
+import Synchronization
 
-/// Looks up names on a thread of its own, because glibc's resolver blocks. Results arrive on the loop. `AddressCache` keeps them
-/// for a moment, and longer while no name server replies.
+/// Looks up names for one event loop, on which the results arrive. All resolvers of a process share the cache and the threads of its
+/// `NameService`. A resolver that is released drops the callers that wait for a look-up.
 package final class Resolver {
   /// A look-up that failed; its text is `getaddrinfo`'s.
   package struct Failure: Error, Equatable, Sendable, CustomStringConvertible {
@@ -15,31 +17,43 @@ package final class Resolver {
     package var description: String { "lookup \(name): \(reason)" }
   }
 
-  /// The look-ups for the thread, and their results. Each message has the number of its look-up.
-  private let queries: Mailbox<(UInt64, @Sendable () -> any Sendable)> = Mailbox()
-  private let replies: Mailbox<(UInt64, any Sendable)>
-  private let wake = Wake()
-  private var watch: WakeWatch?
-  private var thread: Thread?
-  private var waiting: [UInt64: (any Sendable) -> Void] = [:]
-  /// The look-ups sent to the system's resolver so far. Each has its count as its number.
-  private(set) var lookupCount: UInt64 = 0
-  private typealias Addresses = AddressCache<Result<[SocketAddress], Failure>>
-  private var cache = Addresses()
-  /// Callbacks that wait for the addresses of a host.
-  private var callers: [Addresses.Host: [(Result<[SocketAddress], Failure>) -> Void]] = [:]
-  private var callerCount = 0
-  /// If a look-up takes too long, its timer fires and the stale result is used.
-  private var staleTimers: [Addresses.Host: Timer] = [:]
-  private unowned let loop: EventLoop
+  package typealias Addresses = Result<[SocketAddress], Failure>
 
-  package init(_ loop: EventLoop) {
-    self.loop = loop
-    replies = Mailbox { [wake] in wake.signal() }
-    watch = wake.watch(on: loop) { [unowned self] in deliver() }
+  /// When the search list of `/etc/resolv.conf` applies to a name. `/etc/hosts` always does.
+  package enum SearchList: Comparable, Sendable {
+    case asConfigured
+    /// Only if the name does not resolve as written, whatever `ndots` says.
+    case asFallback
+    case never
   }
 
-  deinit { queries.close() }
+  private enum Reply: Sendable {
+    case addresses(of: String, Addresses)
+    case name(of: SocketAddress, String?)
+  }
+
+  private struct Lookup {
+    var callers: [(Addresses) -> Void] = []
+    /// Gives the callers the last known addresses if the look-up takes too long.
+    var staleTimer: Timer?
+  }
+
+  private unowned let loop: EventLoop
+  private let service: NameService
+  private let replies: Mailbox<Reply>
+  private var watch: WakeWatch?
+  private var lookups: [String: Lookup] = [:]
+  private var reverseLookups: [SocketAddress: [([String]) -> Void]] = [:]
+
+  package convenience init(_ loop: EventLoop) { self.init(loop, .shared) }
+
+  init(_ loop: EventLoop, _ service: NameService) {
+    let wake = Wake()
+    self.loop = loop
+    self.service = service
+    replies = Mailbox { wake.signal() }
+    watch = wake.watch(on: loop) { [unowned self] in deliver() }
+  }
 
   /// All addresses of a host, in the resolver's order. A literal address needs no look-up. `done` runs on the loop, after this
   /// method has returned.
@@ -49,75 +63,71 @@ package final class Resolver {
     if let literal = SocketAddress(literal: name.isEmpty ? "127.0.0.1" : name, port: port) {
       return loop.post { done(.success([literal])) }
     }
-    let host = Addresses.Host(name: name, port: port)
-    if let known = cache.value(for: host, at: loop.now) { return loop.post { done(known) } }
-    guard callerCount < Limits.Resolver.waitingLookups else {
-      return loop.post { done(.failure(Failure(name: name, reason: "too many lookups"))) }
+    let reply: (Addresses) -> Void = { done($0.map { $0.map { $0.with(port: port) } }) }
+    if let known = service.hosts.cache.withLock({ $0.freshResult(for: name, at: loop.now) }) {
+      return loop.post { reply(known) }
     }
-    callerCount += 1
-    callers[host, default: []].append(done)
-    guard cache.startLookup(of: host) else { return }
-    send({ Self.lookUp(name, String(port)) }, done: { [unowned self] in finish($0, host) })
-    staleTimers[host] = Timer(loop, after: Limits.Resolver.staleAfterTime) { [unowned self] in
-      staleTimers[host] = nil
-      if let stale = cache.staleValue(for: host, at: loop.now) { report(stale, host) }
+    guard lookups[name]?.callers.count ?? lookups.count < Limits.Resolver.waitingLookups else {
+      let result = staleResult(for: name) ?? .failure(Failure(name: name, reason: "too many lookups"))
+      return loop.post { reply(result) }
+    }
+    if lookups[name] == nil {
+      service.forward.start(name) { [replies] in replies.post(.addresses(of: name, $0)) }
+    }
+    lookups[name, default: Lookup()].callers.append(reply)
+    guard lookups[name]?.staleTimer == nil else { return }
+    lookups[name]?.staleTimer = Timer(loop, after: Limits.Resolver.staleAfterTime) { [unowned self] in
+      guard let stale = staleResult(for: name) else { return }
+      for done in lookups.updateValue(Lookup(), forKey: name)?.callers ?? [] { done(stale) }
     }
   }
 
-  private func finish(_ result: Result<[SocketAddress], Failure>, _ host: Addresses.Host) {
-    staleTimers[host] = nil
-    var isTemporary = false
-    var isGood = true
-    if case .failure(let failure) = result { (isGood, isTemporary) = (false, failure.isTemporary) }
-    report(
-      cache.finishLookup(of: host, result, isGood: isGood, isTemporary: isTemporary, at: loop.now), host)
-  }
-
-  private func report(_ result: Result<[SocketAddress], Failure>, _ host: Addresses.Host) {
-    let waiters = callers.removeValue(forKey: host) ?? []
-    callerCount -= waiters.count
-    for done in waiters { done(result) }
+  private func staleResult(for name: String) -> Addresses? {
+    service.hosts.cache.withLock { $0.staleResult(for: name, at: loop.now) }
   }
 
   /// The addresses of a host; empty without any. Blocks the caller: for programs that have not started a loop.
   package static func addressesNow(of host: String, port: UInt16) -> [SocketAddress] {
     if let literal = SocketAddress(literal: host, port: port) { return [literal] }
-    return (try? lookUp(host, String(port)).get()) ?? []
+    return (try? NameService.shared.hosts.resolve(host).get())?.map { $0.with(port: port) } ?? []
+  }
+
+  /// Applies to all later look-ups of this name in the process, unless the name already has a stricter rule.
+  package static func restrictSearchList(for name: String, to rule: SearchList) {
+    NameService.shared.hosts.cache.withLock { $0.restrictSearchList(for: name, to: rule, at: EventLoop.clock) }
   }
 
   /// The names of an address, by reverse look-up; empty when it has none.
   package func names(of address: SocketAddress, _ done: @escaping ([String]) -> Void) {
-    guard waiting.count < Limits.Resolver.waitingLookups else { return loop.post { done([]) } }
-    send({ Self.name(of: address, flags: NI_NAMEREQD).map { [$0] } ?? [] }, done: done)
-  }
-
-  /// Runs `query` on the thread, and `done` on the loop.
-  private func send<Reply: Sendable>(_ query: @escaping @Sendable () -> Reply, done: @escaping (Reply) -> Void)
-  {
-    if thread == nil { thread = startThread() }
-    lookupCount += 1
-    waiting[lookupCount] = { if let reply = $0 as? Reply { done(reply) } }
-    queries.post((lookupCount, { query() }))
+    guard reverseLookups.count < Limits.Resolver.waitingLookups else { return loop.post { done([]) } }
+    reverseLookups[address, default: []].append(done)
+    service.reverse.start(address) { [replies] in replies.post(.name(of: address, $0)) }
   }
 
   private func deliver() {
-    for (number, reply) in replies.takeAll() { waiting.removeValue(forKey: number)?(reply) }
-  }
-
-  private func startThread() -> Thread {
-    Thread(name: "resolver") { [queries, replies] in
-      while let messages = queries.waitForAll() {
-        for (number, query) in messages { replies.post((number, query())) }
+    for reply in replies.takeAll() {
+      switch reply {
+      case .addresses(let name, let result):
+        for done in lookups.removeValue(forKey: name)?.callers ?? [] { done(result) }
+      case .name(let address, let name):
+        for done in reverseLookups.removeValue(forKey: address) ?? [] { done(name.map { [$0] } ?? []) }
       }
     }
   }
 
-  /// Blocks the caller.
-  package static func lookUp(_ host: String, _ port: String) -> Result<[SocketAddress], Failure> {
+  /// Bypasses the cached results, for decisions such as a bootstrap that need the present state of DNS. Blocks the caller.
+  package static func lookUp(_ host: String, _ port: String) -> Addresses {
+    askSystem(host, port, NameService.shared.hosts.cache.withLock { $0.searchList(for: host) })
+  }
+
+  static func askSystem(_ host: String, _ port: String, _ rule: SearchList) -> Addresses {
     var hints = addrinfo()
     hints.ai_socktype = SOCK_STREAM_
     var list: UnsafeMutablePointer<addrinfo>?
-    let code = getaddrinfo(host, port, &hints, &list)
+    let code =
+      rule == .asConfigured
+      ? getaddrinfo(host, port, &hints, &list)
+      : cshim_getaddrinfo_as_written(host, port, &hints, &list, rule == .never ? 0 : 1)
     guard code == 0 else {
       // glibc has several errors for what Go calls "no such host".
       if code == EAI_NONAME || code == -5 { return .failure(Failure(name: host, reason: "no such host")) }

@@ -36,6 +36,11 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
 
   package var port: UInt16 { if case .ip(_, let port, _) = kind { port } else { 0 } }
 
+  func with(port: UInt16) -> SocketAddress {
+    guard case .ip(let bytes, _, let scope) = kind else { return self }
+    return SocketAddress(kind: .ip(bytes, port: port, scope: scope))
+  }
+
   /// `tcp` or `unix`, as Go names networks.
   package var network: String { if case .unix = kind { "unix" } else { "tcp" } }
 

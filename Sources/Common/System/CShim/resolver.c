@@ -18,3 +18,18 @@ int cshim_dns_search(const char *name, int kind, unsigned char *answer, int room
     res_nclose(&state);
     return count;
 }
+
+// A trailing dot would also turn the search list off, but glibc would then miss the name in /etc/hosts.
+int cshim_getaddrinfo_as_written(const char *name, const char *port, const struct addrinfo *hints, struct addrinfo **list,
+                                 int may_search) {
+    // `_res` belongs to this thread. glibc does not reload /etc/resolv.conf while it is modified.
+    if (res_init() != 0) return EAI_AGAIN;
+    unsigned long options = _res.options;
+    unsigned dots = _res.ndots;
+    if (dots > 1) _res.ndots = 1;
+    if (!may_search) _res.options &= ~(unsigned long)(RES_DNSRCH | RES_DEFNAMES);
+    int code = getaddrinfo(name, port, hints, list);
+    _res.options = options;
+    _res.ndots = dots;
+    return code;
+}

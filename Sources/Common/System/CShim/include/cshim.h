@@ -54,6 +54,11 @@ void cshim_limit_fault_around(size_t bytes);
 /// length, which may be beyond `room`; or -1 and a `reason` of netdb.h (HOST_NOT_FOUND ...). Blocks.
 int cshim_dns_search(const char *name, int kind, unsigned char *answer, int room, int *reason);
 
+/// `getaddrinfo` that asks DNS for the name as written first, and then applies the search list only if `may_search`. Blocks.
+struct addrinfo;
+int cshim_getaddrinfo_as_written(const char *name, const char *port, const struct addrinfo *hints, struct addrinfo **list,
+                                 int may_search);
+
 /// Profiles, by SIGPROF on each thread's own processor time. One at a time; begun, fed and ended by one thread.
 /// 0, or -1 when one is under way or there is no memory for `words` of samples.
 int cshim_profile_begin(size_t words, int samples_per_second);
