@@ -22,6 +22,8 @@ enum DNSResolver {
     for _ in 0...Limits.Discovery.dnsAliases {
       switch try DNSResponse(parsing: query(name)).content {
       case .services(let records, let timeToLive):
+        // Targets are absolute names (RFC 2782), but URLs and certificates have them without the trailing dot.
+        for record in records { Resolver.restrictSearchList(for: record.target, to: .never) }
         return Services(
           records: records.sorted { ($0.priority, $0.target, $0.port) < ($1.priority, $1.target, $1.port) },
           timeToLive: .seconds(Int64(min(seconds, timeToLive))))

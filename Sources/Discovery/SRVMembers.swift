@@ -44,6 +44,11 @@ package struct SRVMembers {
   }
 
   private func lookUp(name: String, advertised: [EndpointURL], isProxy: Bool) throws(SRVFailure) -> [String] {
+    // This comes first, because it makes the member's own host an absolute name if it is a target.
+    let responses = SRVName.both(SRVEndpoints.Service.members.rawValue, suffix: serviceName, domain: domain).map
+    { name in
+      SRVPlan.Response(name: name, records: DNSResolver.lookUp(name).map(\.records))
+    }
     var own: [SRVPlan.Own] = []
     for url in advertised {
       switch HostResolver.of(url.host, port: url.port) {
@@ -52,10 +57,6 @@ package struct SRVMembers {
         throw .temporary(
           "the host of --initial-advertise-peer-urls \(url.text) cannot be resolved (\(failure))")
       }
-    }
-    let responses = SRVName.both(SRVEndpoints.Service.members.rawValue, suffix: serviceName, domain: domain).map
-    { name in
-      SRVPlan.Response(name: name, records: DNSResolver.lookUp(name).map(\.records))
     }
     return try SRVPlan(memberName: name, own: own, mustContainOwn: !isProxy)
       .entries(responses, log) { HostResolver.of($0, port: $1) }

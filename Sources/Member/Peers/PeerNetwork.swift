@@ -108,7 +108,12 @@ package final class PeerNetwork {
   package func setRoutes(_ route: @escaping (MemberRecord) -> [String]?) { self.route = route }
 
   private func endpoints(of record: MemberRecord) -> [EndpointURL] {
-    MemberRecord(id: record.id, peerURLs: route(record) ?? record.peerURLs).peerEndpoints
+    let urls = MemberRecord(id: record.id, peerURLs: route(record) ?? record.peerURLs).peerEndpoints
+    // A restart reads no SRV records. Most peers were their targets, but one that was added later may have a relative name.
+    if !member.settings.discoveryDomain.isEmpty {
+      for url in urls { Resolver.restrictSearchList(for: url.host, to: .asFallback) }
+    }
+    return urls
   }
 
   /// Whether a request in a member's name comes from another process than the one that this member is linked to. Two processes on clones

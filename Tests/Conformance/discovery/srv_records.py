@@ -308,8 +308,25 @@ def part_etcdctl_tls():
     names.kill()
 
 
+def part_search_list():
+    """As in a Kubernetes pod whose search domain has a wildcard record."""
+    names = Names(*hosts("abs.test"), *services("etcd-server", "abs.test"), *services("etcd-client", "abs.test", port=2379),
+                  "address=/corp.test/127.0.0.9")
+    pod = {"LOCALDOMAIN": "corp.test", "RES_OPTIONS": "ndots:5"}
+    members = [Member(OURS, host, "abs.test", env=pod) for host in ("n1", "n2", "n3")]
+    together("targets bypass the search list", members)
+    stop(members)
+    for member in members:
+        member.start(wait=False)
+    together("also after a restart", members)
+    code, _, err = run([OURCTL, "--discovery-srv", "abs.test", "--command-timeout", "30s", "get", "k"], env=dict(os.environ, **pod))
+    score.check("etcdctl reaches the targets", code == 0, err)
+    stop(members)
+    names.kill()
+
+
 PARTS = {"etcdctl": part_etcdctl, "etcdctl_tls": part_etcdctl_tls, "http": part_http, "https": part_https, "outside": part_outside, "refused": part_refused, "mixed": part_mixed, "name": part_name, "six": part_six,
-         "unresolvable": part_unresolvable, "missing": part_missing}
+         "unresolvable": part_unresolvable, "missing": part_missing, "search_list": part_search_list}
 PARTS.update(FRONT_PARTS)
 
 
