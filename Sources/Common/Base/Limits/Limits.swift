@@ -30,6 +30,7 @@
 /// | `AccessLog` | the access log, which must neither delay requests nor fill the memory |
 /// | `Input` | files and encoded values from outside, and the log's lines |
 /// | `Resolver` | name look-ups |
+/// | `Retry` | retries after a refusal that only an operator can end |
 /// | `Client` | the client library, which `etcdctl` and the gRPC proxy use |
 /// | `Etcdctl` | commands of `etcdctl` |
 /// | `Discovery` | discovery services and DNS discovery |

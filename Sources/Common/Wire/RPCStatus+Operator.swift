@@ -1,0 +1,11 @@
+extension RPCStatus {
+  private static let refusals: [RPCStatus] = [.userEmpty, .authFailed, .permissionDenied]
+
+  /// The same request will fail until an operator changes a user, a password or a permission.
+  package var needsOperator: Bool { Self.needsOperator(message) }
+
+  /// The same for the reason of a canceled watch, which ends with the message of a status.
+  package static func needsOperator(_ reason: String) -> Bool {
+    refusals.contains { reason.hasSuffix($0.message) }
+  }
+}
