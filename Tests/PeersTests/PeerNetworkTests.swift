@@ -62,6 +62,27 @@ import Testing
     #expect(bench.one.transport.url(of: MemberID(2)) == nil)
   }
 
+  @Test func `a member of another cluster is dialed ever more rarely, and gets no messages`() throws {
+    let bench = try PeerBench(secondCluster: 8)
+    bench.one.network.linkPeers()
+    let peer = try #require(bench.one.transport.peers[MemberID(2)])
+    try #require(bench.wait { peer.isRejecting })
+    let reader = try #require(peer.readers[.message])
+    for _ in 0..<10 { reader.fail(LinkObstacle.otherClusterText) }
+    #expect(reader.backoff.isPausing(at: bench.loop.now + .seconds(20)))
+    bench.one.network.send([heartbeat()])
+    #expect(bench.one.transport.sortedMetrics.first?.value.sentBytes == 0)
+  }
+
+  @Test func `a stream from a repaired peer ends the pause`() throws {
+    let bench = try PeerBench()
+    bench.one.network.linkPeers()
+    let peer = try #require(bench.one.transport.peers[MemberID(2)])
+    for reader in peer.readers.values { for _ in 0..<10 { reader.fail(LinkObstacle.otherClusterText) } }
+    let pauseEnd = try #require(peer.readers.values.compactMap(\.backoff.retryAt).min())
+    #expect(bench.link() && bench.loop.now < pauseEnd)
+  }
+
   @Test func `a member that its peer has removed is told to end`() throws {
     let bench = try PeerBench()
     try bench.two.state.stateMachine.membership.apply(ConfChange(type: .removeNode, nodeID: 1))

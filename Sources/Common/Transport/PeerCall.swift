@@ -57,8 +57,7 @@ package final class PeerCall {
   package private(set) var isRefused = false
   /// The connection ended before a reply, or its certificate is not good. Over TLS the cause is mostly a certificate, which no
   /// further attempt mends.
-  package var isRejected: Bool { rejection != nil }
-  private(set) var rejection: ConnectionFailure?
+  package private(set) var rejection: ConnectionFailure?
   private var hasReply = false
   /// The call may use an idle connection, and leaves its own to later calls.
   private let reusesConnection: Bool

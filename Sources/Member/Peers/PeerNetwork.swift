@@ -44,6 +44,7 @@ package final class PeerNetwork {
         id: replica.id, clusterID: member.status.clusterID, urls: settings.advertisePeerURLs,
         role: settings.role),
       dialer, input,
+      tlsFiles: TLSFileWatch(tls?.settings, and: [settings.peerTLS.certificateFile, settings.peerTLS.keyFile]),
       readTimeout: settings.peerReadTimeout, log: member.log.named("rafthttp"))
     leader = LeaderCalls(member, transport)
     heartbeats = HeartbeatMonitor(interval: settings.heartbeatInterval)

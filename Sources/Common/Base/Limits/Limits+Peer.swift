@@ -13,8 +13,8 @@ extension Limits {
     package static var loggedFailures: Int { 4 }
     /// Shortest interval between two warnings of one kind about refused or overloaded links, whose cause recurs many times a second.
     package static var warningInterval: TimeSpan { .seconds(60) }
-    /// If certificates do not match, the interval doubles up to this. Each attempt costs both sides a handshake, and
-    /// only an operator can change the certificates.
+    /// While a peer rejects the attempts, the interval doubles up to this, because each may cost both sides a handshake. If only an
+    /// operator can end the rejection, it grows to `Limits.Retry.refusalPause`.
     package static var refusedDialInterval: TimeSpan { .seconds(2) }
     /// A link without input for this long is dropped. As etcd 3.4: rafthttp/peer.go, ConnReadTimeout.
     package static var silenceTime: TimeSpan { .seconds(5) }

@@ -16,7 +16,7 @@ final class Peer {
   unowned let transport: PeerTransport
   private(set) var urls: [EndpointURL]
   private var picked = 0
-  private var readers: [PeerStreamKind: PeerStreamReader] = [:]
+  private(set) var readers: [PeerStreamKind: PeerStreamReader] = [:]
   private var writers: [PeerStreamKind: PeerStreamWriter] = [:]
   private lazy var pipeline: PeerPipeline = PeerPipeline(transport, to: id, url: { [unowned self] in url }) {
     [unowned self] in lost($0)
@@ -35,8 +35,6 @@ final class Peer {
   private var loggedFailures: [String] = []
   /// Consecutive attempts to open a stream that were refused.
   private var refusals = 0
-  /// Consecutive attempts that reached the other member and failed in TLS.
-  private var rejections = 0
   var transferRetries: RetrySchedule = RetrySchedule()
   /// It has refused a direct state transfer as unknown, so the next snapshot goes as a bbolt image.
   var needsImage: Bool = false
@@ -86,6 +84,7 @@ final class Peer {
     picked = 0
     for reader in readers.values {
       reader.stop()
+      reader.retrySoon()
       reader.start()
     }
     return true
@@ -98,6 +97,8 @@ final class Peer {
     writers[kind]?.close()
     writers[kind] = PeerStreamWriter(kind, exchange)
     logStream(.info, "established", "stream \(kind.name) writer")
+    // The peer has passed this member's checks, so it may have been repaired.
+    retrySoon()
   }
 
   /// Closes all streams. The readers try again, and so notice when the reason is gone.
@@ -123,7 +124,7 @@ final class Peer {
     loggedFailures = []
     obstacle = nil
     refusals = 0
-    rejections = 0
+    retrySoon()
     guard activeSince == nil else { return }
     (activeSince, heardAt) = (transport.dialer.loop.now, transport.dialer.loop.now)
     probe.linkOpened()
@@ -146,10 +147,18 @@ final class Peer {
         LogField("local-member-id", transport.identity.id.hex), LogField("remote-peer-id", id.hex)))
   }
 
-  /// Pause before a stream is opened again. Doubles while TLS fails.
-  var dialPause: TimeSpan {
-    Backoff(from: Limits.Peer.dialInterval, upTo: Limits.Peer.refusedDialInterval)
-      .delay(after: rejections / PeerStreamKind.allCases.count)
+  /// The peer runs, and has rejected each stream repeatedly.
+  var isRejecting: Bool { readers.values.allSatisfy { $0.backoff.attempts > 1 } }
+  var hasAllStreams: Bool { writers.count == readers.count && readers.values.allSatisfy(\.isOpen) }
+
+  private func retrySoon() { for reader in readers.values { reader.retrySoon() } }
+
+  /// This member's TLS files have changed. If only the peer's streams were rejected, a new stream makes the peer retry them.
+  func tlsFilesChanged() {
+    retrySoon()
+    guard writers.count < readers.count, let reader = readers[.append], reader.isOpen else { return }
+    reader.stop()
+    reader.start()
   }
 
   /// An open stream ended.
@@ -160,7 +169,6 @@ final class Peer {
     // A peer that refuses a certificate may close the connection before its alert is read.
     if LinkObstacle(reason: reason) != nil { obstacle = reason } else if !isRejected { obstacle = nil }
     refusals = isRefused ? refusals + 1 : 0
-    rejections = isRejected ? rejections + 1 : 0
     let isAllLost = !readers.values.contains(where: \.isOpen)
     guard isAllLost else { return }
     becomeInactive(reason)
@@ -200,8 +208,8 @@ final class Peer {
     if !disputes.isEmpty, disputes[id] != nil { return lost(LinkObstacle.otherHistoryText) }
     if let writer = (message.type == .app ? writers[.append] : nil) ?? writers[.message] {
       if !writer.send(message, transport, to: id) { overflowed() }
-    } else if rejections > PeerStreamKind.allCases.count {
-      // No POST: it would fail in TLS like the streams, ten times a second.
+    } else if isRejecting {
+      // No POST: it would be rejected like the streams, ten times a second.
       lost(lastFailure)
     } else if !pipeline.send(message) {
       overflowed()

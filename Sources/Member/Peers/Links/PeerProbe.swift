@@ -73,6 +73,11 @@ final class PeerProbe {
   private func probe() {
     probeTimer?.once(after: interval.next())
     guard fetch == nil else { return }
+    // The streams find out when the handshake succeeds again.
+    if peer.isRejecting, case .failure(let failure) = last?.result, failure.rejection != nil {
+      last?.at = transport.dialer.loop.now
+      return
+    }
     let url = peer.urls[picked % peer.urls.count]
     let asksStatus = !lacksStatus && transport.input.replica.releases.told[peer.id]?.level ?? .none >= .third
     let path = asksStatus ? MemberStatus.path : "/raft/probing"

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
+import EtcdTLS
 import EtcdTransport
 
 /// A stream that this member opens to receive another member's messages. After a failure it is opened again.
@@ -17,6 +18,9 @@ final class PeerStreamReader: PeerCallOwner {
   private var reason = Bytes()
   private(set) var isOpen = false
   private var again: Timer?
+  /// For attempts that reach the peer and are rejected.
+  private(set) var backoff: Backoff = Backoff(
+    from: Limits.Peer.dialInterval, upTo: Limits.Peer.refusedDialInterval)
 
   init(_ peer: Peer, _ kind: PeerStreamKind) {
     self.peer = peer
@@ -60,6 +64,7 @@ final class PeerStreamReader: PeerCallOwner {
         return fail(LinkObstacle.otherHistoryText)
       }
       isOpen = true
+      backoff.reset()
       peer.transport.noteRelease(of: peer.id, headers)
       peer.streamOpened(kind)
     case 410 where peer.transport.identity.isOfCluster(headers):
@@ -99,11 +104,34 @@ final class PeerStreamReader: PeerCallOwner {
 
   func fail(_ reason: String) {
     let isRefused = call?.isRefused ?? false
-    let isRejected = call?.isRejected ?? false
+    let rejection = call?.rejection
     if isOpen { peer.streamLost(kind) } else { call?.avoidAddress() }
     stop()
-    peer.streamFailed(kind, reason, isRefused: isRefused, isRejected: isRejected)
-    again = Timer(peer.transport.dialer.loop, after: peer.dialPause) { [weak self] in
+    peer.streamFailed(kind, reason, isRefused: isRefused, isRejected: rejection != nil)
+    guard rejection != nil || peer.obstacle != nil || status == 412 else {
+      backoff.reset()
+      return start(after: Limits.Peer.dialInterval)
+    }
+    start(after: backoff.failed(at: peer.transport.dialer.loop.now, isRefusal: needsOperator(rejection)))
+  }
+
+  /// The reason for earlier rejections may be gone.
+  func retrySoon() {
+    guard backoff.attempts > 0 else { return }
+    backoff.reset()
+    if again != nil { start(after: Limits.Peer.dialInterval) }
+  }
+
+  /// A handshake that merely breaks off may be due to overload. Members resolve many conflicts of histories by themselves, from the
+  /// statements that these attempts exchange.
+  private func needsOperator(_ rejection: ConnectionFailure?) -> Bool {
+    if let obstacle = peer.obstacle { return LinkObstacle(reason: obstacle) != .otherHistory }
+    if case .tls(let error) = rejection { return error.cause != .other }
+    return status == 412
+  }
+
+  private func start(after pause: TimeSpan) {
+    again = Timer(peer.transport.dialer.loop, after: pause) { [weak self] in
       self?.again = nil
       self?.start()
     }

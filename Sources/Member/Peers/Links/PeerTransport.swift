@@ -3,6 +3,7 @@ import EtcdEvent
 import EtcdHTTP
 import EtcdMonitoring
 import EtcdReplica
+import EtcdTLS
 import EtcdTransfer
 import EtcdTransport
 import EtcdWire
@@ -22,6 +23,7 @@ package final class PeerTransport {
   private var remotes: [MemberID: (pipeline: PeerPipeline, urls: [EndpointURL])] = [:]
   var warnings: LinkWarnings
   private var heartbeat: Timer?
+  private var tlsFiles: TLSFileWatch
   var pushes: [StorePush] = []
   /// The requests of `fetch` that wait for their reply. Their callers bound them.
   var fetches: [UInt64: PeerFetch] = [:]
@@ -33,16 +35,21 @@ package final class PeerTransport {
   package private(set) var unknownSenderFailures: UInt64 = 0
   package private(set) var unknownSenderSnapshotFailures: UInt64 = 0
 
-  init(_ identity: PeerIdentity, _ dialer: PeerCall.Dialer, _ input: PeerInput, readTimeout: TimeSpan, log: Log)
-  {
+  init(
+    _ identity: PeerIdentity, _ dialer: PeerCall.Dialer, _ input: PeerInput, tlsFiles: TLSFileWatch,
+    readTimeout: TimeSpan, log: Log
+  ) {
     self.identity = identity
     self.dialer = dialer
     self.input = input
     self.readTimeout = readTimeout
     self.log = log
+    self.tlsFiles = tlsFiles
     warnings = LinkWarnings(identity, dialer.loop, log: log)
     heartbeat = Timer(dialer.loop, every: Limits.Peer.heartbeatInterval) { [unowned self] in
       for peer in peers.values { peer.heartbeat() }
+      guard !peers.values.allSatisfy(\.hasAllStreams), self.tlsFiles.takeChange() else { return }
+      for peer in peers.values { peer.tlsFilesChanged() }
     }
   }
 
