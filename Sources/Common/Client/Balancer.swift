@@ -13,6 +13,7 @@ package final class Balancer: CallRouter {
   private let resolver: Resolver
   /// For all endpoints, or with `mixesSchemes` for those with `https`.
   private var tls: TLSContext?
+  private var tlsFiles: TLSFileWatch
   private var channels: [Channel] = []
   /// Connections that received a GOAWAY and still have calls.
   private var retiring: [Channel] = []
@@ -36,6 +37,7 @@ package final class Balancer: CallRouter {
     self.loop = loop
     self.settings = settings
     resolver = Resolver(loop)
+    tlsFiles = TLSFileWatch(settings.tls)
     ring = EndpointRing(count: settings.endpoints.count)
     random = SeededRandom(seed: settings.seed)
     failures = EndpointFailures(loop, resolver, probes: settings.failsFast)
@@ -131,9 +133,11 @@ package final class Balancer: CallRouter {
 
   private func connectDue() {
     guard !isClosed, !waiting.isEmpty else { return }
+    if ring.nextDeadline != nil, tlsFiles.takeChange() { ring.endWaits() }
     for index in ring.takeDue(at: loop.now) { channels[index].connect() }
     guard let next = ring.nextDeadline else { return }
-    retryTimer = Timer(loop, after: max(.zero, next - loop.now)) { [weak self] in self?.pump() }
+    let pause = min(max(.zero, next - loop.now), Limits.Retry.fileCheckInterval)
+    retryTimer = Timer(loop, after: pause) { [weak self] in self?.pump() }
   }
 
   /// Ends every connection; open calls fail.

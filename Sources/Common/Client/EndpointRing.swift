@@ -55,6 +55,11 @@ package struct EndpointRing: Sendable {
     places[index].state = .idle
   }
 
+  /// The cause of the failures may be gone: reconnect at once.
+  package mutating func endWaits() {
+    for index in places.indices where places[index].retryAt != nil { places[index] = Place() }
+  }
+
   /// An attempt failed. The next one follows after a wait, which `random` varies so that many clients do not reconnect together.
   package mutating func failed(_ index: Int, at now: Instant, _ random: inout SeededRandom) {
     var seconds: Double = 1

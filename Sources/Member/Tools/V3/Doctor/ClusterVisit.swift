@@ -18,6 +18,7 @@ final class ClusterVisit {
   private var needsToken: Bool = false
   /// Why the last sign-in has failed.
   private(set) var signInFailure: RPCFailure?
+  private var signInBackoff: Backoff = Backoff()
   /// What each endpoint said about its member.
   private var statuses: [String: Result<StatusResponse, RPCFailure>] = [:]
   /// A member has told how it reaches the others. That counts for more than how this program reaches their peer ports.
@@ -44,6 +45,8 @@ final class ClusterVisit {
     // A member that is cut off then refuses at once, and the next one is asked.
     signInFailure = invocation.loop.wait { signer.signIn(deadline: deadline, requiresLeader: true, $0) }
     needsToken = signInFailure != nil
+    guard let signInFailure else { return signInBackoff.reset() }
+    signInBackoff.failed(at: invocation.loop.clock, isRefusal: signInFailure.status.needsOperator)
   }
 
   /// A member without a leader cannot judge a user that it does not know, so it leaves calls unanswered. But it can check root's
@@ -92,7 +95,9 @@ final class ClusterVisit {
     let result: Result<ClusterFacts, Failure> = Result { () throws(Failure) in try facts() }
     // Nobody can sign in without a leader, and the attempt would lose the old token.
     let isLeaderless: Bool = (try? result.get()).map { $0.leader == nil } ?? false
-    guard needsToken, !signer.settings.user.isEmpty, !isLeaderless else { return try result.get() }
+    guard needsToken, !signer.settings.user.isEmpty, !isLeaderless,
+      !signInBackoff.isPausing(at: invocation.loop.clock)
+    else { return try result.get() }
     signIn(until: invocation.loop.clock + Limits.Etcdctl.doctorTime)
     return try needsToken ? result.get() : facts()
   }
