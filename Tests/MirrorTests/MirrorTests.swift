@@ -8,6 +8,32 @@ import Testing
 @testable import EtcdMirror
 
 @Suite struct MirrorTests {
+  @Test(arguments: [false, true]) func `a refused mirror retries rarely, whatever its clients read`(
+    isLoaded: Bool
+  ) {
+    let cluster = MirroredStore()
+    cluster.put("k")
+    if isLoaded { cluster.run() }
+    func requestsInAMinute() -> Int {
+      let before = cluster.pages + cluster.confirmations
+      for _ in 0..<600 {
+        cluster.mirror.wait(Reader(), revision: 0, now: cluster.now)
+        cluster.advance(.milliseconds(100))
+        cluster.run()
+      }
+      return cluster.pages + cluster.confirmations - before
+    }
+    cluster.refusal = .authFailed
+    _ = requestsInAMinute()
+    #expect((1...6).contains(requestsInAMinute()))
+    cluster.refusal = nil
+    cluster.mirror.memberConnected(now: cluster.now)
+    cluster.run()
+    #expect(
+      cluster.mirror.access(to: RangeRequest(key: "k".bytes), now: cluster.now)
+        == .afterConfirmation(revision: 0))
+  }
+
   @Test func `the mirror replies with the bytes of a member`() {
     let cluster = MirroredStore()
     var random = SeededRandom(seed: 7)

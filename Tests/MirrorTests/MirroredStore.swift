@@ -15,6 +15,8 @@ final class MirroredStore {
   var now = Instant(nanoseconds: 1_000_000_000)
   /// Nobody answers.
   var isAway = false
+  /// The reply to every read.
+  var refusal: RPCStatus?
   /// The members do not reply to progress requests.
   var hidesProgress = false
   private(set) var confirmations = 0
@@ -142,6 +144,7 @@ final class MirroredStore {
 
   private func reply(to range: RangeRequest, _ number: UInt64) {
     if isAway { return mirror.callFailed(.noLeader, number: number, now: now) }
+    if let refusal { return mirror.callFailed(refusal, number: number, now: now) }
     do throws(RPCStatus) {
       var reply = try store.range(range)
       reply.header = header

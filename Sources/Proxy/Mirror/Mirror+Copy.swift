@@ -35,7 +35,7 @@ extension Mirror {
   }
 
   /// There is no space for a store, for example. The mirror asks again after a pause.
-  package func backendFailed(now: Instant) { retries.failed(now: now) }
+  package func backendFailed(now: Instant) { pause(now: now) }
 
   /// Requests the next page, unless the disk is too far behind.
   func fetchNextPage() {
@@ -70,7 +70,7 @@ extension Mirror {
       return beginCopy(now: now, pauses: true)
     }
     copy?.pause()
-    retries.failed(now: now)
+    pause(now: now, isRefusal: status.needsOperator)
   }
 
   private func add(_ page: RangeResponse, now: Instant) {
@@ -101,7 +101,7 @@ extension Mirror {
       copy.nextKey = pair.key + [0]
       bytes += pair.key.count + pair.value.count + 64
     }
-    retries.succeeded()
+    retries.reset()
     copy.adaptPage(bytes: bytes, keys: page.kvs.count)
     let isRangeDone = !page.more || page.kvs.isEmpty
     if isRangeDone { copy.range += 1 }

@@ -40,7 +40,7 @@ extension Mirror {
     switch result {
     case .received:
       if let header = reply.header { lastHeader = header }
-      retries.succeeded()
+      retries.reset()
       applyComplete(now: now)
       requestProgressIfNeeded(now: now)
     case .compacted where reply.cancelReason == Self.historyChangedReason:
@@ -49,17 +49,17 @@ extension Mirror {
     case .failed:
       closeWatch()
       doubt()
-      retries.failed(now: now)
+      pause(now: now, isRefusal: RPCStatus.needsOperator(reply.cancelReason))
     }
   }
 
   /// The stream has ended, or could not be opened. Another begins at the next revision.
-  package func watchEnded(stream: UInt64, now: Instant) {
+  package func watchEnded(stream: UInt64, isRefusal: Bool = false, now: Instant) {
     applyBeforeEnd(of: stream, now: now)
     guard upstream?.number == stream else { return }
     upstream = nil
     doubt()
-    retries.failed(now: now)
+    pause(now: now, isRefusal: isRefusal)
   }
 
   /// Continues with the revisions that have waited for the disk. False if there are none, or they still wait.
@@ -140,13 +140,15 @@ extension Mirror {
     // A watch that no member has created yet may reach the new one.
     if upstream?.isCreated == false { closeWatch() }
     doubt()
-    if retries.isPausing { retry(now: now) }
+    if retries.retryAt != nil { retry(now: now) }
     if !reads.isBusy { confirm(now: now) }
   }
 
+  func pause(now: Instant, isRefusal: Bool = false) { retries.failed(at: now, isRefusal: isRefusal) }
+
   /// Tries again what failed: the pause is over.
   func retry(now: Instant) {
-    retries.began()
+    retries.endPause()
     switch state {
     case .following: if upstream == nil { resume(now: now) }
     case .loading:
@@ -156,18 +158,4 @@ extension Mirror {
     case .stopped: break
     }
   }
-}
-
-/// When to try again what failed. Only one thing is under way at a time: a watch, a page or a new copy.
-struct Retries {
-  private var backoff: Backoff = Backoff(from: Limits.Mirror.shortestPause, upTo: Limits.Mirror.longestPause)
-  private var due: Instant?
-
-  var isPausing: Bool { due != nil }
-  func isDue(now: Instant) -> Bool { due.map { now >= $0 } ?? false }
-
-  mutating func failed(now: Instant) { due = now + backoff.next() }
-
-  mutating func began() { due = nil }
-  mutating func succeeded() { backoff.reset() }
 }

@@ -48,7 +48,7 @@ extension Mirror {
     replaceContent(with: Store(backend: MemoryBackend(), leases: NoLeases()))
     hub.restored(revision: store.currentRevision, compactedRevision: store.currentRevision + 1)
     (lineage, upkeep, lastHeader, freshSince) = (Lineage(), Upkeep(), ResponseHeader(), nil)
-    retries.succeeded()
+    retries.reset()
     beginCopy(now: now)
   }
 
@@ -90,7 +90,7 @@ extension Mirror {
     verification.advance(store)
     lineage.verification = verification.isDone ? nil : verification
     if verification.isDone { (lineage.isDoubted, lineage.mayBeMixed) = (false, false) }
-    if verification.isDone, upstream == nil, !retries.isPausing { openWatch(now: now) }
+    if verification.isDone, upstream == nil, retries.retryAt == nil { openWatch(now: now) }
     confirm(now: now)
   }
 

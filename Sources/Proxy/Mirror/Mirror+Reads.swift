@@ -57,7 +57,7 @@ extension Mirror {
     let age = age(now: now)
     if isSerializable, age <= options.maxStaleness { return .now(isOld: isClusterAway) }
     if isClusterAway { return options.allowsDuringOutage(age: age) ? .now(isOld: true) : .passOn }
-    if isSerializable || state != .following { return .passOn }
+    if isSerializable || state != .following || refusedConfirmations.isPausing(at: now) { return .passOn }
     // A mirror that has much to catch up with would let every read wait in vain.
     guard knowsProgress, !isBehind || !reads.isLate(now: now) else { return .passOn }
     return .afterConfirmation(revision: revisions?.lowerBound ?? 0)
@@ -98,6 +98,7 @@ extension Mirror {
 
   func confirmIfDue(now: Instant) {
     guard !reads.isBusy, state != .stopped else { return }
+    if refusedConfirmations.isPausing(at: now) { return reads.passAllOn() }
     let idleDue = reads.requestedAt.map { $0 + Limits.Mirror.idleConfirmationInterval }
     if let due = reads.hasGathered ? reads.due : idleDue, now < due { return }
     confirm(now: now)
@@ -116,6 +117,7 @@ extension Mirror {
   func confirmed(_ reply: RangeResponse, by number: UInt64, now: Instant) {
     guard reads.number == number, let header = reply.header else { return }
     isClusterAway = false
+    if !isVerifying { refusedConfirmations.reset() } else { refusedConfirmations.endPause() }
     let isOther = lastHeader.clusterID != 0 && lastHeader.clusterID != header.clusterID
     let isReset = header.revision < reads.shownRevision
     if isVerifying, !isOther { return verificationReplied(reply, now: now) }
@@ -130,6 +132,7 @@ extension Mirror {
 
   func confirmationFailed(_ status: RPCStatus, by number: UInt64, now: Instant) {
     guard reads.number == number else { return }
+    refusedConfirmations.failed(at: now, isRefusal: status.needsOperator)
     if isVerifying, verificationFailed(status, now: now) { return }
     if status == .compacted {
       reads.failedAsCompacted()

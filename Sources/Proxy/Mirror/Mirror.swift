@@ -75,7 +75,9 @@ package final class Mirror {
   /// Members reply to a progress request only after the events that they owe. Go members do from 3.4.25 and 3.5.8 on. The owner
   /// sets this when it learns their version.
   package var trustsProgress = true
-  var retries = Retries()
+  /// For the one thing that is under way at a time: a watch, a page or a new copy.
+  var retries: Backoff = Backoff(from: Limits.Mirror.shortestPause, upTo: Limits.Mirror.longestPause)
+  var refusedConfirmations: Backoff = Backoff()
   var lineage = Lineage()
   /// Numbers of requests and streams.
   private var lastNumber: UInt64 = 0
@@ -134,7 +136,7 @@ package final class Mirror {
   package func tick(now: Instant) {
     guard state != .stopped else { return }
     defer { settleReads(now: now) }
-    if retries.isDue(now: now) { retry(now: now) }
+    if let due = retries.retryAt, now >= due { retry(now: now) }
     checkConfirmation(now: now)
     confirmIfDue(now: now)
     requestProgressIfNeeded(now: now)
@@ -177,8 +179,8 @@ package final class Mirror {
     closeWatch()
     dropCopy()
     reads.passAllOn()
-    if pauses { return retries.failed(now: now) }
-    retries.began()
+    if pauses { return pause(now: now) }
+    retries.endPause()
     effects.append(.openBackend)
   }
 

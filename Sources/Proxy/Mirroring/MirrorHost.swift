@@ -284,7 +284,7 @@ package final class MirrorHost {
 
   /// Clients notice nothing when the mirror lacks rights, so the log says it, once.
   private func noteRefusal(_ failure: RPCFailure) {
-    guard [.userEmpty, .authFailed, .permissionDenied].contains(where: failure.means) else { return }
+    guard failure.status.needsOperator else { return }
     rights.noteAuthenticationEnabled()
     guard failure.status != logged.refusal else { return }
     logged.refusal = failure.status
@@ -316,9 +316,7 @@ package final class MirrorHost {
       onMessage: { [unownedSelf] in unownedSelf.target?.received($0, number) },
       onEnd: { [unownedSelf] in unownedSelf.target?.watchEnded(number, $0) })
     stream = (number, rpc)
-    for request in requests {
-      rpc.send(WatchRequest(requestUnion: .createRequest(request)))
-    }
+    for request in requests { rpc.send(WatchRequest(requestUnion: .createRequest(request))) }
   }
 
   private func closeWatch() { stream.take()?.rpc?.cancel() }
@@ -338,7 +336,7 @@ package final class MirrorHost {
     guard stream?.number == number else { return }
     stream = nil
     noteInterruption(failure?.description)
-    mirror.watchEnded(stream: number, now: loop.now)
+    mirror.watchEnded(stream: number, isRefusal: failure?.status.needsOperator == true, now: loop.now)
   }
 
   /// Logs each outage once, not each attempt.
