@@ -89,7 +89,7 @@ import Testing
     slowCalls.record(call, at: call.began + .milliseconds(301))
     #expect(lines.take() == ["etcdserver/api/v3rpc: /etcdserverpb.KV/Range took 301ms"])
     for _ in 0..<100 { slowCalls.record(call, at: call.began + .milliseconds(301)) }
-    #expect(lines.take().count == Limits.Server.goAwayLineBurst - 1)
+    #expect(lines.take().count == Limits.Server.slowCallLineBurst - 1)
     #expect(SlowCallLog(.zero, log, at: Instant(nanoseconds: 0)) == nil)
     // Without a leader every call is slow, and another line says why.
     var hasLeader = false

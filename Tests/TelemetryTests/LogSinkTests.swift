@@ -14,6 +14,26 @@ private func zapSettings(_ outputs: [String]) -> Settings {
 }
 
 @Suite struct LogSinkTests {
+  @Test func `a repeated line is paced for each cause, unless the log has debug lines`() throws {
+    let directory = try TemporaryDirectory()
+    let sink = try DescriptorLogSink(zapSettings([directory.path + "/a.log"]))
+    func admitted(_ cause: String) -> Int {
+      (0..<100).count { _ in Log(sink, package: "p").paced(by: cause) != nil }
+    }
+    #expect(["a", "b", "a"].map(admitted) == [10, 10, 0])
+    sink.level = .debug
+    #expect(admitted("a") == 100)
+  }
+
+  @Test func `a lasting cause gets reminders with counts, and invented causes are bounded`() {
+    var lines = RepeatedLines()
+    let start = Instant(nanoseconds: 0)
+    let counts = (0...7_200).compactMap { lines.admit("a", at: start + .seconds($0)) }
+    #expect(counts.count == 18 && counts.count + counts.reduce(0, +) == 7_201)
+    let invented = (0..<1_000).compactMap { lines.admit("\($0)", at: start + .seconds(9_000)) }
+    #expect(invented.count == Limits.RepeatedLines.causes + Limits.RepeatedLines.burst)
+  }
+
   @Test func `a line goes to every file, and files are appended to`() throws {
     let directory = try TemporaryDirectory()
     let paths = ["a.log", "b.log"].map { directory.path + "/" + $0 }

@@ -42,10 +42,13 @@ package protocol LogSink: Sendable {
   func write(_ level: LogLevel, package: String, message: String, fields: [LogField])
   /// The format of the lines.
   var format: LogFormat { get }
+  /// As `RepeatedLines.admit`, for the statement at this place in the source.
+  func admit(_ cause: String, of statement: String) -> Int?
 }
 
 extension LogSink {
   package var format: LogFormat { .capnslog }
+  package func admit(_ cause: String, of statement: String) -> Int? { 0 }
 }
 
 /// Writes the log lines of one package. `package` is the name that capnslog prints, such as `etcdserver` or `raft`.
@@ -90,6 +93,14 @@ package struct Log: Sendable {
   package func markFailedStart() {
     if sink.format != .zap { self(matched: ZapLine(.critical, "failed to start")) }
   }
+  /// The log for a line that every failed request or refused connection would repeat; nil if the line is to be skipped. Each calling
+  /// statement and cause is paced separately, across all threads. A log with debug lines skips nothing.
+  package func paced(by cause: String = "", file: StaticString = #fileID, line: Int = #line) -> Log? {
+    if sink.accepts(.debug, package: package) { return self }
+    return sink.admit(cause, of: "\(file):\(line)").map {
+      $0 == 0 ? self : Log(ReminderSink(sink: sink, skipped: $0), package: package)
+    }
+  }
   /// The same sink under another package name.
   package func named(_ package: String) -> Log { Log(sink, package: package) }
   /// The same log without the lines below a warning, unless it shows debug lines.
@@ -103,8 +114,22 @@ private struct SilentSink: LogSink {
   func write(_ level: LogLevel, package: String, message: String, fields: [LogField]) {}
 }
 
+/// Adds the number of skipped lines. In the zap format it is a field, because tools match the whole message.
+private struct ReminderSink: LogSink {
+  let sink: any LogSink
+  let skipped: Int
+  var format: LogFormat { sink.format }
+  func accepts(_ level: LogLevel, package: String) -> Bool { sink.accepts(level, package: package) }
+  func write(_ level: LogLevel, package: String, message: String, fields: [LogField]) {
+    let others = format == .zap ? "" : "; \(skipped) others since the last such line"
+    let count = format == .zap ? [LogField("skipped-lines", skipped)] : []
+    sink.write(level, package: package, message: message + others, fields: fields + count)
+  }
+}
+
 private struct QuietSink: LogSink {
   let sink: any LogSink
+  func admit(_ cause: String, of statement: String) -> Int? { sink.admit(cause, of: statement) }
   var format: LogFormat { sink.format }
   func accepts(_ level: LogLevel, package: String) -> Bool {
     sink.accepts(level < .warning ? .debug : level, package: package)

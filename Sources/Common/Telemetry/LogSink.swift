@@ -32,6 +32,7 @@ package final class DescriptorLogSink: LogSink {
   private let general: Atomic<Int>
   /// No package has a level of its own, or a level that was set at run time overrides them.
   private let isOneForAll: Atomic<Bool>
+  private let repeated: Mutex<[String: RepeatedLines]> = Mutex([:])
 
   package var format: LogFormat { setup.withLock { $0.format } }
   private var outputs: [Output] { setup.withLock { $0.outputs } }
@@ -65,6 +66,10 @@ package final class DescriptorLogSink: LogSink {
   package func setLevelOfAll(_ level: LogLevel) {
     self.level = level
     isOneForAll.store(true, ordering: .relaxed)
+  }
+
+  package func admit(_ cause: String, of statement: String) -> Int? {
+    repeated.withLock { $0[statement, default: RepeatedLines()].admit(cause, at: EventLoop.clock) }
   }
 
   package func accepts(_ level: LogLevel, package: String) -> Bool {

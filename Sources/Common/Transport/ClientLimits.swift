@@ -132,7 +132,7 @@ package final class ClientLimits: @unchecked Sendable {
     clients = clients.filter {
       $0.value.connectionCount > 0 || $0.value.openCount > 0 || now - $0.value.leftAt < .seconds(1)
     }
-    guard refusedCount > 0 else { return }
+    guard refusedCount > 0, log.paced() != nil else { return }
     log(
       .warning,
       "refused \(refusedCount) requests above the limits of their clients; the last one: \(lastRefusal)")

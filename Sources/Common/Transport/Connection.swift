@@ -104,7 +104,10 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   package func connectionHasOutput(_ connection: ServerConnection) { wantFlush() }
 
   package func connectionSentGoAway(_ connection: ServerConnection, _ code: H2Error, reason: String) {
-    owner.goAways.sent(to: socket.peer, code, reason: reason, at: socket.loop.now)
+    // Do not log drained connections: the program logs its own end.
+    if code == .noError, reason.isEmpty { return }
+    owner.log.paced(by: "\(socket.peer.host) \(reason)")?(
+      code == .noError ? .info : .warning, "sent GOAWAY to \(socket.peer): \(code) \"\(reason)\"")
   }
 
   package func admits(_ exchange: Exchange) -> Bool {

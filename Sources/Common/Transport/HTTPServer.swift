@@ -12,7 +12,6 @@ package final class HTTPServer {
   private var evictions: [ConnectionEviction] = []
   /// Bytes held by all connections. The contexts of all ports share it.
   package let bytes: ByteBudget
-  var goAways: GoAwayLog
   private(set) var connections: [Connection] = []
   private var handshakes: [Handshake] = []
   private lazy var early: EarlyClients = EarlyClients(self)
@@ -58,7 +57,6 @@ package final class HTTPServer {
       share: descriptorsPerConnection * share, log: log)
     bytes = ByteBudget(tight: Limits.Server.tightHeldBytes / share, limit: Limits.Server.heldBytes / share)
     handshakeThreads = HandshakeThreads(loop, isPeerPort: isPeerPort, log: log)
-    goAways = GoAwayLog(log, at: loop.now)
     bytes.relieve = { [unowned self] in endGreediest() }
     evictions = [ports.budget, ports.reserve].map { budget in
       ConnectionEviction(loop, budget) { [unowned self, unowned budget] in
@@ -228,7 +226,8 @@ package final class HTTPServer {
     guard let greediest = open.max(by: { $0.heldBytes < $1.heldBytes }) else { return }
     let (used, held) = (bytes.used, greediest.heldBytes)
     let ended = greediest.server.endGreediest() ? "ended the largest call" : "dropped the connection"
-    log(.warning, "\(ended) of \(greediest.socket.peer), which held most of \(used) bytes: \(held)")
+    log.paced(by: greediest.socket.peer.host)?(
+      .warning, "\(ended) of \(greediest.socket.peer), which held most of \(used) bytes: \(held)")
   }
 
   /// Sends the output of this turn.
@@ -275,27 +274,5 @@ package final class HTTPServer {
     for handshake in Array(handshakes) { handshake.close() }
     for connection in Array(connections) { connection.leave() }
     ioThreads?.stop()
-  }
-}
-
-/// Logs the client of a GOAWAY and the reason. Rate-limited: a client may come back for the same reason again and again.
-struct GoAwayLog {
-  private let log: Log
-  private var lines: TokenBucket
-  private var skippedCount: Int = 0
-
-  init(_ log: Log, at now: Instant) {
-    self.log = log
-    lines = TokenBucket(
-      burst: Limits.Server.goAwayLineBurst, perSecond: Limits.Server.goAwayLinesPerSecond, at: now)
-  }
-
-  mutating func sent(to client: SocketAddress, _ code: H2Error, reason: String, at now: Instant) {
-    // Do not log drained connections: the program logs its own end.
-    if code == .noError, reason.isEmpty { return }
-    guard lines.take(at: now) else { return skippedCount += 1 }
-    let others: String = skippedCount > 0 ? "; \(skippedCount) others since the last such line" : ""
-    skippedCount = 0
-    log(code == .noError ? .info : .warning, "sent GOAWAY to \(client): \(code) \"\(reason)\"\(others)")
   }
 }

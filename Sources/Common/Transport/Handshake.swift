@@ -189,7 +189,9 @@ extension Log {
     let name = session?.serverName ?? ""
     let peer = session?.peer ?? PeerCertificate()
     let more = error.explanation.isEmpty ? "" : ": \(error.explanation)"
-    self(
+    // The text about an expired certificate contains the present time.
+    let reason = error.cause == .expired ? "expired" : error.reason
+    paced(by: "\(client.host) \(isPeerPort) \(reason)")?(
       .info, "rejected connection from \"\(client)\" (error \"\(error)\", ServerName \"\(name)\")\(more)",
       zap: ZapLine(
         .warning, "rejected connection on \(isPeerPort ? "peer" : "client") endpoint",

@@ -92,7 +92,7 @@ final class Ports {
     do throws(EventError) {
       let listener: Listener = try Listener(loop, port.address, budget: port.budget, reusesPort: reusesPort)
       listener.onAccept = onAccept
-      listener.onError = { [log] error in log(.warning, "\(error)") }
+      listener.onError = { [log] error in log.paced(by: "\(error)")?(.warning, "\(error)") }
       listeners.append(listener)
     } catch { throw .cannotListen(error) }
   }

@@ -108,7 +108,7 @@ private func context(_ role: TLSContext.Role, _ tls: TLSSettings, _ log: Log) th
     log(.warning, "the certificate \(tls.certFile) is used, but \(weakness)")
   }
   context.onReloadFailure = { error in
-    log(
+    log.paced(by: error.description)?(
       .warning,
       "the changed key pair \(tls.certFile) cannot be used, the former stays in use: \(error.explained)")
   }

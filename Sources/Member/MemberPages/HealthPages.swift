@@ -141,7 +141,8 @@ final class HealthPages {
   private func checks(of group: Group, excluding excluded: Set<String>) -> [Check] {
     let unknown = excluded.subtracting(group.checks.map(\.rawValue)).sorted()
     if !unknown.isEmpty {
-      log(.warning, "/\(group.name): there are no such checks to exclude: \(unknown.joined(separator: ","))")
+      log.paced()?(
+        .warning, "/\(group.name): there are no such checks to exclude: \(unknown.joined(separator: ","))")
     }
     return group.checks.filter { !excluded.contains($0.rawValue) }
   }

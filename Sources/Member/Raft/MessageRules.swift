@@ -59,13 +59,14 @@ extension Node {
   /// Refuses messages that this sender may not send to this member now.
   func checkSender(of m: RaftMessage) throws(RaftError) {
     if m.to != id && m.to != 0 {
-      logger(.warning, "\(hexID) ignored a \(m.type.name) message from \(m.from.hex) to \(m.to.hex)")
+      logger.paced(by: m.from.hex)?(
+        .warning, "\(hexID) ignored a \(m.type.name) message from \(m.from.hex) to \(m.to.hex)")
       throw .notForMe
     }
     // Each election adds one to the term. With a term far ahead, the log could not tell its records apart. See
     // `Limits.Raft.termLeap`.
     if m.term > term, m.term - min(term, writes.hardState.term) > Limits.Raft.termLeap {
-      logger(
+      logger.paced(by: m.from.hex)?(
         .error,
         "\(hexID) [term: \(term)] ignored a \(m.type.name) message from \(m.from.hex) of impossible term \(m.term)"
       )

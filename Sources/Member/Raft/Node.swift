@@ -278,7 +278,7 @@ package struct Node {
     switch m.type {
     case .prop:
       if lead == 0 {
-        logger(electionLevel, "\(hexID) no leader at term \(term); dropping proposal")
+        logDropped("proposal")
         throw .proposalDropped
       }
       forward(m)
@@ -308,7 +308,7 @@ package struct Node {
   private mutating func stepCandidate(_ m: RaftMessage) throws(RaftError) {
     switch m.type {
     case .prop:
-      logger(electionLevel, "\(hexID) no leader at term \(term); dropping proposal")
+      logDropped("proposal")
       throw .proposalDropped
     case .app:
       becomeFollower(term: m.term, lead: m.from)
@@ -374,8 +374,12 @@ package struct Node {
   /// it.
   /// Drops the message if there is no leader: its sender repeats it.
   private mutating func forward(_ message: RaftMessage, _ kind: String) {
-    if lead == 0 { return logger(electionLevel, "\(hexID) no leader at term \(term); dropping \(kind) msg") }
+    if lead == 0 { return logDropped("\(kind) msg") }
     forward(message)
+  }
+
+  private func logDropped(_ subject: String) {
+    logger.paced(by: subject)?(electionLevel, "\(hexID) no leader at term \(term); dropping \(subject)")
   }
 
   private mutating func forward(_ message: RaftMessage) {

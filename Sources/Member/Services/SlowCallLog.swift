@@ -25,7 +25,7 @@ package final class SlowCallLog {
     self.isExplained = isExplained
     self.log = log.named("etcdserver/api/v3rpc")
     lines = TokenBucket(
-      burst: Limits.Server.goAwayLineBurst, perSecond: Limits.Server.goAwayLinesPerSecond, at: now)
+      burst: Limits.Server.slowCallLineBurst, perSecond: Limits.Server.slowCallLinesPerSecond, at: now)
   }
 
   func record(_ call: ServerCall, at now: Instant) {

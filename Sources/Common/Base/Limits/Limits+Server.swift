@@ -71,8 +71,8 @@ extension Limits {
     package static var pooledExchanges: Int { 1_024 }
     /// Header memory that such an object keeps.
     package static var pooledHeaderBytes: Int { 4 * 1024 }
-    /// Log lines about clients that were told to reconnect (GOAWAY), in a burst and per second.
-    package static var goAwayLineBurst: Int { 10 }
-    package static var goAwayLinesPerSecond: Int { 1 }
+    /// Log lines about slow calls, in a burst and per second.
+    package static var slowCallLineBurst: Int { 10 }
+    package static var slowCallLinesPerSecond: Int { 1 }
   }
 }

@@ -28,6 +28,7 @@
 /// | `Fitness` | when a member counts as unfit, and how the cluster reacts |
 /// | `Page` | pages for operators: health, metrics, profiles, key prefixes |
 /// | `AccessLog` | the access log, which must neither delay requests nor fill the memory |
+/// | `RepeatedLines` | log lines about failed requests and refused connections |
 /// | `Input` | files and encoded values from outside, and the log's lines |
 /// | `Resolver` | name look-ups |
 /// | `Retry` | retries after a refusal that only an operator can end |

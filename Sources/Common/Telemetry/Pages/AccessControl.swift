@@ -82,7 +82,8 @@ package struct AccessControl {
     guard !allowsAnyHost, exchange.connection?.isSecure == false else { return true }
     let host = Self.host(of: exchange.authority)
     if allows(host: host) { return true }
-    log(.warning, "rejecting HTTP request from \(goQuoted(host)) to prevent DNS rebinding attacks")
+    log.paced(by: host)?(
+      .warning, "rejecting HTTP request from \(goQuoted(host)) to prevent DNS rebinding attacks")
     PlainText.reply(exchange, 421, Self.refusal(of: host))
     return false
   }

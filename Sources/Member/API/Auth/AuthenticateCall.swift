@@ -50,7 +50,8 @@ final class AuthenticateCall {
 
   private func refuse(_ status: RPCStatus) {
     if status != .authNotEnabled {
-      service.log(.warning, "invalid authentication request to user \(request.name) was issued")
+      service.log.paced(by: request.name)?(
+        .warning, "invalid authentication request to user \(request.name) was issued")
     }
     call.fail(status)
   }

@@ -61,7 +61,7 @@ final class SnapshotDownload: ResponseSender {
   func step() -> SendProgress {
     if call.isFinished { return .done }
     do throws(BoltError) { return try unsent.isEmpty ? takePiece() : sendChunk() } catch {
-      log(.error, "failed to send a database snapshot: \(error)")
+      log.paced(by: "\(error)")?(.error, "failed to send a database snapshot: \(error)")
       call.fail(.unmapped("\(error)"))
       return .done
     }

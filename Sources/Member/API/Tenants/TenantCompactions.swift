@@ -69,7 +69,7 @@ final class TenantCompactions {
     let operations = obsolete.map(\.removal) + added.map { CompactionRecord.put($0, 0) }
     guard !operations.isEmpty else {
       if !prefixes.isEmpty {
-        member.log(
+        member.log.paced()?(
           .warning,
           "cannot register more than \(Limits.Ledger.prefixes) tenants: delete the keys of removed ones")
       }
@@ -87,7 +87,7 @@ final class TenantCompactions {
   private func propose(_ body: InternalRaftRequest.Body, to purpose: String, _ done: @escaping (Bool) -> Void) {
     member.proposer.proposeOwn(body) { [log = member.log] result in
       guard case .failed(let status) = result, status != .compacted else { return done(true) }
-      log(.warning, "failed to \(purpose): \(status.message)")
+      log.paced(by: status.message)?(.warning, "failed to \(purpose): \(status.message)")
       done(false)
     }
   }

@@ -91,7 +91,7 @@ struct V2MembersPage {
   }
 
   private func fail(_ call: V2Call, _ what: String, _ status: RPCStatus) {
-    api.log(.error, "\(what) (\(status.message))")
+    api.log.paced(by: status.message)?(.error, "\(what) (\(status.message))")
     call.refuse(500, "Internal Server Error")
   }
 

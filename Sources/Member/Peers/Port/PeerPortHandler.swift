@@ -213,7 +213,7 @@ package final class PeerPortHandler: ExchangeHandler {
     }
     let from = MemberID(number)
     if membership.isRemoved(from) {
-      transport.log(
+      transport.log.paced(by: from.hex)?(
         .warning, "rejected the stream from peer \(from.hex) since it was removed",
         zap: ZapLine(
           .warning, "rejected stream from remote peer because it was removed",

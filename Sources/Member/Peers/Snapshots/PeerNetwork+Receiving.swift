@@ -41,7 +41,7 @@ extension PeerNetwork: PushHost {
   }
 
   package func refuseSnapshot(_ exchange: Exchange, _ status: Int, _ reason: String) {
-    log(.warning, "refused a snapshot: \(reason)")
+    log.paced(by: "\(reason)")?(.warning, "refused a snapshot: \(reason)")
     PlainText.reply(exchange, status, reason + "\n", transport.identity.clusterHeader)
     transport.snapshotReceiveFailed(from: exchange.claimedSender)
   }

@@ -71,7 +71,7 @@ final class Publisher {
     guard !status.isStopping, reason != RPCStatus.diskFull.message, reason != RPCStatus.diskHangs.message else {
       return
     }
-    log(.warning, "failed to publish local member to cluster: \(reason); trying again")
+    log.paced(by: reason)?(.warning, "failed to publish local member to cluster: \(reason); trying again")
   }
 
   private func logSuccess(_ urls: [String]) {

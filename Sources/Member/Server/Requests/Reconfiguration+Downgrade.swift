@@ -19,7 +19,7 @@ extension Reconfiguration {
         case .success(let target) where request.action == .enable: enable(target, done)
         case .success: done(.success(response))
         case .failure(let error):
-          log(.warning, "reject downgrade request", LogField("error", error.message))
+          log.paced(by: error.message)?(.warning, "reject downgrade request", LogField("error", error.message))
           done(.failure(error))
         }
       }
@@ -91,7 +91,8 @@ extension Reconfiguration {
       if let failure { return done(.failure(failure)) }
       guard let current = membership.version, membership.downgradeTarget != nil else {
         // As etcd 3.6 and 3.7, so that a script can cancel without checking first. 3.5 replies with an error.
-        log(.warning, "failed to cancel downgrade", LogField("error", RPCStatus.noInflightDowngrade.message))
+        log.paced()?(
+          .warning, "failed to cancel downgrade", LogField("error", RPCStatus.noInflightDowngrade.message))
         return done(.success(response))
       }
       if membership.isHeld { return setVersion(current, isHeld: false, done) }

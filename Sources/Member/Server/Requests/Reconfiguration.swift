@@ -92,7 +92,7 @@ final class Reconfiguration: ClusterChanges {
   /// Runs a check of `--strict-reconfig-check`, and logs its refusal.
   private func refusal(_ request: String, _ check: () throws(RPCStatus) -> Void) -> RPCStatus? {
     do { if isStrict { try check() } } catch {
-      log(.warning, "rejecting member \(request): \(error.message)")
+      log.paced(by: request + error.message)?(.warning, "rejecting member \(request): \(error.message)")
       return error
     }
     return nil

@@ -73,7 +73,8 @@ struct V2Authorizer {
       case .nobody, .impostor: break
       case .user(let user):
         if user.roles?.contains(V2Role.root.name) == true { return serve() }
-        log(.warning, "auth: user \(user.name) does not have the root role for resource \(call.path).")
+        log.paced(by: user.name)?(
+          .warning, "auth: user \(user.name) does not have the root role for resource \(call.path).")
       }
       call.refuse(401, "Insufficient credentials")
     }
@@ -90,9 +91,9 @@ struct V2Authorizer {
 
   private func warn(_ caller: Caller, _ key: String) {
     if case .user(let user) = caller {
-      log(.warning, "auth: invalid access for user \(user.name) on key \(key).")
+      log.paced(by: user.name)?(.warning, "auth: invalid access for user \(user.name) on key \(key).")
     } else {
-      log(.warning, "auth: invalid access for unauthenticated user on resource \(key).")
+      log.paced()?(.warning, "auth: invalid access for unauthenticated user on resource \(key).")
     }
   }
 
@@ -115,7 +116,7 @@ struct V2Authorizer {
       return done(certifiedCaller(call))
     }
     guard let credentials = BasicCredentials(field) else {
-      log(.warning, "auth: malformed basic auth encoding")
+      log.paced()?(.warning, "auth: malformed basic auth encoding")
       return done(.impostor)
     }
     guard store.isEnabled, let user = try? store.user(credentials.name) else {
@@ -138,7 +139,7 @@ struct V2Authorizer {
       switch verdict {
       case .good: done(.root(Credential(user: credentials.name, revision: revision)))
       case .bad:
-        log(.warning, "auth: incorrect password for user: \(credentials.name)")
+        log.paced(by: credentials.name)?(.warning, "auth: incorrect password for user: \(credentials.name)")
         done(.impostor)
       case .busy: done(.busy)
       }

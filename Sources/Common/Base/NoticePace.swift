@@ -1,7 +1,5 @@
-import EtcdBase
-
 /// Paces the log lines about a condition that lasts: one at once, further ones at growing distances, and at least one an hour.
-package struct NoticePace {
+package struct NoticePace: Sendable {
   /// When the condition began; nil while it does not hold.
   private var began: Instant?
   /// The line is due once the condition has lasted this long.
