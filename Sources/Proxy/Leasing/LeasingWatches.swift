@@ -16,6 +16,7 @@ final class LeasingWatches: WatchOwner {
   private var watchers: [Key: WatchTable.WatcherID] = [:]
   private var keys: [WatchTable.WatcherID: Key] = [:]
   private var timer: Timer?
+  private var backoff: Backoff = Backoff(every: Limits.Leasing.retryInterval)
   private var isOver = false
   /// These watches go on when anonymous clients are refused: keys must still be given back.
   var informsClients: Bool { false }
@@ -51,6 +52,7 @@ final class LeasingWatches: WatchOwner {
   }
 
   func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
+    if id == all { backoff.reset() }
     if id == all, !isOver { hub.session.start() }
   }
 
@@ -58,7 +60,8 @@ final class LeasingWatches: WatchOwner {
     if id == all {
       all = nil
       hub.session.stop(reply.cancelReason.isEmpty ? "the watch of the leasing keys ended" : reply.cancelReason)
-      timer = Timer(hub.link.loop, after: Limits.Leasing.retryInterval) { [weak self] in self?.follow() }
+      let pause = backoff.failed(at: hub.link.loop.now, isRefusal: RPCStatus.needsOperator(reply.cancelReason))
+      timer = Timer(hub.link.loop, after: pause) { [weak self] in self?.follow() }
     } else if let key = keys.removeValue(forKey: id) {
       watchers[key] = nil
       hub.unwatched(key)

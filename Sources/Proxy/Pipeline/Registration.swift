@@ -2,7 +2,6 @@ import EtcdBase
 import EtcdEvent
 import EtcdInternalClient
 import EtcdWire
-import Glibc
 
 /// Registers the proxy under `--resolver-prefix` with a lease, and knows all proxies that are registered there.
 /// As etcd 3.4: proxy/grpcproxy/register.go and cluster.go, with the values of clientv3/naming.
@@ -24,6 +23,8 @@ final class Registration {
   private var watch: WatchStream?
   private var known: [Key: Proxy] = [:]
   private var isOver = false
+  private var backoff: Backoff = Backoff(every: Limits.GRPCProxy.registrationRetryInterval)
+  private var followBackoff: Backoff = Backoff(every: Limits.GRPCProxy.registrationRetryInterval)
 
   /// - Parameter prefix: with the name space in front.
   init(_ client: Client, prefix: Bytes, address: String, ttl: Int, log: Log) {
@@ -61,6 +62,7 @@ final class Registration {
       guard let self, !isOver else { return }
       switch result {
       case .success:
+        backoff.reset()
         log(.info, "registered \(goQuoted(address)) with \(ttl)-second lease")
         keeper = LeaseKeeper(
           client, lease, onReply: { _ in },
@@ -74,13 +76,16 @@ final class Registration {
 
   private func retry(_ problem: String, _ reason: String) {
     guard !isOver else { return }
-    log(.warning, problem, LogField("error", reason))
+    log.paced(by: problem + reason)?(.warning, problem, LogField("error", reason))
     keeper = nil
-    timer = retryTimer { $0.register() }
+    timer = retryTimer(&backoff, reason) { $0.register() }
   }
 
-  private func retryTimer(_ work: @escaping (Registration) -> Void) -> Timer {
-    Timer(client.loop, after: Limits.GRPCProxy.registrationRetryInterval) { [weak self] in self.map(work) }
+  private func retryTimer(_ backoff: inout Backoff, _ reason: String, _ work: @escaping (Registration) -> Void)
+    -> Timer
+  {
+    let pause = backoff.failed(at: client.now, isRefusal: RPCStatus.needsOperator(reason))
+    return Timer(client.loop, after: pause) { [weak self] in self.map(work) }
   }
 
   private var deadline: Instant { client.now + Limits.GRPCProxy.connectWaitTime }
@@ -117,13 +122,14 @@ final class Registration {
     client.call(EtcdRPC.range, RangeRequest(key: key, rangeEnd: end), deadline: deadline) {
       [weak self] result in
       guard let self, !isOver else { return }
-      guard case .success(let reply) = result else {
-        followTimer = retryTimer { $0.follow() }
-        return
+      switch result {
+      case .failure(let failure): followTimer = retryTimer(&followBackoff, failure.description) { $0.follow() }
+      case .success(let reply):
+        followBackoff.reset()
+        known = [:]
+        for pair in reply.kvs { known[Key(pair.key)] = Self.proxy(pair.value) }
+        watch(key, end, from: (reply.header?.revision ?? 0) + 1)
       }
-      known = [:]
-      for pair in reply.kvs { known[Key(pair.key)] = Self.proxy(pair.value) }
-      watch(key, end, from: (reply.header?.revision ?? 0) + 1)
     }
   }
 
@@ -148,10 +154,4 @@ final class Registration {
     let metadata: JSONValue? = json["Metadata"]?.string.flatMap { try? JSONValue(parsing: $0) }
     return Proxy(address: address, name: metadata?["name"]?.string ?? "")
   }
-}
-
-func hostName() -> String {
-  var name = [CChar](repeating: 0, count: 256)
-  guard gethostname(&name, name.count - 1) == 0 else { return "" }
-  return String(utf8: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) })
 }

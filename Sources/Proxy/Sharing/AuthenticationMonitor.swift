@@ -12,23 +12,27 @@ import EtcdWire
 /// free when their lease runs out. Until then writes through this proxy need not wait for that.
 package final class AuthenticationMonitor: ProxyState {
   /// The last check found that members refuse anonymous clients.
-  package private(set) var refusesAnonymous: Bool = false
+  package var refusesAnonymous: Bool { refusals.attempts > 0 }
   /// Called with the members' error after each such check.
   package var onRefusal: (RPCStatus) -> Void = { _ in }
   private let link: ClusterLink
   /// Everything that clients share has a watcher there.
   private let watches: SharedWatches
+  private var refusals: Backoff = Backoff()
   private var timer: Timer?
   private var isChecking: Bool = false
 
   package init(_ link: ClusterLink, _ watches: SharedWatches) { (self.link, self.watches) = (link, watches) }
 
   package func start() {
-    timer = Timer(link.loop, every: Limits.GRPCProxy.accessCheckInterval) { [unowned self] in check() }
+    timer = Timer(link.loop, every: Limits.GRPCProxy.accessCheckInterval) { [unowned self] in
+      // Whatever clients share must end promptly, even if authentication was disabled only briefly.
+      if !refusals.isPausing(at: link.loop.now) || watches.informsClients { check() }
+    }
   }
 
   package func dropState(_ reason: StateLoss) {
-    if reason == .historyChanged { refusesAnonymous = false }
+    if reason == .historyChanged { refusals.reset() }
     if reason == .permissionsChanged { check() }
   }
 
@@ -40,12 +44,12 @@ package final class AuthenticationMonitor: ProxyState {
     link.askPermission(to: KeyRange("a".bytes, []), serializable: false) { [weak self] verdict in
       guard let self else { return }
       isChecking = false
-      if verdict == .allowed { return refusesAnonymous = false }
+      if verdict == .allowed { return refusals.reset() }
       guard case .refused(let refusal) = verdict, refusal.isLackOfRights else { return }
       if !refusesAnonymous {
         link.log(.info, "members refuse anonymous clients now: the replies and watches that they share end")
       }
-      refusesAnonymous = true
+      refusals.failed(at: link.loop.now, isRefusal: true)
       onRefusal(refusal)
     }
   }

@@ -247,6 +247,8 @@ package final class SharedWatches: AnswerSource {
     for owner in uniqueOwners(requiresLeader) { owner.watchInterrupted() }
   }
 
+  var informsClients: Bool { owners.values.contains { $0.informsClients } }
+
   /// Ends every watch that informs clients: they have lost the right to watch.
   func endAll(_ refusal: RPCStatus, ownToo: Bool = false) {
     let reply: WatchResponse = WatchResponse(header: header, canceled: true, cancelReason: refusal.message)
