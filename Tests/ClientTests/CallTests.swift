@@ -31,6 +31,17 @@ import Testing
     return result
   }
 
+  @Test func `contact begins anew on another connection, and after a gap`() {
+    final class Connection {}
+    let (first, second, start) = (Connection(), Connection(), Instant(nanoseconds: 0))
+    var contact = Contact()
+    let calls: [(Connection, Int64, Int64)] = [(first, 1, 1), (first, 2, 1), (second, 3, 3), (second, 9, 9)]
+    for (connection, time, since) in calls {
+      contact.called(on: connection, at: start + .seconds(time))
+      #expect(contact.since == start + .seconds(since))
+    }
+  }
+
   @Test func `a call is answered, also when the first endpoint is dead`() throws {
     let server = try LocalServer(loop) { exchange, path, message in
       #expect(path == "/etcdserverpb.KV/Range")

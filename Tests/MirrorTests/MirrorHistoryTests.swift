@@ -84,6 +84,27 @@ import Testing
     expectReload(from: old, at: new)
   }
 
+  @Test(arguments: [false, true]) func `a follower's restart does not download a small copy`(losesWatch: Bool) {
+    let cluster = fork(keys: 500).old
+    cluster.contactSince = cluster.now
+    settle(cluster)
+    let before = cluster.sentKeys
+    if losesWatch { cluster.replace(cluster) } else { cluster.mirror.memberConnected(now: cluster.now) }
+    settle(cluster)
+    #expect(cluster.sentKeys - before == Limits.ProxyHistory.recentChanges && !cluster.mirror.isVerifying)
+  }
+
+  @Test(arguments: [(nil, 3), (1, 3), (0, 4)] as [(Int64?, UInt64)])
+  func `a small copy is compared in full at another member, connection or term`(delay: Int64?, term: UInt64) {
+    let (old, new) = fork(keys: 3)
+    new.contactSince = delay.map { old.now + .seconds($0) }
+    new.term = term
+    old.put("k1", "undone")
+    new.put("k1", "other")
+    for cluster in [old, new] { for _ in 0..<20 { cluster.put("k2", "heartbeat") } }
+    expectReload(from: old, at: new)
+  }
+
   @Test func `a copy whose revision is compacted is loaded again`() {
     let (old, new) = fork(keys: 3)
     old.put("k1", "undone")

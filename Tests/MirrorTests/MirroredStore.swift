@@ -21,6 +21,9 @@ final class MirroredStore {
   var hidesProgress = false
   private(set) var confirmations = 0
   private(set) var pages = 0
+  private(set) var sentKeys: Int = 0
+  var contactSince: Instant?
+  var term: UInt64 = 3
   /// Why the mirror discarded its state.
   private(set) var contradictions: [String] = []
   private(set) var historyChanges: [String] = []
@@ -94,7 +97,7 @@ final class MirroredStore {
   // MARK: The way between
 
   private var header: ResponseHeader {
-    ResponseHeader(clusterID: 1, memberID: 2, revision: store.currentRevision, raftTerm: 3)
+    ResponseHeader(clusterID: 1, memberID: 2, revision: store.currentRevision, raftTerm: term)
   }
 
   func advance(_ span: TimeSpan) {
@@ -148,7 +151,8 @@ final class MirroredStore {
     do throws(RPCStatus) {
       var reply = try store.range(range)
       reply.header = header
-      mirror.receive(reply, for: number, now: now)
+      sentKeys += reply.kvs.count
+      mirror.receive(reply, for: number, contactSince: contactSince, now: now)
     } catch { mirror.callFailed(error, number: number, now: now) }
   }
 

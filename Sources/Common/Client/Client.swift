@@ -16,9 +16,12 @@ package final class Client {
   private var random: SeededRandom
   /// Sent with each call once signed in.
   package var token = ""
+  /// Nil unless the owner sets it, because its weak reference slows the connection.
+  package var contact: Contact?
   var nextTokenReplacement: Instant?
 
-  package init(_ router: any CallRouter) {
+  package init(_ router: any CallRouter, contact: Contact? = nil) {
+    self.contact = contact
     self.router = router
     random = SeededRandom(seed: router.settings.seed)
   }

@@ -137,6 +137,7 @@ extension RPC {
       return false
     }
     call = opened
+    client.contact?.called(on: connection, at: client.now)
     for message in outbox { opened.sendMessage(message) }
     if isFinished { opened.finish() }
     return true

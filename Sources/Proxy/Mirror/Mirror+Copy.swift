@@ -52,14 +52,14 @@ extension Mirror {
     effects.append(.fetchPage(page, number: number))
   }
 
-  /// The reply to `fetchPage` or `confirm`.
-  package func receive(_ reply: RangeResponse, for number: UInt64, now: Instant) {
+  /// The reply to `fetchPage` or `confirm`. `contactSince` is when unbroken contact with the leader that sent it began.
+  package func receive(_ reply: RangeResponse, for number: UInt64, contactSince: Instant? = nil, now: Instant) {
     defer { settleReads(now: now) }
     if copy?.requested == number {
       copy?.requested = nil
       add(reply, now: now)
     } else {
-      confirmed(reply, by: number, now: now)
+      confirmed(reply, by: number, contactSince: contactSince, now: now)
     }
   }
 
@@ -118,6 +118,7 @@ extension Mirror {
     MirrorRecord(coverage: options.coverage, header: lastHeader, history: history).store(in: new.backend)
     lineage.recent = copy?.recent ?? RecentChanges()
     (lineage.verification, lineage.mayBeMixed) = (nil, lineage.isDoubted)
+    lineage.lastMatch = lineage.isDoubted ? nil : (now, lastHeader.raftTerm)
     copy = nil
     replaceContent(with: new)
     hub.restored(revision: store.currentRevision, compactedRevision: store.currentRevision + 1)

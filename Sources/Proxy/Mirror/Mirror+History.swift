@@ -19,6 +19,8 @@ struct Lineage {
   var mayBeMixed: Bool = false
   /// The progress of that verification. Nil before its first read.
   var verification: Verification?
+  /// When the copy was last loaded or verified without a shortcut. A process that has led in this term ever since still has that history.
+  var lastMatch: (at: Instant, term: UInt64)?
 }
 
 extension Mirror {
@@ -70,15 +72,19 @@ extension Mirror {
   func verify(now: Instant) {
     if (lineage.verification?.revision ?? .min) < store.compactRevision { lineage.verification = nil }
     let verification: Verification =
-      lineage.verification ?? Verification(of: store, options.coverage, lineage.recent)
+      lineage.verification ?? Verification(of: store, options.coverage, lineage)
     lineage.verification = verification
     let number: UInt64 = nextNumber()
     _ = reads.begin(number, shownRevision: store.currentRevision, now: now)
     effects.append(.confirm(verification.request(store), number: number))
   }
 
-  func verificationReplied(_ reply: RangeResponse, now: Instant) {
+  func verificationReplied(_ reply: RangeResponse, contactSince: Instant?, now: Instant) {
     reads.requeue()
+    let term: UInt64 = reply.header?.raftTerm ?? 0
+    if let match = lineage.lastMatch, match.term != term || contactSince.map({ $0 > match.at }) ?? true {
+      (lineage.lastMatch, lineage.verification) = (nil, nil)
+    }
     // The mirror's own history may have been cut meanwhile.
     guard var verification = lineage.verification, verification.revision >= store.compactRevision else {
       return confirm(now: now)
@@ -90,6 +96,7 @@ extension Mirror {
     verification.advance(store)
     lineage.verification = verification.isDone ? nil : verification
     if verification.isDone { (lineage.isDoubted, lineage.mayBeMixed) = (false, false) }
+    if verification.isDone, lineage.lastMatch == nil { lineage.lastMatch = (now, term) }
     if verification.isDone, upstream == nil, retries.retryAt == nil { openWatch(now: now) }
     confirm(now: now)
   }

@@ -114,13 +114,13 @@ extension Mirror {
     effects.append(.confirm(range, number: number))
   }
 
-  func confirmed(_ reply: RangeResponse, by number: UInt64, now: Instant) {
+  func confirmed(_ reply: RangeResponse, by number: UInt64, contactSince: Instant?, now: Instant) {
     guard reads.number == number, let header = reply.header else { return }
     isClusterAway = false
     if !isVerifying { refusedConfirmations.reset() } else { refusedConfirmations.endPause() }
     let isOther = lastHeader.clusterID != 0 && lastHeader.clusterID != header.clusterID
     let isReset = header.revision < reads.shownRevision
-    if isVerifying, !isOther { return verificationReplied(reply, now: now) }
+    if isVerifying, !isOther { return verificationReplied(reply, contactSince: contactSince, now: now) }
     lastHeader = header
     reads.confirmed(header.revision)
     if state == .following, isOther || isReset {

@@ -47,7 +47,7 @@ struct RecentChanges {
 /// Fault model: the cluster may have been restored or rolled back to any earlier revision, and may have made any writes since. So it can be
 /// behind the copy, at the same revision, or ahead of it. Its identity may be unknown or unchanged.
 ///
-/// - A small copy is compared in full.
+/// - A small copy is compared in full, unless all replies come from the leader of `Lineage.lastMatch`.
 /// - If the copy's revision is that of a put, the recently changed keys are compared. A fork would have to repeat all those changes at the
 ///   same revisions to pass.
 /// - Otherwise the last put proves the history only up to its own revision. The fork may lie after it: a deletion leaves nothing to
@@ -64,16 +64,17 @@ struct Verification {
   /// Pages return only the keys that changed at this revision or later.
   private var since: Int64 = 0
 
-  init(of store: Store, _ coverage: Coverage, _ recent: RecentChanges) {
+  init(of store: Store, _ coverage: Coverage, _ lineage: Lineage) {
+    let recent = lineage.recent
     revision = store.currentRevision
-    let isSmall: Bool =
-      store.keyCount <= Limits.Mirror.pageKeys
+    let comparesAll: Bool =
+      lineage.lastMatch == nil && store.keyCount <= Limits.Mirror.pageKeys
       && store.backend.sizeInUseBytes <= Limits.ProxyHistory.fullComparisonBytes
-    if !isSmall {
+    if !comparesAll {
       keys = Set(recent.changes.map(\.key)).sorted { compareBytes($0, $1) < 0 }
       since = recent.changes.last { !$0.isDeletion }?.revision ?? revision
     }
-    if isSmall || !recent.changes.contains(where: { !$0.isDeletion && $0.revision == revision }) {
+    if comparesAll || !recent.changes.contains(where: { !$0.isDeletion && $0.revision == revision }) {
       ranges = coverage.ranges
     }
   }

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInternalClient
+import EtcdStateMachine
 import EtcdUpstream
 import EtcdWire
 
@@ -40,19 +41,20 @@ final class MemberStates {
 
   /// Sends a read to the leader. If it is not known or does not reply soon, `done` gets nil.
   func readAtLeader(
-    _ range: RangeRequest, _ done: @escaping (Result<RangeResponse, RPCFailure>?) -> Void
+    _ range: RangeRequest, _ done: @escaping (Result<RangeResponse, RPCFailure>?, Contact?) -> Void
   ) {
-    guard let leader, let client = states[leader]?.client else { return done(nil) }
+    guard let leader, let client = states[leader]?.client else { return done(nil, nil) }
     let deadline = members.now + Limits.Mirror.leaderReplyTime
     client.call(EtcdRPC.rangeOnce, range, deadline: deadline) { [weak self] result in
       switch result {
       case .success(let reply): self?.noteTerm(reply.header?.raftTerm ?? 0)
       case .failure(let failure) where [.unavailable, .deadlineExceeded].contains(failure.status.code):
         self?.leader = nil
-        return done(nil)
+        client.contact = Contact()
+        return done(nil, nil)
       case .failure: break
       }
-      done(result)
+      done(result, client.contact)
     }
   }
 
@@ -68,7 +70,8 @@ final class MemberStates {
     states = states.filter { id, _ in members.pools.contains { $0.id == id } }
     for id in members.pools.map(\.id) where members.isConnected(id) {
       let client: Client =
-        states[id]?.client ?? Client(OwnCalls(members, settings, lane: .mirror, onlyMember: id))
+        states[id]?.client
+        ?? Client(OwnCalls(members, settings, lane: .mirror, onlyMember: id), contact: Contact())
       states[id] = (client, states[id]?.ordersProgress)
       client.call(EtcdRPC.status, StatusRequest(), deadline: members.now + Limits.Mirror.confirmationTimeout) {
         [weak self] result in
@@ -88,13 +91,7 @@ final class MemberStates {
   }
 
   static func ordersProgress(_ version: String) -> Bool {
-    let parts = version.split(whereSeparator: { $0 == "." || $0 == "-" || $0 == "+" }).map { Int($0) ?? 0 }
-    guard parts.count >= 3 else { return false }
-    switch (parts[0], parts[1]) {
-    case (3, ..<4): return false
-    case (3, 4): return parts[2] >= 25
-    case (3, 5): return parts[2] >= 8
-    default: return parts[0] >= 3
-    }
+    guard let version = SemanticVersion(version), version.major >= 3 else { return false }
+    return version >= SemanticVersion(major: 3, minor: 5, patch: 8) || version.minor == 4 && version.patch >= 25
   }
 }

@@ -256,10 +256,10 @@ package final class MirrorHost {
   }
 
   private func confirm(_ range: RangeRequest, _ number: UInt64) {
-    members.readAtLeader(range) { [unownedSelf] result in
+    members.readAtLeader(range) { [unownedSelf] result, contact in
       guard let host = unownedSelf.target, !host.isClosed else { return }
       guard let result else { return host.read(range, number, timeout: Limits.Mirror.confirmationTimeout) }
-      host.readEnded(number, result)
+      host.readEnded(number, result, contact)
     }
   }
 
@@ -269,12 +269,14 @@ package final class MirrorHost {
     }
   }
 
-  private func readEnded(_ number: UInt64, _ result: Result<RangeResponse, RPCFailure>) {
+  private func readEnded(
+    _ number: UInt64, _ result: Result<RangeResponse, RPCFailure>, _ contact: Contact? = nil
+  ) {
     if isClosed { return }
     switch result {
     case .success(let reply):
       if logged.refusal.take() != nil { log(.info, "the mirror may read the keys again") }
-      mirror.receive(reply, for: number, now: loop.now)
+      mirror.receive(reply, for: number, contactSince: contact?.since, now: loop.now)
     case .failure(let failure):
       noteRefusal(failure)
       mirror.callFailed(failure.status, number: number, now: loop.now)

@@ -12,6 +12,8 @@ extension Limits {
     package static var leaderReplyTime: TimeSpan { .milliseconds(300) }
     /// Without reads, the mirror still confirms its state this often, so that it knows how old it is.
     package static var idleConfirmationInterval: TimeSpan { .seconds(1) }
+    /// After this long without a confirmation, a connection no longer proves that the leader is the same process.
+    package static var contactGap: TimeSpan { .seconds(3) }
     /// A confirmation without a reply for this long has failed.
     package static var confirmationTimeout: TimeSpan { .seconds(2) }
     /// A read that waited this long is passed on to a member.
