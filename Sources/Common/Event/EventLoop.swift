@@ -1,6 +1,7 @@
 import CEtcdLibevent
 import CEtcdShim
 import EtcdBase
+import Glibc
 
 /// The event loop of one thread. A turn waits for events, runs their callbacks, then the posted work, then `onTurnEnd`.
 package final class EventLoop {
@@ -47,6 +48,13 @@ package final class EventLoop {
   package var clock: Instant { Self.clock }
   /// The same for code that may run after its loop is gone, as closing a connection does when a tool exits.
   package static var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
+
+  /// A clock that goes on while the computer sleeps. It is read each time, not once a turn: the process may have been stopped in between.
+  package static var bootClock: Instant {
+    var time = timespec()
+    clock_gettime(CLOCK_BOOTTIME, &time)
+    return Instant(nanoseconds: Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec))
+  }
 
   /// The wall clock in nanoseconds since 1970, read now.
   package var wallNanoseconds: Int64 { cshim_realtime_now() }

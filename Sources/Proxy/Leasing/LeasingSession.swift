@@ -4,7 +4,6 @@ import EtcdForwarding
 import EtcdHTTP
 import EtcdSharing
 import EtcdWire
-import Glibc
 
 /// The lease of the proxy's leasing keys, and how long it certainly lasts.
 ///
@@ -31,17 +30,10 @@ final class LeasingSession {
     self.onChange = onChange
   }
 
-  /// A clock that goes on while the computer sleeps. It is read each time, not once a turn: the process may have been stopped in between.
-  private static var clock: Instant {
-    var time = timespec()
-    clock_gettime(CLOCK_BOOTTIME, &time)
-    return Instant(nanoseconds: Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec))
-  }
-
   /// Owned keys may be read now. Ends the session if its time is over.
   var isValid: Bool {
     guard id != 0 else { return false }
-    if Self.clock < validUntil { return true }
+    if EventLoop.bootClock < validUntil { return true }
     end("the session's lease was not renewed in time", isGone: false)
     return false
   }
@@ -62,7 +54,7 @@ final class LeasingSession {
     guard id == 0, isWatching, !isGranting, !isOver else { return }
     if authentication.refusesAnonymous { return later(Limits.Leasing.retryInterval) { $0.begin() } }
     isGranting = true
-    let sentAt = Self.clock
+    let sentAt = EventLoop.bootClock
     link.client.callOnce(
       "/etcdserverpb.Lease/LeaseGrant", LeaseGrantRequest(ttl: Limits.Leasing.sessionSeconds),
       timeout: Limits.Leasing.callTimeout
@@ -95,7 +87,7 @@ final class LeasingSession {
     guard isValid else { return }
     // Clients may not read owned keys now, so the lease is left to end.
     if authentication.refusesAnonymous { return later(Limits.Leasing.retryInterval) { $0.renew() } }
-    let sentAt = Self.clock
+    let sentAt = EventLoop.bootClock
     // A stream with a single request. The member must know a leader.
     link.client.callOnce(
       "/etcdserverpb.Lease/LeaseKeepAlive", LeaseKeepAliveRequest(id: id),

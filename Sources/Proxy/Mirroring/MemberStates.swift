@@ -86,12 +86,7 @@ final class MemberStates {
       leader = id
       term = reply.raftTerm
     }
-    states[id]?.ordersProgress = Self.ordersProgress(reply.version)
+    states[id]?.ordersProgress = SemanticVersion(reply.version)?.ordersProgress ?? false
     onStatus(states.values.allSatisfy { $0.ordersProgress != false })
-  }
-
-  static func ordersProgress(_ version: String) -> Bool {
-    guard let version = SemanticVersion(version), version.major >= 3 else { return false }
-    return version >= SemanticVersion(major: 3, minor: 5, patch: 8) || version.minor == 4 && version.patch >= 25
   }
 }

@@ -24,6 +24,11 @@ package struct SemanticVersion: Hashable, Comparable, Sendable {
   /// The cluster version, which has no patch.
   package var clusterVersion: SemanticVersion { SemanticVersion(major: major, minor: minor) }
 
+  /// A member of this version replies to a progress request only after the events that it owes.
+  package var ordersProgress: Bool {
+    self >= SemanticVersion(major: 3, minor: 5, patch: 8) || major == 3 && minor == 4 && patch >= 25
+  }
+
   package static func < (a: SemanticVersion, b: SemanticVersion) -> Bool {
     (a.major, a.minor, a.patch) < (b.major, b.minor, b.patch)
   }
