@@ -36,6 +36,7 @@ struct EndpointDiscovery: Sendable {
           ? "" : hasTLS ? ". With TLS, the targets must be within \(domain)" : " with a valid target"
         throw EtcdError(.unreachable, "DNS has no SRV record for \(name)\(reason)")
       }
+      caller.pool.addresses.noteSRVTargets(endpoints)
       caller.pool.replaceEndpoints(by: Self.distinct(endpoints))
     }
   }

@@ -2,6 +2,12 @@ import GRPCCore
 import GRPCNIOTransportHTTP2Posix
 import Synchronization
 
+#if canImport(FoundationEssentials)
+  import FoundationEssentials
+#else
+  import Foundation
+#endif
+
 /// An endpoint, and the address that was chosen for its host name.
 struct Location: Hashable, Sendable, CustomStringConvertible {
   let endpoint: Endpoint
@@ -24,6 +30,7 @@ final class AddressBook: Sendable {
     var addresses: [SocketAddress] = []
     var failed: Set<SocketAddress> = []
     var lookup: Job<Void>?
+    var isAbsolute: Bool = false
 
     mutating func update(from answer: [SocketAddress]) {
       let kept = addresses.filter(answer.contains)
@@ -52,8 +59,10 @@ final class AddressBook: Sendable {
   func address(of endpoint: Endpoint, host: String, port: Int) async throws -> SocketAddress {
     let entry = entries.withLock { entries in
       if entries[endpoint]?.lookup?.hasEnded != false {
+        let isAbsolute = entries[endpoint]?.isAbsolute == true
         entries[endpoint, default: Entry()].lookup = Job(on: .sessions) { [self] in
-          let answer = try await lookup(host, port)
+          let name = isAbsolute ? Self.absoluteName(host, hostsFile: Self.hostsFile) : host
+          let answer = try await lookup(name, port)
           self.entries.withLock { $0[endpoint, default: Entry()].update(from: answer) }
         }
       }
@@ -84,6 +93,22 @@ final class AddressBook: Sendable {
   }
 
   func keep(only endpoints: [Endpoint]) { entries.withLock { $0 = $0.filter { endpoints.contains($0.key) } } }
+
+  /// Targets are absolute names, to which no search domain applies.
+  func noteSRVTargets(_ endpoints: [Endpoint]) {
+    entries.withLock { for endpoint in endpoints { $0[endpoint, default: Entry()].isAbsolute = true } }
+  }
+
+  private static var hostsFile: String { (try? String(contentsOfFile: "/etc/hosts", encoding: .utf8)) ?? "" }
+
+  /// With a trailing dot, the system would miss the name in the hosts file.
+  static func absoluteName(_ host: String, hostsFile: String) -> String {
+    let names: [Substring] = hostsFile.lowercased().split(whereSeparator: \.isNewline).flatMap {
+      (line: Substring) in
+      line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)
+    }
+    return names.contains(host.lowercased()[...]) ? host : host + "."
+  }
 
   static func askSystem(_ host: String, _ port: Int) async throws -> [SocketAddress] {
     var results = NameResolvers.DNS().resolver(for: .dns(host: host, port: port)).names.makeAsyncIterator()

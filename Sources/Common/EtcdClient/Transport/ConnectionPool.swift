@@ -54,7 +54,7 @@ final class ConnectionPool: Sendable {
 
   let tls: Etcd.TLS?
   let closing: Latch = Latch()
-  private let addresses: AddressBook
+  let addresses: AddressBook
   private let callThread: ClientThread = .forCalls()
   private let state: Mutex<State> = Mutex(State())
 
