@@ -20,6 +20,8 @@ enum ClientLimits {
   static let callThreads: Int = 4
   /// The first and the longest pause between retries. The longest still lets a session with a TTL of five seconds retry several times.
   static let backoff: ClosedRange<Duration> = .milliseconds(20)...(.milliseconds(500))
+  /// The longest pause after a refused password or certificate. Each attempt costs a member a password hash or a TLS handshake.
+  static let refusalPause: Duration = .seconds(30)
   /// Servers close a connection that pings more often than every five seconds (`--grpc-keepalive-min-time`).
   static let pingInterval: Duration = .seconds(6)
   /// Together with the interval, a watch leaves a silent connection after ten seconds.
@@ -74,14 +76,4 @@ enum ClientLimits {
   static let shortestRefreshInterval: Duration = .milliseconds(100)
   /// Longer durations are cut to this, so that no deadline overflows.
   static let longestWait: Duration = .seconds(365 * 86_400)
-}
-
-/// Exponential backoff with jitter.
-struct Backoff {
-  private var pause: Duration = ClientLimits.backoff.lowerBound
-
-  mutating func next() -> Duration {
-    defer { pause = min(pause * 2, ClientLimits.backoff.upperBound) }
-    return pause * Double.random(in: 0.5...1)
-  }
 }

@@ -86,7 +86,7 @@ public struct Etcd: Sendable {
     while true {
       do { return try await operation() } catch let error as EtcdError where isTransient(error) {
         caller.logger.warning("etcd is unavailable, retrying", metadata: ["error": "\(error)"])
-        try await delay(for: backoff.next())
+        try await backoff.wait(after: error, secrets: caller.hashOfSecrets)
       }
     }
   }

@@ -1,6 +1,12 @@
 import NIOCore
 import NIOSSL
 
+#if canImport(FoundationEssentials)
+  import FoundationEssentials
+#else
+  import Foundation
+#endif
+
 /// The current certificates and the expected server name, for one handshake.
 struct TLSSetup: Sendable {
   /// BoringSSL's defaults, and Ed25519 and P-521, which it supports but does not offer.
@@ -31,6 +37,13 @@ struct TLSSetup: Sendable {
 
   func makeHandler() throws -> NIOSSLClientHandler {
     try NIOSSLClientHandler(context: context, serverHostname: serverName)
+  }
+
+  static func hash(_ tls: Etcd.TLS, into hasher: inout Hasher) {
+    hasher.combine([tls.serverName, tls.pem.ca, tls.pem.certificate, tls.pem.key])
+    for case let file? in [tls.caFile, tls.certificateFile, tls.keyFile] {
+      hasher.combine(try? String(contentsOfFile: file, encoding: .utf8))
+    }
   }
 
   /// Reads the files, and parses the certificates and the key.

@@ -33,8 +33,8 @@ final class Caller: Sendable {
     let interval = max(options.refreshInterval, ClientLimits.shortestRefreshInterval)
     // The task holds the client only during a refresh, so that a client that is dropped without `close` is still released.
     let task = Task.detached(executorPreference: ClientThread.watches) { [weak self] in
-      while let succeeded = await self?.refreshEndpoints(timeout: options.timeout) {
-        let pause = succeeded ? interval : min(interval, ClientLimits.patience)
+      while let canWait = await self?.refreshEndpoints(timeout: options.timeout) {
+        let pause = canWait ? interval : min(interval, ClientLimits.patience)
         guard (try? await delay(for: pause)) != nil else { return }
       }
     }
@@ -54,6 +54,16 @@ final class Caller: Sendable {
     _ = await uncancelled { await closing.result(until: .after(ClientLimits.cleanupTime)) }
   }
 
+  /// Changes with the user, the password and the certificates, also if one of them becomes readable or unreadable.
+  func hashOfSecrets() async -> Int {
+    var hasher = Hasher()
+    let login = try? await authenticator?.credentials.current(until: .after(ClientLimits.backgroundTimeout))
+    hasher.combine([login?.user, login?.password])
+    if let tls = try? await pool.tls?.current() { TLSSetup.hash(tls, into: &hasher) }
+    return hasher.finalize()
+  }
+
+  /// Returns false if an early retry may succeed.
   private func refreshEndpoints(timeout: Duration) async -> Bool {
     do {
       try await discovery.refresh(self, timeout: timeout)
@@ -62,7 +72,7 @@ final class Caller: Sendable {
       if !Task.isCancelled {
         logger.warning("etcd endpoints could not be refreshed", metadata: ["error": "\(error)"])
       }
-      return false
+      return (error as? EtcdError)?.needsOperator == true
     }
   }
 

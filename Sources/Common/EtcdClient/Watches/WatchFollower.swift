@@ -92,7 +92,7 @@ struct WatchFollower: Sendable {
         etcd.caller.logger.log(
           level: wasOpen ? .debug : .warning, "etcd watch is interrupted, resuming",
           metadata: ["error": "\(error)"])
-        try await delay(for: backoff.next())
+        try await backoff.wait(after: error, secrets: etcd.caller.hashOfSecrets)
       }
     }
   }
