@@ -12,7 +12,7 @@ SPLIT = [
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "namespaces", "mirror_users", "member_metrics", "backup_checks",
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
-    "recovery_commands", "join_neighbors", "tenants", "forwarded_identity"]
+    "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
