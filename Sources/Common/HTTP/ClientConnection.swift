@@ -17,7 +17,7 @@ package final class ClientConnection {
   package let output = OutputBuffer()
 
   private var spares: SpareStreams<Call> = SpareStreams(limit: Limits.Client.pooledCalls)
-  private var h2: H2Session?
+  private(set) var h2: H2Session?
   private var h1: HTTP1Client?
   private var keepalive: Keepalive
   /// The last stream that the server's GOAWAY named.
@@ -57,6 +57,8 @@ package final class ClientConnection {
   }
 
   /// Opens a call; nil when the connection is not available. Above the server's stream limit the call waits.
+  ///
+  /// The call that takes the last stream ID drains the connection, so check `isAvailable` before each call.
   package func open(_ request: Request, _ handler: any CallHandler) -> Call? {
     guard isAvailable else { return nil }
     let call = spares.take() ?? Call()
@@ -65,16 +67,12 @@ package final class ClientConnection {
     call.client = self
     call.didSendHead = true
     call.isHead = request.method == "HEAD"
-    guard start(request, call) else { return nil }
+    if let h2 { start(request, call, on: h2) } else { h1?.start(request, call) }
     wantFlush()
     return call
   }
 
-  private func start(_ request: Request, _ call: Call) -> Bool {
-    guard let h2 else {
-      h1?.start(request, call)
-      return true
-    }
+  private func start(_ request: Request, _ call: Call, on h2: H2Session) {
     var hasBody = true
     switch request.body {
     case .none:
@@ -85,7 +83,8 @@ package final class ClientConnection {
       call.didFinish = true
     case .streamed: break
     }
-    return h2.submitRequest(call, request, body: hasBody)
+    h2.submitRequest(call, request, body: hasBody)
+    if call.id >= Limits.HTTP2.lastStreamID { isDraining = true }
   }
 
   // MARK: Called by the owner

@@ -273,6 +273,7 @@ package final class ServerConnection {
     guard let h2 else { return tickHTTP1() }
     tickHTTP2(h2)
     h2.trimIfIdle(at: now)
+    if h2.numbers.last >= Limits.HTTP2.goAwayStreamID, !h2.end.isDraining, !h2.didSendGoAway { drain() }
     if h2.answerBandwidthProbe() { wantFlush() }
     switch deadlines.keepalive.step(at: now, hasStreams: h2.streamCount > 0) {
     case .nothing: break

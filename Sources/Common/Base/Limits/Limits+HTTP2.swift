@@ -43,6 +43,11 @@ extension Limits {
     package static var windowUpdatesPerFrame: Int { 4 }
     /// Streams whose reset is remembered. Late frames of older streams are ignored, not refused.
     package static var rememberedResets: Int { 64 }
+    /// Stream IDs end at 2^31 - 1, where SwiftNIO crashes and some other clients fail every call. A server sends a GOAWAY at its first
+    /// tick after this ID, which leaves eight million calls for the meantime.
+    package static var goAwayStreamID: Int32 { .max - 1 << 24 }
+    /// The last stream ID that an outgoing connection uses. It is lower, because a GOAWAY would suggest that the server is shutting down.
+    package static var lastStreamID: Int32 { .max - 1 << 25 }
     /// CONTINUATION frames after one HEADERS frame (CVE-2024-28182).
     package static var continuationFrames: Int { 8 }
     /// Header bytes beyond `Request.headerBytes` that are still decoded to reply with status 431. More end the

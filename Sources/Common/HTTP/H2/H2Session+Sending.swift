@@ -37,16 +37,14 @@ extension H2Session {
     return true
   }
 
-  /// Opens a stream, or has it wait for the server's permission (clients only). False when no stream number is left.
-  func submitRequest(_ call: MessageStream, _ request: Request, body: Bool) -> Bool {
-    guard !isDead, let id = numbers.next() else { return false }
-    register(call, id: id)
+  /// Opens a stream, or has it wait for the server's permission (clients only).
+  func submitRequest(_ call: MessageStream, _ request: Request, body: Bool) {
+    register(call, id: numbers.next())
     if requests.openCount < peer.streamCount, requests.waiting.isEmpty {
       open(call, request, hasBody: body)
     } else {
       requests.waiting.append((call, request, body))
     }
-    return true
   }
 
   func openWaitingStreams() {

@@ -24,10 +24,9 @@ struct StreamNumbers {
     growth.isStalled(UInt64(last), for: time, at: now)
   }
 
-  /// The number for our next request; nil when none is left (clients only).
-  mutating func next() -> Int32? {
-    guard last < Int32.max - 2 else { return nil }
-    last = last == 0 ? 1 : last + 2
+  /// The number for our next request (clients only). `ClientConnection` stops at `Limits.HTTP2.lastStreamID`.
+  mutating func next() -> Int32 {
+    last = (last + 1) | 1
     return last
   }
 
