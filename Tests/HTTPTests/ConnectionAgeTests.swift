@@ -37,4 +37,14 @@ import Testing
     #expect(frames(bench.feed([])).contains { $0.type == 1 && $0.stream == id })
     #expect(bench.connection.wantsClose == isDue)
   }
+
+  @Test func `calls that are cancelled behind the server's stream limit do not pile up`() throws {
+    let pair = Pair { $0.maxConcurrentStreams = 1 }
+    pair.recorder.answer = { _ in }
+    _ = try pair.open(request)
+    pair.run()
+    for _ in 0..<3 { try pair.open(request).cancel() }
+    pair.run()
+    #expect(pair.client.h2?.requests.waiting.count == 0)
+  }
 }

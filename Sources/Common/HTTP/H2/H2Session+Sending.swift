@@ -50,9 +50,7 @@ extension H2Session {
   func openWaitingStreams() {
     while requests.openCount < peer.streamCount, !requests.waiting.isEmpty, !isDead, !end.didReceiveGoAway {
       let next = requests.waiting.removeFirst()
-      if next.call.place >= 0, !next.call.h2.isResetting {
-        open(next.call, next.request, hasBody: next.hasBody)
-      }
+      if !next.call.h2.isResetting { open(next.call, next.request, hasBody: next.hasBody) }
     }
   }
 

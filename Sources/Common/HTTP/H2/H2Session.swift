@@ -150,7 +150,7 @@ final class H2Session {
   /// Removes a stream that is over and tells its handler.
   func closeStream(_ stream: MessageStream, _ code: H2Error) {
     guard stream.place >= 0 else { return }
-    if stream.h2.isOpen { requests.openCount -= 1 }
+    if stream.h2.isOpen { requests.openCount -= 1 } else { requests.removeWaiting(stream) }
     unregister(stream)
     owner.h2Closed(stream, code)
     if role == .client { openWaitingStreams() }
@@ -313,6 +313,11 @@ struct H2Requests {
   /// The server cannot have processed later streams.
   var lastSent: Int32 = 0
   var waiting: [(call: MessageStream, request: Request, hasBody: Bool)] = []
+
+  @inline(never)
+  mutating func removeWaiting(_ call: MessageStream) {
+    if let place = waiting.firstIndex(where: { $0.call === call }) { waiting.remove(at: place) }
+  }
 }
 
 /// Bytes that the session has counted.
