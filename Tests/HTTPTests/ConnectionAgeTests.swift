@@ -47,4 +47,17 @@ import Testing
     pair.run()
     #expect(pair.client.h2?.requests.waiting.count == 0)
   }
+
+  @Test func `heads are told apart after four billion table entries`() {
+    let bench = Bench(.http2)
+    bench.recorder.answer = { _ in }
+    _ = bench.feed(preface + frame(4, 0, 0))
+    // The next entry's number would wrap around to 4, the static entry `:path /`.
+    bench.connection.h2?.decoder.renumber(from: 1 << 32 - HPACK.staticCount + 3)
+    bench.connection.tick(at: start)
+    let authority: Bytes = [0x01, 0x01, 0x68]
+    _ = bench.feed(frame(1, 5, 1, [0x82, 0x86, 0x44, 2] + "/a".bytes + authority))
+    _ = bench.feed(frame(1, 5, 3, [0x82, 0x86, 0x84] + authority))
+    #expect(bench.recorder.exchanges.map(\.path) == ["/a", "/"])
+  }
 }

@@ -136,7 +136,7 @@ package final class ClientConnection {
 
   package func tick(at now: Instant) {
     guard let h2 else { return }
-    h2.trimIfIdle(at: now)
+    h2.tick(at: now)
     switch keepalive.step(at: now, hasStreams: h2.streamCount > 0) {
     case .nothing: break
     case .ping:

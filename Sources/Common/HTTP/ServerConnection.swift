@@ -272,7 +272,7 @@ package final class ServerConnection {
     if let deadline = deadlines.head, now >= deadline { return headIsLate() }
     guard let h2 else { return tickHTTP1() }
     tickHTTP2(h2)
-    h2.trimIfIdle(at: now)
+    h2.tick(at: now)
     if h2.numbers.last >= Limits.HTTP2.goAwayStreamID, !h2.end.isDraining, !h2.didSendGoAway { drain() }
     if h2.answerBandwidthProbe() { wantFlush() }
     switch deadlines.keepalive.step(at: now, hasStreams: h2.streamCount > 0) {

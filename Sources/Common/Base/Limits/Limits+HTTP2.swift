@@ -48,6 +48,8 @@ extension Limits {
     package static var goAwayStreamID: Int32 { .max - 1 << 24 }
     /// The last stream ID that an outgoing connection uses. It is lower, because a GOAWAY would suggest that the server is shutting down.
     package static var lastStreamID: Int32 { .max - 1 << 25 }
+    /// Repeated heads are recognized by the 32-bit numbers of their table entries. The numbering restarts at the first tick after this one.
+    package static var lastFieldNumber: Int { 1 << 31 }
     /// CONTINUATION frames after one HEADERS frame (CVE-2024-28182).
     package static var continuationFrames: Int { 8 }
     /// Header bytes beyond `Request.headerBytes` that are still decoded to reply with status 431. More end the

@@ -182,7 +182,8 @@ final class H2Session {
   var greediest: MessageStream? { streams.all.max { $0.h2.heldBytes < $1.h2.heldBytes } }
 
   /// Frees the memory for repeated heads if no new stream comes. Call at regular intervals.
-  func trimIfIdle(at now: Instant) {
+  func tick(at now: Instant) {
+    decoder.renumberIfDue()
     if numbers.isIdle(for: Limits.HTTP2.keptBlockTime, at: now) { decoder.trim() }
   }
 

@@ -116,8 +116,8 @@ struct HPACKTable<Entry: HPACKEntry> {
   private var entries: [Entry] = []
   private var first = 0
   private var byteCount = 0
-  /// Fields added so far. A field's number is this count after its addition: it never means another field.
-  private(set) var addedCount = 0
+  /// Fields added so far. A field's number is this count after its addition.
+  var addedCount: Int = 0
   private(set) var capacity = Limits.HTTP2.fieldTableBytes
 
   var count: Int { entries.count - first }

@@ -33,6 +33,17 @@ struct HPACKDecoder: ~Copyable {
     scratch = []
   }
 
+  /// Gives the newest entry this number, and drops the outlines, which use the former numbers.
+  mutating func renumber(from number: Int) {
+    table.addedCount = number
+    trim()
+  }
+
+  /// A number that wrapped around would equal that of a static entry, and a head could be mistaken for another.
+  mutating func renumberIfDue() {
+    if table.addedCount >= Limits.HTTP2.lastFieldNumber { renumber(from: table.count) }
+  }
+
   // MARK: Blocks that came before
 
   private enum Timeout {
