@@ -33,6 +33,8 @@ enum ClientLimits {
   /// SwiftNIO opens at most 100 streams on a connection unless the server announces a limit, and Go etcd announces none. A further
   /// call would wait behind the others, and cancelling it there fails an assertion in debug builds of grpc-swift.
   static let streamsPerConnection: Int = 100
+  /// A connection is replaced after this many calls. It has 2^30 stream IDs, and SwiftNIO crashes when they run out.
+  static let callsPerConnection: Int = 1_000_000_000
   /// As in Go's client. The size of a response is up to the request, for example to its limit.
   static let messageBytes: Int = Int(Int32.max)
   /// A write that times out may be reported as "no leader" too, but no server gives up on a write in less than five seconds. A faster

@@ -142,4 +142,16 @@ import Testing
       }
     }
   }
+
+  @Test func `a connection is replaced before its stream IDs run out, and closes after its last call`() throws {
+    let local = try Endpoint("127.0.0.1:1", requiresTLS: false)
+    let pool = ConnectionPool([local], tls: nil, addresses: AddressBook(), callsPerConnection: 2)
+    defer { pool.close() }
+    let used = try (0..<3).map { _ in try pool.acquire(Route(lane: .calls)) }
+    #expect(used[0] === used[1] && used[1] !== used[2])
+    pool.release(used[0])
+    #expect(pool.streamCount(in: .calls) == 3)
+    pool.release(used[1])
+    #expect(pool.streamCount(in: .calls) == 1)
+  }
 }

@@ -13,6 +13,7 @@ final class ConnectionPool: Sendable {
     var calls: Int = 1
     /// These, and the abandoned attempts that the server has not finished.
     var streams: Int = 1
+    var totalCalls: Int = 1
     /// It takes no new calls, and closes after its last one.
     var isRetired: Bool = false
   }
@@ -55,12 +56,17 @@ final class ConnectionPool: Sendable {
   let tls: Etcd.TLS?
   let closing: Latch = Latch()
   let addresses: AddressBook
+  private let callsPerConnection: Int
   private let callThread: ClientThread = .forCalls()
   private let state: Mutex<State> = Mutex(State())
 
-  init(_ endpoints: [Endpoint], tls: Etcd.TLS?, addresses: AddressBook) {
+  init(
+    _ endpoints: [Endpoint], tls: Etcd.TLS?, addresses: AddressBook,
+    callsPerConnection: Int = ClientLimits.callsPerConnection
+  ) {
     self.tls = tls
     self.addresses = addresses
+    self.callsPerConnection = callsPerConnection
     replaceEndpoints(by: endpoints)
   }
 
@@ -111,6 +117,8 @@ final class ConnectionPool: Sendable {
       if let place {
         state.slots[place].calls += 1
         state.slots[place].streams += 1
+        state.slots[place].totalCalls += 1
+        if state.slots[place].totalCalls >= callsPerConnection { state.slots[place].isRetired = true }
         return state.slots[place].connection
       }
       let thread = thread(of: route.lane)
