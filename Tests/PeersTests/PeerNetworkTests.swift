@@ -197,4 +197,15 @@ import Testing
       .filter { !$0.isEmpty }
     #expect(MemoryClient(bench.two.handler).request(method, path, fields, body: [0xff, 0xff]).status == status)
   }
+
+  @Test func `an unknown sender gets replies however many came before it`() throws {
+    let bench = try PeerBench()
+    let urls = try EndpointURL.list(parsing: "http://127.0.0.1:2382")
+    for id in 0..<Limits.Peer.unknownSenders {
+      bench.one.transport.addRemote(MemberID(UInt64(100 + id)), urls: urls)
+    }
+    bench.one.transport.addRemote(MemberID(2), urls: urls)
+    bench.one.transport.send(heartbeat())
+    #expect(bench.wait { bench.two.replica.node.lead == 1 })
+  }
 }

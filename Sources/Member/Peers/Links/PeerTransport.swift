@@ -20,7 +20,7 @@ package final class PeerTransport {
   private(set) var peers: [MemberID: Peer] = [:]
   /// Senders that this member does not know: new members whose addition is not applied here yet. They only get replies, by
   /// POST.
-  private var remotes: [MemberID: (pipeline: PeerPipeline, urls: [EndpointURL])] = [:]
+  private var remotes: [MemberID: (pipeline: PeerPipeline, urls: [EndpointURL], heardAt: Instant)] = [:]
   var warnings: LinkWarnings
   private var heartbeat: Timer?
   private var tlsFiles: TLSFileWatch
@@ -98,15 +98,20 @@ package final class PeerTransport {
 
   /// Notes the URLs of an unknown sender, for replies to it.
   func addRemote(_ id: MemberID, urls: [EndpointURL]) {
-    guard id != identity.id, peers[id] == nil, !urls.isEmpty, remotes.count < Limits.Peer.snapshots else {
-      return
-    }
+    guard id != identity.id, peers[id] == nil, !urls.isEmpty else { return }
+    remotes[id]?.heardAt = dialer.loop.now
     guard remotes[id]?.urls != urls else { return }
-    remotes[id]?.pipeline.stop()
+    remotes.removeValue(forKey: id)?.pipeline.stop()
+    if remotes.count >= Limits.Peer.unknownSenders,
+      let oldest = remotes.min(by: { $0.value.heardAt < $1.value.heardAt })?.key
+    {
+      remotes.removeValue(forKey: oldest)?.pipeline.stop()
+      metrics[oldest] = nil
+    }
     let pipeline = PeerPipeline(self, to: id, url: { urls[0] }) { [unowned self] _ in
       metrics[id, default: PeerMetrics()].sendFailures += 1
     }
-    remotes[id] = (pipeline, urls)
+    remotes[id] = (pipeline, urls, dialer.loop.now)
   }
 
   func stop() {
