@@ -166,4 +166,18 @@ import Testing
     }
     #expect(probes < 30)
   }
+
+  @Test(arguments: [1, 4_096])
+  func `a full table of remembered reads keeps those in use and admits new ones`(keyBytes: Int) {
+    let key = Bytes(repeating: 1, count: keyBytes)
+    func read(_ token: Int) -> ReadRights.Read { .init(token: "\(token)".bytes, key: key, rangeEnd: []) }
+    let last = min(Limits.Mirror.rights, Limits.Mirror.rightsBytes / keyBytes)
+    var remembered = RememberedReads()
+    remembered.insert(.open)
+    for token in 0...last {
+      remembered.insert(read(token))
+      if token == last / 2 { remembered.insert(read(0)) }
+    }
+    #expect([.open, read(0), read(1), read(last)].map(remembered.contains) == [true, true, false, true])
+  }
 }

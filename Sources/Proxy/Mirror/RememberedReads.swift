@@ -20,7 +20,9 @@ struct RememberedReads {
     var needsAnotherPass: Bool = false
   }
 
-  private var reads: [Client: Set<Read>] = [:]
+  /// Each read has the value of `clock` at which it was last allowed.
+  private var reads: [Client: [Read: Int]] = [:]
+  private var clock: Int = 0
   private var count: Int = 0
   private var byteCount: Int = 0
   private var reviews: [Client: Review] = [:]
@@ -29,29 +31,32 @@ struct RememberedReads {
 
   var isEmpty: Bool { reads.isEmpty }
 
-  func contains(_ read: Read) -> Bool { reads[Client(of: read)]?.contains(read) == true }
+  func contains(_ read: Read) -> Bool { reads[Client(of: read)]?[read] != nil }
 
-  /// Does nothing if the table is full.
+  /// A full table evicts its oldest eighth, so that sorting is rare. `Read.open` stays, because it records that authentication was off.
   mutating func insert(_ read: Read) {
-    guard count < Limits.Mirror.rights, byteCount + read.byteCount <= Limits.Mirror.rightsBytes,
-      reads[Client(of: read), default: []].insert(read).inserted
-    else { return }
+    clock += 1
+    guard reads[Client(of: read), default: [:]].updateValue(clock, forKey: read) == nil else { return }
     count += 1
     byteCount += read.byteCount
+    guard count > Limits.Mirror.rights || byteCount > Limits.Mirror.rightsBytes else { return }
+    for (old, _) in reads.values.joined().sorted(by: { $0.value < $1.value }) where old != .open {
+      if count > Limits.Mirror.rights / 8 * 7 || byteCount > Limits.Mirror.rightsBytes / 8 * 7 { remove(old) }
+    }
+  }
+
+  private mutating func remove(_ read: Read) {
+    let client = Client(of: read)
+    guard reads[client]?.removeValue(forKey: read) != nil else { return }
+    count -= 1
+    byteCount -= read.byteCount
+    if reads[client]?.isEmpty == true { (reads[client], reviews[client]) = (nil, nil) }
   }
 
   /// Forgets the read, and schedules a check of the same client's other reads.
   mutating func noteDenial(of read: Read) {
-    let client = Client(of: read)
-    if reads[client]?.remove(read) != nil {
-      count -= 1
-      byteCount -= read.byteCount
-    }
-    if reads[client]?.isEmpty == false {
-      reviews[client, default: Review()].needsAnotherPass = true
-    } else {
-      (reads[client], reviews[client]) = (nil, nil)
-    }
+    remove(read)
+    if reads[Client(of: read)] != nil { reviews[Client(of: read), default: Review()].needsAnotherPass = true }
   }
 
   /// Returns the next reads to check. They remain allowed until a member denies them.
@@ -63,7 +68,7 @@ struct RememberedReads {
       if let read = reviews[client]?.remaining.popLast() {
         due.append(read)
       } else if reviews.removeValue(forKey: client)?.needsAnotherPass == true {
-        reviews[client] = Review(remaining: Array(reads[client] ?? []))
+        reviews[client] = Review(remaining: reads[client]?.map(\.key) ?? [])
       }
     }
     return due
