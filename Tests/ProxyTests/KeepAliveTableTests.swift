@@ -82,4 +82,27 @@ import Testing
     #expect(table.pendingLeases.isEmpty)
     #expect(table.leases.isEmpty)
   }
+
+  @Test func `a table full of abandoned leases makes room for one in use`() {
+    var table = KeepAliveTable()
+    for id in 100..<100 + Int64(Limits.GRPCProxy.rememberedLeases) {
+      _ = table.request(id, by: 1, at: at(0))
+      _ = table.renewed(.init(lease: id, ttl: 9))
+    }
+    for time in [100.0, 103] {
+      _ = table.request(7, by: 1, at: at(time))
+      _ = table.renewed(renewal(9))
+    }
+    let decision = table.request(7, by: 2, at: at(104))
+    #expect(decision == .reply(renewal(8)))
+  }
+
+  @Test func `a stream that has lost the lead keeps no record of the lease`() {
+    var table = KeepAliveTable()
+    _ = table.request(7, by: 1, at: at(0))
+    _ = table.renewed(renewal(9))
+    _ = table.request(7, by: 2, at: at(5))
+    _ = table.renewed(renewal(0))
+    #expect(table.byStream.isEmpty)
+  }
 }

@@ -54,6 +54,8 @@ extension Limits {
     /// Leases whose last renewal is remembered, so that several clients share it. Renewals of others are forwarded one
     /// by one.
     package static var rememberedLeases: Int { 100_000 }
+    /// The proxy does not see a lease expire, so it empties a full table, at most this often. Leases in use return with their next renewal.
+    package static var leasePurgeInterval: TimeSpan { .seconds(60) }
     /// Cached replies. As etcd 3.4: proxy/grpcproxy/cache/store.go, DefaultMaxEntries.
     package static var cachedReplies: Int { 2_048 }
     /// Bytes of all cached replies.

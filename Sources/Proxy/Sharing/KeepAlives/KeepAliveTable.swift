@@ -39,7 +39,9 @@ struct KeepAliveTable {
 
   private(set) var leases: [Int64: Lease] = [:]
   /// Leases that a stream leads or waits for.
-  private var byStream: [StreamID: Set<Int64>] = [:]
+  private(set) var byStream: [StreamID: Set<Int64>] = [:]
+  private let capacity: Int = Limits.GRPCProxy.rememberedLeases
+  private var nextPurge: Instant = Instant(nanoseconds: .min)
 
   /// Leases with a renewal under way, in no order.
   var pendingLeases: [Int64] { leases.filter { $0.value.isPending }.map { $0.key } }
@@ -56,7 +58,7 @@ struct KeepAliveTable {
     if lease.isPending { return .wait }
     lease.isPending = true
     lease.sentAt = now
-    lease.leader = stream
+    if let former = exchange(&lease.leader, with: stream), former != stream { unlink(former, id) }
     return .send
   }
 
@@ -79,9 +81,12 @@ struct KeepAliveTable {
     lease.since = renewal.ttl > 0 && !lease.isInvalid ? lease.sentAt : nil
     lease.isInvalid = false
     for stream in waiting where stream != lease.leader { unlink(stream, renewal.lease) }
-    if lease.since == nil || lease.leader == nil || leases.count > Limits.GRPCProxy.rememberedLeases {
+    if lease.since == nil || lease.leader == nil || leases.count > capacity {
       if let leader = lease.leader { unlink(leader, renewal.lease) }
       leases[renewal.lease] = nil
+      guard leases.count >= capacity, lease.sentAt >= nextPurge else { return waiting }
+      nextPurge = lease.sentAt + Limits.GRPCProxy.leasePurgeInterval
+      invalidate()
     } else {
       leases[renewal.lease] = lease
     }
