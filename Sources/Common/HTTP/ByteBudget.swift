@@ -25,6 +25,7 @@ package final class ByteBudget {
   @inline(__always)
   func change(by count: Int) {
     used += count
+    assert(used >= 0, "released more bytes than were held")
     if used > limit, count > 0 { overLimit() }
   }
 

@@ -79,6 +79,8 @@ struct H2ReceiveWindow {
   /// Bytes by which the window is wider than the settings say.
   private var extra: Int = 0
 
+  var unprocessedBytes: Int { used - processed }
+
   /// Counts received bytes. False if the window was closed for them.
   mutating func take(_ count: Int, of size: Int) -> Bool {
     used += count
@@ -95,6 +97,7 @@ struct H2ReceiveWindow {
   /// Counts processed bytes. Returns the increment to announce; 0 while it is small.
   mutating func open(_ count: Int, of size: Int) -> Int {
     processed += count
+    assert(unprocessedBytes >= 0, "reopened a window for bytes that never arrived")
     guard processed >= (size + extra) / 2 else { return 0 }
     defer { processed = 0 }
     used -= processed

@@ -171,6 +171,7 @@ extension H2Session {
   private func dataSent(_ stream: MessageStream, _ count: Int) {
     stream.h2.sendWindow -= count
     sendWindow -= count
+    assert(sendWindow >= 0 && (count == 0 || stream.h2.sendWindow >= 0), "sent beyond a window")
     stream.sentBytes += count
     sentDataFrames &+= 1
     countForBandwidthProbe(count)

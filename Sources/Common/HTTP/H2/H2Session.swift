@@ -84,6 +84,9 @@ final class H2Session {
     process(bytes)
     noteIncompleteFrame()
     tellDrained()
+    #if DEBUG
+      assertAccounting()
+    #endif
   }
 
   /// Frames what may be sent now into `output`, up to its high-water mark. Closes streams that have ended.
@@ -224,6 +227,21 @@ final class H2Session {
     guard count != held.frameBytes, !isDead else { return }
     hold(count - held.frameBytes)
     held.frameBytes = count
+  }
+
+  /// A byte that is counted twice or never would stall the connection only much later, when its window or budget has leaked away.
+  private func assertAccounting() {
+    // A mismatch persists, so the sums can wait until they are cheap.
+    guard !isDead, streams.count <= 32 else { return }
+    func sum(_ part: (MessageStream) -> Int) -> Int { streams.all.reduce(0) { $0 + part($1) } }
+    assert(held.pendingBytes == sum { $0.h2.accountedPending })
+    assert(held.otherBytes == held.frameBytes + sum { $0.h2.accountedOther })
+    assert(held.unconsumed == sum { $0.unconsumed })
+    assert(held.total <= budget.used)
+    assert(held.closedWindow == 0 || held.unconsumed > Limits.HTTP2.unreadBytes)
+    assert(reader.data != nil || receiveWindow.unprocessedBytes == held.closedWindow)
+    assert(sendWindow == 0 || queues.stalled.isEmpty)
+    assert(role == .server || requests.openCount == sum { $0.h2.isOpen ? 1 : 0 })
   }
 
   // MARK: Floods
