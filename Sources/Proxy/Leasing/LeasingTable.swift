@@ -280,6 +280,7 @@ struct LeasingTable {
     for (key, born) in ticket {
       guard case .owned(var owned)? = states[key], owned.born == born else { continue }
       owned.writes -= 1
+      assert(owned.writes >= 0, "a write has ended twice")
       byteCount -= owned.size
       let isLost: Bool = owned.apply(outcome, to: key)
       if owned.writes == 0 { (owned.isAmbiguous, owned.eventRevision) = (false, 0) }
@@ -310,6 +311,8 @@ struct LeasingTable {
     guard case .owned(let owned)? = states[key] else { return [] }
     byteCount -= owned.size
     states[key] = .returning(born: owned.born)
+    assert(
+      byteCount == 0 || byteCount > 0 && states.values.contains { if case .owned = $0 { true } else { false } })
     return [.unwatch(key), .giveBack(key, born: owned.born)]
   }
 
@@ -381,5 +384,4 @@ struct LeasingTable {
     }
     states[key] = .owned(owned)
   }
-
 }

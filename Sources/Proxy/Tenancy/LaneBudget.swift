@@ -25,6 +25,7 @@ struct LaneBudget {
   private static var longAgo: Instant { Instant(nanoseconds: .min / 2) }
 
   func verdict(costBytes: Int, shareBytes: Int, at now: Instant) -> Verdict {
+    assert(runningBytes >= 0, "a share was released twice")
     if runningBytes > 0, runningBytes + costBytes + expectedReplyBytes > shareBytes { return .waitForRunning }
     let paidUntil = max(sharePaidUntil, ratePaidUntil)
     return paidUntil <= now ? .start : .wait(until: paidUntil)

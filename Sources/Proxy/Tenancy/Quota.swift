@@ -47,6 +47,7 @@ struct Quota {
   /// - Parameter usage: nil to discard all measurements that were requested before the mark.
   @discardableResult
   mutating func record(_ usage: Amount?, requestedAt new: Mark) -> Bool {
+    assert(Amount.Resource.allCases.allSatisfy { ended[$0] <= admitted[$0] }, "a write has ended twice")
     guard new.time >= mark.time else { return false }
     (self.usage, mark) = (usage, new)
     return true

@@ -42,6 +42,7 @@ final class TenantLane {
   /// A queued call has started or ended.
   func dequeued(_ call: TenantCall) {
     (queuedCount, queuedBytes) = (queuedCount - 1, queuedBytes - call.requestBytes)
+    assert(queuedCount == 0 ? queuedBytes == 0 : queuedCount > 0 && queuedBytes >= 0)
     if queuedCount == 0 { queue = [] }
   }
 

@@ -44,6 +44,7 @@ final class TenantWatches {
   private func remove(_ number: Int) {
     count -= number
     tenant.removeWatches(number)
+    assert(count >= 0 && tenant.watchCount >= count)
   }
 
   private func rewrite(request message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes {

@@ -83,6 +83,7 @@ struct RangeCache {
   private mutating func drop(_ request: Key) {
     guard let reply = replies.removeValue(forKey: request) else { return }
     byteCount -= reply.message.count + request.bytes.count
+    assert(replies.isEmpty ? byteCount == 0 : byteCount >= 0)
   }
 
   // MARK: Events of the watches

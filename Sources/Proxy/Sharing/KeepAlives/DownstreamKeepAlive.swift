@@ -39,6 +39,7 @@ final class DownstreamKeepAlive: PendingAnswer {
 
   func renewed(_ reply: LeaseKeepAliveResponse) {
     openCount -= 1
+    assert(openCount >= 0, "a reply without a renewal")
     call.send(reply.encoded())
     applyBackpressure()
     finishIfDone()

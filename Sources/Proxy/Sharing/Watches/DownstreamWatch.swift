@@ -64,6 +64,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   func receive(_ message: UnsafeRawBufferPointer, for call: ProxyCall) throws(RPCStatus) {
     let request = try message.decoded(WatchRequest.self)
     guard queue.count - queueHead < Limits.GRPCProxy.watchesPerStream else { return fail(.tooManyRequests) }
+    assert(isOver || unconfirmed >= 0 && (heldBytes == 0) == (queue.isEmpty && watches.isEmpty))
     queue.append(request)
     heldBytes += request.heldBytes
     processQueue()
