@@ -50,6 +50,7 @@ func serve(
   end(run(LiveConfiguration(settings, checks, log: log), log))
 }
 
+Aging.isEnabled = ProcessEnvironment[Aging.variable] == "1"
 RecordBuffers.useBlockCache()
 prepareDescriptors()
 if Restorer.enterChild() {

@@ -17,13 +17,13 @@ extension Limits {
     package static var signInAttempts: Int { 8 }
     /// Simple tokens remembered, two for each authentication. When the table is full, the user with the most tokens loses the one
     /// that was used least recently.
-    package static var simpleTokens: Int { 100_000 }
+    package static var simpleTokens: Int { Aging.room(128, of: 100_000) }
     /// Simple tokens checked per second for expiry. An expired token is refused in any case.
     package static var tokensPerSweep: Int { 1_000 }
     /// Longest signed token that is read. With the largest keys one has about a thousand bytes.
     package static var webTokenBytes: Int { 8_192 }
     /// Signed tokens whose signature is remembered as good until they expire. They are evicted like simple tokens.
-    package static var verifiedTokens: Int { 4_096 }
+    package static var verifiedTokens: Int { Aging.room(4, of: 4_096) }
     /// Checking a signature costs as much as this many requests, when turns are shared between connections.
     package static var signatureWeight: Int { 16 }
     /// Messages that wait because this member has not applied their token yet.
@@ -39,6 +39,6 @@ extension Limits {
     /// Longest shared secret for signed tokens.
     package static var tokenSecretBytes: Int { 64 * 1024 }
     /// Passwords of the v2 API remembered as good until they change.
-    package static var verifiedV2Passwords: Int { 1_024 }
+    package static var verifiedV2Passwords: Int { Aging.room(2, of: 1_024) }
   }
 }

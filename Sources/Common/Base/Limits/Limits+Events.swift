@@ -2,7 +2,7 @@ extension Limits {
   /// What a member remembers in its journal: events, the times of revisions, and the console's plots.
   package enum Events {
     /// Months of a quiet cluster, in some 250 KB.
-    package static var kept: Int { 1_000 }
+    package static var kept: Int { Aging.room(8, of: 1_000) }
     /// `/diagnosis/cluster` is asked every few seconds, and shows only the newest.
     package static var inDiagnosis: Int { 20 }
     /// The keys that a diagnosis looks up to tell whether a deletion was undone. It does so on the event loop.

@@ -53,19 +53,19 @@ extension Limits {
     package static var keepAlivesPerStream: Int { 1_024 }
     /// Leases whose last renewal is remembered, so that several clients share it. Renewals of others are forwarded one
     /// by one.
-    package static var rememberedLeases: Int { 100_000 }
+    package static var rememberedLeases: Int { Aging.room(2, of: 100_000) }
     /// The proxy does not see a lease expire, so it empties a full table, at most this often. Leases in use return with their next renewal.
     package static var leasePurgeInterval: TimeSpan { .seconds(60) }
     /// Cached replies. As etcd 3.4: proxy/grpcproxy/cache/store.go, DefaultMaxEntries.
-    package static var cachedReplies: Int { 2_048 }
+    package static var cachedReplies: Int { Aging.room(8, of: 2_048) }
     /// Bytes of all cached replies.
     package static var cachedBytes: Int { 32 * 1024 * 1024 }
     /// Largest cached reply. Larger ones are fetched each time.
     package static var cachedReplyBytes: Int { 256 * 1024 }
     /// Ranges with cached replies. Each is watched at a member.
-    package static var cachedRanges: Int { 1_024 }
+    package static var cachedRanges: Int { Aging.room(2, of: 1_024) }
     /// Ranges requested once. A range is watched and cached when it is requested again.
-    package static var rememberedRanges: Int { 4_096 }
+    package static var rememberedRanges: Int { Aging.room(8, of: 4_096) }
     /// A cached reply is fetched anew after this time even if nothing changed, since the client's permissions may have.
     package static var cacheTime: TimeSpan { .seconds(10) }
     /// Interval between checks whether members still serve callers without a name. After authentication was enabled,

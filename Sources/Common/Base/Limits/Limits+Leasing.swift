@@ -7,7 +7,7 @@ extension Limits {
     /// have renewed the lease for an election's time.
     package static var sessionMargin: TimeSpan { .seconds(6) }
     /// Keys that a proxy owns, each watched at a member, and bytes of their pairs.
-    package static var keys: Int { 8_192 }
+    package static var keys: Int { Aging.room(2, of: 8_192) }
     package static var bytes: Int { 64 * 1024 * 1024 }
     /// Operations, and comparisons, in one transaction. As etcd 3.4: `--max-txn-ops`.
     package static var txnOperations: Int { 128 }
@@ -17,7 +17,7 @@ extension Limits {
     /// clientv3/leasing/cache.go, revokeBackoff.
     package static var revokedKeyTime: TimeSpan { .seconds(2) }
     /// Such keys that are remembered. A further one may be owned again too soon.
-    package static var revokedKeys: Int { 65_536 }
+    package static var revokedKeys: Int { Aging.room(2, of: 65_536) }
     /// Writes that wait for the owners of keys. Another one is refused.
     package static var waitingWrites: Int { 16 * 1024 }
     /// Time for a write. It is longer than the lease of an owner that died.

@@ -69,7 +69,7 @@ extension Limits {
     /// A right that a member confirmed holds for this long. A right that is taken away loses its effect within a second.
     package static var rightTime: TimeSpan { .milliseconds(800) }
     /// Rights that are remembered or requested. Reads that need a further one are passed on.
-    package static var rights: Int { 65_536 }
+    package static var rights: Int { Aging.room(8, of: 65_536) }
     /// Bytes of the tokens and keys in each table of permissions. Reads that need more go to a member.
     package static var rightsBytes: Int { 32 * 1024 * 1024 }
     /// After a denial, the client's remembered permissions are checked again at this rate: 100 per second for all clients together.

@@ -55,7 +55,7 @@ extension Limits {
     package static var snapshots: Int { 16 }
     /// Senders outside the known membership that can get replies. Removed members are among them, so a new one replaces the one that was
     /// heard from least recently.
-    package static var unknownSenders: Int { 16 }
+    package static var unknownSenders: Int { Aging.room(2, of: 16) }
     /// The message before a received store: the v2 tree as JSON.
     package static var snapshotMessageBytes: UInt64 { 512 * 1024 * 1024 }
     /// The log is not shortened for this long after a snapshot was sent, so that its receiver can go on from there. As

@@ -48,7 +48,7 @@ extension Limits {
     package static var queueTime: TimeSpan { .seconds(30) }
 
     /// Tokens whose users are remembered. Go clients get a new token for every stream.
-    package static var knownTokens: Int { 65_536 }
+    package static var knownTokens: Int { Aging.room(4, of: 65_536) }
     /// A longer token is invalid. A signed one has less than a kilobyte.
     package static var tokenBytes: Int { 4_096 }
     /// After the first time, a token in use is looked up again in the background. After the second, its requests wait for that.

@@ -70,6 +70,14 @@ final class H2Session {
     floods = FloodGuard(at: now)
     if role == .client { output.append(H2FrameReader.preface) }
     writer.settings(streamWindowBytes: streamWindowBytes, maxStreams: role == .server ? maxStreams : nil)
+    if Aging.isEnabled { age() }
+  }
+
+  private func age() {
+    decoder.renumber(from: Limits.HTTP2.lastFieldNumber - Aging.remainingSteps)
+    if role == .client {
+      numbers = StreamNumbers(last: Limits.HTTP2.lastStreamID - 2 * Int32(Aging.remainingSteps))
+    }
   }
 
   deinit { close() }

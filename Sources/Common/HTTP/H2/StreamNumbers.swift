@@ -3,7 +3,7 @@ import EtcdBase
 /// Which numbers the streams of a connection have had, to judge frames for streams that are not open (RFC 9113, 5.1).
 struct StreamNumbers {
   /// The last stream that the client has opened.
-  private(set) var last: Int32 = 0
+  private(set) var last: Int32
   /// The last numbers that the client left out.
   private(set) var skipped: Range<Int32> = 0..<0
   /// The last stream that was given to the owner.
@@ -15,6 +15,8 @@ struct StreamNumbers {
   /// Any stream up to this one may have been reset.
   private var forgottenThrough: Int32 = 0
   private var growth: ProgressWatch = ProgressWatch()
+
+  init(last: Int32 = 0) { self.last = last }
 
   /// True if the client has opened the stream, whether it is still open or not.
   func isUsed(_ id: Int32) -> Bool { id > 0 && id & 1 == 1 && id <= last }

@@ -1,8 +1,11 @@
+import EtcdBase
 import EtcdConfig
+import EtcdPlatform
 
 /// Runs one command line of a program. Returns the exit code.
 package enum CommandLineRun {
   package static func run(_ words: [Argument], root: Command) -> Int32 {
+    Aging.isEnabled = ProcessEnvironment[Aging.variable] == "1"
     defer { Output.flush() }
     do throws(Failure) {
       switch words.first?.text {
