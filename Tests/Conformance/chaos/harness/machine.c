@@ -1,4 +1,4 @@
-// Preloaded into members and proxies: a disk, a wall clock and a network address that machine.py controls.
+// Preloaded into members and proxies: a disk, clocks and a network address that machine.py controls.
 //
 // Before a write to a file under CHAOS_VOLUME, the bytes that it replaces are appended to an undo journal named after the inode.
 // fsync deletes the journal, and a power loss applies it. The real disk is never synced. Directory operations and truncations
@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,13 +27,14 @@
 enum { BLOCK = 4096, PATH = 512 };
 
 // The same layouts as SETTINGS and RECORD in machine.py.
-struct settings { int64_t address, hangs, is_full, sync_milliseconds, ignores_sync, clock_seconds; };
+struct settings { int64_t address, hangs, is_full, sync_milliseconds, ignores_sync, clock_seconds, uptime_seconds; };
 struct record { int64_t offset, length, old_size, is_durable; char old_bytes[BLOCK]; };
 
 static struct settings defaults;
 static volatile struct settings *settings = &defaults;
 static const char *volume, *journals;
 static int (*next_clock_gettime)(clockid_t, struct timespec *);
+static int (*next_cond_timedwait)(pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
 
 __attribute__((constructor)) static void attach(void) {
   int file = open(getenv("CHAOS_SETTINGS"), O_RDONLY);
@@ -42,6 +44,7 @@ __attribute__((constructor)) static void attach(void) {
   journals = getenv("CHAOS_JOURNALS");
   volume = getenv("CHAOS_VOLUME");
   next_clock_gettime = dlsym(RTLD_NEXT, "clock_gettime");
+  next_cond_timedwait = dlsym(RTLD_NEXT, "pthread_cond_timedwait");
 }
 
 // The disk
@@ -150,6 +153,7 @@ int statvfs(const char *path, struct statvfs *found) {
 int clock_gettime(clockid_t clock, struct timespec *now) {
   int result = next_clock_gettime ? next_clock_gettime(clock, now) : syscall(SYS_clock_gettime, clock, now);
   if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) now->tv_sec += settings->clock_seconds;
+  if (clock == CLOCK_MONOTONIC || clock == CLOCK_MONOTONIC_COARSE || clock == CLOCK_BOOTTIME) now->tv_sec += settings->uptime_seconds;
   return result;
 }
 
@@ -169,6 +173,11 @@ time_t time(time_t *copy) {
 // The kernel compares this deadline with the real clock.
 int sem_timedwait(sem_t *semaphore, const struct timespec *deadline) {
   return sem_clockwait(semaphore, CLOCK_REALTIME, &(struct timespec){deadline->tv_sec - settings->clock_seconds, deadline->tv_nsec});
+}
+
+// The programs use it only with the monotonic clock.
+int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mutex_t *mutex, const struct timespec *deadline) {
+  return next_cond_timedwait(condition, mutex, &(struct timespec){deadline->tv_sec - settings->uptime_seconds, deadline->tv_nsec});
 }
 
 // The network: the source address tells a relay which process is connecting, even under TLS.

@@ -1,4 +1,4 @@
-"""The disk, wall clock and network address of one process; see machine.c."""
+"""The disk, clocks and network address of one process; see machine.c."""
 import functools
 import ipaddress
 import itertools
@@ -7,13 +7,16 @@ import pathlib
 import shutil
 import struct
 import subprocess
+import time
 
 from support.lib import scratch
 
-SETTINGS = ("address", "hangs", "is_full", "sync_milliseconds", "ignores_sync", "clock_seconds")
+SETTINGS = ("address", "hangs", "is_full", "sync_milliseconds", "ignores_sync", "clock_seconds", "uptime_seconds")
 RECORD = struct.Struct("4q4096s")
 # Long enough for a power loss to interrupt an fsync now and then.
 SYNC_MILLISECONDS = 5
+# About ten years, and 20 seconds before a 32-bit count of milliseconds wraps around.
+AGED_UPTIME_SECONDS = 73 * 2**32 // 1000 - 20
 _hosts = itertools.count(2)
 
 
@@ -26,18 +29,21 @@ def library():
 
 
 class Machine:
-    def __init__(self):
+    def __init__(self, is_aged=False):
+        self.is_aged = is_aged
         folder = pathlib.Path(scratch("machine")).resolve()
         self.volume, self.journals, self.settings = folder / "volume", folder / "journals", folder / "settings"
         self.journals.mkdir(parents=True)
         self.settings.write_bytes(bytes(8 * len(SETTINGS)))
         self.address = "127.0.0.%d" % next(_hosts)
         self.set(address=int(ipaddress.ip_address(self.address)), sync_milliseconds=SYNC_MILLISECONDS)
+        if is_aged:
+            self.set(uptime_seconds=AGED_UPTIME_SECONDS - int(time.monotonic()))
 
     @property
     def env(self):
         return dict(os.environ, LD_PRELOAD=library(), CHAOS_SETTINGS=self.settings, CHAOS_VOLUME=self.volume, CHAOS_JOURNALS=self.journals,
-                    ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+                    CHAOS_AGED=str(int(self.is_aged)), ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
 
     def set(self, **settings):
         with open(self.settings, "r+b") as file:

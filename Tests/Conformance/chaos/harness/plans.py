@@ -34,6 +34,8 @@ class Plan:
     # The clients of the proxies are a tenant. Needs `tls`.
     tenants: bool = False
     tracing: bool = False
+    # Members and proxies start with their counters near their ends, and their tables nearly full.
+    aged: bool = False
     backups: bool = False
     # With a quirk from bucket.py or "plain", the backups go to S3.
     bucket: str = ""
@@ -151,6 +153,7 @@ def from_seed(seed):
         plan.identity, plan.tenants = seed % 4 in (1, 3), seed % 4 in (2, 3)
         plan.users |= plan.identity
     plan.tracing = seed % 3 != 1
+    plan.aged = seed % 5 in (0, 2)
     steps = catalog(plan)
     plan.steps = dice.choices(list(steps), [weight for _, weight in steps.values()], k=STEPS_PER_RUN)
     # The upgrade comes first, because the last release has known bugs.

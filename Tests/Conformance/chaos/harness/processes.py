@@ -44,7 +44,7 @@ class Process:
 
     def __init__(self, cluster, name, binary):
         self.cluster, self.name, self.binary = cluster, name, binary
-        self.machine, self.port, self.log = Machine(), free_port(), scratch("log")
+        self.machine, self.port, self.log = Machine(cluster.plan.aged), free_port(), scratch("log")
         self.data, self.process = str(self.machine.volume), None
         # An exit is a finding while the process should run, unless a fault has given it a reason. It is then restarted, as by systemd.
         self.should_run = self.may_exit = False
