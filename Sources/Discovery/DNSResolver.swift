@@ -13,17 +13,23 @@ enum DNSResolver {
   }
 
   static func lookUp(_ name: SRVName) -> Result<Services, DNSFailure> {
-    Result { () throws(DNSFailure) in try services(of: name.text) }
+    Result { () throws(DNSFailure) in try services(of: name.text, in: name.domain) }
   }
 
   /// Service records, sorted by priority. Follows aliases.
-  private static func services(of name: String) throws(DNSFailure) -> Services {
+  private static func services(of name: String, in domain: String) throws(DNSFailure) -> Services {
     var (name, seconds) = (name, UInt32.max)
     for _ in 0...Limits.Discovery.dnsAliases {
       switch try DNSResponse(parsing: query(name)).content {
       case .services(let records, let timeToLive):
-        // Targets are absolute names (RFC 2782), but URLs and certificates have them without the trailing dot.
-        for record in records { Resolver.restrictSearchList(for: record.target, to: .never) }
+        // Targets are absolute names (RFC 2782), but URLs and certificates have them without the trailing dot. One outside the
+        // domain may be a short name that relies on a search domain, which Go etcd allows.
+        let labels: [Substring] = domain.lowercased().split(separator: ".")
+        for target in records.map(\.target) {
+          let isInside: Bool = target.lowercased().split(separator: ".").reversed().starts(
+            with: labels.reversed())
+          Resolver.restrictSearchList(for: target, to: isInside ? .never : .asFallback)
+        }
         return Services(
           records: records.sorted { ($0.priority, $0.target, $0.port) < ($1.priority, $1.target, $1.port) },
           timeToLive: .seconds(Int64(min(seconds, timeToLive))))

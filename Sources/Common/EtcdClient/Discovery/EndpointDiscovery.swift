@@ -36,7 +36,9 @@ struct EndpointDiscovery: Sendable {
           ? "" : hasTLS ? ". With TLS, the targets must be within \(domain)" : " with a valid target"
         throw EtcdError(.unreachable, "DNS has no SRV record for \(name)\(reason)")
       }
-      caller.pool.addresses.noteSRVTargets(endpoints)
+      // A target outside the domain may be a short name that relies on a search domain.
+      let inside = records.filter { ("." + $0.target.lowercased()).hasSuffix("." + domain) }
+      caller.pool.addresses.noteSRVTargets(inside.compactMap { endpoint(of: $0, in: domain) })
       caller.pool.replaceEndpoints(by: Self.distinct(endpoints))
     }
   }
