@@ -436,13 +436,13 @@ proxy-drain-delay: 0
 # listed have weight 1. Not in Go etcd.
 proxy-endpoint-weights: []
 
-# Prefer the members with the lowest round-trip time, and fail over to others only if those are
-# unreachable. Not in Go etcd.
-proxy-nearest-first: false
-
 # Coalesce watches and lease renewals, and cache serializable reads, as 'etcd grpc-proxy' does.
 # Not in Go etcd.
 proxy-share: false
+
+# Prefer the members with the lowest round-trip time, and fail over to others only if those are
+# unreachable. Not in Go etcd.
+proxy-nearest-first: false
 
 # Prefix added to all keys in all requests. Not in Go etcd.
 proxy-namespace:

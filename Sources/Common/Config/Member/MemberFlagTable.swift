@@ -7,6 +7,7 @@ extension MemberFlag {
     memberFlags + backupFlags + socketFlags + clusteringFlags + joinFlags + registryFlags + securityFlags
     + servingFlags
     + Settings.clientPortFlags.map { MemberFlag($0, .clientPorts) } + tracingFlags + proxyFlags
+    + proxyFeatureFlags
     + experimentalFlags
     + unbuiltFlags + startupFlags
     + ignoredFlags
@@ -354,49 +355,14 @@ extension MemberFlag {
       "proxy-endpoint-weights", .list(\.proxyFeatures.preference.weightTexts), "", .proxy,
       EndpointSettings.helpOfNamedWeights + " Not in Go etcd."),
     MemberFlag(
-      "proxy-nearest-first", .bool(\.proxyFeatures.preference.prefersNearest), "false", .proxy,
-      EndpointSettings.helpOfNearest + " Not in Go etcd."),
-    MemberFlag(
       "proxy-share", .bool(\.proxyFeatures.sharesCalls), "false", .proxy,
       "Coalesce watches and lease renewals, and cache serializable reads, as 'etcd grpc-proxy' does. Not in Go etcd."
     ),
-    MemberFlag(
-      "proxy-namespace", .text(\.proxyFeatures.namespace), "", .proxy,
-      ProxyFeatures.helpOfNamespace + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-namespace-isolation", .bool(\.proxyFeatures.isolatesNamespace), "false", .proxy,
-      ProxyFeatures.helpOfIsolation + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-forward-identity", .bool(\.proxyFeatures.forwardsIdentity), "false", .proxy,
-      ProxyFeatures.helpOfIdentity + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-tenants-file", .text(\.proxyFeatures.tenantsFile), "", .proxy,
-      ProxyFeatures.helpOfTenants + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-advertise-self", .bool(\.proxyFeatures.advertisesSelf), "false", .proxy,
-      ProxyFeatures.helpOfAdvertising + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-serializable-ordering", .bool(\.proxyFeatures.ordersReads), "false", .proxy,
-      ProxyFeatures.helpOfOrdering + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-leasing-prefix", .text(\.proxyFeatures.leasingPrefix), "", .proxy,
-      ProxyFeatures.helpOfLeasing + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-mirror", .list(\.proxyFeatures.mirror.prefixes), "", .proxy,
-      MirrorSettings.helpOfPrefixes + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-mirror-max-bytes", .int(\.proxyFeatures.mirror.maxBytes), "8589934592", .proxy,
-      MirrorSettings.helpOfMaxBytes + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-mirror-user", .text(\.proxyFeatures.mirror.user), "", .proxy,
-      MirrorSettings.helpOfUser + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-stale", .text(\.proxyFeatures.mirror.stale), "never", .proxy,
-      MirrorSettings.helpOfStale + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-max-staleness", .duration(\.proxyFeatures.mirror.maxStaleness), "10s", .proxy,
-      MirrorSettings.helpOfMaxStaleness + " Not in Go etcd."),
   ]
+
+  private static let proxyFeatureFlags: [MemberFlag] = Settings.featureFlags {
+    MemberFlag("proxy-" + $0, $1, $2, .proxy, $3 + " Not in Go etcd.")
+  }
 
   private static let experimentalFlags: [MemberFlag] = [
     MemberFlag(

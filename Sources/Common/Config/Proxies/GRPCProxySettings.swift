@@ -102,14 +102,7 @@ extension GRPCProxySettings {
       Flag(
         "resolver-ttl", .int(\.resolverTTLSeconds), "0",
         "TTL of the proxy's registration, in seconds."),
-      Flag("namespace", .text(\.features.namespace), "", ProxyFeatures.helpOfNamespace),
-      Flag("namespace-isolation", .bool(\.features.isolatesNamespace), "false", ProxyFeatures.helpOfIsolation),
-      Flag("forward-identity", .bool(\.features.forwardsIdentity), "false", ProxyFeatures.helpOfIdentity),
-      Flag("tenants-file", .text(\.features.tenantsFile), "", ProxyFeatures.helpOfTenants),
-      Flag("advertise-self", .bool(\.features.advertisesSelf), "false", ProxyFeatures.helpOfAdvertising),
       Flag("endpoint-weights", .list(\.features.preference.weightTexts), "", EndpointSettings.helpOfWeights),
-      Flag(
-        "nearest-first", .bool(\.features.preference.prefersNearest), "false", EndpointSettings.helpOfNearest),
       Flag("readonly", .bool(\.features.isReadOnly), "false", "Reject all requests that could modify data."),
       Flag(
         "forward-pages", .bool(\.forwardsPages), "false",
@@ -152,22 +145,15 @@ extension GRPCProxySettings {
       Flag(
         "client-crl-file", .text(\.clientTLS.revocationFile), "",
         "Revocation list for client certificates."),
-      Flag(
-        "experimental-serializable-ordering", .bool(\.features.ordersReads), "false",
-        ProxyFeatures.helpOfOrdering),
-      Flag(
-        "experimental-leasing-prefix", .text(\.features.leasingPrefix), "", ProxyFeatures.helpOfLeasing),
-      Flag("mirror", .list(\.features.mirror.prefixes), "", MirrorSettings.helpOfPrefixes),
-      Flag("mirror-max-bytes", .int(\.features.mirror.maxBytes), "8589934592", MirrorSettings.helpOfMaxBytes),
-      Flag("mirror-user", .text(\.features.mirror.user), "", MirrorSettings.helpOfUser),
-      Flag("stale", .text(\.features.mirror.stale), "never", MirrorSettings.helpOfStale),
-      Flag(
-        "max-staleness", .duration(\.features.mirror.maxStaleness), "10s", MirrorSettings.helpOfMaxStaleness),
       Flag("debug", .bool(\.process.debug), "false", "Enable debug logging."),
       Flag(
         "max-concurrent-streams", .uint32(\.maxConcurrentStreams), "4294967295",
         "Maximum number of concurrent streams per client connection."),
-    ] + laterFlags + clientPortFlags + tracing + processFlags
+    ] + ofFeatures + laterFlags + clientPortFlags + tracing + processFlags
+
+  private static let ofFeatures: [Flag<Self>] = featureFlags {
+    Flag(["serializable-ordering", "leasing-prefix"].contains($0) ? "experimental-" + $0 : $0, $1, $2, $3)
+  }
 
   private static let tracing: [Flag<Self>] = tracingFlags { Flag($0, $1, $2, $3) }
 

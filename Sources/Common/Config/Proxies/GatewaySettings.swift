@@ -41,7 +41,8 @@ extension GatewaySettings {
       Flag("key", .text(\.keyFile), "", "Private key for --cert."),
       Flag(
         "retry-delay", .duration(\.retryDelay), "1m0s",
-        "Delay before a failed endpoint is retried. 0 means 5m."),
+        "Maximum backoff before a failed endpoint is retried. 0 means 5m. Unless it is set, failed endpoints are probed every second."
+      ),
       Flag("endpoint-weights", .list(\.preference.weightTexts), "", EndpointSettings.helpOfWeights),
       Flag("nearest-first", .bool(\.preference.prefersNearest), "false", EndpointSettings.helpOfNearest),
       Flag(

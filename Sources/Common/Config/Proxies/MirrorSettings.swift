@@ -38,13 +38,4 @@ package struct MirrorSettings: Sendable, Equatable {
     }
     return nil
   }
-
-  package static let helpOfPrefixes =
-    "Comma-separated key prefixes to mirror, or 'all'. The proxy serves reads and watches of these keys from its local copy."
-  package static let helpOfMaxBytes = "Maximum disk space for the mirror, including five minutes of history."
-  package static let helpOfStale =
-    "Maximum age of the data that the mirror serves while the cluster is unreachable: 'never' (serve none), 'always' (no limit) or a duration such as '10m'."
-  package static let helpOfMaxStaleness = "Maximum staleness of a serializable read from the mirror."
-  package static let helpOfUser =
-    "NAME:PASSWORD of a user with read permission for the mirrored keys, if authentication is enabled."
 }

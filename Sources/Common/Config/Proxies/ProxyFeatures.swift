@@ -54,18 +54,4 @@ package struct ProxyFeatures: Sendable, Equatable {
     guard forwardsIdentity, trustedCAFile.isEmpty else { return nil }
     return "--\(flagPrefix)forward-identity requires --trusted-ca-file, to verify the clients' certificates"
   }
-
-  static let helpOfNamespace = "Prefix added to all keys in all requests."
-  static let helpOfIsolation: String =
-    "Hide the leases of other namespaces, and reject cluster-wide operations: compaction, snapshots, maintenance, membership and user changes, and the v2 API."
-  static let helpOfIdentity: String =
-    "Forward the common name of each client's certificate, so that members apply that user's permissions. The members must list this proxy in --identity-proxies."
-  static let helpOfTenants: String =
-    "YAML file that maps certificate names and users to isolated namespaces with limits. Other callers are refused. SIGHUP reloads it."
-  static let helpOfAdvertising: String =
-    "Return this proxy's advertised URLs as the member list over gRPC, JSON and the v2 API, so that clients that follow the list stay behind the proxy."
-  static let helpOfOrdering =
-    "Ensure that the revisions returned by serializable reads never decrease."
-  static let helpOfLeasing =
-    "Key prefix for ownership records, which let a proxy serve linearizable reads of the keys it owns without contacting a member. The proxy writes under this prefix and holds a lease, even if it is readonly."
 }
