@@ -96,10 +96,18 @@ extension Mirror {
   /// Call `tick` at this time. Nil if no read waits for it.
   package var confirmationDue: Instant? { reads.confirmationDue }
 
+  private var idleInterval: TimeSpan {
+    let relaxed: TimeSpan = Limits.Mirror.relaxedConfirmationInterval
+    let isStrict: Bool =
+      options.maxStaleness < relaxed * 5
+      || options.outageStaleness > .zero && options.outageStaleness < relaxed * 5
+    return isStrict || isClusterAway || state != .following ? Limits.Mirror.idleConfirmationInterval : relaxed
+  }
+
   func confirmIfDue(now: Instant) {
     guard !reads.isBusy, state != .stopped else { return }
     if refusedConfirmations.isPausing(at: now) { return reads.passAllOn() }
-    let idleDue = reads.requestedAt.map { $0 + Limits.Mirror.idleConfirmationInterval }
+    let idleDue = reads.requestedAt.map { $0 + idleInterval }
     if let due = reads.hasGathered ? reads.due : idleDue, now < due { return }
     confirm(now: now)
   }

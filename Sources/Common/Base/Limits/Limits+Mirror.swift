@@ -12,6 +12,8 @@ extension Limits {
     package static var leaderReplyTime: TimeSpan { .milliseconds(300) }
     /// Without reads, the mirror still confirms its state this often, so that it knows how old it is.
     package static var idleConfirmationInterval: TimeSpan { .seconds(1) }
+    /// The same while the cluster responds, if the allowed staleness is at least five times as long.
+    package static var relaxedConfirmationInterval: TimeSpan { .seconds(2) }
     /// After this long without a confirmation, a connection no longer proves that the leader is the same process.
     package static var contactGap: TimeSpan { .seconds(3) }
     /// A confirmation without a reply for this long has failed.
