@@ -161,7 +161,10 @@ let package = Package(
     module("Fetch", "Common/Fetch", uses: ["Base", "CLibcurl"]),
     module(
       "Discovery", "Discovery",
-      uses: ["Base", "Platform", "Wire", "Config", "Event", "TLS", "Client", "Fetch", "CResolver", "CShim"]),
+      uses: [
+        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Transport", "Client", "Fetch",
+        "CResolver", "CShim",
+      ]),
     module("Raft", "Member/Raft", uses: ["Base", "Wire"]),
     module("Checksums", "Member/Checksums", uses: ["Base"]),
     module(
@@ -270,9 +273,7 @@ let package = Package(
     module(
       "TCPGateway", "Proxy/TCPGateway",
       uses: [
-        "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery",
-        "Upstream",
-        "ProxyHistory", "Downstream", "Lifecycle",
+        "Base", "Platform", "Event", "HTTP", "Telemetry", "Transport", "Upstream", "ProxyHistory", "Downstream",
       ]),
     module(
       "Forwarding", "Proxy/Forwarding",
@@ -317,13 +318,14 @@ let package = Package(
       "ProxyServer", "Proxy/ProxyServer",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Mirror",
-        "Upstream", "Downstream", "Forwarding", "Pipeline", "Lifecycle", "Tracing", "Tenancy",
+        "Upstream", "Downstream", "Forwarding", "Pipeline", "Lifecycle", "Tracing", "Tenancy", "Discovery",
+        "TCPGateway",
       ]),
     program(
       "etcd", "Member/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
-        "Peers", "JoinHost", "TCPGateway", "ProxyServer", "Lifecycle", "CLI", "OfflineCommands", "Tracing",
+        "Peers", "JoinHost", "ProxyServer", "Lifecycle", "CLI", "OfflineCommands", "Tracing",
         "TLS",
       ]),
     module(

@@ -27,17 +27,6 @@ package final class SRVWatcher: Sendable {
     }
   }
 
-  /// Watches the records of a domain.
-  package convenience init(
-    _ service: SRVEndpoints.Service, domain: String, serviceName: String,
-    _ report: @escaping @Sendable (LookupResult) -> Void
-  ) {
-    self.init(
-      look: {
-        Result { () throws(SRVFailure) in try .lookUp(service, domain: domain, serviceName: serviceName) }
-      }, report)
-  }
-
   /// Stops the thread. A report that is already running still completes.
   deinit { cancellation.cancel() }
 }

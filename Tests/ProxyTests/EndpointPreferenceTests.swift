@@ -23,9 +23,8 @@ import Testing
   }
 
   @Test func `weights are shares of requests, and of open requests`() {
-    var preference = EndpointPreference(weights: ["a:1": 5])
-    var facts = ["a:1", "b:1"].map { preference.facts(of: $0) }
-    #expect(facts.map(\.weight) == [5, 1])
+    var preference = EndpointPreference()
+    var facts = [5, 1].map(EndpointPreference.Facts.init)
     let counts = choices(&preference, 6_000, facts)
     #expect((4_800...5_200).contains(counts[0]))
     // The first has a sixth of its share open, the second has all of it.
@@ -36,8 +35,8 @@ import Testing
   }
 
   @Test func `the nearest come first, whatever their weights and load`() {
-    var preference = EndpointPreference(prefersNearest: true, weights: ["far:1": 100])
-    var facts = ["far:1", "near:1"].map { preference.facts(of: $0) }
+    var preference = EndpointPreference(prefersNearest: true)
+    var facts = [100, 1].map(EndpointPreference.Facts.init)
     facts[0].measured(.milliseconds(40))
     facts[1].measured(.milliseconds(2))
     facts[1].openRequests = 1_000

@@ -12,7 +12,7 @@ import Testing
 final class GRPCProxies {
   let loop = EventLoop()
   let network: MemoryNetwork
-  private(set) var commands: [GRPCProxyCommand] = []
+  private(set) var commands: [ProxyEngine] = []
   private var clients: [Client] = []
   private var flushes: [() -> Void] = []
   private var closes: [() -> Void] = []
@@ -21,7 +21,7 @@ final class GRPCProxies {
 
   deinit {
     for client in clients { client.close() }
-    for command in commands { command.engine.close() }
+    for command in commands { command.close() }
     for close in closes { close() }
     loop.onTurnEnd = nil
   }
@@ -46,13 +46,7 @@ final class GRPCProxies {
   @discardableResult
   func start(at address: String = "10.0.0.9:2379", _ flags: [String]) throws -> Client {
     let words = ["grpc-proxy", "start", "--listen-addr", address] + flags
-    let input: ConfigInput = ConfigInput(
-      arguments: words, environment: [], now: WallTime(nanoseconds: 0), readFile: { _ in .success([]) },
-      defaultHost: { .none(reason: "no default route") })
-    guard case .grpcProxy(let settings) = configure(input) else {
-      throw ProxyFailure("no proxy")
-    }
-    let command = try GRPCProxyCommand(loop, settings, seed: 1, log: .silent)
+    let command = try ProxyEngine(loop, configuration(words), seed: 1, log: .silent)
     commands.append(command)
     serve(flush: loop.onTurnEnd ?? {})
     command.prepare { _ in command.start() }

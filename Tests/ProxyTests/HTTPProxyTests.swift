@@ -39,22 +39,19 @@ import Testing
       settings.maxConcurrentStreams = 100
       settings.maxRequestBytes = 1 << 20
       settings.proxyFeatures = features
-      let file = ClusterFile(dataDirectory: directory.path)
-      try file.prepare()
-      let peers = try InitialPeers(settings, file, .silent) { [urls[0]] }
-      let proxy = try HTTPProxy(
-        loop, settings, peers: peers, tls: try UpstreamTLS(settings, .silent), seed: 1, log: .silent)
-      engine = proxy.engine
+      settings.initialCluster = "m=" + urls[0].text
+      settings.clientPorts.threads.wanted = 1
+      engine = try ProxyEngine(loop, ProxyConfiguration(settings), seed: 1, log: .silent)
       let flushProxy = loop.onTurnEnd
       loop.onTurnEnd = { [members] in
         flushProxy?()
         for member in members { member.flush() }
       }
-      proxy.prepare { [unowned self] failure in
-        proxy.start()
+      engine.prepare { [unowned self] failure in
+        engine.start()
         isListening = failure == nil
       }
-      #expect(run(loop) { isListening })
+      #expect(run(loop) { isListening && engine.members.table.records.allSatisfy(\.isConnected) })
     }
 
     deinit {

@@ -107,13 +107,13 @@ import Testing
 
   @Test func `a proxy that stops gives its keys back`() throws {
     _ = try read()
-    setup.commands[0].engine.drain {}
+    setup.commands[0].drain {}
     #expect(run(setup.loop) { member.leases == [2] })
     #expect(member.value("lz/k") == nil)
   }
 
   @Test func `a proxy that stops while it opens its watch takes no lease`() throws {
-    member.onWatch = { [unowned self] in setup.commands[2].engine.drain {} }
+    member.onWatch = { [unowned self] in setup.commands[2].drain {} }
     _ = try setup.start(
       at: "10.0.0.7:2379", ["--endpoints", "10.0.0.1:2379", "--experimental-leasing-prefix", "lz/"])
     #expect(run(setup.loop) { member.onWatch == nil })

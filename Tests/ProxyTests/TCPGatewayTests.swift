@@ -2,8 +2,10 @@ import EtcdBase
 import EtcdEvent
 import EtcdMemoryNetwork
 import EtcdTransport
+import EtcdUpstream
 import Testing
 
+@testable import EtcdProxyServer
 @testable import EtcdTCPGateway
 
 /// The gateway between a client and a server that sends everything back.
@@ -30,7 +32,7 @@ import Testing
       listener.close()
     }
 
-    var endpoint: EndpointChoice.Endpoint { .init(host: "127.0.0.1", port: listener.address.port) }
+    var endpoint: String { "127.0.0.1:\(listener.address.port)" }
     func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
       let output = OutputBuffer()
       output.append(bytes)
@@ -40,15 +42,15 @@ import Testing
     func socketEnded(_ socket: Socket, errno: Int32) { socket.finishSending() }
   }
 
-  private func gateway(
-    _ loop: EventLoop, _ endpoints: [EndpointChoice.Endpoint], sendsProxyProtocol: Bool = false
-  ) throws -> (TCPGateway, SocketAddress) {
-    let gateway = TCPGateway(
-      loop, GatewayEndpoints(loop, endpoints, retryDelay: .seconds(60), seed: 1, log: .silent),
-      sendsProxyProtocol: sendsProxyProtocol, log: .silent)
-    try gateway.listen(.ip([127, 0, 0, 1], port: 0))
-    gateway.start()
-    return (gateway, try #require(gateway.endpoints.ownAddresses.first))
+  private func gateway(_ loop: EventLoop, _ endpoints: [String], _ flags: String = "") throws -> (
+    GatewayProgram, SocketAddress
+  ) {
+    let made = try configuration(
+      "gateway start --threads=1 --endpoints=\(endpoints.joined(separator: ",")) " + flags)
+    let program = try GatewayProgram(loop, made, listenAddress: "127.0.0.1:23790", seed: 1, log: .silent)
+    program.prepare { _ in program.start() }
+    #expect(run(loop) { program.gateway.ownAddress != nil })
+    return (program, try #require(program.gateway.ownAddress))
   }
 
   @Test func `bytes pass both ways, past an endpoint that cannot be reached, and each end passes by itself`()
@@ -60,28 +62,27 @@ import Testing
     // This listener is closed, so its port refuses connections.
     let closed = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     closed.close()
-    let (gateway, address) = try gateway(
-      loop, [.init(host: "127.0.0.1", port: closed.address.port), server.endpoint])
+    let (program, address) = try gateway(
+      loop, ["127.0.0.1:\(closed.address.port)", server.endpoint])
+    defer { program.close() }
     let clients = (0..<4).map { RawClient(loop, to: address, "hello \($0)") }
     #expect(run(loop) { clients.indices.allSatisfy { clients[$0].text == "hello \($0)" } })
-    #expect(gateway.connectionCount == 4 && gateway.bytesUpstream == 28)
+    #expect(program.gateway.connectionCount == 4 && program.gateway.bytesUpstream == 28)
     #expect(
-      gateway.endpoints.choice.endpoints.map { gateway.endpoints.choice.isActive($0.name) } == [false, true])
+      program.members.table.records[0].state == .unreachable)
     for client in clients { client.finishSending() }
-    #expect(run(loop) { clients.allSatisfy(\.didEnd) && gateway.connectionCount == 0 })
+    #expect(run(loop) { clients.allSatisfy(\.didEnd) && program.gateway.connectionCount == 0 })
   }
 
   @Test func `a reloaded retry delay applies to an endpoint that is already inactive`() throws {
     let loop = EventLoop()
     _ = MemoryNetwork(loop)
-    let servers = [try EchoServer(loop), try EchoServer(loop)]
-    let endpoints = GatewayEndpoints(
-      loop, servers.map(\.endpoint), retryDelay: .seconds(600), seed: 1, log: .silent)
-    endpoints.failed(servers[0].endpoint, "refused")
-    endpoints.reconfigure(retryDelay: .milliseconds(10), prefersNearest: false)
-    #expect(run(loop) { endpoints.choice.isActive(servers[0].endpoint.name) })
-    endpoints.reconfigure(retryDelay: .milliseconds(10), prefersNearest: true)
-    #expect(endpoints.choice.prefersNearest)
+    let (program, _) = try gateway(loop, ["127.0.0.1:1"], "--retry-delay=10m")
+    defer { program.close() }
+    try program.reload(configuration("gateway start --endpoints=127.0.0.1:1 --retry-delay=5ms --nearest-first"))
+    {}
+    #expect(run(loop) { program.members.table.records[0].failureCount > 30 })
+    #expect(program.members.settings.prefersNearest)
   }
 
   @Test func `a member learns the client's address before its first bytes, if the gateway is to tell it`()
@@ -90,7 +91,7 @@ import Testing
     let loop = EventLoop()
     _ = MemoryNetwork(loop)
     let server = try EchoServer(loop)
-    let (gateway, address) = try gateway(loop, [server.endpoint], sendsProxyProtocol: true)
+    let (program, address) = try gateway(loop, [server.endpoint], "--send-proxy-protocol")
     let client = RawClient(loop, to: address, "hello")
     #expect(run(loop) { client.text.hasSuffix("hello") })
     guard case .complete(let byteCount, let told?) = ProxyHeader(parsing: client.received) else {
@@ -98,7 +99,7 @@ import Testing
       return
     }
     #expect(client.received.count == byteCount + 5 && told.port != 0)
-    withExtendedLifetime(gateway) {}
+    program.close()
   }
 
   @Test func `a client is turned away when no endpoint can be reached, and the gateway never calls itself`()
@@ -106,10 +107,11 @@ import Testing
   {
     let loop = EventLoop()
     _ = MemoryNetwork(loop)
-    let (gateway, address) = try gateway(loop, [.init(host: "127.0.0.1", port: 1)])
-    gateway.endpoints.replace([.init(host: "127.0.0.1", port: address.port)])
+    let (program, address) = try gateway(loop, ["127.0.0.1:1"])
+    defer { program.close() }
+    try program.reload(configuration("gateway start --endpoints=\(address)")) {}
     let client = RawClient(loop, to: address, "hello")
     #expect(run(loop) { client.didEnd })
-    #expect(gateway.counts.refused == 1 && gateway.counts.accepted == 1 && !gateway.endpoints.choice.hasActive)
+    #expect(program.gateway.counts.refused > 0 && program.gateway.bytesUpstream == 0)
   }
 }

@@ -8,9 +8,10 @@ import EtcdTLS
 import EtcdWire
 import Testing
 
+@testable import EtcdProxyServer
 @testable import EtcdUpstream
 
-/// A proxy's standing connections to two members, and its own calls on them.
+/// A proxy's connections to two members, and its own calls on them.
 @Suite final class UpstreamMembersTests {
   private let loop = EventLoop()
   private let fakes: [FakeMember]
@@ -20,10 +21,10 @@ import Testing
   init() throws {
     _ = MemoryNetwork(loop)
     fakes = [try FakeMember(loop, "http://10.0.0.1:2379"), try FakeMember(loop, "http://10.0.0.2:2379")]
+    let settings = UpstreamSettings.sharing(ProxyFeatures(), [])
     members = UpstreamMembers(
-      loop, .defaults, peers: nil, tls: UpstreamTLS(endpoints: TLSSettings(), .silent),
-      preference: EndpointPreference(),
-      standing: StandingConnections(ProxyFeatures()), connectionLimit: 10, log: .silent)
+      loop, settings, tls: try UpstreamTLS(settings, ProxyFeatures(), .silent), connectionLimit: 10, seed: 1,
+      log: .silent)
     client = Client(OwnCalls(members, ClientSettings(endpoints: [])))
     loop.onTurnEnd = { [members, fakes] in
       while members.flush() {}
@@ -78,12 +79,12 @@ import Testing
     #expect(run(loop) { fakes[0].held.count == 1 })
     fakes[0].refusal = { _ in .noLeader }
     install(fakes)
-    #expect(run(loop) { members.healthyCount == 1 && members.isConnected(members.pools[1].id) })
+    #expect(run(loop) { members.table.records.map(\.state) == [.leaderless, .healthy] })
     #expect(try spread(of: 4) == [0, 4])
     #expect(run(loop) { failure != nil })
     #expect(failure?.status.code == .unavailable)
     (fakes[0].refusal, fakes[0].holdsCalls) = ({ _ in nil }, false)
-    #expect(run(loop) { members.healthyCount == 2 })
+    #expect(run(loop) { members.table.records.allSatisfy { $0.state == .healthy && $0.isConnected } })
     #expect(try spread(of: 4) == [2, 2])
   }
 

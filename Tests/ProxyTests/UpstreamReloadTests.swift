@@ -7,6 +7,7 @@ import EtcdProxyHistory
 import EtcdWire
 import Testing
 
+@testable import EtcdProxyServer
 @testable import EtcdUpstream
 
 /// Reloads of the flags that concern members. Hosts 1 and 2 belong to cluster 7, host 3 to cluster 8, and host 4 is down.
@@ -15,6 +16,7 @@ import Testing
   private let directory: TemporaryDirectory = TemporaryDirectory()
   private var fakes: [FakeMember] = []
   private var members: UpstreamMembers?
+  private var source: EndpointSource?
   private var resetCount: Int = 0
 
   init() throws {
@@ -29,6 +31,7 @@ import Testing
   deinit {
     loop.onTurnEnd = nil
     members?.close()
+    source?.close()
     for fake in fakes { fake.close() }
   }
 
@@ -39,45 +42,33 @@ import Testing
     for fake in fakes { fake.members = fakes.filter { $0.identity == fake.identity }.map(\.url) }
   }
 
-  private func outcome(_ words: [String]) -> ConfigOutcome {
-    configure(
-      ConfigInput(
-        arguments: words, environment: [], now: WallTime(nanoseconds: 0), readFile: { _ in .success([]) },
-        defaultHost: { .none(reason: "no default route") }))
+  private func http(_ host: Int, _ flags: String...) throws -> ProxyConfiguration {
+    try configuration(
+      [
+        "--proxy=on", "--proxy-share", "--data-dir", directory.path,
+        "--initial-cluster=m=http://10.0.0.\(host):2379",
+      ] + flags)
   }
 
-  private func http(_ host: Int, _ flags: String...) throws -> Settings {
-    let words = ["--proxy=on", "--data-dir", directory.path, "--initial-cluster=m=http://10.0.0.\(host):2379"]
-    guard case .run(let settings, _) = outcome(words + flags) else { throw ProxyFailure("invalid flags") }
-    return settings
+  private func grpc(_ endpoints: String, _ flags: String...) throws -> ProxyConfiguration {
+    try configuration(["grpc-proxy", "start", "--endpoints", endpoints] + flags)
   }
 
-  private func grpc(_ endpoints: String, _ flags: String...) throws -> GRPCProxySettings {
-    guard case .grpcProxy(let settings) = outcome(["grpc-proxy", "start", "--endpoints", endpoints] + flags)
-    else { throw ProxyFailure("invalid flags") }
-    return settings
-  }
-
-  private func observe(_ started: UpstreamMembers) -> UpstreamMembers {
-    members = started
+  @discardableResult
+  private func start(_ first: ProxyConfiguration) throws -> UpstreamMembers {
+    let started = UpstreamMembers(
+      loop, first.upstream, tls: try UpstreamTLS(first.upstream, ProxyFeatures(), .silent), connectionLimit: 10,
+      seed: 1, log: .silent)
+    (members, source) = (started, try EndpointSource(first.source, started, seed: 1))
     started.history.onReset = { [unowned self] in resetCount += 1 }
+    source?.start { #expect($0 == nil) }
     #expect(run(loop) { started.hasConnected })
     return started
   }
 
-  private func startHTTP() throws -> UpstreamMembers {
-    let settings = try http(1)
-    let peers = try InitialPeers(settings, ClusterFile(dataDirectory: directory.path), .silent) { nil }
-    let members = UpstreamMembers(
-      loop, settings, peers: peers, tls: try UpstreamTLS(settings, .silent), preference: EndpointPreference(),
-      standing: StandingConnections(ProxyFeatures()), connectionLimit: 10, log: .silent)
-    members.start {}
-    return observe(members)
-  }
-
-  private func startGRPC() throws -> (GRPCProxyMembers, UpstreamMembers) {
-    let source = try GRPCProxyMembers(grpc("10.0.0.1:2379"), loop, log: .silent)
-    return (source, observe(try source.connect(loop, ioThreads: nil, connectionLimit: 10, seed: 1)))
+  private func reload(_ new: ProxyConfiguration) throws {
+    members?.reconfigure(new.upstream)
+    try source?.reconfigure(new.source)
   }
 
   /// The host that serves a read.
@@ -95,21 +86,21 @@ import Testing
   @Test func `other peers of the same cluster change nothing, and those of another cluster move the proxy`()
     throws
   {
-    let members = try startHTTP()
+    let members = try start(http(1))
     let pools = members.pools.map(\.id)
-    members.reconfigure(try http(2), seed: 1)
+    try reload(http(2))
     #expect(try reader() != 3)
     #expect(run(loop) { members.history.choice.doubt == nil })
     #expect(resetCount == 0 && members.pools.map(\.id) == pools)
-    members.reconfigure(try http(3), seed: 1)
+    try reload(http(3))
     #expect(serves(8))
     #expect(try reader() == 3 && resetCount == 1)
     #expect(members.history.saved?.record.peers == [fakes[2].url])
   }
 
   @Test func `the former cluster is not served while the new one is down`() throws {
-    let members = try startHTTP()
-    members.reconfigure(try http(4), seed: 1)
+    let members = try start(http(1))
+    try reload(http(4))
     #expect(run(loop) { members.history.decision.problem != nil })
     #expect(throws: RPCFailure.self) { try self.reader() }
     try addMember(of: 9)
@@ -118,22 +109,21 @@ import Testing
   }
 
   @Test func `a mistaken reload can be reverted although the original member is gone`() throws {
-    let members = try startHTTP()
-    members.reconfigure(try http(2), seed: 1)
+    let members = try start(http(1))
+    try reload(http(2))
     #expect(run(loop) { members.history.choice.doubt == nil })
     fakes[0].close()
-    members.reconfigure(try http(4), seed: 1)
+    try reload(http(4))
     #expect(run(loop) { members.history.decision.problem != nil })
-    members.reconfigure(try http(1), seed: 1)
+    try reload(http(1))
     #expect(serves(7))
     #expect(try reader() == 2)
   }
 
   @Test func `weights and the refresh interval apply at once`() throws {
-    let members = try startHTTP()
+    let members = try start(http(1))
     fakes[0].name = "renamed"
-    members.reconfigure(
-      try http(1, "--proxy-refresh-interval=50", "--proxy-endpoint-weights=10.0.0.2:2379=60000"), seed: 1)
+    try reload(http(1, "--proxy-refresh-interval=50", "--proxy-endpoint-weights=10.0.0.2:2379=60000"))
     #expect(run(loop) { members.pools.allSatisfy { $0.memberName == "renamed" && members.isConnected($0.id) } })
     #expect(try (0..<4).map { _ in try reader() } == [2, 2, 2, 2])
   }
@@ -141,29 +131,19 @@ import Testing
   @Test func `a gRPC proxy swaps its endpoints without a failed call, and follows them to another cluster`()
     throws
   {
-    let (source, members) = try startGRPC()
+    try start(grpc("10.0.0.1:2379"))
     for (host, resets) in [(2, 0), (1, 0), (3, 1)] {
-      source.reconfigure(try grpc("10.0.0.\(host):2379"), members, seed: 1)
+      try reload(grpc("10.0.0.\(host):2379"))
       #expect(try reader() == host && resetCount == resets)
     }
   }
 
   @Test func `auto-sync can be turned on and off`() throws {
-    let (source, members) = try startGRPC()
-    source.reconfigure(try grpc("10.0.0.1:2379", "--endpoints-auto-sync-interval=20ms"), members, seed: 1)
+    let members = try start(grpc("10.0.0.1:2379"))
+    try reload(grpc("10.0.0.1:2379", "--endpoints-auto-sync-interval=20ms"))
     #expect(run(loop) { fakes[0].requests.contains { $0.hasSuffix("/MemberList") } })
     members.install([MemberEndpoint(url: fakes[1].url)])
-    source.reconfigure(try grpc("10.0.0.1:2379"), members, seed: 1)
+    try reload(grpc("10.0.0.1:2379"))
     #expect(try reader() == 1)
-  }
-
-  @Test func `the check finds bad endpoints and missing files`() throws {
-    try GRPCProxyMembers.check(grpc("10.0.0.4:2379"))
-    for settings in [
-      try grpc(""), try grpc("10.0.0.1:port"), try grpc("https://10.0.0.1:2379", "--cacert=/missing"),
-      try grpc("", "--join=peers", "--peer-trusted-ca-file=/missing"),
-    ] {
-      #expect(throws: (any Error).self) { try GRPCProxyMembers.check(settings) }
-    }
   }
 }

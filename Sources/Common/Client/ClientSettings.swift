@@ -18,7 +18,7 @@ package struct ClientSettings {
   var canSignIn: Bool { !user.isEmpty && !password.isEmpty }
   /// Limits how long calls wait for a connection; nil: until their own deadline.
   package var connectWait: ConnectWait?
-  package struct ConnectWait {
+  package struct ConnectWait: Sendable {
     package var longest: TimeSpan
     /// While every endpoint has failed.
     package var duringOutage: TimeSpan

@@ -34,7 +34,9 @@ extension ConfigReader {
     }
     derive("initial-cluster", from: "--join") { $0.initialCluster = "" }
     if !isSet("proxy-refresh-interval") {
-      derive("proxy-refresh-interval", from: "--join") { $0.proxyRefreshInterval = Limits.Join.idleInterval }
+      derive("proxy-refresh-interval", from: "--join") {
+        $0.proxyRefreshInterval = Limits.Upstream.joinRefreshInterval
+      }
     }
     guard settings.proxy == "off" else {
       for flag in memberFlags { note(.warning, "etcdmain", "--\(flag) has no effect on a proxy") }

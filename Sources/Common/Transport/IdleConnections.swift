@@ -16,6 +16,7 @@ package final class IdleConnections {
   /// Oldest first.
   private var entries: [Entry] = []
   private var sweep: Timer?
+  package var idleTime: TimeSpan = Limits.Peer.idleTime
 
   init(_ loop: EventLoop) { self.loop = loop }
 
@@ -51,7 +52,7 @@ package final class IdleConnections {
     guard sweep == nil else { return }
     sweep = Timer(loop, after: .seconds(1)) { [unowned self] in
       sweep = nil
-      while let oldest = entries.first, loop.now - oldest.since >= Limits.Peer.idleTime {
+      while let oldest = entries.first, loop.now - oldest.since >= idleTime {
         entries.removeFirst()
         oldest.connection.close()
       }

@@ -156,7 +156,6 @@ package final class OutgoingConnection {
 
   // MARK: Names with several addresses
 
-  package var hasOtherAddresses: Bool { race != nil }
   /// While connecting: the addresses that have not responded yet, and an attempt that has failed in its handshake.
   package var pendingAddresses: [SocketAddress] { race?.pendingAddresses ?? [] }
   package var rejectedAttempt: OutgoingConnection? { race?.rejectedAttempt }

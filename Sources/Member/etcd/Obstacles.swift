@@ -5,7 +5,6 @@ import EtcdPeers
 import EtcdProxyServer
 import EtcdServer
 import EtcdStorage
-import EtcdTCPGateway
 import EtcdTracing
 import EtcdTransport
 

@@ -8,7 +8,6 @@ import EtcdLifecycle
 import EtcdOfflineCommands
 import EtcdPlatform
 import EtcdProxyServer
-import EtcdTCPGateway
 import EtcdTLS
 import EtcdTelemetry
 import Glibc

@@ -31,7 +31,7 @@ package final class ClusterLink {
 }
 
 /// The longest messages that a proxy accepts, in bytes of their gRPC form.
-package struct MessageLimits {
+package struct MessageLimits: Sendable {
   package let grpcRequest: Int
   package let jsonRequest: Int
   package let reply: Int

@@ -49,7 +49,7 @@ final class ForwardedHeaders {
     method = wanted
     request.path = decoded?.path ?? String(decoding: exchange.target, as: UTF8.self)
     request.authority =
-      forwarded.isOwnCall || exchange.authority.isEmpty
+      forwarded.isInspected || exchange.authority.isEmpty
       ? member.authority : String(decoding: exchange.authority, as: UTF8.self)
     request.scheme = member.scheme
     request.body = body
@@ -85,7 +85,7 @@ final class ForwardedHeaders {
   private func copyFields(of forwarded: ForwardedRequest) {
     let exchange = forwarded.exchange
     ForwardedFields.request(
-      exchange.headers, client: exchange.clientAddress, keepsTE: exchange.isGRPC && !forwarded.isOwnCall,
+      exchange.headers, client: exchange.clientAddress, keepsTE: exchange.isGRPC,
       into: &request.headers)
     guard exchange.isGRPC else {
       if forwarded.opensWebSocket { request.headers.append(Self.upgradeFields) }
@@ -94,7 +94,7 @@ final class ForwardedHeaders {
       return
     }
     if request.headers.contains("content-length") { request.headers.remove("content-length") }
-    if forwarded.isOwnCall { request.headers.add("te", "trailers") }
+    if forwarded.isInspected, !request.headers.contains("te") { request.headers.add("te", "trailers") }
     // Decoded messages go uncompressed. A Go member would also compress its reply.
     if forwarded.context != nil, request.headers.contains("grpc-encoding") {
       request.headers.remove("grpc-encoding")

@@ -20,8 +20,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   let context: ProxyCall?
   /// The member gets a gRPC call.
   let isGRPC: Bool
-  /// See `Forwarder.staysConnected`.
-  let isOwnCall: Bool
+  /// The proxy follows the call's messages, and applies its size limits: it has decoded the call, or does not know the method.
+  let isInspected: Bool
   /// If the member accepts the handshake, both bodies carry the WebSocket's frames.
   let opensWebSocket: Bool
   var hasNamespace: Bool = false
@@ -81,12 +81,13 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     self.forwarder = forwarder
     trace = forwarder.traces?[exchange]
     isGRPC = exchange.isGRPC || context != nil
-    // A health check must fail at once.
-    isOwnCall = isGRPC && forwarder.staysConnected && head?.route.kind != .health
+    isInspected = context != nil || isGRPC && head == nil
     opensWebSocket = !isGRPC && exchange.opensWebSocket
     // A method that this proxy does not know may be a newer member's stream.
     isStream = head?.route.method.kind.streamsRequests ?? exchange.isGRPC
-    route = MemberRoute(forwarder.members, wait: isOwnCall ? .forProxy : nil)
+    // A health check must fail at once.
+    route = MemberRoute(
+      forwarder.members, wait: isGRPC && head?.route.kind != .health ? forwarder.connectWait : nil)
     startedAt = forwarder.members.now
     upload = Upload(gauge: FrameGauge(limit: forwarder.limits.grpcRequest))
     reply = Reply(gauge: FrameGauge(limit: forwarder.limits.reply))
@@ -110,7 +111,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   var awaitsBody: Bool { !isStream && !upload.isComplete && !isOver }
 
   func received(_ bytes: UnsafeRawBufferPointer) {
-    if isOwnCall, let fault = upload.gauge.check(bytes) { fail(RPCStatus(fault)) }
+    if isInspected, let fault = upload.gauge.check(bytes) { fail(RPCStatus(fault)) }
     guard !isOver else { return exchange.consumed(bytes.count) }
     // The client's window stays closed until there is a connection. That bounds what is held.
     upload.owed.add(bytes.count)
@@ -215,6 +216,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     route.end()
     (upload.resendable, retryTimer) = (nil, nil)
     exchange.consumed(upload.owed.settle())
+    assert(
+      reply.owed.byteCount == 0 && reply.largeOn == nil && route.pool == nil, "a request has ended with a debt")
     forwarder.remove(self)
     context?.server.noteAnswered()
     onEnd.take()?()
@@ -227,6 +230,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     return isGRPC ? isUpload ? .uploads : .calls : isUpload || opensWebSocket ? .http1 : .pages
   }
 
+  var waitsForMember: Bool { route.wait != nil }
   var namesUser: Bool { forwarder.headers.user(of: self) != nil }
 
   /// As etcd 3.4: api/v3rpc/util.go, isRPCSupportedForLearner.
@@ -339,7 +343,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   private func grpcReplyBegan(_ call: EtcdHTTP.Call) {
     if call.didReceiveAll, route.mayTryAnother(after: call.grpcStatus.message), retriesElsewhere() { return }
-    if isOwnCall || context != nil {
+    if isInspected {
       // A page instead of a gRPC reply is not passed on: the call's status tells of it.
       guard call.status == 200, !call.didReceiveAll || call.headers.contains("grpc-status") else {
         return fail(RPCStatus(call.grpcStatus))
@@ -401,7 +405,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
       reply.largeOn?.largeReplies += 1
     }
     reply.owed.add(bytes.count)
-    if isOwnCall, let fault = reply.gauge.check(bytes) { return fail(RPCStatus(fault)) }
+    if isInspected, let fault = reply.gauge.check(bytes) { return fail(RPCStatus(fault)) }
     if let context { read(bytes, of: call, context) } else { exchange.send(bytes) }
     clientDrained()
   }
@@ -435,7 +439,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     guard isPlainSuccess || call.trailers.contains("grpc-status") || call.headers.contains("grpc-status") else {
       // The end got lost on the way: `UNAVAILABLE` makes clients try another endpoint.
       return fail(
-        RPCStatus(.unavailable, "the \(isOwnCall ? "member" : "endpoint") ended the call without its status"))
+        RPCStatus(.unavailable, "the \(isInspected ? "member" : "endpoint") ended the call without its status"))
     }
     guard isTranslated, let context else {
       return end { isPlainSuccess ? exchange.finishGRPC() : exchange.finish(trailers: call.trailers) }
@@ -453,7 +457,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     let isReset = if case .reset = failure { isGRPC } else { false }
     if reply.hasBegun || isReset || failure == .notProcessed && !hasWholeBody && exchange.isHTTP2 {
       attemptFailed(failure == .notProcessed ? failure.text : "\(failure)")
-      return isOwnCall || isTranslated
+      return isInspected
         ? fail(RPCStatus(failure), isUnsent: failure == .notProcessed) : end { breakOff(failure) }
     }
     let isSafe =

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdDownstream
 import EtcdHTTP
+import EtcdInternalClient
 import EtcdPolicy
 import EtcdServices
 import EtcdTelemetry
@@ -14,8 +15,8 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   let order: RevisionOrder
   package var limits: MessageLimits
   let headers: ForwardedHeaders
-  /// The proxy keeps a connection to each member. Its gRPC calls wait for one, and fail as those of gRPC's own clients do.
-  let staysConnected: Bool
+  /// How long a gRPC call waits for a connected member. If it waits at all, it also fails as those of gRPC's own clients do.
+  let connectWait: ClientSettings.ConnectWait?
   /// Nil where the proxy does not export them.
   var metrics: ForwarderMetrics?
   /// Nil without tracing.
@@ -26,9 +27,9 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   /// Open requests, in no order.
   private var requests: [ForwardedRequest] = []
 
-  package init(_ link: ClusterLink, staysConnected: Bool, hasMetrics: Bool) {
+  package init(_ link: ClusterLink, hasMetrics: Bool) {
     (members, order, limits) = (link.members, link.order, link.limits)
-    self.staysConnected = staysConnected
+    connectWait = members.settings.connectWait
     headers = ForwardedHeaders(members.via, members.tls)
     metrics = hasMetrics ? ForwarderMetrics() : nil
     tokens = TokenRefresher(members)
@@ -133,7 +134,7 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
 
   func attemptFailed(_ request: ForwardedRequest, _ reason: String) {
     metrics?.dropped(request.exchange.method, .failedSendingRequest)
-    if !request.isOwnCall { log(.info, "failed to direct request to an endpoint: \(reason)") }
+    if !request.waitsForMember { log.paced()?(.info, "failed to direct request to an endpoint: \(reason)") }
   }
 
   /// No member's reply will come.
@@ -142,7 +143,7 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
     let lacksHTTP = !request.isGRPC && members.servesOnlyGRPC
     if lacksHTTP, exchange.path == "/health" {
       request.cancel()
-      return members.checkHealthOverGRPC { StatusPages.sendHealth($0 == nil, problem: $0, exchange) }
+      return members.checkHealth { StatusPages.sendHealth($0 == nil, problem: $0, exchange) }
     }
     let (dropped, status, text): (ForwarderMetrics.DropReason, Int, String) =
       switch reason {
@@ -160,8 +161,8 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
     metrics?.dropped(exchange.method, dropped)
     // Clients would retry the usual code, and hide the text.
     if case .notListed = reason, request.isGRPC { return request.fail(reason.status, isUnsent: isUnsent) }
-    if request.isOwnCall { return request.fail(reason.status, isUnsent: isUnsent) }
-    log(.info, "httpproxy: \(text)")
+    if request.waitsForMember { return request.fail(reason.status, isUnsent: isUnsent) }
+    log.paced(by: text)?(.info, "httpproxy: \(text)")
     request.fail(status, text, isUnsent: isUnsent)
   }
 

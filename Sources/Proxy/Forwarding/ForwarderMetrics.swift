@@ -72,13 +72,15 @@ struct ForwarderMetrics {
     for (label, of) in labeled where of.durations.count > 0 { page.samples(of.durations, labels: label) }
 
     page.begin("etcd_proxy_endpoints", .gauge, "Number of upstream endpoints, by state.")
-    page.sample("state=\"known\"", UInt64(members.pools.count))
+    page.sample("state=\"known\"", UInt64(members.endpoints.count))
     page.sample("state=\"available\"", UInt64(members.available.count))
-    page.sample("state=\"healthy\"", UInt64(members.healthyCount))
+    page.sample(
+      "state=\"healthy\"",
+      UInt64(members.endpoints.count { $0.record.isAvailable && $0.record.state == .healthy }))
     page.gauge("etcd_proxy_client_connections", "Number of open client connections.", clientCount)
     page.gauge(
       "etcd_proxy_endpoint_connections", "Number of open upstream connections.", members.connectionCount)
     page.gauge(
-      "etcd_proxy_requests_under_way", "Number of requests and streams in flight.", members.openRequests)
+      "etcd_proxy_requests_under_way", "Number of requests and streams in flight.", members.table.openRequests)
   }
 }

@@ -71,7 +71,7 @@ extension RandomAccessCollection<UInt8> {
 }
 
 extension Exchange {
-  func fail(_ status: RPCStatus, isUnsent: Bool = false) {
+  package func fail(_ status: RPCStatus, isUnsent: Bool = false) {
     replyError(Int(status.code.rawValue), status.message, isUnsent: isUnsent)
   }
 }

@@ -15,9 +15,9 @@ final class MemberStates {
   private let members: UpstreamMembers
   private let settings: ClientSettings
   /// Each calls one member. `ordersProgress` is nil until it has replied.
-  private var states: [Director.ID: (client: Client, ordersProgress: Bool?)] = [:]
+  private var states: [EndpointTable.ID: (client: Client, ordersProgress: Bool?)] = [:]
   /// Nil until it is known.
-  private var leader: Director.ID?
+  private var leader: EndpointTable.ID?
   /// The newest term that a member replied with.
   private var term: UInt64 = 0
   private var timer: Timer?
@@ -45,11 +45,12 @@ final class MemberStates {
   ) {
     guard let leader, let client = states[leader]?.client else { return done(nil, nil) }
     let deadline = members.now + Limits.Mirror.leaderReplyTime
-    client.call(EtcdRPC.rangeOnce, range, deadline: deadline) { [weak self] result in
+    client.call(EtcdRPC.rangeOnce, range, deadline: deadline) { [weak self, members] result in
       switch result {
       case .success(let reply): self?.noteTerm(reply.header?.raftTerm ?? 0)
       case .failure(let failure) where [.unavailable, .deadlineExceeded].contains(failure.status.code):
         self?.leader = nil
+        for pool in members.pools { members.probeSoon(pool.endpoint) }
         client.contact = Contact()
         return done(nil, nil)
       case .failure: break
@@ -80,7 +81,7 @@ final class MemberStates {
     }
   }
 
-  private func received(_ reply: StatusResponse, from id: Director.ID) {
+  private func received(_ reply: StatusResponse, from id: EndpointTable.ID) {
     guard states[id] != nil else { return }
     if reply.raftTerm >= term, reply.leader != 0, reply.leader == reply.header?.memberID {
       leader = id

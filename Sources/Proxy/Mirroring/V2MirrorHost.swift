@@ -74,67 +74,63 @@ final class V2MirrorHost {
   }
 
   private func get(
-    _ path: String, _ number: UInt64, timeout: TimeSpan?, _ onEvent: @escaping (MemberFetch.Event) -> Void
+    _ path: String, _ number: UInt64, timeout: TimeSpan?, _ done: @escaping (MemberFetch) -> Void
   ) {
-    calls[number] = MemberFetch(members, path, credentials, timeout: timeout) { [weak self] event in
+    calls[number] = members.page(path, credentials)
+    calls[number]?.bodyLimit = Limits.Mirror.treeBytes + 1
+    calls[number]?.start(timeout: timeout) { [weak self] reply in
       guard let self else { return }
-      onEvent(event)
-      if case .ended = event { calls[number] = nil }
+      calls[number] = nil
+      done(reply)
       performEffects()
     }
   }
 
   private func openWatch(_ number: UInt64) {
-    var failure = V2MirrorFailure.unreachable
+    var failure: V2MirrorFailure?
     var line = Bytes()
-    get("/v2/keys/?wait=true&recursive=true&stream=true", number, timeout: nil) { [unowned self] event in
-      switch event {
-      case .began(let status, let headers):
-        switch Self.head(status, headers) {
-        case .success(let head) where status == 200: mirror.watchBegan(head, stream: number, now: now)
+    get("/v2/keys/?wait=true&recursive=true&stream=true", number, timeout: nil) { [unowned self] _ in
+      mirror.watchEnded(failure ?? .unreachable, stream: number, now: now)
+    }
+    calls[number]?.onProgress = { [weak self] reply in
+      guard let self else { return }
+      defer { performEffects() }
+      if failure == nil {
+        failure = .unreachable
+        switch Self.head(reply.status, reply.headers) {
+        case .success(let head) where reply.status == 200: mirror.watchBegan(head, stream: number, now: now)
         case .success: failure = .refused
         case .failure(let reason): failure = reason
         }
-      case .body(let bytes):
-        for byte in bytes where calls[number] != nil {
-          line.append(byte)
-          guard byte == UInt8(ascii: "\n") || line.count > Limits.Mirror.treeBytes else { continue }
-          guard let event = V2Event(clientLine: line) else {
-            // No member sends this.
-            calls.removeValue(forKey: number)?.cancel()
-            return mirror.watchEnded(.refused, stream: number, now: now)
-          }
-          mirror.receive(event, stream: number, now: now)
-          line.removeAll(keepingCapacity: true)
+      }
+      for byte in exchange(&reply.body, with: []) where calls[number] != nil {
+        line.append(byte)
+        guard byte == UInt8(ascii: "\n") || line.count > Limits.Mirror.treeBytes else { continue }
+        guard let event = V2Event(clientLine: line) else {
+          // No member sends this.
+          calls.removeValue(forKey: number)?.cancel()
+          return mirror.watchEnded(.refused, stream: number, now: now)
         }
-      case .ended: mirror.watchEnded(failure, stream: number, now: now)
+        mirror.receive(event, stream: number, now: now)
+        line.removeAll(keepingCapacity: true)
       }
     }
   }
 
-  /// Calls `done` with the reply, or tells the mirror of the failure. Without `needsBody` the head alone is a reply.
+  /// Calls `done` with the reply, or tells the mirror of the failure.
   private func fetch(
-    _ path: String, _ number: UInt64, timeout: TimeSpan, needsBody: Bool,
-    _ done: @escaping (V2ReplyHead, Bytes) -> Void
+    _ path: String, _ number: UInt64, timeout: TimeSpan, _ done: @escaping (V2ReplyHead, Bytes) -> Void
   ) {
-    var head = Result<V2ReplyHead, V2MirrorFailure>.failure(.unreachable)
-    var body = Bytes()
-    get(path, number, timeout: timeout) { [unowned self] event in
-      switch event {
-      case .began(let status, let headers): head = Self.head(status, headers)
-      case .body(let bytes): if needsBody, body.count <= Limits.Mirror.treeBytes { body += bytes }
-      case .ended(let isComplete):
-        if needsBody, !isComplete { head = .failure(.unreachable) }
-        switch head {
-        case .success(let head): done(head, body)
-        case .failure(let reason): mirror.callFailed(reason, number: number, now: now)
-        }
+    get(path, number, timeout: timeout) { [unowned self] reply in
+      switch reply.failure == nil ? Self.head(reply.status, reply.headers) : .failure(.unreachable) {
+      case .success(let head): done(head, reply.body)
+      case .failure(let reason): mirror.callFailed(reason, number: number, now: now)
       }
     }
   }
 
   private func load(_ number: UInt64) {
-    fetch("/v2/keys/?recursive=true&quorum=true", number, timeout: Limits.Mirror.pageTimeout, needsBody: true) {
+    fetch("/v2/keys/?recursive=true&quorum=true", number, timeout: Limits.Mirror.pageTimeout) {
       [unowned self] head, body in
       guard body.count <= Limits.Mirror.treeBytes, let reply = V2Event(clientLine: body, index: head.index)
       else {
@@ -148,7 +144,7 @@ final class V2MirrorHost {
   private func confirm(_ number: UInt64) {
     // Any key has the index in its reply. This one does not exist, so the reply is short.
     let path = "/v2/keys/_etcd/mirror?quorum=true"
-    fetch(path, number, timeout: Limits.Mirror.confirmationTimeout, needsBody: false) {
+    fetch(path, number, timeout: Limits.Mirror.confirmationTimeout) {
       [unowned self] head, _ in
       mirror.confirmed(head, number: number, now: now)
     }

@@ -18,6 +18,7 @@ final class Admission {
   private let members: UpstreamMembers
   private let settings: PipelineSettings
   private let status: StatusPages
+  private let health: ClusterHealth
   private let log: Log
   var isReadOnly: Bool
   private let hasTenants: Bool
@@ -25,8 +26,11 @@ final class Admission {
   /// Since when no member with a leader has been in reach; nil while one is.
   private var leaderlessSince: Instant?
 
-  init(_ members: UpstreamMembers, _ settings: PipelineSettings, _ status: StatusPages, log: Log) {
-    (self.members, self.settings, self.status, self.log) = (members, settings, status, log)
+  init(
+    _ members: UpstreamMembers, _ settings: PipelineSettings, _ status: StatusPages, _ health: ClusterHealth,
+    log: Log
+  ) {
+    (self.members, self.settings, self.status, self.health, self.log) = (members, settings, status, health, log)
     (isReadOnly, hasTenants) = (settings.features.isReadOnly, settings.features.hasTenants)
   }
 
@@ -65,7 +69,15 @@ final class Admission {
         exchange.replyError(13, "http2Server.operateHeaders parsed a :method field which should be POST")
       }
     }
-    if route?.kind == .health { members.probed(with: exchange.headers) }
+    if route?.kind == .health {
+      members.probed(with: exchange.headers)
+      // A proxy or gateway in front asks whether this one can serve.
+      if exchange.headers.has("hasleader", "true"), !members.table.reachesLeader, route?.method.name == "Check"
+      {
+        guard health.servesDuringOutage else { return refuse { exchange.fail(.noLeader) } }
+        return refuse { exchange.replyUnary(HealthCheckResponse(status: .serving).encoded()) }
+      }
+    }
     // A later member may know an unknown method, but its keys could be outside the namespace or have an owner. Go's gRPC proxy has no
     // health service.
     if route == nil && settings.features.changesCalls || route?.kind == .health && !settings.forwardsPages {
@@ -180,7 +192,7 @@ final class Admission {
       return "write through a proxy with the same settings that is not readonly"
     }
     let available = members.available
-    let urls = (available.isEmpty ? members.pools.map(\.url) : available).map(\.text)
+    let urls = (available.isEmpty ? members.endpoints.map(\.pool.url) : available).map(\.text)
     return "write to a member" + (urls.isEmpty ? "" : ": " + urls.joined(separator: ","))
   }
 
@@ -193,17 +205,12 @@ final class Admission {
 
   // MARK: Streams that require a leader
 
-  /// Call it every second. A single endpoint is probed rarely, unless the result `isNeeded`.
-  func checkLeader(isNeeded: Bool) {
-    leaderlessSince = members.reachesLeader ? nil : leaderlessSince ?? members.now
-    if members.hasConnected, members.pools.count == 1, isNeeded || leaderlessSince != nil {
-      members.probeAllSoon()
-    }
-  }
+  /// Call it every second.
+  func checkLeader() { leaderlessSince = members.table.reachesLeader ? nil : leaderlessSince ?? members.now }
 
   /// A proxy that cannot reach any member also counts as having no leader.
   var hasLostLeader: Bool {
     guard let leaderlessSince else { return false }
-    return members.now - leaderlessSince >= Limits.HTTPProxy.leaderlessTime && !members.reachesLeader
+    return members.now - leaderlessSince >= Limits.HTTPProxy.leaderlessTime && !members.table.reachesLeader
   }
 }

@@ -3,7 +3,7 @@ import EtcdHTTP
 import EtcdUpstream
 
 /// Where clients reach a proxy.
-package struct AdvertisedURLs {
+package struct AdvertisedURLs: Sendable {
   /// The value of the gRPC proxy's flag, which gRPC clients get as the member list even by default. Empty at the HTTP proxy.
   let address: String
   /// What the operator has set. A flag's default would lead clients to some other process.

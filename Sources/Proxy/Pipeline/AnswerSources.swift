@@ -29,7 +29,7 @@ package final class AnswerSources {
   init(_ link: ClusterLink, _ settings: PipelineSettings, _ namespace: Namespace) throws {
     let features = settings.features
     self.link = link
-    forwarder = Forwarder(link, staysConnected: features.handlesCalls, hasMetrics: settings.forwardsPages)
+    forwarder = Forwarder(link, hasMetrics: settings.forwardsPages)
     memberList = ProxyMemberList(link, settings)
     tenants = features.hasTenants ? Tenants(try .read(features.tenantsFile), link) : nil
     link.members.history.onReset = { [unowned self] in dropState(.historyChanged) }

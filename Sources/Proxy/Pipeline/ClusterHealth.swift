@@ -29,9 +29,8 @@ package struct ClusterHealth {
         return done(failure.message)
       }
       // A member can tell whether reads are late only because its disk is slow.
-      MemberFetch.page(link.members, "/readyz/linearizable_read", timeout: Limits.HTTPProxy.probeTimeout) {
-        status, _ in
-        done(status == 200 ? nil : failure.message)
+      link.members.page("/readyz/linearizable_read").start(timeout: Limits.HTTPProxy.probeTimeout) {
+        done($0.status == 200 ? nil : failure.message)
       }
     }
   }
@@ -49,8 +48,8 @@ package struct ClusterHealth {
   /// Fails only on a member's own report: older Go releases and gRPC-only ports lack the endpoint.
   private func checkCorruption(_ done: @escaping (String?) -> Void) {
     if mirror?.isServingStale == true || link.members.servesOnlyGRPC { return done(nil) }
-    MemberFetch.page(link.members, "/readyz/data_corruption", timeout: Limits.Page.healthTimeout) { _, body in
-      let (line, label) = (String(utf8: body).prefix { $0 != "\n" }, "[-]data_corruption failed: ")
+    link.members.page("/readyz/data_corruption").start(timeout: Limits.Page.healthTimeout) { reply in
+      let (line, label) = (String(utf8: reply.body).prefix { $0 != "\n" }, "[-]data_corruption failed: ")
       done(line.hasPrefix(label) ? String(line.dropFirst(label.count)) : nil)
     }
   }

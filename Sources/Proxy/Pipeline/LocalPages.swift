@@ -31,7 +31,8 @@ package final class LocalPages {
     console = ConsolePage(isOn: hasConsole)
     metrics = MetricsPage(link.loop)
     status = Self.status(
-      link, metrics, sources, hasOwnHealth: settings.hasOwnHealth, profiles: settings.profiles)
+      link, metrics, sources, hasOwnHealth: settings.hasOwnHealth,
+      profiles: settings.hasProfiles ? Self.profiles(link) : nil)
     metricsPort = Self.status(
       link, metrics, sources, hasOwnHealth: settings.hasOwnHealth, profiles: nil)
   }
@@ -54,6 +55,13 @@ package final class LocalPages {
     return true
   }
 
+  /// As etcd 3.4: etcdmain/grpc_proxy.go, mustHTTPListener: profiles are on the clients' port, not on that of `--metrics-addr`.
+  private static func profiles(_ link: ClusterLink) -> Pages {
+    var table = PageTable()
+    ProfilePages(link.loop).install(in: &table)
+    return Pages(table, access: nil, log: link.log)
+  }
+
   // MARK: Health
 
   private static func status(
@@ -68,7 +76,7 @@ package final class LocalPages {
     // The HTTP proxy reports a member's health, also with a mirror, unless that is serving through an outage.
     pages.askMember = { query, done in
       if hasOwnHealth || mirror?.isServingStale == true { return done(nil) }
-      MemberFetch.health(link.members, query: query, done)
+      link.members.fetchHealth(query: query, done)
     }
     return pages
   }
@@ -90,8 +98,10 @@ package final class LocalPages {
   /// What the console shows when no member answers, and whether it offers changes.
   private func sendState(_ exchange: Exchange) {
     guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
-    let endpoints: [JSONValue] = members.pools.map {
-      JSONValue(["name": .string($0.memberName), "url": .string($0.url.text), "error": .string($0.lastError)])
+    let endpoints: [JSONValue] = members.endpoints.map { pool, record in
+      JSONValue([
+        "name": .string(pool.memberName), "url": .string(pool.url.text), "error": .string(record.reason),
+      ])
     }
     let state: JSONValue = JSONValue(["isReadOnly": .bool(isReadOnly), "endpoints": .array(endpoints)])
     exchange.respond(

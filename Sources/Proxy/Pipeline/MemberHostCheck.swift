@@ -24,7 +24,7 @@ final class MemberHostCheck {
   /// Nearly all requests name the same host.
   private var lastAllowed: (authority: Bytes, until: Instant)?
   private var verdicts: [String: Verdict] = [:]
-  private var checks: [String: (fetch: MemberFetch, waiting: [HeldRequest])] = [:]
+  private var checks: [String: [HeldRequest]] = [:]
 
   init(_ members: UpstreamMembers, _ access: AccessControl) {
     self.members = members
@@ -45,30 +45,24 @@ final class MemberHostCheck {
       if known?.isAllowed == true { lastAllowed = (exchange.authority, until) }
       return admits(exchange, host, known?.isAllowed)
     }
-    checks[host]?.waiting.append(HeldRequest(exchange, handler))
+    checks[host]?.append(HeldRequest(exchange, handler))
     return false
   }
 
   private func startCheck(of host: String, _ authority: Bytes) {
     guard checks[host] == nil, checks.count < Limits.HTTPProxy.checkedHosts else { return }
-    var status: Int?
-    var body: Bytes = []
-    let fetch: MemberFetch = MemberFetch(
-      members, "/version", HeaderList(), authority: authority.isEmpty ? nil : String(utf8: authority),
-      timeout: Limits.HTTPProxy.probeTimeout
-    ) { [weak self] event in
-      switch event {
-      case .began(let found, _): status = found
-      case .body(let bytes): if body.count < Limits.Page.bodyBytes { body += bytes }
-      case .ended(let isComplete):
-        // A port that serves only gRPC answers 421 as well, with another text, which is no verdict.
-        let isRefused: Bool = status == 421 && String(utf8: body).contains(AccessControl.vulnerability)
-        // Another proxy on the way answers like this when it cannot reach a member.
-        let isAnswer: Bool = isComplete && status.map { $0 < 500 && ![408, 421, 429].contains($0) } == true
-        self?.finishCheck(of: host, isAllowed: isAnswer || isRefused ? !isRefused : nil)
-      }
+    checks[host] = []
+    let fetch: MemberFetch = members.page("/version")
+    fetch.authority = authority.isEmpty ? nil : String(utf8: authority)
+    fetch.start(timeout: Limits.HTTPProxy.probeTimeout) { [self] reply in
+      // A port that serves only gRPC answers 421 as well, with another text, which is no verdict.
+      let isRefused: Bool =
+        reply.status == 421 && String(utf8: reply.body).contains(AccessControl.vulnerability)
+      // Another proxy on the way answers like this when it cannot reach a member.
+      let isAnswer: Bool =
+        reply.failure == nil && reply.status < 500 && ![408, 421, 429].contains(reply.status)
+      finishCheck(of: host, isAllowed: isAnswer || isRefused ? !isRefused : nil)
     }
-    checks[host] = (fetch, [])
   }
 
   /// - Parameter isAllowed: nil if no member answered.
@@ -80,7 +74,7 @@ final class MemberHostCheck {
     }
     let verdict: Bool? = isAllowed ?? verdicts[host]?.isAllowed
     verdicts[host] = Verdict(isAllowed: verdict, checkedAt: members.now, isOutage: isAllowed == nil)
-    for request in checks.removeValue(forKey: host)?.waiting ?? [] { request.resume() }
+    for request in checks.removeValue(forKey: host) ?? [] { request.resume() }
   }
 
   /// Without a verdict, a mirror must go on serving. Only a request that could be DNS rebinding is refused then: one from a browser,

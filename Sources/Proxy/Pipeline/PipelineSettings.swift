@@ -1,33 +1,29 @@
+import EtcdBase
 import EtcdConfig
 import EtcdForwarding
 import EtcdTelemetry
 
-/// What the two command lines of the proxy decide.
-package struct PipelineSettings {
-  package let features: ProxyFeatures
-  package let limits: MessageLimits
+/// The part of a `ProxyConfiguration` that concerns the requests of clients.
+package struct PipelineSettings: Sendable {
+  package var features: ProxyFeatures = ProxyFeatures()
+  package var limits: MessageLimits = MessageLimits(
+    grpcRequest: Limits.HTTPProxy.messageBytes, jsonRequest: Limits.HTTPProxy.messageBytes,
+    reply: Limits.Client.receiveBytes)
   /// `--host-whitelist` and `--cors`.
-  package let access: AccessControl
-  package let advertised: AdvertisedURLs
-  package let hasConsole: Bool
+  package var access: AccessControl = AccessControl(.defaults)
+  package var advertised: AdvertisedURLs = AdvertisedURLs(configured: [], listening: [])
+  package var hasConsole: Bool = false
   /// Nil in a bridge process, whose parent has locked the mirror. Members then answer in its place.
   package var mirrorDirectory: String?
   /// Otherwise members get only calls, `/version`, `/history` and the requests of the console.
   package var forwardsPages: Bool = true
   /// `/health` is the proxy's own, and `--host-whitelist` covers its status endpoints too.
   package var hasOwnHealth: Bool = false
-  package var profiles: Pages?
+  package var hasProfiles: Bool = false
   /// `--resolver-prefix` and `--resolver-ttl`.
   package var registration: (prefix: String, ttlSeconds: Int)?
 
-  package init(
-    _ features: ProxyFeatures, limits: MessageLimits, access: AccessControl, advertised: AdvertisedURLs,
-    hasConsole: Bool,
-    mirrorDirectory: String
-  ) {
-    (self.features, self.limits, self.access, self.advertised) = (features, limits, access, advertised)
-    (self.hasConsole, self.mirrorDirectory) = (hasConsole, mirrorDirectory)
-  }
+  package init() {}
 }
 
 extension PipelineSettings {

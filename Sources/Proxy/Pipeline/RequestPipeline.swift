@@ -50,7 +50,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     sources = try AnswerSources(link, settings, rules.namespace)
     tenants = sources.tenants
     pages = LocalPages(link, settings, sources)
-    admission = Admission(members, settings, pages.status, log: log)
+    admission = Admission(members, settings, pages.status, sources.health, log: log)
     hostCheck = MemberHostCheck(members, settings.access)
     decoder = CallDispatcher(
       loop: members.loop, grpcLimit: settings.limits.grpcRequest, jsonLimit: settings.limits.jsonRequest)
@@ -205,7 +205,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     decoder.endExpiredCalls(now: now)
     // Other proxies end a stream when they lose its member.
     guard handlesCalls else { return }
-    admission.checkLeader(isNeeded: decoder.hasLeaderBoundCalls)
+    admission.checkLeader()
     if admission.hasLostLeader { decoder.endLeaderBoundCalls() }
   }
 
@@ -216,8 +216,8 @@ package final class RequestPipeline: ExchangeHandler, Service {
     sources.appendMetrics(to: &text)
     text.begin(
       "etcd_grpc_proxy_member_connected", .gauge, "1 if the proxy is connected to the endpoint, 0 otherwise.")
-    for pool in members.pools {
-      text.sample("endpoint=\(MetricsText.quoted(pool.label))", members.isConnected(pool.id) ? 1 : UInt64(0))
+    for (pool, record) in members.endpoints {
+      text.sample("endpoint=\(MetricsText.quoted(pool.label))", record.isConnected ? 1 : UInt64(0))
     }
     text.begin("etcd_grpc_proxy_calls_total", .counter, "Total number of RPCs received, by service and method.")
     for route in routes where route.kind != .health {

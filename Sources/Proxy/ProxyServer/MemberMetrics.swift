@@ -13,17 +13,13 @@ import EtcdUpstream
 /// scrape fails when the member does not answer.
 final class MemberMetrics {
   private let members: UpstreamMembers
-  private let source: GRPCProxyMembers
   /// The scrapes that share the fetch under way, each with the proxy's own page.
   private var waiting: [(exchange: Exchange, own: Bytes)] = []
   private var fetch: PeerFetch?
   /// The endpoint that answered last serves `/metrics` but not `/version`.
   private var isMetricsPort: Bool = false
 
-  init(_ members: UpstreamMembers, _ source: GRPCProxyMembers) {
-    self.members = members
-    self.source = source
-  }
+  init(_ members: UpstreamMembers) { self.members = members }
 
   func reply(_ exchange: Exchange, own page: Bytes) {
     guard waiting.count < Limits.GRPCProxy.waitingScrapes else {
@@ -50,8 +46,12 @@ final class MemberMetrics {
 
   private func get(_ path: String, from url: EndpointURL, _ done: @escaping (CallOutcome<Bytes>) -> Void) {
     do {
+      let dialer = PeerCall.Dialer(
+        loop: members.loop, resolver: members.resolver,
+        tls: url.scheme.isSecure ? try members.tls.context(.metrics) : nil,
+        dialTimeout: Limits.GRPCProxy.scrapeTimeout)
       fetch = PeerFetch(
-        try source.pageDialer(members, url), url,
+        dialer, url,
         Request("GET", path, authority: url.authority, scheme: url.scheme.isSecure ? "https" : "http"),
         timeout: Limits.GRPCProxy.scrapeTimeout, limit: Limits.GRPCProxy.scrapeBytes
       ) { done($0.outcome) }

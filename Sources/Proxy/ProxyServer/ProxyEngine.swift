@@ -7,6 +7,7 @@ import EtcdHTTP
 import EtcdLifecycle
 import EtcdMirror
 import EtcdPipeline
+import EtcdTLS
 import EtcdTelemetry
 import EtcdTenancy
 import EtcdTracing
@@ -16,46 +17,78 @@ import EtcdWire
 
 /// A running proxy: the ports for its clients, and the pipeline that their requests pass. `etcd --proxy` and `etcd grpc-proxy` are two
 /// command lines of it.
-final class ProxyEngine {
+final class ProxyEngine: ProxyProgram {
   let server: DownstreamServer
   let pipeline: RequestPipeline
   private var accessLog: AccessLog?
   /// Only on the main thread of a proxy with tracing.
   let exporter: SpanExporter?
   /// Only with the plain HTTP proxy.
-  var threads: ProxyThreads?
+  private var threads: ProxyThreads?
 
   private let loop: EventLoop
   let members: UpstreamMembers
-  private var ports: ClientPortSettings
+  private(set) var configuration: ProxyConfiguration
+  /// Nil on the further threads.
+  private let source: EndpointSource?
+  private let tls: TLSContext?
   private var retryTimer: Timer?
   private var isServing: Bool = false
   private let log: Log
 
-  /// - Parameter spans: the queue of the main thread's exporter, for the other threads.
+  /// - Parameter main: what a further thread gets from the main one.
   init(
-    _ http: HTTPServer, _ members: UpstreamMembers, _ settings: PipelineSettings, _ ports: ClientPortSettings,
-    spans: SpanQueue? = nil, seed: UInt64, log: Log
+    _ loop: EventLoop, _ configuration: ProxyConfiguration, main: ProxyThread.Start? = nil, seed: UInt64,
+    log: Log
   ) throws {
-    (loop, self.members, self.log) = (members.loop, members, log)
-    self.ports = ports
-    var settings = settings
+    (self.loop, self.configuration, self.log) = (loop, configuration, log)
+    let (ports, features) = (configuration.ports, configuration.pipeline.features)
+    // What clients share takes one thread, so the others then only carry the bytes.
+    let ioThreads: IOThreads? = features.handlesCalls ? IOThreads(loop, count: ports.threads.forProxy) : nil
+    let loopCount: Int = features.handlesCalls ? 1 : ports.threads.forProxy
+    // A request over HTTP/1.1 has a connection on either side.
+    let http = HTTPServer(
+      loop, clients: ports, log: configuration.portsPackage.map(log.named) ?? log,
+      checksClientAddress: configuration.checksClientAddress,
+      descriptorsPerConnection: configuration.pipeline.forwardsPages ? 2 : 1, share: loopCount,
+      limits: main?.limits,
+      ioThreads: ioThreads)
+    // The main thread logs what there is to say about the certificates and the members.
+    let mainLog: Log = main == nil ? log : .silent
+    tls = try configuration.makeServerTLS(mainLog)
+    members = UpstreamMembers(
+      loop, configuration.upstream, tls: try UpstreamTLS(configuration.upstream, features, mainLog),
+      via: main?.via ?? ViaMark(), ioThreads: ioThreads, connectionLimit: http.connectionLimit, seed: seed,
+      log: mainLog)
+    (http.isFed, members.history.isFollower, members.askForProbe) = (
+      main != nil, main != nil, main?.askForProbe
+    )
+    source = main == nil ? try EndpointSource(configuration.source, members, seed: seed) : nil
+    var settings: PipelineSettings = configuration.pipeline
     if BridgeChannel.toParent != nil { settings.mirrorDirectory = nil }
     pipeline = try RequestPipeline(members, settings, seed: seed, log: log)
     accessLog = try AccessLog.open(ports, loop, log)
-    exporter = spans == nil ? try SpanExporter(ports.tracing, log: log) : nil
+    exporter = main == nil ? try SpanExporter(ports.tracing, log: log) : nil
     server = DownstreamServer(loop, http)
     pipeline.pages.metrics.add { [unowned self] in
       pipeline.sources.forwarder.appendMetrics(to: &$0, clientCount: server.http.connectionCount)
     }
     loop.onTurnEnd = { [unowned self] in flush() }
     if let exporter { pipeline.pages.metrics.add(exporter.queue.appendMetrics) }
-    if let queue = spans ?? exporter?.queue {
+    if let queue = main?.spans ?? exporter?.queue {
       pipeline.traces = ProxyTraces(
         Tracer(queue, samplesPerMillion: ports.tracing.samplesPerMillion), loop)
     }
     recordRequests()
+    if configuration.includesMemberMetrics {
+      pipeline.pages.metricsPort.extendMetrics = MemberMetrics(members).reply
+    }
+    if main == nil, loopCount > 1 { threads = ProxyThreads(self, count: loopCount, seed: seed, log: log) }
   }
+
+  var metrics: MetricsPage? { pipeline.pages.metrics }
+  var servesDuringOutage: Bool { pipeline.sources.health.servesDuringOutage }
+  func checkCluster(_ done: @escaping (String?) -> Void) { pipeline.sources.health.checkCluster(done) }
 
   /// Passes each finished request to the access log and to tracing.
   private func recordRequests() {
@@ -70,8 +103,38 @@ final class ProxyEngine {
 
   // MARK: Start
 
+  /// Binds the ports once the source has had its first attempt.
+  func prepare(_ done: @escaping ((any Error)?) -> Void) {
+    source?.start { [self] failure in
+      if let failure { return done(failure) }
+      do { if configuration.bindsEarly { try listen() } } catch { return done(error) }
+      recoverOrdering { [self] in
+        do { if !configuration.bindsEarly { try listen() } } catch { return done(error) }
+        done(nil)
+      }
+    }
+  }
+
+  func listen() throws(ListenError) {
+    let (clients, metrics) = (server.makeContext(pipeline), server.makeContext(pipeline.pages.metricsPort))
+    configurePorts()
+    for url in configuration.listenURLs { try server.http.listen(url, context: clients, tls: tls) }
+    for url in configuration.metricsURLs {
+      try server.http.listen(url, context: metrics, tls: tls, isReserved: true)
+    }
+    if source != nil { configuration.logListening(log) }
+  }
+
+  private func configurePorts() {
+    for context in server.contexts {
+      context.maxConcurrentStreams = configuration.maxConcurrentStreams
+      (context.pingPolicy, context.keepalive) = (configuration.pingPolicy, configuration.keepalive)
+      context.setDate(unixSeconds: loop.wallSeconds)
+    }
+  }
+
   /// Reads the cluster's revision if reads are ordered, so that no reply is older than one from before a restart. Then calls `done`.
-  func recoverOrdering(_ done: @escaping () -> Void) {
+  private func recoverOrdering(_ done: @escaping () -> Void) {
     let link = pipeline.sources.link
     guard link.order.isEnforced else { return done() }
     log(.info, "waiting for linearized read from cluster to recover ordering")
@@ -94,13 +157,12 @@ final class ProxyEngine {
   func start() {
     isServing = true
     server.start { [unowned self] contexts in
-      for context in contexts { setDate(context) }
+      for context in contexts { context.setDate(unixSeconds: loop.wallSeconds) }
       pipeline.tick(at: loop.now)
     }
     pipeline.sources.start()
+    if source != nil { configuration.logStart(log) }
   }
-
-  func setDate(_ context: ServerContext) { context.setDate(unixSeconds: loop.wallSeconds) }
 
   /// Sends what this turn produced. Bytes for one side may make the other side produce more, so it takes several rounds.
   private func flush() {
@@ -123,22 +185,46 @@ final class ProxyEngine {
     "max-concurrent-streams", "grpc-keepalive-min-time", "grpc-keepalive-interval", "grpc-keepalive-timeout",
   ]
 
-  /// The only step of a reload that can fail, so it comes first.
-  func openAccessLog(_ new: ClientPortSettings) throws {
+  func reload(_ new: ProxyConfiguration, _ done: @escaping () -> Void) throws {
+    // This is the only step that can fail after the check, so it comes first.
+    try openAccessLog(new.ports)
+    apply(new, limits: nil)
+    try source?.reconfigure(new.source)
+    guard let threads else { return done() }
+    threads.perform(
+      { [limits = server.http.clientLimits] engine, report in
+        do { try engine.openAccessLog(new.ports) } catch {
+          engine.log(.warning, "a thread of the proxy keeps the previous access log: \(error)")
+        }
+        engine.apply(new, limits: limits)
+        report()
+      }, then: done)
+  }
+
+  private func apply(_ new: ProxyConfiguration, limits: ClientLimits?) {
+    configuration = new
+    server.http.reconfigure(new.ports, limits: limits)
+    configurePorts()
+    pipeline.reconfigure(new.pipeline)
+    members.reconfigure(new.upstream)
+  }
+
+  private func openAccessLog(_ new: ClientPortSettings) throws {
+    let ports: ClientPortSettings = configuration.ports
     guard (new.accessLog, new.accessLogFormat) != (ports.accessLog, ports.accessLogFormat) else { return }
     exchange(&accessLog, with: try AccessLog.open(new, loop, log))?.close()
-    ports = new
     recordRequests()
   }
 
-  func allowReload(ofTenantsFile path: String, _ configuration: LiveConfiguration) {
+  func allowReloadOfTenants(_ live: LiveConfiguration) {
     guard let tenants = pipeline.sources.tenants else { return }
-    configuration.alsoReload("tenants", read: { try TenantsFile.read(path) }, apply: tenants.adopt)
+    let path: String = configuration.pipeline.features.tenantsFile
+    live.alsoReload("tenants", read: { try TenantsFile.read(path) }, apply: tenants.adopt)
   }
 
   func reopenLogs() {
     accessLog?.reopen()
-    threads?.post { $0?.engine.reopenLogs() }
+    threads?.post { $0?.reopenLogs() }
   }
 
   // MARK: End
@@ -153,7 +239,7 @@ final class ProxyEngine {
         if left == 0 { done() }
       }
       server.drain(oneIsDone)
-      threads?.perform({ $0.engine.drain($1) }, then: oneIsDone)
+      threads?.perform({ $0.drain($1) }, then: oneIsDone)
     }
   }
 
@@ -161,21 +247,8 @@ final class ProxyEngine {
     threads?.stop()
     server.http.close()
     pipeline.sources.close()
+    source?.close()
     accessLog?.close()
     exporter?.close()
   }
-}
-
-/// One of the two command lines of the engine.
-protocol EngineCommand: ProxyProgram {
-  var engine: ProxyEngine { get }
-}
-
-extension EngineCommand {
-  var metrics: MetricsPage? { engine.pipeline.pages.metrics }
-  var servesDuringOutage: Bool { engine.pipeline.sources.health.servesDuringOutage }
-  func checkCluster(_ done: @escaping (String?) -> Void) { engine.pipeline.sources.health.checkCluster(done) }
-  func drain(isHandover: Bool, _ done: @escaping () -> Void) { engine.drain(isHandover: isHandover, done) }
-  func reopenLogs() { engine.reopenLogs() }
-  func close() { engine.close() }
 }

@@ -1,3 +1,3 @@
-// ProxyServer: the programs `etcd --proxy on|readonly` and `etcd grpc-proxy start`, with their ports, threads, start and shutdown.
+// ProxyServer: the three proxy programs, with their ports, threads, start and shutdown.
 //
-// Each turns its flags into `PipelineSettings`. No rule about a request is written here.
+// Each command line is translated into a `ProxyConfiguration`. No rule about a request or a member is written here.

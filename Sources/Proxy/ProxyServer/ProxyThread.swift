@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdDownstream
 import EtcdEvent
+import EtcdPipeline
 import EtcdPlatform
 import EtcdTelemetry
 import EtcdTracing
@@ -14,19 +15,18 @@ import EtcdUpstream
 final class ProxyThread {
   /// What a thread gets from the main one at its start.
   struct Start: Sendable {
-    let settings: Settings
+    let configuration: ProxyConfiguration
     let via: ViaMark
     let limits: ClientLimits?
     let spans: SpanQueue?
-    let threadCount: Int
     let seed: UInt64
     let log: Log
-    let askForProbe: @Sendable (EndpointURL) -> Void
+    let askForProbe: @Sendable (MemberEndpoint) -> Void
     let collectMetrics: @Sendable (@escaping @Sendable (Bytes) -> Void) -> Void
   }
 
   /// Work for the thread. It gets the thread's loop, and its proxy; nil if that could not start.
-  typealias Task = @Sendable (EventLoop, HTTPProxy?) -> Void
+  typealias Task = @Sendable (EventLoop, ProxyEngine?) -> Void
 
   /// Clients that the thread has, and those on their way to it.
   private let clients = AtomicCount()
@@ -46,11 +46,11 @@ final class ProxyThread {
     clients.add(1)
     let peer = socket.peer
     let descriptor: Int32 = socket.giveDescriptor(carriedBy: nil)
-    post { $0?.engine.server.http.adopt(descriptor, peer: peer, port: port) }
+    post { $0?.server.http.adopt(descriptor, peer: peer, port: port) }
   }
 
   /// Does some work on the thread, with its proxy.
-  func post(_ work: @escaping @Sendable (HTTPProxy?) -> Void) { tasks.post { _, proxy in work(proxy) } }
+  func post(_ work: @escaping @Sendable (ProxyEngine?) -> Void) { tasks.post { _, proxy in work(proxy) } }
 
   func stop() {
     tasks.post { loop, _ in loop.stop() }
@@ -60,19 +60,23 @@ final class ProxyThread {
   /// The part that runs on the thread.
   private static func run(_ start: Start, _ clients: AtomicCount, _ tasks: Mailbox<Task>, _ wake: Wake) {
     let loop: EventLoop = EventLoop()
-    var proxy: HTTPProxy?
+    var proxy: ProxyEngine?
     // The main thread has read the same settings and files before.
-    do { proxy = try HTTPProxy(loop, start) } catch {
+    do {
+      proxy = try ProxyEngine(loop, start.configuration, main: start, seed: start.seed, log: start.log)
+      try proxy?.listen()
+      proxy?.start()
+    } catch {
       start.log(.error, "a thread of the proxy cannot serve clients: \(error)")
     }
-    proxy?.engine.server.http.onConnectionEnd = { clients.add(-1) }
+    proxy?.server.http.onConnectionEnd = { clients.add(-1) }
     proxy?.metrics?.remote = { done in
       let done = TransferBox(done)
       start.collectMetrics { page in tasks.post { _, _ in done.value(page) } }
     }
     let watch: WakeWatch = wake.watch(on: loop) { for task in tasks.takeAll() { task(loop, proxy) } }
     withExtendedLifetime(watch) { loop.run() }
-    proxy?.engine.close()
+    proxy?.close()
   }
 }
 
@@ -85,25 +89,27 @@ final class ProxyThreads {
   private var watch: WakeWatch?
   private var turn = 0
 
-  init(
-    _ loop: EventLoop, count: Int, _ members: UpstreamMembers, _ http: HTTPServer, _ metrics: MetricsPage,
-    _ settings: Settings, spans: SpanQueue?, seed: UInt64, log: Log
-  ) {
-    self.members = members
+  init(_ engine: ProxyEngine, count: Int, seed: UInt64, log: Log) {
+    let (loop, http, metrics) = (engine.members.loop, engine.server.http, engine.pipeline.pages.metrics)
+    members = engine.members
     let wake = Wake()
     let tasks = Mailbox<@Sendable (ProxyThreads) -> Void> { wake.signal() }
     self.tasks = tasks
     threads = (1..<count).map { index in
       ProxyThread(
         .init(
-          settings: settings, via: members.via, limits: http.clientLimits, spans: spans, threadCount: count,
+          configuration: engine.configuration, via: engine.members.via, limits: http.clientLimits,
+          spans: engine.exporter?.queue,
           seed: seed &+ UInt64(index), log: log,
-          askForProbe: { url in tasks.post { $0.members.probeSoon(url) } },
+          askForProbe: { endpoint in tasks.post { $0.members.probeSoon(endpoint) } },
           collectMetrics: { done in tasks.post { $0.page?.collect(done) } }))
     }
     page = metrics
     watch = wake.watch(on: loop) { [unowned self] in for task in tasks.takeAll() { task(self) } }
-    members.onProbe = { [unowned self] url, health in post { $0?.members.learned(health, of: url) } }
+    members.onProbe = { [unowned self] endpoint, health in post { $0?.members.learned(health, of: endpoint) } }
+    members.onChange = { [unowned self] endpoints in post { $0?.members.install(endpoints) } }
+    members.history.onDecision = { [unowned self] decision in post { $0?.members.history.adopt(decision) } }
+    members.history.onDecision?(members.history.decision)
     metrics.others = { [unowned self] in collect($0) }
     http.passOn = { [unowned self, unowned http] socket, port in
       guard let thread = nextThread(mainCount: http.connectionCount) else { return false }
@@ -125,7 +131,7 @@ final class ProxyThreads {
   private weak var page: MetricsPage?
 
   /// Does some work on each thread.
-  func post(_ work: @escaping @Sendable (HTTPProxy?) -> Void) { for thread in threads { thread.post(work) } }
+  func post(_ work: @escaping @Sendable (ProxyEngine?) -> Void) { for thread in threads { thread.post(work) } }
 
   private func collect(_ done: @escaping ([Bytes]) -> Void) {
     var pages: [Bytes] = []
@@ -142,7 +148,7 @@ final class ProxyThreads {
 
   /// Does some work on each thread, and calls `done` when all have reported its end.
   func perform(
-    _ work: @escaping @Sendable (HTTPProxy, _ report: @escaping () -> Void) -> Void,
+    _ work: @escaping @Sendable (ProxyEngine, _ report: @escaping () -> Void) -> Void,
     then done: @escaping () -> Void
   ) {
     var left = threads.count

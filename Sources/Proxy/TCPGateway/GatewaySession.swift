@@ -11,14 +11,14 @@ final class GatewaySession: Listed {
   private var connector: Connector?
   private unowned let gateway: TCPGateway
   /// Endpoints that could not be reached for this client.
-  private var tried: [EndpointChoice.Endpoint] = []
+  private var tried: [EndpointTable.ID] = []
   var place = -1
   /// The endpoint that the client is connected to.
-  private(set) var endpointName: String?
+  private(set) var pool: ConnectionPool?
   private(set) var address: SocketAddress?
 
   private var isClosed = false
-  private let traffic = SocketPair.Traffic()
+  let traffic = SocketPair.Traffic()
   /// Nil while no member is connected.
   private var pair: Place?
   private enum Place {
@@ -37,45 +37,49 @@ final class GatewaySession: Listed {
   /// Tries endpoints until one accepts. The client's bytes wait in the kernel meanwhile.
   func connect() {
     guard !isClosed else { return }
-    guard let endpoint = gateway.endpoints.pick(without: tried) else {
+    guard let pool = gateway.members.pick(without: tried) else {
       gateway.counts.refused += 1
       return close()
     }
-    gateway.endpoints.addresses(of: endpoint) { [weak self] result in
+    tried.append(pool.id)
+    if let address = pool.endpoint.address { return dial(pool, [address]) }
+    guard !pool.url.scheme.isUnix, let port = pool.url.portNumber else { return connect() }
+    gateway.members.resolver.addresses(of: pool.url.host, port: port) { [weak self] result in
       guard let self, !isClosed else { return }
       switch result {
-      case .success(let addresses): dial(endpoint, addresses)
-      case .failure(let failure): failed(endpoint, failure.description)
+      case .success(let addresses): dial(pool, addresses)
+      case .failure(let failure): failed(pool, "dial tcp: \(failure)")
       }
     }
   }
 
-  private func dial(_ endpoint: EndpointChoice.Endpoint, _ addresses: [SocketAddress]) {
-    connector = Connector(downstream.loop, to: addresses, timeout: Limits.Gateway.dialTimeout) {
+  private func dial(_ pool: ConnectionPool, _ addresses: [SocketAddress]) {
+    let others: [SocketAddress] = addresses.filter { gateway.ownAddress?.leads(to: $0) != true }
+    guard !others.isEmpty else { return failed(pool, "\(pool.url.authority) is the gateway's own address") }
+    connector = Connector(downstream.loop, to: others, timeout: gateway.members.settings.dialTimeout) {
       [weak self] outcome in
       guard let self, !isClosed else { return }
       connector = nil
       switch outcome {
       case .connected(let socket):
-        gateway.endpoints.reached(endpoint, socket)
-        (endpointName, address) = (endpoint.name, socket.peer)
-        gateway.endpoints.monitor(socket.peer, among: addresses, of: endpoint)
+        gateway.members.reached(pool, roundTrip: socket.roundTrip)
+        (self.pool, address) = (pool, socket.peer)
         join(socket)
-      case .failed(let error): failed(endpoint, error.description)
+      case .failed(let error): failed(pool, error.description)
       }
     }
   }
 
-  private func failed(_ endpoint: EndpointChoice.Endpoint, _ reason: String) {
-    gateway.endpoints.failed(endpoint, reason)
-    tried.append(endpoint)
+  private func failed(_ pool: ConnectionPool, _ reason: String) {
+    gateway.members.failed(pool, EndpointHealth(.unreachable, reason))
     connect()
   }
 
   private func join(_ upstream: Socket) {
     tried = []
     let first =
-      gateway.sendsProxyProtocol ? ProxyHeader.encoded(client: downstream.peer, local: downstream.local) : []
+      gateway.members.settings.sendsProxyProtocol
+      ? ProxyHeader.encoded(client: downstream.peer, local: downstream.local) : []
     let ended: () -> Void = { [weak self] in self?.close() }
     if let thread = gateway.leastUsedThread {
       pair = .at(thread, number: thread.add(downstream, upstream, first: first, traffic, onEnd: ended))

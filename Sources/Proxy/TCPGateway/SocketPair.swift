@@ -11,6 +11,8 @@ final class SocketPair: SocketDelegate {
   final class Traffic: Sendable {
     /// When bytes last came from either side.
     let lastActivity = AtomicInstant()
+    /// The same from the member.
+    let lastReply: AtomicInstant = AtomicInstant()
     let receivedBytes = AtomicCount()
   }
 
@@ -60,6 +62,7 @@ final class SocketPair: SocketDelegate {
       totals.upstream.add(bytes.count)
       copy(bytes, from: downstream, to: upstream, toUpstream)
     } else {
+      traffic.lastReply.set(socket.loop.now)
       totals.downstream.add(bytes.count)
       copy(bytes, from: upstream, to: downstream, toDownstream)
     }

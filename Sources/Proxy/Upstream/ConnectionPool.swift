@@ -2,12 +2,13 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdProxyHistory
+import EtcdTLS
 import EtcdTelemetry
 
 /// Waits for a connection to an endpoint.
 protocol UpstreamWaiter: AnyObject {
   func connected(_ connection: UpstreamConnection)
-  func couldNotConnect(_ reason: String)
+  func couldNotConnect(_ health: EndpointHealth)
   /// All connections that the proxy may have are in use.
   func noConnection(limit: Int)
 }
@@ -15,38 +16,31 @@ protocol UpstreamWaiter: AnyObject {
 /// The connections to one endpoint. HTTP/1.1 needs one for each open request. Requests over HTTP/2 share as few as possible.
 ///
 /// Requests that are no gRPC share HTTP/2 connections too, where the endpoint answers them there. Members of this project do, and Go's
-/// with TLS; Go's without TLS know only gRPC there. Each connection is probed for this, since another program may take an endpoint's place.
-///
-/// Many properties: each kind of check keeps its state beside the connections that it concerns.
+/// with TLS; Go's without TLS know only gRPC there. Each connection is checked for this, since another program may take an endpoint's place.
 package final class ConnectionPool {
-  package let id: Director.ID
+  package let id: EndpointTable.ID
   package let url: EndpointURL
-  /// `:authority` and `:scheme` of the proxy's own requests.
+  package internal(set) var endpoint: MemberEndpoint { didSet { describe(after: oldValue) } }
+  /// `:authority` of the proxy's own requests.
   package let authority: String
-  package let scheme: String
-  /// The endpoint as the operator wrote it, for logs and metrics.
-  package private(set) var label: String = ""
+  /// The TCP gateway has to guess it.
+  var usesTLS: Bool
   /// The member's name where the proxy knows it, else its host and port. Fit for the value of a header field.
   package private(set) var memberName: String = ""
   /// Names the member that answered, in replies to clients.
   package static let memberField: String = "x-etcd-member"
   /// The usual head of a gRPC reply with that field, made once.
   package private(set) var grpcReplyFields: HeaderList = HeaderList()
-  /// When the endpoint left the cluster.
+  /// When the endpoint was removed.
   package private(set) var retiredAt: Instant?
-  /// Why the last request or probe failed; empty if the endpoint has answered since.
-  package internal(set) var lastError: String = ""
   var protocols: EndpointProtocols = EndpointProtocols()
-  /// The probe under way.
-  var healthProbe: HealthProbe?
-  /// The identity for which the last new connection was refused; nil if it was admitted, or failed for another reason.
-  private(set) var refusedIdentity: ClusterIdentity?
-  /// The repeated check of the endpoint's identity while one is under way, and when the next one is due.
-  private var recheck: (check: ConnectionCheck?, due: Instant) = (nil, Instant(nanoseconds: 0))
-  private let dialer: UpstreamDialer
-  /// Called when the endpoint ends a connection that was usable.
-  private let onLost: (_ lane: Lane, _ reason: String) -> Void
-  private var connections: [UpstreamConnection] = []
+  /// A certificate was refused, so no connection is attempted until the pause ends or the proxy's own files change.
+  var rejection: (health: EndpointHealth, backoff: Backoff, files: TLSFileWatch)?
+  private var lastRecheck: Instant
+  let dialer: UpstreamDialer
+  /// Called when a connection that was usable has ended.
+  private let onLost: (ConnectionPool, Lane, EndpointHealth) -> Void
+  private(set) var connections: [UpstreamConnection] = []
   /// Free HTTP/1.1 connections, the most recently used last.
   private var idle: [UpstreamConnection] = []
   /// HTTP/2 connections.
@@ -54,32 +48,36 @@ package final class ConnectionPool {
   private var waiting: [Lane: [any UpstreamWaiter]] = [:]
   /// HTTP/1.1 connections that are not ready yet. One is spare if its request got a freed connection first, or has left.
   private var openingCount: Int = 0
-  private var pageProbe: ProbeCall?
-  /// No further connection is probed for pages before this.
-  private var nextPageProbe = Instant(nanoseconds: 0)
-  private lazy var staleCheck: StaleConnectionCheck = StaleConnectionCheck(self, dialer)
+  /// No HTTP/2 connection is opened for pages before this.
+  private var nextPageAttempt: Instant = Instant(nanoseconds: 0)
 
   init(
-    _ id: Director.ID, _ url: EndpointURL, _ dialer: UpstreamDialer, onLost: @escaping (Lane, String) -> Void
+    _ id: EndpointTable.ID, _ endpoint: MemberEndpoint, _ dialer: UpstreamDialer,
+    onLost: @escaping (ConnectionPool, Lane, EndpointHealth) -> Void
   ) {
-    self.id = id
-    self.url = url
-    self.dialer = dialer
-    self.onLost = onLost
+    (self.id, self.endpoint, url, self.dialer, self.onLost) = (id, endpoint, endpoint.url, dialer, onLost)
     authority = url.scheme.isUnix ? "localhost" : url.authority
-    scheme = url.scheme.isSecure ? "https" : "http"
+    (usesTLS, lastRecheck) = (url.scheme.isSecure, dialer.loop.now)
   }
 
-  func describe(as endpoint: MemberEndpoint) {
-    label = endpoint.label ?? url.text
+  private func describe(after former: MemberEndpoint) {
     // Members accept any name, also one with a line end.
     let isPlain: Bool = !endpoint.name.isEmpty && endpoint.name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
     memberName = isPlain ? endpoint.name : url.authority
     grpcReplyFields = ["content-type": "application/grpc", Self.memberField: memberName]
+    guard endpoint.resolved != former.resolved else { return }
+    // The member has moved, and passes every probe at its new address. Nothing else would end a long poll at the old one.
+    for connection in connections
+    where !connection.lane.isHTTP2 && connection.address.map(endpoint.resolved.contains) == false
+      && dialer.loop.now - connection.lastReceived >= Limits.Upstream.silentTime
+    {
+      connection.giveUp()
+    }
   }
 
-  var connectionCount: Int { connections.count }
-  var hasCalls: Bool { shared.contains(where: \.hasCalls) }
+  package var scheme: String { usesTLS ? "https" : "http" }
+  /// The endpoint as the operator wrote it, for logs and metrics.
+  package var label: String { endpoint.label ?? url.text }
   var acceptsCalls: Bool { shared.contains { $0.lane == .calls && $0.isAvailable } }
   /// A process that is exiting closes new connections too, so a refusal counts only while calls work.
   package var servesOnlyGRPC: Bool {
@@ -90,11 +88,16 @@ package final class ConnectionPool {
 
   /// Gives the waiter a connection, now or later: `connected` may be called from here.
   ///
-  /// - Parameter isReserved: the limit of HTTP/1.1 connections does not hold for it.
-  func connect(_ waiter: any UpstreamWaiter, _ lane: Lane, isReserved: Bool = false) {
-    if lane == .pages, let connection = sharedForPages() { return waiter.connected(connection) }
-    guard lane.isHTTP2 else { return connectHTTP1(waiter, isReserved) }
-    if let connection = shared.first(where: { $0.lane == lane && $0.hasRoom }) {
+  /// - Parameter isOwn: it gets no silent connection, and the limit of HTTP/1.1 connections does not hold for it.
+  func connect(_ waiter: any UpstreamWaiter, _ lane: Lane, isOwn: Bool = false) {
+    if isOwn, isRetired, lane != .check {
+      return waiter.couldNotConnect(EndpointHealth(.unreachable, "it has been removed"))
+    }
+    if lane == .pages, let connection = sharedForPages(isOwn) { return waiter.connected(connection) }
+    guard lane.isHTTP2 else { return connectHTTP1(waiter, isOwn) }
+    if let connection = shared.first(where: {
+      $0.lane == lane && $0.hasRoom && (!isOwn || $0.silentSince == nil)
+    }) {
       return waiter.connected(connection)
     }
     waiting[lane, default: []].append(waiter)
@@ -128,37 +131,23 @@ package final class ConnectionPool {
   }
 
   /// An HTTP/2 connection for a request that is no gRPC. Where there is none, it starts to prepare one for later requests.
-  private func sharedForPages() -> UpstreamConnection? {
+  private func sharedForPages(_ isOwn: Bool) -> UpstreamConnection? {
     // `--proxy-read-timeout` concerns one request, so each needs a connection of its own.
-    guard dialer.readTimeout <= .zero else { return nil }
-    if let connection = shared.first(where: { $0.servesPages == true && $0.hasRoom }) { return connection }
-    guard !isRetired, pageProbe == nil, dialer.loop.now >= nextPageProbe else { return nil }
-    if let connection = shared.first(where: { $0.servesPages == nil && $0.lane == .calls && $0.hasRoom }) {
-      probePages(connection)
-    } else {
-      openShared(.calls)
+    guard dialer.settings.readTimeout <= .zero else { return nil }
+    if let connection = shared.first(where: {
+      $0.servesPages && $0.hasRoom && (!isOwn || $0.silentSince == nil)
+    }) {
+      return connection
     }
+    let servesNoPages: Bool = shared.contains { $0.lane == .calls && $0.isReady && !$0.servesPages }
+    if !isOwn, !servesNoPages, dialer.loop.now >= nextPageAttempt { openShared(.calls) }
     return nil
   }
 
-  /// Sends `GET /version`, which needs neither disk nor quorum.
-  private func probePages(_ connection: UpstreamConnection) {
-    pageProbe = ProbeCall(connection, get: "/version") { [unowned self, unowned connection] call, result in
-      pageProbe = nil
-      switch result {
-      case .success(let body) where Self.isVersionPage(status: call.status, body): connection.servesPages = true
-      case .success, .failure(.reset):
-        connection.servesPages = false
-        nextPageProbe = dialer.loop.now + Limits.HTTPProxy.http2RetryInterval
-      // The connection ended before a reply, which proves nothing.
-      case .failure: nextPageProbe = dialer.loop.now + Limits.HTTPProxy.http2FailureInterval
-      }
-    }
-  }
-
-  /// Go's gRPC server answers requests that are no gRPC with texts of its own.
-  static func isVersionPage(status: Int, _ body: Bytes) -> Bool {
-    status == 200 && (try? JSONValue(parsing: body))?["etcdserver"]?.string != nil
+  /// Why no connection may be attempted now, if there is a reason.
+  func currentRejection() -> EndpointHealth? {
+    if rejection?.files.takeChange() == true { rejection = nil }
+    return rejection?.backoff.isPausing(at: dialer.loop.now) == true ? rejection?.health : nil
   }
 
   /// The waiter needs no connection any more.
@@ -176,18 +165,24 @@ package final class ConnectionPool {
   // MARK: Events of connections
 
   func connectionReady(_ connection: UpstreamConnection) {
-    if !connection.lane.isAuxiliary { refusedIdentity = nil }
+    rejection = nil
     guard connection.lane.isHTTP2 else {
       openingCount -= 1
       return connectionFreed(connection)
     }
     // Where all probes are gRPC calls, only the check of an HTTP/1.1 connection shows whether a Go member serves JSON on this port.
-    if dialer.standing != nil, connection.lane == .calls, connection.finding?.isFromPage == false,
+    if !dialer.settings.probesPage, connection.lane == .calls, connection.finding?.isFromPage == false,
       connections.count == 1,
       !servesOnlyGRPC, dialer.http1Count < dialer.http1Limit
     {
       openHTTP1()
     }
+    connectionResponds(connection)
+  }
+
+  /// An HTTP/2 connection is new, or no longer silent.
+  func connectionResponds(_ connection: UpstreamConnection) {
+    shared = shared.filter { $0.silentSince == nil } + shared.filter { $0.silentSince != nil }
     while connection.hasRoom, let waiter = nextWaiter(connection.lane) { waiter.connected(connection) }
     if waiting[connection.lane]?.isEmpty == false { openShared(connection.lane) }
   }
@@ -199,18 +194,17 @@ package final class ConnectionPool {
   }
 
   /// The endpoint closes each HTTP/1.1 connection after one reply, so the check has used this one up. The next one inherits its result.
-  func replace(_ connection: UpstreamConnection, finding: IdentityProbe.Finding) {
+  func replace(_ connection: UpstreamConnection, finding: ConnectionCheck) {
     connections.remove(connection)
     connections.add(UpstreamConnection(.http1, dialer, pool: self, finding: finding))
   }
 
-  /// - Parameters:
-  ///   - isLost: the endpoint ended the connection.
-  ///   - refused: the identity for which the proxy ended it.
-  func connectionClosed(
-    _ connection: UpstreamConnection, _ reason: String, isLost: Bool = false, refused: ClusterIdentity? = nil
-  ) {
-    if !connection.isReady, !connection.lane.isAuxiliary { refusedIdentity = refused }
+  /// - Parameter isLost: the proxy would have kept the connection.
+  func connectionClosed(_ connection: UpstreamConnection, _ health: EndpointHealth, isLost: Bool) {
+    if health.isRejection, !dialer.settings.passesTLSThrough, currentRejection() == nil {
+      rejection = (health, rejection?.backoff ?? Backoff(), TLSFileWatch(dialer.settings.endpointTLS))
+      rejection?.backoff.failed(at: dialer.loop.now, isRefusal: true)
+    }
     connections.remove(connection)
     var wasFree = connection.isReady
     if connection.lane.isHTTP2 {
@@ -218,7 +212,7 @@ package final class ConnectionPool {
       // The member may come back with other flags.
       if connection.lane == .calls, connection.isReady { protocols = EndpointProtocols() }
       if !connection.isReady {
-        nextPageProbe = max(nextPageProbe, dialer.loop.now + Limits.HTTPProxy.http2FailureInterval)
+        nextPageAttempt = max(nextPageAttempt, dialer.loop.now + Limits.HTTPProxy.http2FailureInterval)
       }
     } else {
       dialer.http1Count -= 1
@@ -228,10 +222,12 @@ package final class ConnectionPool {
       wasFree = index != nil
     }
     // The endpoint's process may be gone.
-    if isLost, wasFree, !isRetired, connection.lane != .check { onLost(connection.lane, reason) }
+    if isLost, wasFree || health.state == .foreign, !isRetired, connection.lane != .check {
+      onLost(self, connection.lane, health)
+    }
     guard !connection.isReady else { return }
     // The endpoint refused a connection. All requests that wait in this lane try another endpoint.
-    for waiter in waiting.removeValue(forKey: connection.lane) ?? [] { waiter.couldNotConnect(reason) }
+    for waiter in waiting.removeValue(forKey: connection.lane) ?? [] { waiter.couldNotConnect(health) }
   }
 
   // MARK: The history
@@ -239,24 +235,21 @@ package final class ConnectionPool {
   /// Closes the connections that the proxy's present choice of a history does not admit.
   func closeForeignConnections() {
     for connection in Array(connections) where connection.isReady {
-      if case .refuse(let reason) = dialer.history.verdict(on: connection.identity) { lose(connection, reason) }
+      guard case .refuse(let reason) = dialer.history.verdict(on: connection.identity) else { continue }
+      connection.close(EndpointHealth(.foreign, reason), isLost: true)
     }
   }
 
-  private func lose(_ connection: UpstreamConnection, _ reason: String) {
-    connection.close(reason)
-    if !isRetired { onLost(connection.lane, reason) }
-  }
-
   /// A proxy can move to another history while its connections stay open, and a member can acquire its first one.
-  private func recheckIfDue(at now: Instant) {
-    guard recheck.check == nil, now >= recheck.due, !isRetired,
-      connections.contains(where: { $0.isReady && $0.finding?.mayChange == true })
+  private func recheckIfDue(isBusy: Bool, at now: Instant) {
+    let interval: TimeSpan =
+      isBusy ? Limits.ProxyHistory.recheckInterval : Limits.ProxyHistory.idleRecheckInterval
+    guard now - lastRecheck >= interval,
+      let asked = connections.first(where: { $0.isReady && $0.finding?.mayChange == true })
     else { return }
-    recheck.due = now + Limits.ProxyHistory.recheckInterval
-    recheck.check = ConnectionCheck(again: self) { [weak self] found in
-      guard let self else { return }
-      recheck.check = nil
+    lastRecheck = now
+    ConnectionCheck.askForPage(.pool(self, asked.lane), timeout: Limits.HTTPProxy.handshakeTime) {
+      [self] found in
       guard let found, found.identity.isKnown else { return }
       for connection in connections where connection.finding?.mayChange == true {
         var renewed = found
@@ -271,10 +264,24 @@ package final class ConnectionPool {
 
   // MARK: Time and end
 
-  func tick(at now: Instant) {
-    for connection in Array(connections) { connection.tick(at: now) }
-    staleCheck.tick(connections, at: now)
-    recheckIfDue(at: now)
+  /// - Parameter record: nil once the endpoint has been removed.
+  func tick(_ record: EndpointTable.Record?, at now: Instant) {
+    assert(
+      openingCount == connections.count { !$0.lane.isHTTP2 && !$0.isReady },
+      "opening connections are miscounted")
+    assert(
+      shared.count == connections.count(where: \.lane.isHTTP2) && !idle.contains(where: \.hasCalls),
+      "a connection is misfiled")
+    assert(
+      waiting.allSatisfy { lane, all in all.isEmpty || connections.contains { $0.lane == lane } },
+      "a request waits for nothing")
+    recheckIfDue(isBusy: record?.isBusy == true || connections.contains(where: \.hasCalls), at: now)
+    for connection in Array(connections) { connection.tick(isDoubted: record?.silentSince != nil, at: now) }
+    // A firewall that has dropped one HTTP/1.1 connection has also dropped those that have been idle for longer.
+    let unanswered: Instant? = connections.filter { !$0.lane.isHTTP2 && $0.hasCalls && $0.isLate }.map(
+      \.lastChange
+    ).max()
+    for connection in idle where unanswered.map({ connection.lastReceived < $0 }) == true { connection.close() }
     for connection in shared where connection.lane == .check && connection.isAvailable { connection.drain() }
     // The least recently used come first.
     while let oldest = idle.first, now - oldest.lastChange >= Limits.HTTPProxy.idleTime { oldest.close() }
@@ -286,8 +293,6 @@ package final class ConnectionPool {
     for connection in idle { connection.close() }
     for connection in shared { connection.drain() }
   }
-
-  func close(_ lane: Lane) { for connection in shared where connection.lane == lane { connection.close() } }
 
   func close() { for connection in Array(connections) { connection.close() } }
 }

@@ -9,15 +9,15 @@ struct DownstreamProxies {
   /// Values of `Via`, and when they were last received.
   private var marks: [String: Instant] = [:]
 
-  /// The headers are those of another proxy's check. Returns true if they name a proxy that was not known.
-  mutating func note(_ headers: HeaderList, now: Instant) -> Bool {
-    marks = marks.filter { now - $0.value < Limits.GRPCProxy.downstreamProxyTime }
-    var isNew = false
-    for mark in headers.values("via").prefix(Limits.GRPCProxy.downstreamProxies) {
-      guard marks[mark] != nil || marks.count < Limits.GRPCProxy.downstreamProxies else { continue }
-      isNew = marks.updateValue(now, forKey: mark) == nil || isNew
+  /// The headers are those of another proxy's check. A full table forgets the mark that it has not received for longest.
+  mutating func note(_ headers: HeaderList, now: Instant) {
+    for mark in headers.values("via").prefix(Limits.GRPCProxy.downstreamProxies) { marks[mark] = now }
+    while let oldest = marks.min(by: { $0.value < $1.value }),
+      marks.count > Limits.GRPCProxy.downstreamProxies
+        || now - oldest.value >= Limits.GRPCProxy.downstreamProxyTime
+    {
+      marks[oldest.key] = nil
     }
-    return isNew
   }
 
   /// A reply with these headers comes from one of them: it has refused a check with its own mark.

@@ -11,7 +11,7 @@ struct EndpointProtocols {
   var refusesGRPC: Bool = false
 
   /// - Parameter found: nil if the endpoint closed the new connection, which is how Go's gRPC server refuses HTTP/1.1.
-  mutating func checked(_ lane: Lane, _ found: IdentityProbe.Finding?, at now: Instant) {
+  mutating func checked(_ lane: Lane, _ found: ConnectionCheck?, at now: Instant) {
     if found?.refusesHTTP ?? !lane.isHTTP2 {
       refusedHTTPAt = now
       if found != nil { isKnownAsGRPCOnly = true }

@@ -1,99 +1,181 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
+import EtcdInternalClient
+import EtcdWire
 
-/// A GET of the proxy itself to any member, over the connections that carry its clients' requests.
-package final class MemberFetch: RoutedRequest, CallHandler {
-  package enum Event {
-    case began(status: Int, HeaderList)
-    case body(UnsafeRawBufferPointer)
-    /// The last event. False: the reply is not complete, or there is none.
-    case ended(isComplete: Bool)
+/// A request of the proxy itself, and its reply. It keeps itself alive until it ends or is canceled.
+package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
+  package enum Target {
+    case connection(UpstreamConnection)
+    case pool(ConnectionPool, Lane)
+    /// Any member, with the same failover as a client's request.
+    case route(MemberRoute)
   }
 
-  package let lane: Lane = .pages
-  package var isServedByLearner: Bool { true }
-  private let route: MemberRoute
-  private let path: String
-  private let headers: HeaderList
-  private let authority: String?
-  private let onEvent: (Event) -> Void
-  private var call: EtcdHTTP.Call?
+  /// The `Host` of the request; nil for the member's own.
+  package var authority: String?
+  /// The rest of a longer reply is dropped.
+  package var bodyLimit: Int = Limits.Page.bodyBytes
+  /// Called after the head of the reply, and after each piece of its body, which it may remove.
+  package var onProgress: ((MemberFetch) -> Void)?
+  /// Called with each complete reply on a route. If it returns true, another member gets the request.
+  var passesOver: ((MemberFetch) -> Bool)?
+  var onlyReads: Bool = true
+  /// The request has `Via`, so that it cannot go round in a loop.
+  var isMarked: Bool = true
+  /// The request needs no disk or quorum, so it fails if its connection stays silent.
+  var expectsPromptReply: Bool = false
+
+  /// The reply. Its status is 0 until the head has arrived.
+  package private(set) var status: Int = 0
+  package private(set) var headers: HeaderList = HeaderList()
+  package var body: Bytes = []
+  /// Of a gRPC call that has ended, was reset, or found no member.
+  private(set) var callStatus: RPCStatus?
+  /// Why the reply is missing or incomplete.
+  package private(set) var failure: EndpointHealth?
+  private(set) var connection: UpstreamConnection?
+
+  private let request: (path: String, fields: HeaderList, message: Bytes?)
+  private let target: Target
+  private var call: Call?
   private var timer: Timer?
-  /// The reply's head has come.
-  private var hasBegun = false
-  private var isOver = false
+  private var done: (() -> Void)?
 
-  /// Keep the fetch until its last event, which never comes before `init` returns.
+  /// - Parameter message: of a gRPC call; nil for a GET.
+  package init(_ path: String, _ fields: HeaderList = HeaderList(), message: Bytes? = nil, to target: Target) {
+    (request, self.target) = ((path, fields, message), target)
+  }
+
+  /// Calls `done` once, after this method has returned and outside the work of any connection.
   ///
-  /// - Parameters:
-  ///   - authority: the `Host` of the request; nil for the member's own.
-  ///   - timeout: for the whole reply; nil for a stream without an end.
-  package init(
-    _ members: UpstreamMembers, _ path: String, _ headers: HeaderList, authority: String? = nil,
-    timeout: TimeSpan?,
-    _ onEvent: @escaping (Event) -> Void
-  ) {
-    route = MemberRoute(members)
-    self.path = path
-    self.headers = headers
-    self.authority = authority
-    self.onEvent = onEvent
-    if let timeout {
-      timer = Timer(members.loop, after: timeout) { [weak self] in
-        if let pool = self?.route.pool { members.probeSoon(pool.id) }
-        self?.finish(isComplete: false)
-      }
-    }
-    // Posted: a free connection would call back from here.
-    members.loop.post { [weak self] in
-      if let self, !isOver { route.send(self) }
+  /// - Parameter timeout: for the whole request; nil for none.
+  package func start(timeout: TimeSpan? = nil, _ done: @escaping (MemberFetch) -> Void) {
+    self.done = { done(self) }
+    timer = Timer(loop) { [weak self] in self?.timedOut() }
+    if let timeout { timer?.once(after: timeout) }
+    switch target {
+    case .connection(let connection): connected(connection)
+    case .pool(let pool, let lane): pool.connect(self, lane, isOwn: true)
+    case .route(let route): route.send(self)
     }
   }
 
-  private func finish(isComplete: Bool) {
-    guard !isOver else { return }
-    cancel()
-    onEvent(.ended(isComplete: isComplete))
-  }
-
-  /// Ends the call without further events.
-  package func cancel() {
-    isOver = true
-    timer = nil
-    route.end()
+  /// Ends the request with as much of the reply as has arrived.
+  package func finish(_ failure: EndpointHealth? = nil) {
+    guard timer.take() != nil else { return }
+    self.failure = failure
+    route?.end()
+    if case .pool(let pool, _) = target { pool.leave(self) }
     call.take()?.cancel()
+    loop.post { [self] in done.take()?() }
   }
 
-  // MARK: The member
+  /// `done` is not called.
+  package func cancel() {
+    finish()
+    done = nil
+  }
+
+  private var route: MemberRoute? { if case .route(let route) = target { route } else { nil } }
+
+  private var loop: EventLoop {
+    switch target {
+    case .connection(let connection): connection.pool.dialer.loop
+    case .pool(let pool, _): pool.dialer.loop
+    case .route(let route): route.members.loop
+    }
+  }
+
+  private func timedOut() {
+    if expectsPromptReply, let connection {
+      // The reply may wait behind others.
+      let rest: TimeSpan = connection.lastReceived + Limits.Upstream.silentTime - loop.now
+      guard rest <= .zero else { return timer?.once(after: rest) ?? () }
+      connection.challenge(since: loop.now - Limits.Upstream.silentTime)
+    }
+    route?.probeIfLate(at: loop.now)
+    finish(EndpointHealth(.silent, "it does not answer"))
+  }
+
+  // MARK: The request
+
+  package var lane: Lane { request.message == nil ? .pages : .calls }
+  package var isServedByLearner: Bool { request.message == nil }
 
   package func open(on connection: UpstreamConnection) -> Bool {
-    call = connection.get(path, headers, authority: authority, self)
+    (self.connection, status, body) = (connection, 0, [])
+    var fields: HeaderList = request.fields
+    let pool: ConnectionPool = connection.pool
+    if isMarked { pool.dialer.via.add(to: &fields) }
+    if expectsPromptReply { timer?.once(after: Limits.Upstream.silentTime) }
+    if let message = request.message {
+      call = connection.open(request.path, timeout: nil, metadata: fields, self)
+      call?.sendMessage(message)
+      call?.finish()
+    } else {
+      let host: String = authority ?? pool.authority
+      call = connection.open(
+        Request("GET", request.path, authority: host, scheme: pool.scheme, headers: fields), self)
+    }
     return call != nil
   }
 
-  package func refused(_ refusal: MemberRoute.Refusal) { finish(isComplete: false) }
+  func connected(_ connection: UpstreamConnection) {
+    if !open(on: connection) { finish(connection.health(after: "the connection cannot be used")) }
+  }
 
-  package func callBegan(_ call: EtcdHTTP.Call) {
+  func couldNotConnect(_ health: EndpointHealth) { finish(health) }
+  func noConnection(limit: Int) { refused(.noConnection(limit: limit)) }
+
+  package func refused(_ refusal: MemberRoute.Refusal) {
+    callStatus = refusal.status
+    finish(EndpointHealth(.unreachable, refusal.status.message))
+  }
+
+  // MARK: The reply
+
+  package func callBegan(_ call: Call) {
     guard call === self.call else { return }
-    guard route.accepts(call) else {
+    if let route, !route.accepts(call) {
       self.call.take()?.cancel()
       return route.cameBack(isWhole: true)
     }
-    hasBegun = true
-    onEvent(.began(status: call.status, call.headers))
+    (status, headers) = (call.status, call.headers)
+    onProgress?(self)
   }
 
-  package func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {
+  package func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
     call.consumed(bytes.count)
-    if call === self.call { onEvent(.body(bytes)) }
+    guard call === self.call else { return }
+    body.append(contentsOf: bytes.prefix(max(0, bodyLimit - body.count)))
+    onProgress?(self)
   }
 
-  package func callEnded(_ call: EtcdHTTP.Call) { if call === self.call { finish(isComplete: true) } }
-
-  package func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) {
+  package func callEnded(_ call: Call) {
     guard call === self.call else { return }
     self.call = nil
-    hasBegun ? finish(isComplete: false) : route.callFailed(failure, isWhole: true, onlyReads: true)
+    headers.append(call.trailers)
+    if request.message != nil { callStatus = RPCStatus(call.grpcStatus) }
+    guard let route, passesOver?(self) == true else { return finish() }
+    route.passOver()
+    route.send(self)
+  }
+
+  package func callFailed(_ call: Call, _ failure: CallFailure) {
+    guard call === self.call else { return }
+    self.call = nil
+    if let route, status == 0 || onProgress == nil {
+      return route.callFailed(failure, isWhole: true, onlyReads: onlyReads)
+    }
+    guard case .reset = failure else { return finish(connection?.health(after: failure.text)) }
+    finish(EndpointHealth(.unhealthy, failure.text))
+  }
+
+  /// The first message of a gRPC reply, once it is complete.
+  var message: Bytes? {
+    let end: Int = 5 + body.prefix(5).dropFirst().reduce(0) { $0 << 8 | Int($1) }
+    return body.count >= end ? Bytes(body[5..<end]) : nil
   }
 }

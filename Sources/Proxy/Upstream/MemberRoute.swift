@@ -56,8 +56,8 @@ package final class MemberRoute: UpstreamWaiter {
   }
 
   /// Nil: the request may go to any member, counts as its load, and is refused when it has tried all. Otherwise it goes only to members
-  /// that are connected (`StandingConnections`), and waits this long for one.
-  let wait: ClientSettings.ConnectWait?
+  /// that are connected, and waits this long for one.
+  package let wait: ClientSettings.ConnectWait?
   /// When the request began to wait for a connected member; nil while it does not.
   var waitingSince: Instant?
   package private(set) var attempts: Int = 0
@@ -67,9 +67,9 @@ package final class MemberRoute: UpstreamWaiter {
   package private(set) var pool: ConnectionPool?
   package private(set) var connection: UpstreamConnection?
 
-  private let members: UpstreamMembers
+  let members: UpstreamMembers
   /// The only member that may get the request; nil for any.
-  private let onlyMember: Director.ID?
+  private let onlyMember: EndpointTable.ID?
   /// Strong reference until the route ends: nobody else may hold a request that waits.
   private var request: (any RoutedRequest)?
   /// The member had failed before, and no other was left.
@@ -78,14 +78,14 @@ package final class MemberRoute: UpstreamWaiter {
   private var before: (sentBytes: UInt64, wasUsed: Bool) = (0, false)
   private var sentAt: Instant?
   /// Members that do not get the request again, and how many of them were tried as a last resort.
-  private var tried: [Director.ID] = []
+  private var tried: [EndpointTable.ID] = []
   private var lastResorts: Int = 0
   private var foundLoop: Bool = false
   /// The members that do not accept the request's user, and the reason of the last one.
-  private var unlisted: (members: [Director.ID], reason: String)?
+  private var unlisted: (members: [EndpointTable.ID], reason: String)?
 
   package init(
-    _ members: UpstreamMembers, wait: ClientSettings.ConnectWait? = nil, onlyMember: Director.ID? = nil
+    _ members: UpstreamMembers, wait: ClientSettings.ConnectWait? = nil, onlyMember: EndpointTable.ID? = nil
   ) {
     self.members = members
     self.wait = wait
@@ -96,6 +96,7 @@ package final class MemberRoute: UpstreamWaiter {
 
   /// Starts the next attempt. The request may be opened from here. A request with a `wait` is never refused from here for lack of members.
   package func send(_ request: any RoutedRequest) {
+    assert(pool == nil, "a request is on its way to two members")
     self.request = request
     guard attempts < Limits.HTTPProxy.attempts else { return refuse(refusal) }
     let lane = request.lane
@@ -111,7 +112,7 @@ package final class MemberRoute: UpstreamWaiter {
 
   private func pick(for request: any RoutedRequest, _ lane: Lane) -> ConnectionPool? {
     if let onlyMember { return unlisted == nil ? members.connectedPool(onlyMember) : nil }
-    func pick(without excluded: [Director.ID]) -> ConnectionPool? {
+    func pick(without excluded: [EndpointTable.ID]) -> ConnectionPool? {
       members.pick(without: unlisted.map { excluded + $0.members } ?? excluded, amongConnected: wait != nil) {
         request.isServedByLearner
       }
@@ -141,7 +142,7 @@ package final class MemberRoute: UpstreamWaiter {
     before = (connection.sentBytes, connection.isUsed)
     sentAt = members.now
     if !request.open(on: connection) {
-      fail("the connection cannot be used", isBlamed: false, isReplayable: true)
+      fail(connection.health(after: "the connection cannot be used"), isBlamed: false, isReplayable: true)
     }
   }
 
@@ -157,7 +158,7 @@ package final class MemberRoute: UpstreamWaiter {
     send(request)
   }
 
-  func couldNotConnect(_ reason: String) { fail(reason, isBlamed: true, isReplayable: true) }
+  func couldNotConnect(_ health: EndpointHealth) { fail(health, isBlamed: true, isReplayable: true) }
   func noConnection(limit: Int) { refuse(.noConnection(limit: limit)) }
 
   // MARK: The reply
@@ -165,7 +166,7 @@ package final class MemberRoute: UpstreamWaiter {
   /// The reply's head has arrived. Returns false if the request came back to this proxy: then cancel the call, and call `cameBack`.
   package func accepts(_ call: Call) -> Bool {
     if call.didReceiveAll || call.status == 508, members.via.isIn(call.headers) { return false }
-    if isLastResort, let pool { members.recovered(pool.id) }
+    if isLastResort, let pool { members.probeSoon(pool.endpoint) }
     sentAt = nil
     return true
   }
@@ -175,7 +176,7 @@ package final class MemberRoute: UpstreamWaiter {
   /// - Parameter isWhole: the request can be sent from its beginning.
   package func cameBack(isWhole: Bool) {
     foundLoop = true
-    fail(ViaMark.refusal, isBlamed: true, isReplayable: isWhole)
+    fail(EndpointHealth(.unreachable, ViaMark.refusal), isBlamed: true, isReplayable: isWhole)
   }
 
   /// Returns true if this error says that the member has not executed the request, and another member may serve it. Then cancel the call,
@@ -183,7 +184,7 @@ package final class MemberRoute: UpstreamWaiter {
   package func mayTryAnother(after error: String) -> Bool {
     guard let pool else { return false }
     // The proxy's knowledge of roles is late for a moment when a new member takes over an address.
-    if let role = EndpointRole(refusal: error) { return members.refused(as: role, pool.id) }
+    if let role = EndpointRole(refusal: error) { return members.refused(as: role, by: pool) }
     if error == GRPC.onlyHTTP { pool.protocols.refusesGRPC = true }
     return [GRPC.onlyHTTP, RPCStatus.diskFull.message, RPCStatus.diskHangs.message].contains(error)
       && members.availablePools.contains { $0 !== pool && !tried.contains($0.id) }
@@ -196,27 +197,29 @@ package final class MemberRoute: UpstreamWaiter {
     let hasLeft: Bool = connection?.sentBytes != before.sentBytes && failure != .notProcessed
     if hasLeft { mayHaveArrived = true }
     let isReplayable: Bool = isWhole && (onlyReads || !hasLeft)
+    let health: EndpointHealth =
+      connection?.health(after: failure.text) ?? EndpointHealth(.unreachable, failure.text)
     switch failure {
-    case .reset: fail(failure.text, isBlamed: false, isReplayable: isWhole && onlyReads, isFinal: true)
-    case .malformed: fail(failure.text, isBlamed: true, isReplayable: isReplayable)
+    case .reset: fail(health, isBlamed: false, isReplayable: isWhole && onlyReads, isFinal: true)
+    case .malformed: fail(health, isBlamed: true, isReplayable: isReplayable)
     case .notProcessed, .connectionLost, .cancelled:
-      fail(connection?.tlsFailure ?? failure.text, isBlamed: !before.wasUsed, isReplayable: isReplayable)
+      fail(health, isBlamed: !before.wasUsed, isReplayable: isReplayable)
     }
   }
 
   /// Has the member probed if its reply has not begun in time.
   package func probeIfLate(at now: Instant) {
-    guard let pool, let sentAt, now - sentAt >= Limits.HTTPProxy.slowRequestTime else { return }
-    members.probeSoon(pool.id)
+    guard let pool, let sentAt, now - sentAt >= Limits.Upstream.silentTime else { return }
+    members.probeSoon(pool.endpoint)
   }
 
   /// - Parameters:
   ///   - isBlamed: the endpoint is not used for a while.
   ///   - isFinal: the endpoint would reply the same again.
-  private func fail(_ reason: String, isBlamed: Bool, isReplayable: Bool, isFinal: Bool = false) {
+  private func fail(_ health: EndpointHealth, isBlamed: Bool, isReplayable: Bool, isFinal: Bool = false) {
     guard let pool, let request else { return }
-    if isBlamed { members.failed(pool.id, reason, in: request.lane) }
-    request.attemptFailed(reason)
+    if isBlamed { members.failed(pool, health) }
+    request.attemptFailed(health.reason)
     // A kept connection that had ended says nothing about its endpoint, which may get the request again.
     if isBlamed || isFinal || !isReplayable || wait != nil { tried.append(pool.id) }
     if isBlamed, isReplayable, isLastResort { lastResorts += 1 }

@@ -9,7 +9,7 @@ package final class OwnCalls: CallRouter {
   package var settings: ClientSettings
   private let members: UpstreamMembers
   private let lane: Lane
-  private let onlyMember: Director.ID?
+  private let onlyMember: EndpointTable.ID?
   private var routes: [ObjectIdentifier: MemberRoute] = [:]
 
   private final class Request: RoutedRequest {
@@ -24,7 +24,8 @@ package final class OwnCalls: CallRouter {
 
   /// - Parameter settings: for the user, the limits of messages and `connectWait`. Its endpoints and TLS are not used.
   package init(
-    _ members: UpstreamMembers, _ settings: ClientSettings, lane: Lane = .calls, onlyMember: Director.ID? = nil
+    _ members: UpstreamMembers, _ settings: ClientSettings, lane: Lane = .calls,
+    onlyMember: EndpointTable.ID? = nil
   ) {
     self.members = members
     self.settings = settings
@@ -41,7 +42,7 @@ package final class OwnCalls: CallRouter {
 
   package func open(_ call: RPC) {
     let route: MemberRoute = MemberRoute(
-      members, wait: members.staysConnected ? settings.connectWait ?? .forProxy : nil, onlyMember: onlyMember)
+      members, wait: members.settings.connectWait.map { settings.connectWait ?? $0 }, onlyMember: onlyMember)
     routes.updateValue(route, forKey: ObjectIdentifier(call))?.end()
     route.send(Request(call, lane))
   }

@@ -98,23 +98,50 @@ package final class TenantLedger {
     _ path: LedgerRoute, _ request: Bytes, _ done: @escaping (Result<Reply, RPCStatus>) -> Void,
     decode: @escaping (inout WireReader) throws -> Reply
   ) {
-    LedgerCall(members, path, request).start { result in
-      done(
-        result.flatMap { message in
-          message.withUnsafeBytes {
-            var reader = WireReader($0)
-            do { return .success(try decode(&reader)) } catch { return .failure(LedgerCall.malformed) }
-          }
-        })
+    let route = MemberRoute(members)
+    let fetch = MemberFetch(path.rawValue, message: request, to: .route(route))
+    // Members recognize forwarded requests by `Via`. This one cannot loop, because proxies refuse it.
+    (fetch.isMarked, fetch.onlyReads, fetch.bodyLimit) = (
+      false, path != .compact, Limits.LedgerCall.replyBytes + 5
+    )
+    // The error to report if no other member serves the request.
+    var refusal: RPCStatus?
+    fetch.passesOver = { reply in
+      guard let status = reply.callStatus,
+        route.mayTryAnother(after: status.message)
+          || [.unimplemented, .failedPrecondition].contains(status.code)
+          || reply.onlyReads && status.code == .unavailable
+      else { return false }
+      refusal = status.code == .unimplemented ? refusal ?? Self.unsupported : status
+      return true
+    }
+    fetch.start(timeout: Limits.LedgerCall.time) { reply in
+      guard reply.failure?.state != .silent, let status = reply.callStatus else {
+        return done(.failure(.timeout))
+      }
+      if reply.failure != nil, !route.mayHaveArrived, let refusal { return done(.failure(refusal)) }
+      guard status.code == .ok else { return done(.failure(status)) }
+      let decoded: Reply? = try? reply.message?.withUnsafeBytes {
+        var reader = WireReader($0)
+        return try decode(&reader)
+      }
+      done(decoded.map { .success($0) } ?? .failure(Self.malformed))
     }
   }
+
+  fileprivate static let malformed: RPCStatus = RPCStatus(
+    .internalError, "etcdproxy: a member sent a malformed reply about tenants")
+  private static let unsupported: RPCStatus = RPCStatus(
+    .failedPrecondition,
+    "etcdproxy: no reachable member supports tenants: the endpoints must be members of etcd-swift later than 0.3.0"
+  )
 }
 
 extension WireReader {
   /// Small enough that sums of sizes cannot overflow.
   fileprivate mutating func size() throws -> Int {
     let number = try varint()
-    guard number < 1 << 48 else { throw LedgerCall.malformed }
+    guard number < 1 << 48 else { throw TenantLedger.malformed }
     return Int(number)
   }
 }

@@ -15,7 +15,6 @@ package final class TokenRefresher {
   private var queue: [(token: String, client: String)] = []
   private var queued: Set<String> = []
   private var countByClient: [String: Int] = [:]
-  private var refreshes: [Refresh] = []
   private lazy var timer: Timer = Timer(members.loop) { [unowned self] in refreshNext() }
 
   package init(_ members: UpstreamMembers) { self.members = members }
@@ -34,8 +33,6 @@ package final class TokenRefresher {
 
   private func refreshNext() {
     round += 1
-    // A member waits for the Raft index in a token, which may be invented.
-    for refresh in exchange(&refreshes, with: []) { refresh.cancel() }
     guard !queue.isEmpty else { return timer.cancel() }
     let batch = Array(queue.prefix(Limits.HTTPProxy.refreshedTokens))
     queue.removeFirst(batch.count)
@@ -43,29 +40,14 @@ package final class TokenRefresher {
     for (token, client) in batch {
       queued.remove(token)
       countByClient[client] = countByClient[client].flatMap { $0 > 1 ? $0 - 1 : nil }
-      var metadata: HeaderList = ["token": token]
-      members.via.add(to: &metadata)
-      refreshes += pools.map { Refresh($0, metadata) }
+      // A failure needs no handling, because the token's next use sends it again. A member waits for the Raft index in a token, which
+      // may be invented.
+      for pool in pools {
+        MemberFetch("/etcdserverpb.KV/Txn", ["token": token], message: [], to: .pool(pool, .calls))
+          .start(timeout: Limits.HTTPProxy.tokenRefreshInterval) { _ in }
+      }
     }
+    assert(
+      queued.count == queue.count && countByClient.values.reduce(0, +) == queue.count, "tokens are miscounted")
   }
-}
-
-/// One token on its way to one member. A failure needs no handling, because the token's next use sends it again.
-private final class Refresh: UpstreamWaiter {
-  private let pool: ConnectionPool
-  private let metadata: HeaderList
-  private var call: ProbeCall?
-
-  init(_ pool: ConnectionPool, _ metadata: HeaderList) {
-    (self.pool, self.metadata) = (pool, metadata)
-    pool.connect(self, .calls)
-  }
-
-  func cancel() { if let call { call.cancel() } else { pool.leave(self) } }
-
-  func connected(_ connection: UpstreamConnection) {
-    call = ProbeCall(connection, call: "/etcdserverpb.KV/Txn", metadata) { _, _ in }
-  }
-  func couldNotConnect(_ reason: String) {}
-  func noConnection(limit: Int) {}
 }

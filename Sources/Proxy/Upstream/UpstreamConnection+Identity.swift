@@ -34,5 +34,5 @@ extension UpstreamConnection {
 
 extension ProxyFeatures {
   /// Members recognize such a proxy by the common name of its certificate.
-  var needsListing: Bool { forwardsIdentity || hasTenants }
+  package var needsListing: Bool { forwardsIdentity || hasTenants }
 }

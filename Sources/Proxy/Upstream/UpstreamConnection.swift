@@ -7,6 +7,7 @@ import EtcdTLS
 import EtcdTelemetry
 import EtcdTransport
 import EtcdWire
+import Glibc
 
 /// The kind of connection that a request needs.
 package enum Lane: CaseIterable {
@@ -20,13 +21,8 @@ package enum Lane: CaseIterable {
   case uploads
   /// For the mirror, so that large replies to clients never delay it.
   case mirror
-  /// Only for `StaleConnectionCheck`, to find out whether a new connection would work.
-  case trial
   /// Only for `ConnectionCheck`. These connections are renewed every second, so that a check never waits on a dead one.
   case check
-
-  /// Its connections carry no request, so they may lead to any history.
-  var isAuxiliary: Bool { self == .trial || self == .check }
 
   package var isHTTP2: Bool { self != .http1 && self != .pages }
 }
@@ -35,17 +31,17 @@ package enum Lane: CaseIterable {
 package final class UpstreamConnection: Listed, CallConnection {
   let lane: Lane
   /// Calls with a large reply under way.
-  package var largeReplies = 0
+  package var largeReplies: Int = 0 { didSet { assert(largeReplies >= 0, "a large reply has ended twice") } }
   package var place = -1
-  /// Over HTTP/2: whether the endpoint also answers here what is no gRPC; nil while `ConnectionPool` has not probed it.
-  var servesPages: Bool?
+  /// Over HTTP/2: whether the endpoint also answers here what is no gRPC.
+  private(set) var servesPages: Bool = false
   /// It has carried calls before.
   private(set) var isUsed = false
   /// It is connected, checked and admitted.
   private(set) var isReady = false
   /// What the check of the connection has found.
-  var finding: IdentityProbe.Finding?
-  private var check: ConnectionCheck?
+  var finding: ConnectionCheck?
+  private var isChecking: Bool = false
   /// HTTP/1.1: the check's request occupies the connection.
   private var isBusyWithCheck: Bool = false
   /// It ended because nothing came for `--proxy-read-timeout`.
@@ -58,24 +54,25 @@ package final class UpstreamConnection: Listed, CallConnection {
   private var connection: OutgoingConnection?
   private var isClosed = false
   /// Why the connection ended while its check was under way.
-  private var lastFailure: String?
+  private var lastFailure: EndpointHealth?
   /// Notices an endpoint that takes no more bytes, by looks at the connection from time to time.
   private var sending = ProgressWatch()
-  /// The probe of this connection that is under way.
-  private var ownProbe: ProbeCall?
-  private var lastProbe: Instant = Instant(nanoseconds: 0)
-  /// When the first and the last of consecutive probes were sent that the server has refused.
-  private(set) var refusedProbes: (first: Instant, last: Instant)?
+  /// Since when the connection owes a reply, and the bytes that had left at the last tick.
+  private var challenged: (since: Instant, sentBytes: UInt64)?
 
   /// - Parameter finding: of a check that has just used up another connection. This one is then not checked.
-  init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool, finding: IdentityProbe.Finding? = nil) {
+  init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool, finding: ConnectionCheck? = nil) {
     self.finding = finding
     self.finding?.listing = nil
     self.lane = lane
     self.dialer = dialer
     self.pool = pool
     lastChange = dialer.loop.now
-    do throws(TLSError) { connection = try dialer.connect(to: pool.url, lane, owner: self) } catch {
+    if let rejection = pool.currentRejection() {
+      dialer.loop.post { [self] in close(rejection) }
+      return
+    }
+    do throws(TLSError) { connection = try dialer.connect(pool, lane, owner: self) } catch {
       dialer.loop.post { [self] in close("\(error)") }
     }
   }
@@ -84,18 +81,10 @@ package final class UpstreamConnection: Listed, CallConnection {
 
   /// The time that a packet takes to the endpoint and back; nil if it is not known.
   var roundTrip: TimeSpan? { connection?.roundTrip }
-  /// The error of TLS that ended the connection, with its cause. In TLS 1.3 a client learns only after the handshake that its certificate
-  /// is refused, so calls may be open by then.
-  var tlsFailure: String? {
-    guard case .tls(let error)? = connection?.failure else { return nil }
-    return dialer.tls.explained(error, lane.isHTTP2 ? .back2 : .back1)
-  }
   var loop: EventLoop { dialer.loop }
   var forwardsIdentity: Bool { dialer.tls.forwardsIdentity }
   var identity: ClusterIdentity { finding?.identity ?? ClusterIdentity() }
   var address: SocketAddress? { connection?.address }
-  var isAddressAvoided: Bool { connection?.isAddressAvoided ?? false }
-  private var hasOtherAddresses: Bool { connection?.hasOtherAddresses ?? false }
   var sentBytes: UInt64 { connection?.sentBytes ?? 0 }
   var lastReceived: Instant { connection?.lastReceived ?? lastChange }
   var hasCalls: Bool { connection?.callCount ?? 0 > 0 }
@@ -129,36 +118,17 @@ package final class UpstreamConnection: Listed, CallConnection {
       handler)
   }
 
-  /// Opens a GET of the proxy itself.
-  ///
-  /// - Parameter authority: nil for the endpoint's own.
-  func get(
-    _ path: String, _ headers: HeaderList = HeaderList(), authority: String? = nil, _ handler: any CallHandler
-  ) -> Call? {
-    var request: Request = Request(
-      "GET", path, authority: authority ?? pool.authority, scheme: pool.scheme, headers: headers)
-    dialer.via.add(to: &request.headers)
-    return open(request, handler)
-  }
-
-  /// Opens a call of the proxy itself, marked so that it cannot go round in a loop.
-  func openMarked(_ method: String, _ handler: any CallHandler) -> Call? {
-    var metadata: HeaderList = HeaderList()
-    dialer.via.add(to: &metadata)
-    return open(method, timeout: nil, metadata: metadata, handler)
-  }
-
   // MARK: The check of the history
 
   private func beginCheck() {
-    isBusyWithCheck = !lane.isHTTP2
-    check = ConnectionCheck(self) { [self] found in
-      check = nil
-      pool.protocols.checked(lane, found, at: loop.now)
-      guard let found else { return close(lastFailure ?? "the connection was lost before a reply came") }
-      finding = found
-      guard found.closesConnection || lastFailure != nil, !lane.isHTTP2 else { return submit() }
+    (isChecking, isBusyWithCheck) = (true, !lane.isHTTP2)
+    ConnectionCheck.run(on: self) { [self] found in
       guard !isClosed else { return }
+      isChecking = false
+      pool.protocols.checked(lane, found, at: loop.now)
+      guard let found else { return close(lastFailure ?? health(after: CallFailure.connectionLost.text)) }
+      (finding, servesPages) = (found, found.servesPages && lane == .calls)
+      guard found.closesConnection || lastFailure != nil, !lane.isHTTP2 else { return submit() }
       isClosed = true
       connection?.close()
       pool.replace(self, finding: found)
@@ -178,56 +148,58 @@ package final class UpstreamConnection: Listed, CallConnection {
     pool.connectionReady(self)
   }
 
-  /// The connection leads to another history.
-  func refuse(_ reason: String) {
-    guard !isClosed else { return }
-    avoidAddress()
-    isClosed = true
-    connection?.close()
-    pool.connectionClosed(self, reason, refused: identity)
-  }
+  // MARK: Silence
 
-  // MARK: Probes of HTTP/2 connections
+  /// Nothing has arrived for a while since a call was opened.
+  var isLate: Bool { lastChange > lastReceived && loop.now - lastChange >= Limits.Upstream.silentTime }
+  var canBeChallenged: Bool { lane.isHTTP2 && lane != .check && isAvailable }
 
   /// Opens a call that needs no permission, disk or quorum. It is not a ping, because members disconnect clients that ping often.
-  ///
-  /// If the endpoint has other addresses, the call also finds out whether the server at this one can serve.
-  func probe(_ done: @escaping ProbeCall.Done) -> ProbeCall? {
-    var metadata: HeaderList = hasOtherAddresses ? ["hasleader": "true"] : [:]
-    dialer.via.add(to: &metadata)
-    return ProbeCall(self, call: HealthProbe.callPath, metadata) {
-      [weak self, sentAt = loop.now] call, result in
-      if case .success(let body) = result { self?.noteProbe(RPCStatus(call.grpcStatus), body, sentAt: sentAt) }
-      done(call, result)
+  func challenge(since: Instant) {
+    guard challenged == nil, canBeChallenged else { return }
+    challenged = (since, sentBytes)
+    MemberFetch(HealthProbe.callPath, message: [], to: .connection(self)).start { [self] _ in
+      challenged = nil
+      if isAvailable { pool.connectionResponds(self) }
     }
   }
 
-  private func noteProbe(_ status: RPCStatus, _ body: Bytes, sentAt: Instant) {
-    guard hasOtherAddresses,
-      status.blamesServer || (try? HealthCheckResponse(decoding: body.dropFirst(5)))?.status == .notServing
-    else { return refusedProbes = nil }
-    refusedProbes = (refusedProbes?.first ?? sentAt, sentAt)
-    avoidAddress()
+  /// Nil unless the connection has failed a challenge. When a machine disappears or a firewall drops a flow, nothing closes it.
+  var silentSince: Instant? {
+    guard let since = challenged.map({ max($0.since, lastReceived) + Limits.Upstream.silentTime }) else {
+      return nil
+    }
+    return since <= loop.now ? since : nil
   }
 
-  /// Makes new connections try the endpoint's other addresses first.
-  func avoidAddress() { connection?.avoidAddress() }
-
-  /// Probes the connection if nothing has arrived for a second although a call was opened, or for the interval of health probes.
-  /// With other addresses to move to, it is probed every second, because a member without a leader is not quiet.
-  func probeIfQuiet(at now: Instant) {
+  func tick(isDoubted: Bool, at now: Instant) {
+    guard let connection, !isClosed else { return }
+    let (silence, settings) = (now - max(connection.lastReceived, lastChange), dialer.settings)
+    if connection.isConnected, !connection.isReady || isChecking || isBusyWithCheck,
+      silence > Limits.HTTPProxy.handshakeTime
+    {
+      return close(
+        EndpointHealth(
+          .silent, connection.isReady ? "it does not answer which cluster it belongs to" : "handshake timeout"))
+    }
+    connection.tick(at: now)
+    if settings.readTimeout > .zero, lane == .http1, hasCalls, silence >= settings.readTimeout {
+      didTimeOut = true
+      return close("i/o timeout")
+    }
+    if settings.writeTimeout > .zero,
+      sending.isStalled(sentBytes, isExpected: connection.hasOutput, for: settings.writeTimeout, at: now)
+    {
+      return close("write: i/o timeout")
+    }
+    // While output is backed up, the connection is not read. The endpoint is alive as long as it takes bytes.
+    if let before = challenged {
+      challenged = (connection.hasOutput && sentBytes != before.sentBytes ? now : before.since, sentBytes)
+    }
     let patience: TimeSpan =
-      lastChange > lastReceived ? Limits.HTTPProxy.slowRequestTime : Limits.HTTPProxy.probeInterval
-    let isDue = hasOtherAddresses && now - lastProbe >= Limits.HTTPProxy.slowRequestTime
-    guard ownProbe == nil, isDue || now - lastReceived >= patience else { return }
-    lastProbe = now
-    ownProbe = probe { [weak self] _, _ in self?.ownProbe = nil }
-  }
-
-  /// Since when nothing has arrived although a probe is under way; nil otherwise. While output is backed up, the connection is not read,
-  /// and the write timeout or the keepalive applies instead.
-  var unansweredSince: Instant? {
-    connection?.hasOutput == false && ownProbe != nil ? max(lastProbe, lastReceived) : nil
+      isDoubted || lastChange > lastReceived
+      ? Limits.Upstream.silentTime : hasCalls ? Limits.Upstream.quietTime : Limits.Upstream.unusedTime
+    if now - lastReceived >= patience, isDoubted || hasCalls || silence >= patience { challenge(since: now) }
   }
 
   // MARK: Ending
@@ -235,45 +207,41 @@ package final class UpstreamConnection: Listed, CallConnection {
   /// Accepts no further calls, and closes when the open ones have ended.
   func drain() { connection?.drain() }
 
+  func close(_ reason: String = "closed") { close(EndpointHealth(.unreachable, reason)) }
+  func giveUp() { close(EndpointHealth(.unreachable, "the proxy has given up the connection"), isLost: true) }
+
   /// Calls that are open fail.
-  func close(_ reason: String = "closed") {
+  func close(_ health: EndpointHealth, isLost: Bool = false) {
     guard !isClosed else { return }
     isClosed = true
-    check.take()?.cancel()
+    if health.state == .foreign { connection?.avoidAddress() }
     connection?.close()
-    pool.connectionClosed(self, reason)
+    pool.connectionClosed(self, health, isLost: isLost)
   }
 
-  func tick(at now: Instant) {
-    guard let connection else { return }
-    let silence = now - max(connection.lastReceived, lastChange)
-    if connection.isConnected, !connection.isReady, silence > Limits.HTTPProxy.handshakeTime {
-      return close("TLS handshake timeout")
+  /// What a failure of this connection, or of a call on it, says about the endpoint.
+  func health(after reason: String) -> EndpointHealth {
+    var health = EndpointHealth(.unreachable, reason)
+    health.wasAccepted = connection?.isConnected == true
+    switch connection?.failure {
+    // In TLS 1.3, a client learns only after the handshake that its certificate is refused, so calls may be open by then.
+    case .tls(let error)?:
+      health.reason = dialer.tls.explained(error, lane.isHTTP2 ? .back2 : .back1)
+      health.isRejection = error.cause != .other && error.cause != .notTLS
+    case .notConnected(let error)? where error.errno == ETIMEDOUT: health.state = .silent
+    case .notServing?: health.wasAccepted = false
+    default: break
     }
-    if check != nil || isBusyWithCheck, silence > Limits.HTTPProxy.handshakeTime {
-      close("it does not answer which cluster it belongs to")
-      // The endpoint counts as failed now, so no probe will find it hung and end the requests on its other connections.
-      if dialer.standing == nil { pool.close() }
-      return
-    }
-    connection.tick(at: now)
-    if dialer.readTimeout > .zero, lane == .http1, connection.callCount > 0, silence >= dialer.readTimeout {
-      didTimeOut = true
-      return close("i/o timeout")
-    }
-    // Probes and pings watch the connections that stay.
-    if dialer.writeTimeout > .zero, !dialer.keeps(lane),
-      sending.isStalled(sentBytes, isExpected: connection.hasOutput, for: dialer.writeTimeout, at: now)
-    {
-      close("write: i/o timeout")
-    }
+    health.grpcReason = connection?.failure?.grpcText(
+      authority: pool.url.authority, wasReady: isReady, tlsFailure: health.reason)
+    return health
   }
 }
 
 extension UpstreamConnection: OutgoingConnectionOwner {
   package func outgoingReady(_ connection: OutgoingConnection) {
     lastChange = dialer.loop.now
-    if lane.isAuxiliary { return admit() }
+    if lane == .check { return admit() }
     finding == nil ? beginCheck() : dialer.loop.post { [self] in submit() }
   }
 
@@ -285,17 +253,11 @@ extension UpstreamConnection: OutgoingConnectionOwner {
 
   package func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
     guard !isClosed else { return }
-    let reason: String =
-      dialer.keeps(lane)
-      ? failure.grpcText(authority: pool.url.authority, wasReady: isReady, tlsFailure: tlsFailure)
-      : tlsFailure ?? failure.description
+    let health: EndpointHealth = health(after: failure.description)
     // The check decides what follows: its reply may have announced the end.
-    if check != nil {
-      (lastFailure, isBusyWithCheck) = (reason, false)
-      return
-    }
+    if isChecking { return (lastFailure, isBusyWithCheck) = (health, false) }
     isClosed = true
-    let isLost: Bool = if case .lost = failure { true } else { dialer.keeps(lane) }
-    pool.connectionClosed(self, reason, isLost: isLost)
+    let isLost: Bool = if case .lost = failure { true } else { lane.isHTTP2 }
+    pool.connectionClosed(self, health, isLost: isLost)
   }
 }

@@ -3,70 +3,37 @@ import EtcdConfig
 import EtcdTLS
 import EtcdTransport
 
-/// A proxy's certificates and authorities: for its clients, for endpoints, and for the peer ports that know the members.
+/// A proxy's certificates and authorities for endpoints, and for the peer ports that know the members.
 ///
-/// As etcd 3.4: etcdmain/etcd.go, startProxy. The client files are used for endpoints, or the peer files where there are none. Files that
-/// the settings name are read at the start, so that mistakes show. The system's authorities are read when the first `https` URL needs them:
-/// that takes time and memory, and most proxies never need it.
+/// Files that the settings name are read at the start, so that mistakes show. The system's authorities are read when the first `https` URL
+/// needs them: that takes time and memory, and most proxies never need it.
 package final class UpstreamTLS {
-  /// nil where no URL to listen on is `https`.
-  package let downstream: TLSContext?
   /// `--forward-identity`.
   package let forwardsIdentity: Bool
   /// The certificate for endpoints is meant to have a common name, which members list in `--identity-proxies`.
   let needsListing: Bool
   private let endpointSettings: TLSSettings
-  /// nil where the endpoints are given, so that no peer is called.
-  private let peerSettings: TLSSettings?
+  private let peerSettings: TLSSettings
   private let log: Log
   private var made: [Side: TLSContext] = [:]
 
   /// HTTP/1.1 and HTTP/2 offer different protocols in the handshake with an endpoint.
-  enum Side: Hashable { case back1, back2, peers }
+  package enum Side: Hashable { case back1, back2, peers, metrics }
 
-  package init(_ settings: Settings, _ log: Log) throws {
-    self.log = log
-    (forwardsIdentity, needsListing) = (
-      settings.proxyFeatures.forwardsIdentity, settings.proxyFeatures.needsListing
-    )
-    downstream = try makeTLS(settings, log, automaticIn: settings.dataDirectory + "/proxy/clientCerts")
-    let files = settings.proxyUsesPeerFiles ? settings.peerTLS : settings.clientTLS
-    var endpoints: TLSSettings = Self.client(files, settings, trustsAll: settings.clientTLS.isAutomatic)
-    // Calls that clients share are marked as anonymous only by a proxy that needs a common name.
-    endpoints.requiresEmptyCN = settings.proxyFeatures.handlesCalls && !needsListing
-    endpoints.sharedName = settings.join.target?.dnsName ?? ""
-    endpointSettings = endpoints
-    var peers = Self.client(settings.peerTLS, settings, trustsAll: settings.peerTLS.isAutomatic)
-    // As between members: without an authority of their own, peers' certificates must name the domain.
-    if !settings.discoveryDomain.isEmpty, peers.trustedCAFile.isEmpty {
-      peers.serverName = settings.discoveryDomain
-    }
-    peers.sharedName = endpoints.sharedName
-    peerSettings = peers
-    try checkFiles()
-  }
-
-  /// For endpoints that are given. Their files are read by `checkFiles`, or when they are needed.
-  init(endpoints: TLSSettings, features: ProxyFeatures = ProxyFeatures(), _ log: Log) {
+  package init(_ settings: UpstreamSettings, _ features: ProxyFeatures, _ log: Log) throws {
     (forwardsIdentity, needsListing) = (features.forwardsIdentity, features.needsListing)
-    self.log = log
-    downstream = nil
-    endpointSettings = endpoints
-    peerSettings = nil
-  }
-
-  func checkFiles() throws {
-    if Self.namesFiles(endpointSettings) {
+    (endpointSettings, peerSettings, self.log) = (settings.endpointTLS, settings.peerTLS, log)
+    if Self.namesFiles(endpointSettings), settings.checksEndpointTLS || forwardsIdentity {
       _ = try context(.back1)
       _ = try context(.back2)
     }
-    if let peerSettings, Self.namesFiles(peerSettings) { _ = try context(.peers) }
+    if Self.namesFiles(peerSettings) { _ = try context(.peers) }
     if forwardsIdentity, !hasCommonName {
       throw ProxyFailure(
         "to forward identities, the proxy needs a client certificate with a common name that the members list in --identity-proxies"
       )
     }
-    if hasCommonName, !needsListing {
+    if hasCommonName, !needsListing, !settings.passesTLSThrough {
       log(
         .warning,
         "proxy: the certificate \(endpointSettings.certFile) has a Common Name, which members would take for the user of every client. "
@@ -81,11 +48,13 @@ package final class UpstreamTLS {
   }
 
   /// Throws if the side's files cannot be used.
-  func context(_ side: Side) throws(TLSError) -> TLSContext {
+  package func context(_ side: Side) throws(TLSError) -> TLSContext {
     if let context = made[side] { return context }
-    var settings = side == .peers ? peerSettings ?? endpointSettings : endpointSettings
+    var settings = side == .peers ? peerSettings : endpointSettings
     switch side {
     case .back1: settings.protocols = ["http/1.1"]
+    // No client's request travels on such a connection, so its certificate may have a common name.
+    case .metrics: (settings.protocols, settings.requiresEmptyCN) = (["http/1.1"], false)
     case .back2: settings.protocols = ["h2"]
     // None, as between members: Go's peer port accepts no other protocol than h2 if one is offered.
     case .peers: settings.protocols = []
@@ -123,12 +92,5 @@ package final class UpstreamTLS {
 
   private static func namesFiles(_ settings: TLSSettings) -> Bool {
     !settings.isEmpty || !settings.trustedCAFile.isEmpty
-  }
-
-  private static func client(_ files: TLSFiles, _ settings: Settings, trustsAll: Bool) -> TLSSettings {
-    var tls = files.outgoing
-    tls.insecureSkipVerify = trustsAll
-    tls.cipherSuites = settings.cipherSuites
-    return tls
   }
 }

@@ -22,6 +22,7 @@ final class WaitingRoutes {
         ? RPCStatus(.connectionLost) : RPCStatus(.resourceExhausted, "too many calls wait for a connection")
       return members.loop.post { route.refuse(.unreachable(status)) }
     }
+    assert(route.wait != nil && route.pool == nil, "a request waits although it has a member")
     route.waitingSince = route.waitingSince ?? members.now
     routes.append(route)
     if !timer.isRunning { timer.every(.milliseconds(100)) }
@@ -41,7 +42,7 @@ final class WaitingRoutes {
   }
 
   private func refuseLate() {
-    let isOutage: Bool = members.available.isEmpty
+    let isOutage: Bool = !members.table.hasAvailable
     let late: [MemberRoute] = routes.filter { route in
       guard let since = route.waitingSince, let wait = route.wait else { return false }
       return members.now - since >= (isOutage ? wait.duringOutage : wait.longest)
@@ -49,7 +50,9 @@ final class WaitingRoutes {
     for route in late { route.waitingSince = nil }
     routes.removeAll { $0.waitingSince == nil }
     if routes.isEmpty { timer.cancel() }
-    for route in late { route.refuse(.unreachable(.outage(lastReason, endpointCount: members.pools.count))) }
+    for route in late {
+      route.refuse(.unreachable(.outage(lastReason, endpointCount: members.endpoints.count)))
+    }
   }
 
   func close() {

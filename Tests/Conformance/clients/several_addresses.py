@@ -10,6 +10,7 @@ import socket
 import subprocess
 import sys
 import threading
+from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
@@ -111,7 +112,8 @@ def dead_addresses():
     score.check("the error names the addresses", all(address in error for address in DROPPING), error)
     check_reads({name: Client(front.endpoint) for name, front in fronts("dead.test").items()}, "past dead addresses")
     hanging = ["ss", "-Htn", "state", "syn-sent"]
-    score.check("no attempt is left open", until(lambda: run(hanging)[:2] == (0, ""), 10), run(hanging))
+    score.check("only each proxy's probe of each dead address is left open",
+                until(lambda: len(run(hanging)[1].splitlines()) <= 4 * len(DROPPING), 10), run(hanging))
 
 
 def peers():
@@ -158,12 +160,18 @@ def paused_member():
 
 
 def client_and_probe_apart():
-    """A paused member accepts the client's connection, but does not answer the gateway's probe, which moves to the next address."""
+    """A paused member accepts a client's connection, while the other addresses of its name pass their probes."""
     first = cluster(LIVE, "all.test")[0]
+    front = gateway("all.test:2379")
+    connections = []
+
+    def reaches_first():
+        connections.append(HTTPConnection(front.endpoint, timeout=30))
+        connections[-1].request("GET", "/v2/stats/self")
+        return b'"name":"m0"' in connections[-1].getresponse().read()
+    assert until(reaches_first)
     first.process.send_signal(signal.SIGSTOP)
-    host, port = gateway("all.test:2379").endpoint.split(":")
-    with socket.create_connection((host, int(port)), timeout=30) as connection:
-        score.check("the gateway closes a connection to a member that its probe has passed over", connection.recv(1) == b"")
+    score.check("the gateway closes a connection to the paused address", connections[-1].sock.recv(1) == b"")
 
 
 def member_without_leader():

@@ -51,7 +51,7 @@ SECTIONS = [
     ("Readonly proxy", "Exported by an HTTP or gRPC proxy in readonly mode.", ["Admission"]),
     ("Mirror", "Exported by an HTTP or gRPC proxy that has a [mirror](mirror.md).", ["MirrorMetrics"]),
     ("Tenants", "Exported by an HTTP or gRPC proxy that has [tenants](tenants.md).", ["Tenants+Reports"]),
-    ("TCP gateway", "The gateway serves metrics only if `--metrics-addr` is set.", ["RunGateway"]),
+    ("TCP gateway", "The gateway serves metrics only if `--metrics-addr` is set.", ["TCPGateway+Metrics"]),
 ]
 INTRODUCTION = """# Metrics reference
 

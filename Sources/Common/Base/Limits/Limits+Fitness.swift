@@ -26,10 +26,6 @@ extension Limits {
     /// While the leader's disk or event loop is late, leases expire later by this multiple of the delay. A renewal may wait for two
     /// fsyncs, and at a follower behind another renewal that does.
     package static var leaseDelayFactor: Int64 { 4 }
-    /// A proxy closes its connections to a member that has been unfit for this long while another one serves.
-    package static var abandonTime: TimeSpan { .seconds(1) }
-    /// Interval between the HTTP proxy's health probes of a member that answers them without a proposal.
-    package static var cheapProbeInterval: TimeSpan { .seconds(2) }
     /// How long the doctor waits for a member that is behind to apply another entry, and the pause between its requests.
     package static var progressTime: TimeSpan { .seconds(2) }
     package static var progressInterval: TimeSpan { .milliseconds(200) }

@@ -7,15 +7,6 @@ extension Limits {
     package static var outageWaitTime: TimeSpan { .seconds(1) }
     /// Longest wait between attempts to connect to an endpoint. It is short, since many clients wait with the proxy.
     package static var failureWait: TimeSpan { .seconds(2) }
-    /// A proxy with several members asks each this often whether it can serve.
-    package static var healthInterval: TimeSpan { .milliseconds(250) }
-    /// A member that sends nothing for this long after that gets no new calls.
-    package static var silentTime: TimeSpan { .seconds(1) }
-    /// After this long without a leader or an answer its open calls end too, if another member serves. An election is shorter.
-    package static var unhealthyTime: TimeSpan { .seconds(2) }
-    /// Calls to an endpoint that DNS no longer names may go on for this long. Streams shared by several callers move to
-    /// another member at once.
-    package static var removedEndpointTime: TimeSpan { .seconds(30) }
     /// Attempts of a read whose reply was older than one before, and of a renewal whose member went away.
     package static var readAttempts: Int { 5 }
     /// Wait before a broken stream of watches is opened again.
@@ -72,13 +63,9 @@ extension Limits {
     /// such callers may get shared replies for this long. The check is one small read, and only runs while something is
     /// shared.
     package static var accessCheckInterval: TimeSpan { .milliseconds(500) }
-    /// A single endpoint is checked again this often: it may have become a proxy that leads back.
-    package static var loopCheckInterval: TimeSpan { .seconds(30) }
-    /// The same after a check by a proxy that was not known.
-    package static var loopCheckPause: TimeSpan { .seconds(1) }
     /// Proxies in front of this one that are named in these checks. A loop over further ones does not show.
     package static var downstreamProxies: Int { 100 }
-    /// They are forgotten after three checks have not come.
+    /// They are forgotten after this time. Releases up to 0.4.0 may check only every 30 seconds.
     package static var downstreamProxyTime: TimeSpan { .seconds(100) }
   }
 }

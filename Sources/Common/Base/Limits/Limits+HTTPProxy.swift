@@ -39,31 +39,19 @@ extension Limits {
     package static var largeRepliesPerConnection: Int { 4 }
     /// A reply is large if it brings more than this in a second.
     package static var largeReplyBytesPerSecond: Int { 256 * 1024 }
-    /// An endpoint that speaks HTTP/1.1 only is tried with HTTP/2 again after this time: another program may be there.
-    package static var http2RetryInterval: TimeSpan { .seconds(60) }
-    /// The same after such a connection could not be made, or broke.
+    /// An endpoint is tried with HTTP/2 again this long after such a connection could not be made.
     package static var http2FailureInterval: TimeSpan { .seconds(1) }
     /// A silent HTTP/2 connection with open calls is pinged after this time. Members accept a ping every five seconds.
     package static var pingInterval: TimeSpan { .seconds(30) }
     /// Time for the reply to a ping.
     package static var pingTimeout: TimeSpan { .seconds(10) }
-    /// Interval between health probes of an endpoint. A Go member answers them through its log, so they are rare.
-    package static var probeInterval: TimeSpan { .seconds(10) }
-    /// The same for an endpoint that reported that it is unhealthy.
-    package static var unhealthyProbeInterval: TimeSpan { .seconds(1) }
     /// Time for the reply to a health probe, and then for a connection.
     package static var probeTimeout: TimeSpan { .seconds(2) }
-    /// Probe an endpoint whose request gets no reply in this time, at most once per interval.
-    package static var slowRequestTime: TimeSpan { .seconds(1) }
-    /// Wait before a failed endpoint is tried again. It doubles up to `--proxy-failure-wait`.
-    package static var firstRetryInterval: TimeSpan { .milliseconds(100) }
     /// Time to read the list of members from one peer URL. As etcd 3.4: etcdserver/cluster_util.go.
     package static var memberListTimeout: TimeSpan { .seconds(10) }
     /// Wait before the list of members is read again while none is known or none answered. Otherwise
     /// `--proxy-refresh-interval`.
     package static var memberListRetryInterval: TimeSpan { .seconds(1) }
-    /// Interval between fetches of the member list while it has a learner, so that a promotion is noticed soon.
-    package static var learnerRefreshInterval: TimeSpan { .seconds(2) }
     /// A JSON error up to this size is held back until it is known whether a learner or a witness refused the call.
     package static var heldErrorBytes: Int { 1_024 }
     /// A request up to this size that the proxy holds in full is covered by the fixed cost of its stream.

@@ -14,6 +14,8 @@ extension Limits {
     package static var provisionalTime: TimeSpan { .seconds(3_600) }
     /// Interval between checks of an endpoint whose answer can change on an open connection: a proxy, or a member without an identity.
     package static var recheckInterval: TimeSpan { .seconds(1) }
+    /// The same while the endpoint has no requests.
+    package static var idleRecheckInterval: TimeSpan { .seconds(4) }
     /// Wait before a verification that got no answer is repeated.
     package static var retryInterval: TimeSpan { .milliseconds(100) }
     /// A mirror up to this size, and with at most one page of keys, is compared with the cluster in full.

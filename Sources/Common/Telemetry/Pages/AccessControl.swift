@@ -4,7 +4,7 @@ import EtcdHTTP
 
 /// Restricts the pages of the client port by the host name of a request and by the origin of a web page.
 /// As etcd 3.4: embed/serve.go, accessController, and etcdserver/server_access_control.go.
-package struct AccessControl {
+package struct AccessControl: Sendable {
   private let hosts: Set<String>
   private let origins: Set<String>
   private let allowsAnyOrigin: Bool

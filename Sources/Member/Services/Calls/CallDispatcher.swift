@@ -413,8 +413,6 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     for call in timedCalls where (call.deadline ?? now) < now { end(call, .contextDeadlineExceeded) }
   }
 
-  package var hasLeaderBoundCalls: Bool { !leaderBoundCalls.isEmpty }
-
   /// The leader is lost. Clients that set `hasleader` on a stream then look for another member.
   /// As etcd 3.4: api/v3rpc/interceptor.go, monitorLeader.
   package func endLeaderBoundCalls() {

@@ -1,74 +1,87 @@
 import EtcdBase
-import EtcdEvent
 import EtcdHTTP
 import EtcdProxyHistory
+import EtcdTelemetry
+import EtcdWire
 
-/// Finds out the identity behind a connection of a pool. A process never changes its history, so one check before the first request
-/// covers all requests on the connection.
+/// What the process at the other end of a connection says about itself. No step of the check needs a permission or a quorum. A member
+/// never changes its history, so one check before the first request covers all requests on the connection.
 ///
-/// Go members have no HTTP/1.1 endpoint that always names the cluster ID. For such a connection, the check therefore asks on an
-/// HTTP/2 connection beside it. Both are open to the same port at that time, so both lead to the same process.
-final class ConnectionCheck: UpstreamWaiter {
-  private let pool: ConnectionPool
-  private var probe: IdentityProbe?
-  private var steps: [IdentityProbe.Step]
-  private var finding: IdentityProbe.Finding = IdentityProbe.Finding()
-  /// Set while the check waits for HTTP/2 on behalf of an HTTP/1.1 connection.
-  private var isBorrowing: Bool = false
-  private var done: ((IdentityProbe.Finding?) -> Void)?
+/// Members of this release answer `GET /history`. Go etcd and earlier releases name their cluster ID only in the header of a gRPC reply,
+/// and with authentication they refuse every unary call without one. A watch is refused with a header, so the check asks for a watch of
+/// an empty range. A learner serves no watches, and is asked for its status instead.
+struct ConnectionCheck {
+  /// Marks the request. A proxy answers it with the identity that it serves, and does not forward it.
+  static let field: String = "etcd-proxy-check"
+
+  var identity: ClusterIdentity = ClusterIdentity()
+  /// `GET /history` has given the identity.
+  private(set) var isFromPage: Bool = false
+  /// A later answer on the same connection may differ: a proxy has answered, or a member that has no history yet.
+  private(set) var mayChange: Bool = false
+  /// The connection also carries requests that are no gRPC. Without TLS, a Go member knows only gRPC over HTTP/2.
+  private(set) var servesPages: Bool
+  /// The endpoint closes an HTTP/1.1 connection after each reply.
+  let closesConnection: Bool
+  /// The member says that this port serves only gRPC.
+  let refusesHTTP: Bool
+  /// Nil if the endpoint does not know `--identity-proxies`. It holds only for the connection that was asked.
+  var listing: IdentityFields.Listing?
+
+  init(status: Int, _ headers: HeaderList, _ body: Bytes) {
+    closesConnection = headers.has("connection", "close")
+    listing = headers[IdentityFields.listing].flatMap { IdentityFields.Listing(rawValue: $0) }
+    refusesHTTP = status == 421 && body.elementsEqual(GRPC.onlyGRPC.utf8)
+    servesPages = status == 404 && !headers.contains("grpc-status")
+    guard status == 200, let json = try? JSONValue(parsing: body),
+      json["cluster"] != nil || headers.contains(Self.field)
+    else { return }
+    (identity, isFromPage, servesPages) = (ClusterIdentity(json: json), true, true)
+    mayChange =
+      identity.history == nil || [Self.field, ConnectionPool.memberField].contains { headers.contains($0) }
+  }
+
+  /// Sends `GET /history`. Calls `done` once, with nil if the connection was lost.
+  static func askForPage(
+    _ target: MemberFetch.Target, timeout: TimeSpan? = nil, _ done: @escaping (Self?) -> Void
+  ) {
+    MemberFetch(History.path, [field: "true"], to: target).start(timeout: timeout) {
+      // Go's gRPC server resets a request that is no gRPC.
+      done($0.failure?.state.responds == false ? nil : Self(status: $0.status, $0.headers, $0.body))
+    }
+  }
 
   /// Checks a new connection. Calls `done` once, with nil if the connection was lost.
-  init(_ connection: UpstreamConnection, _ done: @escaping (IdentityProbe.Finding?) -> Void) {
-    (pool, self.done) = (connection.pool, done)
-    steps = [.watch, .status]
-    ask(connection, connection.lane.isHTTP2 ? [.page] + steps : [.page]) {
-      [weak self, lane = connection.lane] found in
-      guard let self, let found, !found.isFromPage, !lane.isHTTP2 else { return self?.finish(found) ?? () }
-      (finding, isBorrowing) = (found, true)
-      pool.connect(self, .check)
+  static func run(on connection: UpstreamConnection, _ done: @escaping (Self?) -> Void) {
+    askForPage(.connection(connection)) { page in
+      guard var found = page, !found.isFromPage else { return done(page) }
+      // An HTTP/2 connection that is open to the same port at the same time leads to the same process.
+      let isHTTP2: Bool = connection.lane.isHTTP2
+      askForCluster(isHTTP2 ? .connection(connection) : .pool(connection.pool, .check)) { identity in
+        // An endpoint that does not speak gRPC has no identity. If its process has ended instead, so has the HTTP/1.1 connection.
+        found.identity = identity ?? ClusterIdentity()
+        done(identity == nil && isHTTP2 ? nil : found)
+      }
     }
   }
 
-  /// Repeats `GET /history` on any connection of the pool.
-  init(again pool: ConnectionPool, _ done: @escaping (IdentityProbe.Finding?) -> Void) {
-    (self.pool, self.done) = (pool, done)
-    steps = [.page]
-    pool.connect(self, pool.acceptsCalls ? .calls : .http1, isReserved: true)
-  }
-
-  func cancel() {
-    done = nil
-    probe.take()?.cancel()
-    pool.leave(self)
-  }
-
-  private func ask(
-    _ connection: UpstreamConnection, _ steps: [IdentityProbe.Step],
-    _ done: @escaping (IdentityProbe.Finding?) -> Void
-  ) {
-    let open: IdentityProbe.Open = { [unowned connection] method, fields, handler in
-      guard let method else { return connection.get(History.path, fields, handler) }
-      return connection.openMarked(method, handler)
+  private static func askForCluster(_ target: MemberFetch.Target, _ done: @escaping (ClusterIdentity?) -> Void)
+  {
+    let empty = WatchRequest(
+      requestUnion: .createRequest(WatchCreateRequest(key: "b".bytes, rangeEnd: "a".bytes)))
+    let watch = MemberFetch("/etcdserverpb.Watch/Watch", message: empty.encoded(), to: target)
+    // A watch does not end by itself.
+    watch.onProgress = { if $0.message != nil { $0.finish() } }
+    watch.start { reply in
+      if reply.failure?.state.responds == false { return done(nil) }
+      guard reply.failure != nil || EndpointRole(refusal: reply.callStatus?.message ?? "") != nil else {
+        return done(
+          ClusterIdentity(cluster: (try? WatchResponse(decoding: reply.message ?? []))?.header?.clusterID))
+      }
+      MemberFetch("/etcdserverpb.Maintenance/Status", message: [], to: target).start { reply in
+        if reply.failure?.state.responds == false { return done(nil) }
+        done(ClusterIdentity(cluster: (try? StatusResponse(decoding: reply.message ?? []))?.header?.clusterID))
+      }
     }
-    // Posted: the connection is still at work.
-    probe = IdentityProbe(steps, open: open) { [loop = connection.loop] found in loop.post { done(found) } }
   }
-
-  private func finish(_ found: IdentityProbe.Finding?) { done.take()?(found) }
-
-  func connected(_ connection: UpstreamConnection) {
-    guard done != nil else { return }
-    ask(connection, steps) { [weak self] in self?.answered($0) }
-  }
-
-  func couldNotConnect(_ reason: String) { answered(nil) }
-
-  private func answered(_ found: IdentityProbe.Finding?) {
-    guard isBorrowing else { return finish(found) }
-    // An endpoint that does not speak gRPC has no identity. If its process has ended instead, so has the HTTP/1.1 connection.
-    finding.identity = found?.identity ?? ClusterIdentity()
-    finish(finding)
-  }
-
-  func noConnection(limit: Int) { finish(nil) }
 }

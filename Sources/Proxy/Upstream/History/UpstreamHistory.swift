@@ -15,7 +15,7 @@ package final class UpstreamHistory {
     package var problem: String?
   }
 
-  package private(set) var decision: Decision
+  package private(set) var decision: Decision = Decision()
   /// How often the proxy has dropped its state because the history changed.
   private var changeCount: UInt64 = 0
   /// Called with each new decision.
@@ -26,13 +26,13 @@ package final class UpstreamHistory {
   package var isFollower: Bool = false
   /// Called when other connections than before are admitted.
   var onChoice: () -> Void = {}
-  /// Called when a connection was refused.
-  var onRefusal: () -> Void = {}
-  var choice: HistoryChoice<EndpointURL>
+  /// Another address of the same name responds, and speaks for the endpoint.
+  var isOutvoted: (ConnectionPool) -> Bool = { _ in false }
+  package internal(set) var choice: HistoryChoice<EndpointURL> = HistoryChoice()
   private unowned let loop: EventLoop
   /// Nil where the proxy has no directory.
-  let saved: SavedState?
-  private let log: Log
+  private(set) var saved: SavedState?
+  private let log: EndpointLog
   /// Checked, and not yet admitted or refused.
   private var held: [UpstreamConnection] = []
   private var timer: Timer?
@@ -40,13 +40,16 @@ package final class UpstreamHistory {
   private var downstream: [ObjectIdentifier: WeakConnection] = [:]
   private struct WeakConnection { weak var connection: ServerConnection? }
 
-  init(_ loop: EventLoop, saved: SavedState?, doubt: HistoryChoice<EndpointURL>.Doubt?, log: Log) {
-    self.loop = loop
+  init(_ loop: EventLoop, _ log: EndpointLog) {
+    (self.loop, self.log) = (loop, log)
+    timer = Timer(loop) { [unowned self] in review() }
+  }
+
+  /// Begins with what an earlier process has saved.
+  func resume(from saved: SavedState?, doubt: HistoryChoice<EndpointURL>.Doubt?) {
     self.saved = saved
-    self.log = log
     choice = HistoryChoice(remembered: saved?.record.identity, doubt: doubt)
     decision = Decision(followed: saved?.record.identity)
-    timer = Timer(loop) { [unowned self] in review() }
   }
 
   package func appendMetrics(to text: inout MetricsText) {
@@ -93,7 +96,7 @@ package final class UpstreamHistory {
   /// A new connection has its identity. It is admitted or closed, now or when the first choice is made.
   func checked(_ connection: UpstreamConnection) {
     held.append(connection)
-    choice.report(connection.identity, at: connection.pool.url)
+    if !isOutvoted(connection.pool) { choice.report(connection.identity, at: connection.pool.url) }
     review()
   }
 
@@ -103,7 +106,7 @@ package final class UpstreamHistory {
     while !isFollower, let change = choice.decide(at: loop.now) { apply(change) }
     if !isFollower {
       if let problem = choice.problem, problem != decision.problem {
-        log(.warning, "proxy: refusing requests: \(problem)")
+        log.refusesRequests(problem)
       }
       publish()
       if let followed = choice.followed, isSettled { saved?.save(followed, isVerified: choice.doubt == nil) }
@@ -115,12 +118,7 @@ package final class UpstreamHistory {
       // The choice does not count an endpoint that has left, so nothing would end the wait.
       case .wait where connection.pool.retiredAt != nil: connection.close()
       case .wait: held.append(connection)
-      case .refuse(let reason):
-        if connection.pool.refusedIdentity != connection.identity {
-          log(.warning, "proxy: endpoint \(connection.pool.label) gets no requests: \(reason)")
-        }
-        connection.refuse(reason)
-        onRefusal()
+      case .refuse(let reason): connection.close(EndpointHealth(.foreign, reason))
       }
     }
   }
@@ -130,14 +128,15 @@ package final class UpstreamHistory {
     let name: String = choice.followed?.name ?? "no cluster"
     switch change {
     case .chose:
-      log(.info, "proxy: serving \(name)")
+      log.log(.info, "proxy: serving \(name)")
       onChoice()
       disconnectProxies()
     case .learned:
-      log(.info, "proxy: serving \(name)")
+      log.log(.info, "proxy: serving \(name)")
       onChoice()
     case .confirmed: break
     case .moved(let former):
+      log.moved(from: former, to: name)
       onChoice()
       let caveat: String =
         choice.isProvisional
@@ -162,10 +161,7 @@ package final class UpstreamHistory {
   /// Makes the proxy drop everything that it remembers. Also for evidence other than an identity: the cluster contradicts a change that
   /// the proxy has seen.
   package func reset(because reason: String) {
-    log(
-      .warning,
-      "proxy: the history has changed, so the proxy drops what it remembers and cancels shared watches: \(reason)"
-    )
+    log.droppedState(because: reason)
     changeCount += 1
     onReset?()
     disconnectProxies()
@@ -175,7 +171,7 @@ package final class UpstreamHistory {
 
   /// Answers the check of another proxy. Returns false for any other request.
   package func answerCheck(_ exchange: Exchange) -> Bool {
-    guard exchange.target.elementsEqual(History.path.utf8), exchange.headers.contains(IdentityProbe.field)
+    guard exchange.target.elementsEqual(History.path.utf8), exchange.headers.contains(ConnectionCheck.field)
     else {
       return false
     }
@@ -185,7 +181,7 @@ package final class UpstreamHistory {
       downstream[ObjectIdentifier(connection)] = WeakConnection(connection: connection)
     }
     let body: Bytes = (decision.followed ?? ClusterIdentity()).json.serialized()
-    exchange.respond(200, ["content-type": "application/json", IdentityProbe.field: "true"], body: body)
+    exchange.respond(200, ["content-type": "application/json", ConnectionCheck.field: "true"], body: body)
     return true
   }
 

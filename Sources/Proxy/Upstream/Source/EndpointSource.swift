@@ -1,0 +1,201 @@
+import EtcdBase
+import EtcdDiscovery
+import EtcdEvent
+import EtcdInternalClient
+import EtcdProxyHistory
+import EtcdWire
+
+/// Tells `UpstreamMembers` which endpoints there are, in all three proxies:
+///
+///     flags or lookup → member list → addresses
+///
+/// Peer ports always lead through the member list, and client ports do so with auto-sync.
+package final class EndpointSource {
+  private let members: UpstreamMembers
+  private var source: ClusterSource
+  /// Nil if the seeds are client ports.
+  private let list: MemberListSource?
+  private var lookup: EndpointLookup?
+  /// The client ports that the flags or DNS name. Only these can introduce another cluster.
+  private var configured: [MemberEndpoint] = []
+  /// Those in use, and the addresses of their host names.
+  private var endpoints: [MemberEndpoint] = []
+  private var addresses: [EndpointURL: (all: Set<SocketAddress>, areSeparate: Bool)] = [:]
+  private lazy var client: Client = Client(OwnCalls(members, ClientSettings(endpoints: [])))
+  private var syncTimer: Timer?
+  private var syncFailure: String?
+  private var startTimer: Timer?
+  private lazy var reviewTimer: Timer = Timer(members.loop) { [unowned self] in review() }
+  private var onStart: (((any Error)?) -> Void)?
+
+  /// Reads the saved state. Blocks if the first start has to wait for a discovery token or for SRV records of peers.
+  package init(_ source: ClusterSource, _ members: UpstreamMembers, seed: UInt64) throws {
+    (self.source, self.members) = (source, members)
+    try source.clusterFile?.prepare()
+    let initial = try InitialPeers(source, seed: seed, members.log.log)
+    members.history.resume(from: initial.state, doubt: initial.doubt)
+    list = source.namesPeers ? MemberListSource(members, source, initial) : nil
+    list?.onAttempt = { [unowned self] in use($0) }
+    members.onDoubt = { [weak self] in
+      self?.list?.doubt(isUrgent: $0)
+      self?.reviewTimer.once(after: .zero)
+    }
+  }
+
+  /// Calls `done` once, perhaps from here: when the proxy can begin to serve, or with the reason why it cannot.
+  package func start(_ done: @escaping ((any Error)?) -> Void) {
+    onStart = done
+    reviewTimer.once(after: Limits.Upstream.lookupInterval)
+    scheduleSync()
+    do {
+      if let listed = try source.listedEndpoints() { return configure(listed) }
+      if let query = source.query { try follow(query) }
+    } catch { return onStart.take()?(error) ?? () }
+    // Without a confirmed cluster, the first read of the member list waits briefly for the lookup.
+    let waits: Bool = lookup != nil && (members.history.choice.doubt != nil || source.joinTarget != nil)
+    startTimer = Timer(members.loop, after: waits ? Limits.ProxyHistory.surveyTime : .zero) { [list] in
+      list?.read()
+    }
+  }
+
+  /// Applies reloaded settings. Of the flags that name the cluster, only the lists may have changed.
+  package func reconfigure(_ new: ClusterSource) throws {
+    let (listed, former) = (try new.listedEndpoints(), exchange(&source, with: new))
+    if let list { return list.reconfigure(new) }
+    let hasMoved: Bool = new.digest != former.digest
+    if hasMoved { members.history.reconfigure(new, (listed ?? configured).map(\.url)) }
+    if hasMoved || new.refreshInterval <= .zero { configure(listed ?? configured) }
+    if hasMoved || new.refreshInterval != former.refreshInterval { scheduleSync() }
+  }
+
+  package func close() {
+    (lookup, syncTimer, startTimer, onStart) = (nil, nil, nil, nil)
+    reviewTimer.cancel()
+    list?.close()
+  }
+
+  private func follow(_ query: EndpointQuery) throws {
+    // The token has been read, at this start or an earlier one.
+    if case .token = query, members.history.choice.configured?.isEmpty != true { return }
+    let lookup = try EndpointLookup(query, members.loop, log: members.log.log)
+    self.lookup = lookup
+    if let list {
+      lookup.onChange = { list.remember(EndpointLookup.urls($0)) }
+      lookup.onAnswer = { [unowned self, unowned lookup] in
+        list.answered(lookup.answer, named: lookup.named)
+        if startTimer?.isRunning == true { startTimer?.once(after: .zero) }
+      }
+      return
+    }
+    lookup.onFailure = { [unowned self] in onStart.take()?(ProxyFailure($0)) }
+    lookup.onChange = { [unowned self] in configure($0.compactMap(endpoint)) }
+    lookup.onAnswer = { [unowned self, unowned lookup] in
+      members.history.vouch(for: configured.allSatisfy { lookup.answer.contains($0.url) } ? nil : [])
+    }
+  }
+
+  private func endpoint(_ record: SRVEndpoints.Endpoint) -> MemberEndpoint? {
+    guard var endpoint = source.endpoint(record.url) else { return nil }
+    if source.followsRecordWeights { (endpoint.priority, endpoint.weight) = (record.priority, record.weight) }
+    return endpoint
+  }
+
+  private func configure(_ endpoints: [MemberEndpoint]) {
+    (configured, members.history.choice.configured) = (endpoints, Set(endpoints.map(\.url)))
+    use(endpoints)
+  }
+
+  private func review() {
+    let hasFailed: Bool = members.table.records.contains { !$0.state.isAvailable }
+    reviewTimer.once(
+      after: hasFailed ? Limits.HTTPProxy.memberListRetryInterval : Limits.Upstream.lookupInterval)
+    resolve(endpoints)
+    // The endpoints from auto-sync may no longer lead to the cluster.
+    let missing: [MemberEndpoint] = configured.filter { !endpoints.map(\.url).contains($0.url) }
+    if !missing.isEmpty, !members.table.hasAvailable { use(endpoints + missing) }
+  }
+
+  // MARK: Auto-sync
+
+  private func scheduleSync() {
+    guard list == nil, source.refreshInterval > .zero else { return syncTimer = nil }
+    syncTimer = Timer(members.loop, after: source.refreshInterval) { [unowned self] in sync() }
+  }
+
+  /// Replaces the endpoints by the members' client URLs. As etcd 3.5: client/v3/client.go, autoSync and Sync.
+  private func sync() {
+    let deadline: Instant = members.now + Limits.GRPCProxy.connectWaitTime
+    client.call(EtcdRPC.memberList, MemberListRequest(linearizable: true), deadline: deadline) {
+      [weak self, weak timer = syncTimer] result in
+      // A reload replaces the timer. The reply may then come from the former cluster.
+      guard let self, let timer, timer === syncTimer else { return }
+      timer.once(after: source.refreshInterval)
+      switch result {
+      case .success(let reply):
+        syncFailure = nil
+        // Learners serve hardly any call. A member that has not started yet has no name.
+        let found: [MemberEndpoint] = reply.members.filter { !$0.isLearner && !$0.name.isEmpty }.flatMap {
+          member in
+          member.clientURLs.compactMap { self.source.endpoint($0, name: member.name) }
+        }
+        // The proxy could not return from a provisional choice without the earlier endpoints.
+        let earlier: Set<EndpointURL> = members.history.choice.earlierSites(in: .endpoints).subtracting(
+          found.map(\.url))
+        // A cluster whose members advertise nothing is still reached by the present endpoints.
+        if !found.isEmpty { use(found + earlier.sorted().map { MemberEndpoint(url: $0) }) }
+      case .failure(let failure):
+        guard exchange(&syncFailure, with: "\(failure)") == nil else { return }
+        members.log.log(.warning, "Auto sync endpoints failed.", LogField("error", "\(failure)"))
+      }
+    }
+  }
+
+  // MARK: Addresses
+
+  private func use(_ found: [MemberEndpoint]) {
+    let former: [MemberEndpoint] = exchange(&endpoints, with: found)
+    addresses = addresses.filter { url, _ in found.contains { $0.url == url } }
+    resolve(found.filter { addresses[$0.url] == nil })
+    install()
+    // Later probes know the roles better.
+    for index in endpoints.indices { endpoints[index].role = nil }
+    if endpoints != former, onStart == nil || source.savesPeers {
+      members.log.replaced(by: members.endpoints.map(\.pool))
+    }
+    if !found.isEmpty || source.savesPeers { onStart.take()?(nil) }
+  }
+
+  private func resolve(_ wanted: [MemberEndpoint]) {
+    for url in wanted.map(\.url) where !url.hasAddress && !url.scheme.isUnix {
+      members.resolver.addresses(of: url.host, port: url.portNumber ?? 0) { [weak self] result in
+        guard let self, let found = try? result.get(), !found.isEmpty, addresses[url]?.all != Set(found) else {
+          return
+        }
+        // One address of each family is likely to be the same member.
+        let areSeparate: Bool =
+          Set(found.map(\.family)).count < found.count || addresses[url]?.areSeparate == true
+        addresses[url] = (Set(found), areSeparate)
+        install()
+      }
+    }
+  }
+
+  private func install() {
+    var all: [MemberEndpoint] = []
+    for var endpoint in endpoints {
+      endpoint.resolved = addresses[endpoint.url]?.all ?? []
+      guard addresses[endpoint.url]?.areSeparate == true else {
+        all.append(endpoint)
+        continue
+      }
+      for address in endpoint.resolved.sorted(by: { $0.host < $1.host }).prefix(
+        Limits.Upstream.addressesPerName)
+      {
+        // Members of several roles may share the name.
+        (endpoint.address, endpoint.role) = (address, nil)
+        all.append(endpoint)
+      }
+    }
+    members.install(all)
+  }
+}

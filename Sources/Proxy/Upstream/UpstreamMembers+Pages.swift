@@ -1,0 +1,22 @@
+import EtcdBase
+import EtcdHTTP
+
+extension UpstreamMembers {
+  /// A GET to any member, which has yet to be started.
+  package func page(_ path: String, _ fields: HeaderList = HeaderList()) -> MemberFetch {
+    MemberFetch(path, fields, to: .route(MemberRoute(self)))
+  }
+
+  /// Fetches a member's `/health`. Calls back once, with nil if the member is healthy, otherwise with the reason.
+  ///
+  /// - Parameter query: empty, or with its question mark.
+  package func fetchHealth(query: String, _ done: @escaping (String?) -> Void) {
+    // The member may wait for a test write, and then for a read.
+    page("/health" + query).start(timeout: Limits.Fitness.probeTimeout + Limits.Page.healthTimeout) {
+      [self] reply in
+      if reply.status == 200 { return done(nil) }
+      if servesOnlyGRPC { return checkHealth(done) }
+      done((try? JSONValue(parsing: reply.body))?["reason"]?.string ?? "no member reports that it is healthy")
+    }
+  }
+}

@@ -1,0 +1,40 @@
+import EtcdBase
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdTLS
+
+/// The part of a `ProxyConfiguration` that says how members are probed, chosen and called.
+package struct UpstreamSettings: Sendable {
+  /// Each command line logs the state of its endpoints in its own words.
+  package enum Wording: Sendable { case httpProxy, grpcProxy, gateway }
+
+  package var timings: EndpointTable.Timings
+  package var wordings: [Wording]
+  /// Voters are probed with `GET /health`, which also reports alarms, instead of gRPC's health check.
+  package var probesPage: Bool = false
+  /// Clients make their own TLS connections to the members. The proxy has to find out whether an endpoint uses TLS, and may lack a
+  /// certificate for it.
+  package var passesTLSThrough: Bool = false
+  package var sendsProxyProtocol: Bool = false
+  /// How long a gRPC call waits for a connected member. Nil: it tries each member once, as all other requests do.
+  package var connectWait: ClientSettings.ConnectWait?
+  package var dialTimeout: TimeSpan
+  /// Zero: none.
+  package var readTimeout: TimeSpan = .zero
+  package var writeTimeout: TimeSpan = .zero
+  /// Requests to an endpoint that has been removed end after this time. Nil: they may go on.
+  package var removalTime: TimeSpan?
+  package var keepalive: Keepalive = Keepalive(
+    interval: Limits.HTTPProxy.pingInterval, timeout: Limits.HTTPProxy.pingTimeout, onlyWithStreams: true)
+  package var prefersNearest: Bool = false
+  /// Shares by `host:port`. If there are any, the other endpoints have 1.
+  package var weights: [String: UInt16] = [:]
+  package var endpointTLS: TLSSettings = TLSSettings()
+  package var peerTLS: TLSSettings = TLSSettings()
+  /// The files of `endpointTLS` are read at the start, so that a mistake shows.
+  package var checksEndpointTLS: Bool = true
+
+  package init(failureWait: TimeSpan, dialTimeout: TimeSpan, _ wordings: [Wording]) {
+    (timings, self.dialTimeout, self.wordings) = (.init(failureWait: failureWait), dialTimeout, wordings)
+  }
+}
