@@ -12,7 +12,7 @@ import grpc
 from support.clusters import STEADY
 from support.fronts import Watch, fetch, proxy
 from support.lib import IS_BENCHMARK, OURS, Client, Score, Server, free_port, scratch, until
-from support.relays import RelayedCluster
+from support.relays import RelayedCluster, cut_off
 
 
 def watching(endpoint, *prefixes, **fields):
@@ -79,20 +79,6 @@ def outage(score):
     score.check("it is created", not late.next().canceled)
     Client(member.endpoint).call("KV/Put", key=b"a/k")
     score.equal("it gets the event", (len(late.events(1)), len(early.events(1))), (1, 1))
-
-
-def cut_off(cluster, member):
-    name, lost = b"x-server-from: %x" % member.member_id, set()
-    for place, relay in enumerate(cluster.relays):
-        def swallows(piece, connection, is_reply, place=place):
-            if name in piece.lower() or cluster.members[place] is member:
-                lost.add((place, connection))
-            return (place, connection) in lost and cluster.is_cut
-        relay.swallows = swallows
-    cluster.is_cut = False
-    # The relays learn whose each connection is from its first bytes.
-    cluster.restart(member, OURS)
-    return lambda is_cut: setattr(cluster, "is_cut", is_cut)
 
 
 def hanging(cluster, member):

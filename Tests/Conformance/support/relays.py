@@ -81,3 +81,18 @@ class RelayedCluster(Cluster):
         super().kill()
         for relay in self.relays:
             relay.close()
+
+
+def cut_off(cluster, member):
+    """Returns a switch that drops all peer traffic of a member of a `RelayedCluster`."""
+    name, lost = b"x-server-from: %x" % member.member_id, set()
+    for place, relay in enumerate(cluster.relays):
+        def swallows(piece, connection, is_reply, place=place):
+            if name in piece.lower() or cluster.members[place] is member:
+                lost.add((place, connection))
+            return (place, connection) in lost and cluster.is_cut
+        relay.swallows = swallows
+    cluster.is_cut = False
+    # The relays learn whose each connection is from its first bytes.
+    cluster.restart(member, OURS)
+    return lambda is_cut: setattr(cluster, "is_cut", is_cut)
