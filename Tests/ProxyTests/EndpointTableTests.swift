@@ -188,6 +188,13 @@ func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 
     #expect(picks(connected: true) == [2, 2, 2])
   }
 
+  @Test func `an endpoint that only ignores new connections keeps its open ones`() {
+    table.lostConnection(0, "EOF", at: at(1))
+    probe(1, .opaque, 1)
+    for time: Int64 in [2, 3] { for id in 0...2 { probe(id, .silent, time) } }
+    #expect(table.records.map(\.silentSince) == [nil, nil, at(2)])
+  }
+
   @Test(arguments: [EndpointHealth.State.leaderless, .silent])
   func `connections are given up only after another endpoint has done better for a while`(
     state: EndpointHealth.State

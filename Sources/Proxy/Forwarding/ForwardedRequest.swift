@@ -456,7 +456,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     // Over HTTP/2 the member itself reset this call. Over HTTP/1.1 its connection ended, which says less.
     let isReset = if case .reset = failure { isGRPC } else { false }
     if reply.hasBegun || isReset || failure == .notProcessed && !hasWholeBody && exchange.isHTTP2 {
-      attemptFailed(failure == .notProcessed ? failure.text : "\(failure)")
+      attemptFailed(failure == .connectionLost ? "the connection was lost" : failure.text)
       return isInspected
         ? fail(RPCStatus(failure), isUnsent: failure == .notProcessed) : end { breakOff(failure) }
     }

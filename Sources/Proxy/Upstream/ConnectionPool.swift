@@ -36,6 +36,8 @@ package final class ConnectionPool {
   var protocols: EndpointProtocols = EndpointProtocols()
   /// A certificate was refused, so no connection is attempted until the pause ends or the proxy's own files change.
   var rejection: (health: EndpointHealth, backoff: Backoff, files: TLSFileWatch)?
+  /// A client of the TCP gateway could not be connected, so a probe must also pass a new connection.
+  var hasFailedTunnel: Bool = false
   private var lastRecheck: Instant
   let dialer: UpstreamDialer
   /// Called when a connection that was usable has ended.

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdProxyHistory
+import EtcdTLS
 
 /// Logs the changes of the endpoints' state. Programs wait for some of these lines, so each command line keeps its wording.
 struct EndpointLog {
@@ -31,7 +32,10 @@ struct EndpointLog {
       proxy(.warning, "proxy: endpoint \(label) gets no requests: \(new.reason)")
       gateway(.warning, "endpoint gets no connections", address, error)
     }
-    if became({ !$0.isAvailable }) {
+    // A member that was down may come back with a bad certificate.
+    let hasFailed: Bool =
+      became { !$0.isAvailable } || !new.state.isAvailable && new.isRejected && !old.isRejected
+    if hasFailed {
       http(.warning, "marked endpoint \(url) unavailable: \(new.reason)")
       gateway(
         .warning, "deactivated endpoint", address, LogField("interval", settings.timings.failureWait), error)
@@ -39,10 +43,11 @@ struct EndpointLog {
       http(.info, "marked endpoint \(url) available, it answers again")
       gateway(.info, "activated", address)
     }
+    // A member at its limit closes an idle connection for each new one.
     if new.isConnected, !old.isConnected {
-      grpc(.info, "connected to a member", endpoint)
-    } else if !new.isConnected, old.isConnected || became({ !$0.isAvailable }) {
-      grpc(.warning, "no connection to a member", endpoint, error)
+      (old.state == .untested ? grpc.paced(by: label) : grpc)?(.info, "connected to a member", endpoint)
+    } else if !new.isConnected, old.isConnected || hasFailed {
+      (hasFailed ? grpc : grpc.paced(by: label))?(.warning, "no connection to a member", endpoint, error)
     }
     let unfit: [EndpointHealth.State] = [.unhealthy, .leaderless]
     if became(unfit.contains) {
@@ -55,10 +60,13 @@ struct EndpointLog {
     } else if (unfit + [.silent]).contains(old.state), new.state == .healthy {
       grpc(.info, "a member serves again", endpoint)
     }
-    if became({ $0 == .opaque }) {
+    // A member that is stopping may reject a probe or two.
+    if new.state == .opaque, new.repeats == 2, old.repeats == 1 {
+      let advice: String =
+        settings.endpointTLS.isEmpty ? "; if members require client certificates, set --cert and --key" : ""
       gateway(
         .warning,
-        "cannot tell whether the endpoint is a learner or a witness; if members require client certificates, set --cert and --key",
+        "cannot tell whether the endpoint is a learner or a witness" + advice,
         address, error)
     }
   }

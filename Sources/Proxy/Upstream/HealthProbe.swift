@@ -53,10 +53,10 @@ struct HealthProbe {
   }
 
   /// The call needs no permission and no quorum: every etcd refuses a call that requires a leader while it knows none.
-  private func call(_ then: @escaping (EndpointHealth) -> Void) {
+  private func call(on lane: Lane = .calls, _ then: @escaping (EndpointHealth) -> Void) {
     var metadata: HeaderList = ["hasleader": "true"]
     downstream.add(to: &metadata)
-    let fetch = MemberFetch(Self.callPath, metadata, message: [], to: .pool(pool, .calls))
+    let fetch = MemberFetch(Self.callPath, metadata, message: [], to: .pool(pool, lane))
     fetch.expectsPromptReply = true
     fetch.start { then(judge($0).health) }
   }
@@ -64,6 +64,12 @@ struct HealthProbe {
   private func guessScheme(mayTryOther: Bool) {
     let hadConnection: Bool = pool.acceptsCalls
     call { found in
+      if found.state.responds, pool.hasFailedTunnel {
+        return call(on: .check) { new in
+          pool.hasFailedTunnel = !new.state.responds
+          finish(new.state.responds ? found : EndpointHealth(.unreachable, new.reason))
+        }
+      }
       guard found.state == .unreachable, found.wasAccepted, !hadConnection else { return finish(found) }
       if !found.isRejection {
         pool.usesTLS.toggle()

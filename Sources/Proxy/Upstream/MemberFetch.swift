@@ -40,6 +40,7 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   private let request: (path: String, fields: HeaderList, message: Bytes?)
   private let target: Target
   private var call: Call?
+  private var sentAt: Instant = Instant(nanoseconds: 0)
   private var timer: Timer?
   private var done: (() -> Void)?
 
@@ -91,12 +92,14 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   private func timedOut() {
     if expectsPromptReply, let connection {
       // The reply may wait behind others.
-      let rest: TimeSpan = connection.lastReceived + Limits.Upstream.silentTime - loop.now
+      let rest: TimeSpan = connection.lastReceived + connection.silentTime - loop.now
       guard rest <= .zero else { return timer?.once(after: rest) ?? () }
-      connection.challenge(since: loop.now - Limits.Upstream.silentTime)
+      connection.challenge(since: loop.now - connection.silentTime)
     }
     route?.probeIfLate(at: loop.now)
-    finish(EndpointHealth(.silent, "it does not answer"))
+    var silence = EndpointHealth(.silent, "it does not answer")
+    silence.wasEstablished = connection != nil
+    finish(silence)
   }
 
   // MARK: The request
@@ -105,11 +108,11 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   package var isServedByLearner: Bool { request.message == nil }
 
   package func open(on connection: UpstreamConnection) -> Bool {
-    (self.connection, status, body) = (connection, 0, [])
+    (self.connection, status, body, sentAt) = (connection, 0, [], loop.now)
     var fields: HeaderList = request.fields
     let pool: ConnectionPool = connection.pool
     if isMarked { pool.dialer.via.add(to: &fields) }
-    if expectsPromptReply { timer?.once(after: Limits.Upstream.silentTime) }
+    if expectsPromptReply { timer?.once(after: connection.silentTime) }
     if let message = request.message {
       call = connection.open(request.path, timeout: nil, metadata: fields, self)
       call?.sendMessage(message)
@@ -142,6 +145,7 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
       self.call.take()?.cancel()
       return route.cameBack(isWhole: true)
     }
+    connection?.noteReply(after: loop.now - sentAt)
     (status, headers) = (call.status, call.headers)
     onProgress?(self)
   }

@@ -21,7 +21,7 @@ package enum Lane: CaseIterable {
   case uploads
   /// For the mirror, so that large replies to clients never delay it.
   case mirror
-  /// Only for `ConnectionCheck`. These connections are renewed every second, so that a check never waits on a dead one.
+  /// Only for checks. These connections are renewed every second, so that a check never waits on a dead one.
   case check
 
   package var isHTTP2: Bool { self != .http1 && self != .pages }
@@ -57,6 +57,8 @@ package final class UpstreamConnection: Listed, CallConnection {
   private var lastFailure: EndpointHealth?
   /// Notices an endpoint that takes no more bytes, by looks at the connection from time to time.
   private var sending = ProgressWatch()
+  /// The shortest time that a request of the proxy itself has taken.
+  private var fastestReply: TimeSpan?
   /// Since when the connection owes a reply, and the bytes that had left at the last tick.
   private var challenged: (since: Instant, sentBytes: UInt64)?
 
@@ -150,6 +152,9 @@ package final class UpstreamConnection: Listed, CallConnection {
 
   // MARK: Silence
 
+  var silentTime: TimeSpan { Limits.Upstream.silentTime + (fastestReply ?? .zero) }
+  func noteReply(after time: TimeSpan) { fastestReply = min(time, fastestReply ?? time) }
+
   /// Nothing has arrived for a while since a call was opened.
   var isLate: Bool { lastChange > lastReceived && loop.now - lastChange >= Limits.Upstream.silentTime }
   var canBeChallenged: Bool { lane.isHTTP2 && lane != .check && isAvailable }
@@ -166,7 +171,7 @@ package final class UpstreamConnection: Listed, CallConnection {
 
   /// Nil unless the connection has failed a challenge. When a machine disappears or a firewall drops a flow, nothing closes it.
   var silentSince: Instant? {
-    guard let since = challenged.map({ max($0.since, lastReceived) + Limits.Upstream.silentTime }) else {
+    guard let since = challenged.map({ max($0.since, lastReceived) + silentTime }) else {
       return nil
     }
     return since <= loop.now ? since : nil
@@ -178,9 +183,10 @@ package final class UpstreamConnection: Listed, CallConnection {
     if connection.isConnected, !connection.isReady || isChecking || isBusyWithCheck,
       silence > Limits.HTTPProxy.handshakeTime
     {
-      return close(
-        EndpointHealth(
-          .silent, connection.isReady ? "it does not answer which cluster it belongs to" : "handshake timeout"))
+      var health = health(
+        after: connection.isReady ? "it does not answer which cluster it belongs to" : "handshake timeout")
+      health.state = .silent
+      return close(health)
     }
     connection.tick(at: now)
     if settings.readTimeout > .zero, lane == .http1, hasCalls, silence >= settings.readTimeout {

@@ -98,6 +98,14 @@ package final class UpstreamMembers {
         ?? ConnectionPool(lastID, endpoint, dialer) { [weak self] in self?.lost($0, $1, $2) }
       pools.append(pool)
     }
+    // It may still be a member, so its requests go on, and it is probed until they have ended.
+    for pool in former
+    where pool.endpoint.address != nil && self.pool(at: pool.endpoint) == nil && isInUse(pool)
+      && endpoints.map(\.url).contains(pool.url)
+    {
+      (pool.endpoint.isDropped, pool.endpoint.priority) = (true, .max)
+      pools.append(pool)
+    }
     let removed = former.filter { pool(at: $0.endpoint) == nil }.map { ($0, table[$0.id]?.silentSince) }
     for pool in pools { pool.endpoint = endpoints.first(where: pool.endpoint.isSame) ?? pool.endpoint }
     updateTable()
@@ -115,6 +123,10 @@ package final class UpstreamMembers {
     history.review()
     onChange?(endpoints)
     if !pools.elementsEqual(former, by: ===), hasConnected { onConnected?() }
+  }
+
+  private func isInUse(_ pool: ConnectionPool) -> Bool {
+    pool.connections.contains(where: \.hasCalls) || tunnels?.lastReceived(pool) != nil
   }
 
   private func updateTable() {
@@ -176,7 +188,9 @@ package final class UpstreamMembers {
   /// A new connection has failed. That says nothing about those that are open: the member may be at its limit, or serve only gRPC.
   package func failed(_ pool: ConnectionPool, _ health: EndpointHealth) {
     if pool.servesOnlyGRPC, health.wasAccepted { return }
-    if pool.acceptsCalls { return probeSoon(pool.endpoint) }
+    // Each client of the TCP gateway needs a new one.
+    pool.hasFailedTunnel = tunnels != nil
+    if pool.acceptsCalls, !pool.hasFailedTunnel { return probeSoon(pool.endpoint) }
     waiting.lastReason = health.grpcReason ?? health.reason
     change(pool) { [now] in $0.failed(pool.id, health, at: now) }
   }
@@ -278,12 +292,17 @@ package final class UpstreamMembers {
   }
 
   private func tick() {
+    if let index = pools.firstIndex(where: { $0.endpoint.isDropped && !isInUse($0) }) {
+      leaving.append(pools.remove(at: index))
+      updateTable()
+      leaving.last?.retire()
+    }
     for pool in pools + leaving {
       pool.tick(table[pool.id], at: now)
       giveUpSilentConnections(of: pool)
     }
     for pool in leaving where now - (pool.retiredAt ?? now) >= settings.removalTime ?? .zero {
-      // An address that DNS has dropped may still belong to the same member.
+      // The endpoint may only have been replaced by its addresses.
       if settings.removalTime != nil, !pools.contains(where: { $0.url == pool.url }) { leave(pool) }
       if pool.connections.isEmpty { leaving.removeAll { $0 === pool } }
     }

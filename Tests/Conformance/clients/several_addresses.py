@@ -10,6 +10,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
@@ -159,7 +160,7 @@ def paused_member():
     check_failover("past a paused member")
 
 
-def client_and_probe_apart():
+def client_and_probe_apart(is_dropped=False):
     """A paused member accepts a client's connection, while the other addresses of its name pass their probes."""
     first = cluster(LIVE, "all.test")[0]
     front = gateway("all.test:2379")
@@ -170,8 +171,21 @@ def client_and_probe_apart():
         connections[-1].request("GET", "/v2/stats/self")
         return b'"name":"m0"' in connections[-1].getresponse().read()
     assert until(reaches_first)
+    if is_dropped:
+        hosts = Path("/etc/hosts")
+        hosts.write_text(hosts.read_text().replace(LIVE[0] + " all.test\n", ""))
+        kept = connections[-1]
+        score.check("an address that has left the name gets no new clients", until(lambda: time.sleep(1) or not any(reaches_first() for _ in range(4)), 60))
+        kept.request("GET", "/version")
+        score.check("but keeps those that it has", b"etcdserver" in kept.getresponse().read())
+        connections.append(kept)
     first.process.send_signal(signal.SIGSTOP)
     score.check("the gateway closes a connection to the paused address", connections[-1].sock.recv(1) == b"")
+
+
+def dropped_address():
+    """It changes the hosts file, so it comes last."""
+    client_and_probe_apart(is_dropped=True)
 
 
 def member_without_leader():
@@ -188,4 +202,4 @@ def member_without_leader():
 
 if "--list" not in sys.argv:
     isolate()
-score.run([dead_addresses, peers, discovery_service, paused_member, client_and_probe_apart, member_without_leader])
+score.run([dead_addresses, peers, discovery_service, paused_member, client_and_probe_apart, member_without_leader, dropped_address])

@@ -204,6 +204,26 @@ class CountedMember(Server):
         return "--endpoints=" + self.client_url if "start" in MODES[mode] else "--initial-cluster=m=" + self.peer_url
 
 
+def gateway_without_new_connections(score):
+    """The probe's connection keeps working, but no client can be connected."""
+    member, port, pages = Server(OURS), free_port(), "127.0.0.1:%d" % free_port()
+    relay = Relay(port, member.client)
+    front = start("gateway", "--endpoints=127.0.0.1:%d" % port, "--metrics-addr", pages)
+    watch = Watch(front.endpoint)
+    watch.create(b"w")
+    assert watch.next(30).created and until(lambda: fetch("http://%s/health" % pages)[0] == 200)
+    relay.listener.shutdown(socket.SHUT_RDWR)
+    relay.close()
+    with socket.create_connection(("127.0.0.1", front.port), 30) as refused:
+        assert refused.recv(1) == b""
+    time.sleep(5)
+    score.equal("the gateway reports it", fetch("http://%s/health" % pages)[0], 503)
+    Client(member.endpoint).call("KV/Put", key=b"w")
+    score.equal("an open watch goes on", len(watch.events(1)), 1)
+    Relay(port, member.client)
+    score.check("it recovers without a client", until(lambda: fetch("http://%s/health" % pages)[0] == 200))
+
+
 def idle(score):
     members = {}
     for mode, extra in [(mode, extra) for mode in MODES for extra in ("", "--join")] + [("gRPC", "--mirror=all"), ("gRPC", "--mirror=a/"),
@@ -227,9 +247,11 @@ def rejected_certificate(score):
     files, trusted, port = certificate_files("/O=etcd"), scratch("ca"), free_port()
     run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/O=other", "-keyout", os.devnull, "-out", trusted])
     member = CountedMember("--listen-client-urls=https://127.0.0.1:%d" % port, "--cert-file", files["cert"], "--key-file", files["key"], scheme="https")
-    member.relays[0].target = port
     fronts = [start("gRPC", member.source("gRPC"), "--cacert", trusted, "--mirror=all"),
               start("sharing", member.source("sharing"), "--peer-trusted-ca-file", trusted)]
+    assert all(until(lambda: "no connection to a member" in front.tail()) for front in fronts)
+    member.relays[0].target = port
+    score.check("the log names the new cause of the outage", all(until(lambda: "x509" in front.tail()) for front in fronts))
     time.sleep(25)
     before, lines, end = member.relays[0].count, [len(front.tail(9999).splitlines()) for front in fronts], time.time() + 15
     while time.time() < end:
@@ -243,4 +265,5 @@ def rejected_certificate(score):
         score.equal("the next request uses the new file", ask(front.port, "GET", "/version").status, 200)
 
 
-Score("upstream_matrix").run([dead, frozen, leaderless, foreign, cut_off_proxy, learner, full, gateway_health, idle, rejected_certificate])
+Score("upstream_matrix").run([dead, frozen, leaderless, foreign, cut_off_proxy, learner, full, gateway_health,
+                              gateway_without_new_connections, idle, rejected_certificate])

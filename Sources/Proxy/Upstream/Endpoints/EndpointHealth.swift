@@ -38,6 +38,8 @@ package struct EndpointHealth: Equatable, Sendable {
   var servesOnlyGRPC: Bool = false
   /// A connection failed after the endpoint had accepted it.
   var wasAccepted: Bool = false
+  /// The silence was on a connection that had worked.
+  var wasEstablished: Bool = false
   /// One side has refused the other's certificate.
   var isRejection: Bool = false
 

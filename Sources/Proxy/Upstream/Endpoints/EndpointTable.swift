@@ -29,6 +29,7 @@ package struct EndpointTable {
     /// A probe has been answered on a connection that is still open.
     package fileprivate(set) var isConnected: Bool = false
     package fileprivate(set) var failureCount: UInt64 = 0
+    fileprivate(set) var isRejected: Bool = false
     /// It stays foreign while it is down, until it responds as a member of the proxy's history.
     fileprivate var isForeign: Bool = false
     /// When it entered its state, and when a probe last confirmed that.
@@ -37,7 +38,7 @@ package struct EndpointTable {
     /// Outlasts the refusals that follow when a machine has disappeared.
     fileprivate(set) var silentSince: Instant?
     /// The probes in a row that have confirmed the state.
-    fileprivate var repeats: Int = 0
+    fileprivate(set) var repeats: Int = 0
     /// Nil while a probe is under way.
     fileprivate var nextProbe: Instant?
     fileprivate var lastProbe: Instant?
@@ -181,15 +182,19 @@ package struct EndpointTable {
 
   private mutating func note(_ health: EndpointHealth, _ index: Int, at now: Instant) {
     var record: Record = records[index]
+    // A member at its limit closes the probe's connection and ignores new ones, but still serves the others.
+    let concernsOpenConnections: Bool =
+      health.wasEstablished || record.isConnected && (record.state != .opaque || health.wasAccepted)
+    record.isRejected = health.isRejection
     if health.state == record.state { record.repeats += 1 } else { (record.since, record.repeats) = (now, 0) }
     (record.state, record.reason, record.confirmedAt) = (health.state, health.reason, now)
     record.role = health.role ?? (health.state == .opaque && record.repeats > 1 ? .voter : record.role)
     if let roundTrip = health.roundTrip { record.facts.measured(roundTrip) }
     if !health.state.isAvailable { record.failureCount += 1 }
     switch health.state {
-    case .silent: record.silentSince = record.silentSince ?? now
+    case .silent where concernsOpenConnections: record.silentSince = record.silentSince ?? now
     case .foreign: (record.isForeign, record.isConnected) = (true, false)
-    case .unreachable, .untested: record.isConnected = false
+    case .silent, .unreachable, .untested: record.isConnected = false
     default: (record.isForeign, record.isConnected, record.silentSince) = (false, true, nil)
     }
     let wasOutage: Bool = !hasAvailable

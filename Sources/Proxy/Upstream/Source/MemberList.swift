@@ -15,6 +15,8 @@ package struct MemberEndpoint: Equatable, Sendable {
   var weight: UInt16 = 0
   /// Several addresses of one name are likely to be several members, so each is an endpoint of its own.
   package internal(set) var address: SocketAddress?
+  /// DNS no longer lists the address, but it still has open requests.
+  var isDropped: Bool = false
   /// All addresses of the host name at its last lookup.
   var resolved: Set<SocketAddress> = []
 
