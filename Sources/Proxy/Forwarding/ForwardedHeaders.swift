@@ -30,7 +30,6 @@ final class ForwardedHeaders {
   ) -> R {
     let (exchange, isGRPC) = (forwarded.exchange, forwarded.isGRPC)
     let member = connection.pool
-    let decoded = forwarded.context?.server.method
     writeFields(of: forwarded)
     forwarded.trace?.span.inject(into: &request.headers, isGRPC: isGRPC)
     exchange.forwardTimeout(to: &request.headers)
@@ -42,12 +41,13 @@ final class ForwardedHeaders {
       // Without this field, the JSON gateway of a Go member acts as the user in the member's own certificate.
       if !isGRPC, !request.headers.contains("accept") { request.headers.add("accept", "*/*") }
     }
-    let wanted = decoded == nil ? exchange.method : .post
+    let wanted = forwarded.context == nil ? exchange.method : .post
     if wanted != method || method == .other {
       request.method = wanted == .post ? "POST" : String(utf8: exchange.methodText)
     }
     method = wanted
-    request.path = decoded?.path ?? String(decoding: exchange.target, as: UTF8.self)
+    let called = isGRPC ? forwarded.head?.route.method : nil
+    request.path = called?.path ?? String(decoding: exchange.target, as: UTF8.self)
     request.authority =
       forwarded.isInspected || exchange.authority.isEmpty
       ? member.authority : String(decoding: exchange.authority, as: UTF8.self)
@@ -85,7 +85,7 @@ final class ForwardedHeaders {
   private func copyFields(of forwarded: ForwardedRequest) {
     let exchange = forwarded.exchange
     ForwardedFields.request(
-      exchange.headers, client: exchange.clientAddress, keepsTE: exchange.isGRPC,
+      exchange.headers, client: exchange.clientAddress, keepsTE: exchange.isGRPC && !forwarded.isInspected,
       into: &request.headers)
     guard exchange.isGRPC else {
       if forwarded.opensWebSocket { request.headers.append(Self.upgradeFields) }
@@ -94,7 +94,7 @@ final class ForwardedHeaders {
       return
     }
     if request.headers.contains("content-length") { request.headers.remove("content-length") }
-    if forwarded.isInspected, !request.headers.contains("te") { request.headers.add("te", "trailers") }
+    if forwarded.isInspected { request.headers.add("te", "trailers") }
     // Decoded messages go uncompressed. A Go member would also compress its reply.
     if forwarded.context != nil, request.headers.contains("grpc-encoding") {
       request.headers.remove("grpc-encoding")

@@ -7,7 +7,8 @@ import EtcdTransport
 
 /// The endpoints of a proxy, their health, and a pool of connections to each.
 ///
-/// `EndpointSource` says which there are, and `EndpointTable` decides. This class sends the probes and closes connections.
+/// `EndpointSource` says which there are, and `EndpointTable` decides. This class sends the probes and closes connections. No reference
+/// to it is weak, because that would make each retain on the path of a request slower.
 package final class UpstreamMembers {
   package private(set) var table: EndpointTable
   /// In the order of the table's records.
@@ -95,7 +96,7 @@ package final class UpstreamMembers {
       lastID += 1
       let pool: ConnectionPool =
         former.first { $0.endpoint.isSame(as: endpoint) }
-        ?? ConnectionPool(lastID, endpoint, dialer) { [weak self] in self?.lost($0, $1, $2) }
+        ?? ConnectionPool(lastID, endpoint, dialer) { [unowned self] in lost($0, $1, $2) }
       pools.append(pool)
     }
     // It may still be a member, so its requests go on, and it is probed until they have ended.
@@ -224,8 +225,8 @@ package final class UpstreamMembers {
   private func probe() {
     let due: [EndpointTable.ID] = table.takeDueProbes(at: now)
     for (pool, record) in zip(pools, table.records) where due.contains(pool.id) {
-      HealthProbe(pool: pool, downstream: downstream) { [weak self] health in
-        guard let self, table[pool.id] != nil else { return }
+      HealthProbe(pool: pool, downstream: downstream) { [self] health in
+        guard table[pool.id] != nil else { return }
         learned(health, of: pool.endpoint)
         onProbe?(pool.endpoint, health)
       }.start(role: record.role)

@@ -10,7 +10,7 @@ package struct EndpointTable {
     /// The longest pause between probes of an endpoint that has failed, and the same while all have.
     package var failureWait: TimeSpan
     package var outageWait: TimeSpan?
-    /// The pause between probes of a healthy endpoint that gets few requests, and many.
+    /// The pause between probes of a healthy endpoint that gets few requests, and of one among several that gets many.
     package var idleInterval: TimeSpan = Limits.Upstream.idleProbeInterval
     package var busyInterval: TimeSpan = Limits.Upstream.shortestProbeInterval
     /// A connection is given up after this much silence even if no endpoint responds. Nil leaves that to keepalives.
@@ -57,6 +57,9 @@ package struct EndpointTable {
   }
 
   package private(set) var records: [Record] = []
+  /// The indices of the best endpoints, if they are connected voters that differ only in their load. That is the usual case.
+  private var equals: [Int] = []
+  private var turn: Int = 0
   private var timings: Timings
   private var preference: EndpointPreference
 
@@ -70,6 +73,7 @@ package struct EndpointTable {
   /// Endpoints keep their state, and those that have failed are probed again.
   mutating func reconfigure(_ timings: Timings, prefersNearest: Bool, at now: Instant) {
     (self.timings, preference.prefersNearest) = (timings, prefersNearest)
+    updateRanks()
     retryFailed(at: now)
   }
 
@@ -98,6 +102,24 @@ package struct EndpointTable {
       records[index].rank = isExcluded ? nil : tier << 24 | state.rawValue << 16 | Int(record.priority)
       records[index].isStandIn = isStandIn
     }
+    let best: Int = records.compactMap(\.rank).min() ?? .max
+    equals = records.indices.filter { records[$0].rank == best }
+    let differ: Bool = equals.contains {
+      !records[$0].isConnected || records[$0].isStandIn || records[$0].facts.weight > 0
+    }
+    if differ || preference.prefersNearest { equals = [] }
+  }
+
+  /// The next in turn among those with the fewest open requests.
+  private mutating func pickAmongEquals(byLoad: Bool) -> Int {
+    let first: Int = turn + 1 < equals.count ? turn + 1 : 0
+    turn = first
+    for step in 1..<(byLoad ? equals.count : 1) {
+      let other: Int = (first + step) % equals.count
+      if records[equals[other]].facts.openRequests < records[equals[turn]].facts.openRequests { turn = other }
+    }
+    records[equals[turn]].requestsSinceProbe += 1
+    return equals[turn]
   }
 
   /// The index of the endpoint for a request that has `tried` others. One that has failed is the last resort, since it may be back already.
@@ -108,6 +130,7 @@ package struct EndpointTable {
   mutating func pick(
     without tried: [ID] = [], amongConnected: Bool = false, isServedByLearner: () -> Bool = { false }
   ) -> Int? {
+    if tried.isEmpty, !equals.isEmpty { return pickAmongEquals(byLoad: !amongConnected) }
     var (best, bestVoter): (Int, Int) = (.max, .max)
     for index in records.indices {
       guard let rank = records[index].rank, records[index].isConnected || !amongConnected,
@@ -167,6 +190,7 @@ package struct EndpointTable {
     guard let index = index(of: id), records[index].isConnected else { return }
     if records[index].state == .healthy { note(EndpointHealth(.untested, reason), index, at: now) }
     records[index].isConnected = false
+    updateRanks()
     if records[index].nextProbe != nil { records[index].nextProbe = now }
   }
 
@@ -225,7 +249,8 @@ package struct EndpointTable {
     return switch health.state {
     case .healthy:
       health.isCostly
-        ? Limits.Upstream.costlyProbeInterval : record.isBusy ? timings.busyInterval : timings.idleInterval
+        ? Limits.Upstream.costlyProbeInterval
+        : record.isBusy && records.count > 1 ? timings.busyInterval : timings.idleInterval
     case .opaque: backoff(upTo: Limits.Upstream.costlyProbeInterval)
     case .untested, .unhealthy, .leaderless:
       record.isRecent || record.isBusy ? shortest : idle
