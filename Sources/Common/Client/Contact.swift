@@ -5,7 +5,8 @@ import EtcdBase
 package struct Contact {
   /// Nil before the first call.
   package private(set) var since: Instant?
-  private weak var connection: AnyObject?
+  /// A weak reference would slow down every retain of the connection. This one keeps a closed connection only until the next call.
+  private var connection: AnyObject?
   private var lastCall: Instant = Instant(nanoseconds: 0)
 
   package init() {}
