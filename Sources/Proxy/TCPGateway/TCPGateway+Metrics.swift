@@ -17,15 +17,13 @@ extension TCPGateway {
     text.begin("etcd_gateway_bytes_total", .counter, "Total number of bytes forwarded, by direction.")
     text.sample("direction=\"to_member\"", UInt64(bytesUpstream))
     text.sample("direction=\"to_client\"", UInt64(bytesDownstream))
-    let endpoints = members.endpoints.map {
-      ("endpoint=\(MetricsText.quoted($0.pool.url.authority))", $0.record)
-    }
+    let endpoints = members.endpoints.map { (MetricsText.quoted($0.pool.url.authority), $0.record) }
     text.begin(
       "etcd_gateway_endpoint_active", .gauge, "1 if the endpoint is eligible for new connections, 0 otherwise.")
-    for (label, record) in endpoints { text.sample(label, record.isAvailable ? 1 : UInt64(0)) }
+    for (name, record) in endpoints { text.sample("endpoint=\(name)", record.isAvailable ? 1 : UInt64(0)) }
     text.begin(
       "etcd_gateway_dial_failures_total", .counter, "Failed attempts to connect to an endpoint.")
-    for (label, record) in endpoints { text.sample(label, record.failureCount) }
+    for (name, record) in endpoints { text.sample("endpoint=\(name)", record.failureCount) }
     members.history.choice.appendMetrics(to: &text)
   }
 }
