@@ -43,11 +43,23 @@ package final class SavedState {
     guard let sharedPeers else { return }
     if let json = read(own) {
       record = Record(json: json)
-    } else if source.isDefault || access(own.directory, F_OK) != 0 {
+    } else if source.isDefault || !Self.hasRecords(own.directory) {
       let identity: ClusterIdentity? = read(historyFile).flatMap { Record(json: $0).identity }
       (record, isInherited) = (Record(identity: identity, peers: sharedPeers), true)
       if source.isDefault { file = nil }
     }
+  }
+
+  /// A full disk or a crash can leave the directory without one. Only their names have no dot.
+  private static func hasRecords(_ directory: String) -> Bool {
+    guard let stream = opendir(directory) else { return errno != ENOENT }
+    defer { closedir(stream) }
+    while let entry = readdir(stream), let name = entry.pointer(to: \.d_name) {
+      if !String(cString: UnsafeRawPointer(name).assumingMemoryBound(to: CChar.self)).contains(".") {
+        return true
+      }
+    }
+    return false
   }
 
   private var historyFile: ClusterFile { ClusterFile(directory: directory, name: "history") }
