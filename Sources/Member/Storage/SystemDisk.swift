@@ -73,7 +73,7 @@ package final class SystemDisk: Disk, Sendable {
 
   package func lockDirectory(_ path: String) throws(DiskError) -> any DiskLock {
     let lock = try directory(path)
-    if cshim_flock_exclusive(lock.descriptor) == 0 { return lock }
+    if lock.takeFlock() { return lock }
     let code = errno
     if code == EWOULDBLOCK {
       lock.close()
@@ -97,6 +97,7 @@ private final class SystemFile: DiskFile, DiskLock {
   /// Lasts for one run of consecutive appends.
   private var appender: DirectAppender?
   private var allowsDirectWrites: Bool = true
+  private var isLocked: Bool = false
 
   init(_ descriptor: Int32, path: String) {
     self.descriptor = descriptor
@@ -175,17 +176,31 @@ private final class SystemFile: DiskFile, DiskLock {
   /// The same kind of lock as Go's etcd takes (an open file description lock), so that each keeps the other out. As
   /// etcd 3.4: pkg/fileutil/lock_linux.go.
   func lock() throws(DiskError) {
+    guard setLock(F_WRLCK) || errno == EINVAL && takeFlock() else { throw DiskError(.lock, path, code: errno) }
+    isLocked = true
+  }
+
+  private func setLock(_ type: Int32) -> Bool {
     var wanted = flock()
-    wanted.l_type = Int16(F_WRLCK)
+    wanted.l_type = Int16(type)
     wanted.l_whence = Int16(SEEK_SET)
-    if fcntl(descriptor, setOpenFileLock, &wanted) == 0 { return }
-    if errno == EINVAL, cshim_flock_exclusive(descriptor) == 0 { return }
-    throw DiskError(.lock, path, code: errno)
+    return fcntl(descriptor, setOpenFileLock, &wanted) == 0
+  }
+
+  func takeFlock() -> Bool {
+    isLocked = cshim_flock_exclusive(descriptor) == 0
+    return isLocked
   }
 
   func close() {
     appender = nil
-    if descriptor >= 0 { _ = Glibc.close(descriptor) }
+    if exchange(&isLocked, with: false) {
+      // Both kinds of lock would otherwise stay with a child process that is starting.
+      _ = setLock(F_UNLCK)
+      unlockFile(descriptor)
+    } else if descriptor >= 0 {
+      _ = Glibc.close(descriptor)
+    }
     descriptor = -1
   }
 }
