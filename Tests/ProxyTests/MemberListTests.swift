@@ -67,7 +67,7 @@ import Testing
   }
 
   @Test func `the file is written in the original's form and mode, and can be read again`() throws {
-    let file = ClusterFile(dataDirectory: scratch() + "/deep/data")
+    let file = ClusterFile(directory: scratch() + "/deep/data/proxy", name: "cluster")
     try file.prepare()
     #expect(try file.read() == nil)
     let urls = [
@@ -86,7 +86,7 @@ import Testing
 
   @Test func `two writers of one file do not disturb each other`() throws {
     let directory = TemporaryDirectory()
-    let (file, failures) = (ClusterFile(dataDirectory: directory.path), AtomicCount())
+    let (file, failures) = (ClusterFile(directory: directory.path + "/proxy", name: "cluster"), AtomicCount())
     let content = ClusterFile.content([try EndpointURL(parsing: "http://10.0.0.1:2380")])
     let writers = (0..<2).map { _ in
       Thread(name: "writer") {
@@ -100,7 +100,7 @@ import Testing
 
   @Test(arguments: ["", "{", "[]", "{\"PeerURLs\":[]}", "{\"PeerURLs\":[\"x\"]}"])
   func `a damaged file stops the start, and says how to go on`(text: String) throws {
-    let file = ClusterFile(dataDirectory: scratch())
+    let file = ClusterFile(directory: scratch() + "/proxy", name: "cluster")
     try file.prepare()
     put(text, in: file)
     #expect(performing: { try file.read() }, throws: { "\($0)".contains("remove it to find the cluster") })

@@ -16,6 +16,13 @@ import Testing
       made.source.refreshInterval,
     ]
     #expect(times.map(\.milliseconds) == [500, 9_000, 700, 800, 900])
+    #expect(upstream.sharedDialTimeout == nil && upstream.sharedWriteTimeout == nil)
+  }
+
+  @Test(arguments: ["--proxy=on", "--proxy=on --proxy-share", "grpc-proxy start"])
+  func `connections for a single request have the same default timeouts everywhere`(line: String) throws {
+    let upstream = try configuration(line).upstream
+    #expect(upstream.dialTimeout == .seconds(1) && upstream.writeTimeout == .seconds(5))
   }
 
   @Test(arguments: [

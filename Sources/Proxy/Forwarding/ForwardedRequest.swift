@@ -20,7 +20,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   let context: ProxyCall?
   /// The member gets a gRPC call.
   let isGRPC: Bool
-  /// The proxy follows the call's messages, and applies its size limits: it has decoded the call, or does not know the method.
+  /// The proxy follows the call's messages, and applies its size limits: it has decoded the call, or would if it knew the method.
   let isInspected: Bool
   /// If the member accepts the handshake, both bodies carry the WebSocket's frames.
   let opensWebSocket: Bool
@@ -81,7 +81,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     self.forwarder = forwarder
     trace = forwarder.traces?[exchange]
     isGRPC = exchange.isGRPC || context != nil
-    isInspected = context != nil || isGRPC && head == nil
+    isInspected = context != nil || isGRPC && head == nil && forwarder.connectWait != nil
     opensWebSocket = !isGRPC && exchange.opensWebSocket
     // A method that this proxy does not know may be a newer member's stream.
     isStream = head?.route.method.kind.streamsRequests ?? exchange.isGRPC
@@ -152,7 +152,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   }
 
   /// The one message of a unary call is complete, though its client has not ended the stream yet.
-  private var hasMessage: Bool { isGRPC && upload.resendable?.startsWithWholeMessage == true }
+  private var hasMessage: Bool { isGRPC && upload.resendable?.firstFrameLength != nil }
 
   /// The body can be sent from its beginning.
   private var hasWholeBody: Bool { upload.resendable != nil }

@@ -64,12 +64,6 @@ extension [UInt8] {
   }
 }
 
-extension RandomAccessCollection<UInt8> {
-  var startsWithWholeMessage: Bool {
-    count >= 5 && count >= 5 + prefix(5).dropFirst().reduce(0) { $0 << 8 | Int($1) }
-  }
-}
-
 extension Exchange {
   package func fail(_ status: RPCStatus, isUnsent: Bool = false) {
     replyError(Int(status.code.rawValue), status.message, isUnsent: isUnsent)

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdHTTP
 import EtcdServices
+import EtcdUpstream
 import EtcdWire
 
 /// Takes a member's reply to a decoded call through the stages on its way back: it checks the order, restores the keys, and has the call
@@ -93,7 +94,7 @@ struct ReplyReader {
   mutating func finish(_ call: ProxyCall) throws(RPCStatus) {
     if isSentInPieces { try sendWholeFields(call) }
     let isWhole = isSentInPieces || call.server.method.kind.streamsResponses
-    guard isWhole ? held.isEmpty : held.startsWithWholeMessage else {
+    guard isWhole ? held.isEmpty : held.firstFrameLength != nil else {
       throw RPCStatus(.internalError, "unexpected EOF")
     }
     if isWhole { return call.server.finish() }

@@ -10,9 +10,7 @@ package struct ClusterFile: Sendable {
   package let directory: String
   package let path: String
 
-  package init(dataDirectory: String) { self.init(directory: dataDirectory + "/proxy", name: "cluster") }
-
-  /// For another small file that is replaced in the same way.
+  /// Other small files of the proxy are replaced in the same way.
   init(directory: String, name: String) { (self.directory, path) = (directory, directory + "/" + name) }
 
   /// Creates the directory and checks that it can be written.

@@ -31,7 +31,7 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   package private(set) var status: Int = 0
   package private(set) var headers: HeaderList = HeaderList()
   package var body: Bytes = []
-  /// Of a gRPC call that has ended, was reset, or found no member.
+  /// Of a gRPC call that has ended, or found no member.
   private(set) var callStatus: RPCStatus?
   /// Why the reply is missing or incomplete.
   package private(set) var failure: EndpointHealth?
@@ -178,8 +178,13 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   }
 
   /// The first message of a gRPC reply, once it is complete.
-  var message: Bytes? {
-    let end: Int = 5 + body.prefix(5).dropFirst().reduce(0) { $0 << 8 | Int($1) }
-    return body.count >= end ? Bytes(body[5..<end]) : nil
+  var message: Bytes? { body.firstFrameLength.map { Bytes(body[5..<$0]) } }
+}
+
+extension RandomAccessCollection<UInt8> {
+  /// The length of the first gRPC message with its prefix; nil until it is complete.
+  @inlinable package var firstFrameLength: Int? {
+    let length: Int = 5 + prefix(5).dropFirst().reduce(0) { $0 << 8 | Int($1) }
+    return count >= length ? length : nil
   }
 }

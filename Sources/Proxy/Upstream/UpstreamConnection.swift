@@ -193,8 +193,9 @@ package final class UpstreamConnection: Listed, CallConnection {
       didTimeOut = true
       return close("i/o timeout")
     }
-    if settings.writeTimeout > .zero,
-      sending.isStalled(sentBytes, isExpected: connection.hasOutput, for: settings.writeTimeout, at: now)
+    let writeTimeout: TimeSpan = (lane.isHTTP2 ? settings.sharedWriteTimeout : nil) ?? settings.writeTimeout
+    if writeTimeout > .zero,
+      sending.isStalled(sentBytes, isExpected: connection.hasOutput, for: writeTimeout, at: now)
     {
       return close("write: i/o timeout")
     }

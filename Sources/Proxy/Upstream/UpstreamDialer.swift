@@ -36,6 +36,7 @@ final class UpstreamDialer {
     own.flushQueue = output
     if lane.isHTTP2 {
       (own.keepalive, own.ioThreads, own.awaitsSettings) = (settings.keepalive, ioThreads, true)
+      own.dialTimeout = settings.sharedDialTimeout ?? settings.dialTimeout
     }
     if settings.sendsProxyProtocol { own.preface = ProxyHeader.withoutAddresses }
     guard let address = pool.endpoint.address else {

@@ -22,6 +22,9 @@ package struct UpstreamSettings: Sendable {
   /// Zero: none.
   package var readTimeout: TimeSpan = .zero
   package var writeTimeout: TimeSpan = .zero
+  /// These replace the timeouts above on HTTP/2 connections, where a timeout fails the calls of many clients.
+  package var sharedDialTimeout: TimeSpan?
+  package var sharedWriteTimeout: TimeSpan?
   /// Requests to an endpoint that has been removed end after this time. Nil: they may go on.
   package var removalTime: TimeSpan?
   package var keepalive: Keepalive = Keepalive(

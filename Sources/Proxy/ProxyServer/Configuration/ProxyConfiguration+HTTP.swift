@@ -61,14 +61,15 @@ extension ProxyConfiguration {
   private static func upstream(_ settings: Settings) -> UpstreamSettings {
     let features: ProxyFeatures = settings.proxyFeatures
     var upstream = UpstreamSettings(failureWait: settings.proxyFailureWait, dialTimeout: .zero, [.httpProxy])
-    (upstream.probesPage, upstream.writeTimeout) = (true, settings.proxyWriteTimeout)
+    upstream.probesPage = true
     upstream.timings.busyInterval = Limits.Upstream.idleProbeInterval
     upstream.timings.silenceLimit = Limits.Upstream.silenceLimit
     if settings.join.isOn { upstream.removalTime = Limits.Upstream.removalTime }
     if features.handlesCalls { upstream = .sharing(features, [.httpProxy, .grpcProxy]) }
 
     if settings.isSet("proxy-failure-wait") { upstream.timings.failureWait = settings.proxyFailureWait }
-    if settings.isSet("proxy-write-timeout") { upstream.writeTimeout = settings.proxyWriteTimeout }
+    if settings.isSet("proxy-write-timeout") { upstream.sharedWriteTimeout = nil }
+    (upstream.writeTimeout, upstream.sharedDialTimeout) = (settings.proxyWriteTimeout, nil)
     upstream.dialTimeout = settings.proxyDialTimeout > .zero ? settings.proxyDialTimeout : .seconds(3_600)
     upstream.readTimeout = settings.proxyReadTimeout
     (upstream.weights, upstream.prefersNearest) = (

@@ -90,7 +90,9 @@ extension UpstreamSettings {
   static func sharing(_ features: ProxyFeatures, _ wordings: [Wording]) -> UpstreamSettings {
     var settings = UpstreamSettings(
       failureWait: features.mirror.isOn ? Limits.Mirror.failureWait : Limits.GRPCProxy.failureWait,
-      dialTimeout: Limits.Client.connectTimeout, wordings)
+      dialTimeout: Settings.defaults.proxyDialTimeout, wordings)
+    settings.writeTimeout = Settings.defaults.proxyWriteTimeout
+    (settings.sharedDialTimeout, settings.sharedWriteTimeout) = (Limits.Client.connectTimeout, .zero)
     (settings.connectWait, settings.removalTime) = (.forProxy, Limits.Upstream.removalTime)
     settings.keepalive = Keepalive(
       interval: Limits.Client.pingInterval, timeout: .seconds(20), onlyWithStreams: true)

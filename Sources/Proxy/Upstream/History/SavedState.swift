@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdEvent
 import EtcdPlatform
 import EtcdProxyHistory
 import Glibc
@@ -52,14 +53,8 @@ package final class SavedState {
 
   /// A full disk or a crash can leave the directory without one. Only their names have no dot.
   private static func hasRecords(_ directory: String) -> Bool {
-    guard let stream = opendir(directory) else { return errno != ENOENT }
-    defer { closedir(stream) }
-    while let entry = readdir(stream), let name = entry.pointer(to: \.d_name) {
-      if !String(cString: UnsafeRawPointer(name).assumingMemoryBound(to: CChar.self)).contains(".") {
-        return true
-      }
-    }
-    return false
+    guard access(directory, R_OK) == 0 else { return errno != ENOENT }
+    return fileNames(inDirectory: directory).contains { !$0.contains(".") }
   }
 
   private var historyFile: ClusterFile { ClusterFile(directory: directory, name: "history") }
