@@ -46,6 +46,14 @@ func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 
     return times
   }
 
+  @Test func `a late endpoint ranks below healthy ones, but above those in a worse state`() {
+    table.setLate(true, 0)
+    #expect(picks() == [0, 3, 3] && table.hasAlternative(to: 0))
+    table.setLate(true, 1)
+    probe(2, .leaderless, 1)
+    #expect(picks() == [3, 3, 0] && !table.hasAlternative(to: 0))
+  }
+
   // MARK: Every mode against every fault
 
   enum Fault: CaseIterable { case dead, frozen, leaderless, learner, foreign, cutOffProxy }

@@ -56,6 +56,10 @@ final class FakeMember: ExchangeHandler {
   var refusal: (_ path: String) -> RPCStatus? = { _ in nil }
   /// Keeps calls of etcd's services in `held` instead of answering them.
   var holdsCalls = false
+  /// Sends nothing.
+  var isFrozen = false
+  /// Further fields of the page `/history`, each with its comma.
+  var historyFields = ""
   private(set) var held: [Exchange] = []
 
   init(_ loop: EventLoop, _ text: String) throws {
@@ -67,7 +71,7 @@ final class FakeMember: ExchangeHandler {
     server.start()
   }
 
-  func flush() { server.flush() }
+  func flush() { if !isFrozen { server.flush() } }
 
   func close() {
     server.close()
@@ -79,7 +83,8 @@ final class FakeMember: ExchangeHandler {
     switch exchange.path {
     case "/health": exchange.respond(200, body: #"{"health":"true"}"#.bytes)
     case "/version": exchange.respond(200, body: #"{"etcdserver":"3.4.23"}"#.bytes)
-    case "/history": exchange.respond(200, body: identity.json.serialized())
+    case "/history":
+      exchange.respond(200, body: "{\(historyFields)".bytes + identity.json.serialized().dropFirst())
     case "/members":
       let texts = members.map { "\"\($0.text)\"" }.joined(separator: ",")
       exchange.respond(

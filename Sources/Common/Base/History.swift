@@ -53,6 +53,8 @@ package struct History: Hashable, Sendable {
 
   /// The HTTP endpoint at which a member reports its history, on the client port and on the peer port.
   package static let path: String = "/history"
+  /// The header with which a proxy marks its own requests for that endpoint.
+  package static let checkField: String = "etcd-proxy-check"
 
   /// As log lines, error messages and tools show it.
   package var name: String { "\(system.hex)/\(timeline.hex)" }

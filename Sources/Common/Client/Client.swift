@@ -10,7 +10,7 @@ import EtcdWire
 
 /// Calls a cluster through its endpoints, with retries, sign-in and deadlines. Several clients may share a router.
 package final class Client {
-  let router: any CallRouter
+  package let router: any CallRouter
   /// Open calls. Strong references, so that a call goes on when its caller drops it.
   private var live: [ObjectIdentifier: RPC] = [:]
   private var random: SeededRandom

@@ -143,6 +143,15 @@ extension RPC {
     return true
   }
 
+  /// It is a read without a reply so far, so `reopen` is safe.
+  package var isUnansweredRead: Bool { !hasBegun && method == EtcdRPC.rangeOnce.method }
+
+  /// Sends the call again, wherever the router chooses.
+  package func reopen() {
+    call.take()?.cancel()
+    client.router.open(self)
+  }
+
   /// Ends the call as at its deadline. Tools search for this text.
   func foundNoConnection() {
     unreachable(RPCStatus(.deadlineExceeded, "latest balancer error: \(client.router.reasonToWait)"))

@@ -119,6 +119,9 @@ package final class Call: MessageStream {
     client.bodyEnded(self)
   }
 
+  /// Gives the later events of an open call to another handler.
+  package func handOver(to other: any CallHandler) { if handler != nil { handler = other } }
+
   /// Cancels the call. Calls `callFailed(.cancelled)` before it returns.
   package func cancel() {
     guard let client, !isClosed else { return }

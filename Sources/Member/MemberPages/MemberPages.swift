@@ -146,9 +146,15 @@ package struct MemberPages {
 
   /// `/history` of the client port. The peer port has the member's whole statement there.
   private func history(_ request: PageRequest) {
+    // A proxy asks before it gives up a silent member. Only the leader expects a message from everyone at each heartbeat.
+    let tellsLost: Bool =
+      member.status.leaderID == member.status.id.rawValue
+      && request.exchange.headers.contains(History.checkField)
+    let lost: [MemberID] = tellsLost ? transport.members(silentFor: member.settings.electionTimeout) : []
     let json = JSONValue([
       "cluster": .string(member.status.clusterID.hex), "member": .string(member.status.id.hex),
       "history": member.history.current?.json,
+      "lost": lost.isEmpty ? nil : .array(lost.map { .string($0.hex) }),
     ])
     var headers: HeaderList = authorizer.certificateUsers.listingFields(for: request.exchange)
     headers.add("content-type", "application/json")

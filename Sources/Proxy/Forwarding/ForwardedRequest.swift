@@ -33,6 +33,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   var place: Int = -1
 
   let head: CallHead?
+  private let kind: CallRoute.Kind?
   /// Nil unless the call is sampled.
   let trace: CallTrace?
   /// It lists this request until its end.
@@ -78,7 +79,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   init(_ exchange: Exchange, _ head: CallHead?, _ context: ProxyCall?, _ forwarder: Forwarder) {
     (self.exchange, self.head, self.context) = (exchange, head, context)
-    self.forwarder = forwarder
+    (self.forwarder, kind) = (forwarder, head?.route.kind)
     trace = forwarder.traces?[exchange]
     isGRPC = exchange.isGRPC || context != nil
     isInspected = context != nil || isGRPC && head == nil && forwarder.connectWait != nil
@@ -87,7 +88,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     isStream = head?.route.method.kind.streamsRequests ?? exchange.isGRPC
     // A health check must fail at once.
     route = MemberRoute(
-      forwarder.members, wait: isGRPC && head?.route.kind != .health ? forwarder.connectWait : nil)
+      forwarder.members, wait: isGRPC && kind != .health ? forwarder.connectWait : nil)
     startedAt = forwarder.members.now
     upload = Upload(gauge: FrameGauge(limit: forwarder.limits.grpcRequest))
     reply = Reply(gauge: FrameGauge(limit: forwarder.limits.reply))
@@ -135,6 +136,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     if call == nil || isShort { upload.resendable?.append(contentsOf: bytes) } else { upload.resendable = nil }
     if let call {
       call.send(bytes)
+      if renewsLeases { route.expect(.renewal) }
       if call.canSend { openClientWindow() }
     } else if hasMessage || !isShort {
       release()
@@ -239,38 +241,50 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     guard route.kind == .range || route.kind == .rangeStream else {
       return ["Status", "Snapshot"].contains(route.method.name)
     }
+    return range?.serializable ?? false
+  }
+
+  /// The message of a `Range` or `RangeStream` call. Decoding it is too costly for every request.
+  private var range: RangeRequest? {
     var message: Bytes?
     var deframer = GRPCDeframer(limit: Limits.HTTPProxy.replayedBodyBytes, request: exchange)
     upload.resendable?.withUnsafeBytes { body in
       if isGRPC {
         _ = deframer.read(body) { message = Bytes($0) }
       } else {
-        message = try? route.method.request(json: body)
+        message = try? head?.route.method.request(json: body)
       }
     }
-    return message.flatMap { try? RangeRequest(decoding: $0) }?.serializable ?? false
+    return message.flatMap { try? RangeRequest(decoding: $0) }
+  }
+
+  func openCopy(on connection: UpstreamConnection, _ handler: any CallHandler) -> EtcdHTTP.Call? {
+    let call = forwarder.headers.withRequest(
+      of: self, on: connection, body: upload.hasBody ? .streamed : .none
+    ) {
+      connection.forward($0, handler)
+    }
+    if let bytes = upload.resendable { call?.send(bytes) }
+    if upload.isComplete { call?.finish() }
+    return call
+  }
+
+  private func noteEndpoint(_ pool: ConnectionPool) {
+    exchange.noteUpstream(pool.url.authority)
+    if let span = trace?.span {
+      span.set("etcd.proxy.endpoint", pool.url.authority)
+      span.addEvent("Send to endpoint")
+    }
   }
 
   func open(on connection: UpstreamConnection) -> Bool {
-    call = forwarder.headers.withRequest(
-      of: self, on: connection, body: upload.hasBody ? .streamed : .none
-    ) {
-      connection.forward($0, self)
-    }
+    call = openCopy(on: connection, self)
     guard let call else { return false }
-    exchange.noteUpstream(connection.pool.url.authority)
-    if let span = trace?.span {
-      span.set("etcd.proxy.endpoint", connection.pool.url.authority)
-      span.addEvent("Send to endpoint")
+    noteEndpoint(connection.pool)
+    // The message of a decoded unary call counts against its connection's memory, so it may stay.
+    if upload.resendable?.count ?? 0 > Limits.HTTPProxy.replayedBodyBytes, context == nil || isStream {
+      upload.resendable = nil
     }
-    if let bytes = upload.resendable {
-      call.send(bytes)
-      // The message of a decoded unary call counts against its connection's memory, so it may stay.
-      if bytes.count > Limits.HTTPProxy.replayedBodyBytes, context == nil || isStream {
-        upload.resendable = nil
-      }
-    }
-    if upload.isComplete { call.finish() }
     if call.canSend { openClientWindow() }
     return true
   }
@@ -325,6 +339,62 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     retryTimer = Timer(forwarder.members.loop, after: pause) { [self] in route.send(self) }
   }
 
+  // MARK: Late members
+
+  private var onlyReads: Bool {
+    isKnownToRead
+      || context.map { ReadOnlyRules.isSafe(call: $0.server.method.path) } ?? ReadOnlyRules.isSafe(exchange)
+  }
+
+  var expectedReply: ExpectedReply? {
+    switch kind {
+    case .range, .rangeStream: .read
+    case .put, .deleteRange, .txn: isKnownToRead ? .read : .write
+    case .keepAlive: .renewal
+    case nil where exchange.target.starts(with: "/v2/keys".utf8): exchange.method == .get ? .read : .write
+    default: .other
+    }
+  }
+
+  var remedy: Remedy? {
+    guard hasWholeBody, !opensWebSocket else { return nil }
+    // A lease may be renewed twice, and a watch without a reply has delivered nothing.
+    if kind == .keepAlive || kind == .watch { return reply.gauge.isBetweenMessages ? .move(.stall) : nil }
+    guard upload.isComplete, onlyReads else { return nil }
+    if kind == .range, range?.rangeEnd.isEmpty == true { return .hedge(.overdue) }
+    // These read the whole store, or run a profiler.
+    if ["Snapshot", "Hash", "HashKV"].contains(head?.route.method.name) || exchange.path.hasPrefix("/debug/") {
+      return nil
+    }
+    let mayBeLarge: Bool =
+      forwarder.lastLargeReply.map { forwarder.members.now - $0 < Limits.Lateness.largeReplyMemory } ?? false
+    return .hedge(mayBeLarge ? .lastingStall : .stall)
+  }
+
+  func move() {
+    dropCall()
+    route.restart()
+  }
+
+  func adopt(_ copy: EtcdHTTP.Call) -> EtcdHTTP.Call? {
+    let first: EtcdHTTP.Call? = Swift.exchange(&call, with: copy)
+    if let pool = route.pool { noteEndpoint(pool) }
+    copy.handOver(to: self)
+    callBegan(copy)
+    return first
+  }
+
+  /// Members answer renewals in order, so the stream can continue elsewhere with the unanswered ones. `resendable` keeps those.
+  private var renewsLeases: Bool { kind == .keepAlive && isGRPC }
+
+  private func renewalsAnswered(_ count: Int) {
+    route.replyArrived()
+    guard var rest = upload.resendable?[...] else { return }
+    for _ in 0..<count { rest.removeFirst(rest.firstFrameLength ?? 0) }
+    upload.resendable = Bytes(rest)
+    if !rest.isEmpty { route.expect(.renewal) }
+  }
+
   // MARK: The member's reply
 
   func callBegan(_ call: EtcdHTTP.Call) {
@@ -343,6 +413,11 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   private func grpcReplyBegan(_ call: EtcdHTTP.Call) {
     if call.didReceiveAll, route.mayTryAnother(after: call.grpcStatus.message), retriesElsewhere() { return }
+    if renewsLeases {
+      // After a move, the client has a head already.
+      if reply.hasBegun, call.didReceiveAll || call.status != 200 { return fail(RPCStatus(call.grpcStatus)) }
+      renewalsAnswered(0)
+    }
     if isInspected {
       // A page instead of a gRPC reply is not passed on: the call's status tells of it.
       guard call.status == 200, !call.didReceiveAll || call.headers.contains("grpc-status") else {
@@ -359,7 +434,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   /// Passes the reply's head on, and records which member has answered.
   private func sendHead(_ call: EtcdHTTP.Call, isWholeReply: Bool) {
     guard let pool = route.pool, !reply.hasBegun else { return }
-    (upload.resendable, reply.hasBegun) = (nil, true)
+    reply.hasBegun = true
+    if !renewsLeases { upload.resendable = nil }
     if let trace {
       trace.answerer = "member"
       trace.span.set("etcd.proxy.member", call.headers[ConnectionPool.memberField] ?? pool.memberName)
@@ -401,11 +477,14 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     if let last = bytes.last { reply.lastByte = last }
     reply.recentBytes += bytes.count
     if reply.recentBytes > Limits.HTTPProxy.largeReplyBytesPerSecond, reply.largeOn == nil {
-      reply.largeOn = route.connection
+      (reply.largeOn, forwarder.lastLargeReply) = (route.connection, forwarder.members.now)
       reply.largeOn?.largeReplies += 1
     }
     reply.owed.add(bytes.count)
-    if isInspected, let fault = reply.gauge.check(bytes) { return fail(RPCStatus(fault)) }
+    let earlier: Int = reply.gauge.messageCount
+    if isInspected || renewsLeases, let fault = reply.gauge.check(bytes) { return fail(RPCStatus(fault)) }
+    if renewsLeases { renewalsAnswered(reply.gauge.messageCount - earlier) }
+    if kind == .watch { route.connection?.expectEvents() }
     if let context { read(bytes, of: call, context) } else { exchange.send(bytes) }
     clientDrained()
   }
@@ -451,18 +530,26 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) {
     guard call === self.call else { return }
     // A member that began its reply has seen the request, whatever it says now. Nobody may send a write again.
-    let failure: CallFailure = failure == .notProcessed && call.didReceiveHead ? .connectionLost : failure
+    let failure: CallFailure =
+      failure == .notProcessed && (call.didReceiveHead || reply.hasBegun) ? .connectionLost : failure
     dropCall()
     // Over HTTP/2 the member itself reset this call. Over HTTP/1.1 its connection ended, which says less.
     let isReset = if case .reset = failure { isGRPC } else { false }
     if reply.hasBegun || isReset || failure == .notProcessed && !hasWholeBody && exchange.isHTTP2 {
       attemptFailed(failure == .connectionLost ? "the connection was lost" : failure.text)
+      if reply.hasBegun, endLongPoll() { return }
       return isInspected
         ? fail(RPCStatus(failure), isUnsent: failure == .notProcessed) : end { breakOff(failure) }
     }
-    let isSafe =
-      context.map { ReadOnlyRules.isSafe(call: $0.server.method.path) } ?? ReadOnlyRules.isSafe(exchange)
-    route.callFailed(failure, isWhole: hasWholeBody, onlyReads: isKnownToRead || isSafe)
+    route.callFailed(failure, isWhole: hasWholeBody, onlyReads: onlyReads)
+  }
+
+  /// Ends a v2 watch without an event, as etcd 3.4 does. Clients then ask again, but give up after a broken reply. Returns false for any
+  /// other request, and in the middle of an event.
+  func endLongPoll() -> Bool {
+    guard exchange.isLongPoll, reply.lastByte == lineEnd, !opensWebSocket else { return false }
+    end { reply.hasBegun ? exchange.finish() : exchange.respond(200) }
+    return true
   }
 
   /// The reply, or its rest, will not come. Ends it as the member itself would have ended it.
@@ -474,13 +561,9 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     let status = RPCStatus(.unavailable, "transport is closing")
     // gRPC clients try another endpoint after this code, and after no other.
     if isGRPC { return exchange.fail(status) }
-    if reply.lastByte == lineEnd, !opensWebSocket {
-      // As etcd 3.4: a long poll ends without an event, and the client starts the next one at the same index.
-      if route.connection?.didTimeOut == true, exchange.isLongPoll { return exchange.finish() }
-      if head?.route.method.kind.streamsResponses == true {
-        exchange.send(status.gatewayStreamBody)
-        return exchange.finish()
-      }
+    if reply.lastByte == lineEnd, !opensWebSocket, head?.route.method.kind.streamsResponses == true {
+      exchange.send(status.gatewayStreamBody)
+      return exchange.finish()
     }
     exchange.reset(.internalError)
   }

@@ -24,6 +24,8 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   private let tokens: TokenRefresher
   /// As etcd's package `proxy/httpproxy`.
   private let log: Log
+  /// When a reply last counted as large.
+  var lastLargeReply: Instant?
   /// Open requests, in no order.
   private var requests: [ForwardedRequest] = []
 
@@ -110,7 +112,9 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   package func tick(at now: Instant) { for request in requests { request.tick(at: now) } }
 
   package func drain(_ done: @escaping () -> Void) {
-    for request in requests where request.exchange.waitsForEvents { request.fail(503, "the proxy is stopping") }
+    for request in requests where request.exchange.waitsForEvents {
+      if !request.endLongPoll() { request.fail(503, "the proxy is stopping") }
+    }
     done()
   }
 
@@ -128,6 +132,9 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
 
   package func appendMetrics(to text: inout MetricsText, clientCount: Int) {
     metrics?.append(to: &text, members, clientCount: clientCount)
+    text.counter(
+      "etcd_proxy_hedged_requests_total", "Total number of late reads that were also sent to a second member.",
+      members.hedgeCount)
   }
 
   // MARK: Failures

@@ -72,7 +72,7 @@ extension Mirror {
   /// True if the mirror learns of revisions that changed none of its keys. With all keys there are none.
   private var knowsProgress: Bool { trustsProgress || options.hasAllRevisions }
   /// The cluster has confirmed a revision that has not arrived.
-  var isBehind: Bool { reads.target.map { $0 > store.currentRevision } ?? false }
+  package var isBehind: Bool { reads.target.map { $0 > store.currentRevision } ?? false }
 
   /// True if the hub can serve this watcher without a gap. The request must be valid.
   package func canServe(_ watch: WatchCreateRequest, now: Instant) -> Bool {

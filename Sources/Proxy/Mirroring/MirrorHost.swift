@@ -45,7 +45,7 @@ package final class MirrorHost {
   private let members: MemberStates
   private let log: Log
   /// The watch stream, and its number in the mirror. `rpc` is nil while the mirror signs in.
-  private var stream: (number: UInt64, rpc: RPC?)?
+  private var stream: (number: UInt64, rpc: RPC?, route: MemberRoute?)?
   private var ticker: Timer?
   private var confirmationTimer: Timer?
   /// When the time of the last confirmation was stored.
@@ -202,6 +202,7 @@ package final class MirrorHost {
     let hasMore = mirror.endTurn(now: loop.now)
     performEffects()
     stream?.rpc?.isPaused = mirror.isWaitingForDisk
+    if mirror.isBehind { stream?.route?.connection?.expectEvents(isOverdue: true) }
     if let due = mirror.confirmationDue { confirmationTimer?.once(after: max(.zero, due - loop.now)) }
     if hasMore { loop.post {} }
   }
@@ -302,7 +303,7 @@ package final class MirrorHost {
     closeWatch()
     guard logged.isInterrupted else { return sendWatch(requests, number) }
     // Whatever ended the last watch may call for a new token: authentication was enabled, a member restarted, or the token expired.
-    stream = (number, nil)
+    stream = (number, nil, nil)
     client.signIn(deadline: loop.now + Limits.Mirror.pageTimeout, requiresLeader: true) {
       [unownedSelf] failure in
       guard let host = unownedSelf.target, host.stream?.number == number else { return }
@@ -317,7 +318,13 @@ package final class MirrorHost {
       EtcdRPC.watch, RPCOptions(requiresLeader: true),
       onMessage: { [unownedSelf] in unownedSelf.target?.received($0, number) },
       onEnd: { [unownedSelf] in unownedSelf.target?.watchEnded(number, $0) })
-    stream = (number, rpc)
+    let route: MemberRoute? = (client.router as? OwnCalls)?.monitor(rpc) { [unownedSelf] in
+      guard let host = unownedSelf.target, host.stream?.number == number else { return }
+      host.closeWatch()
+      host.noteInterruption("its member has stopped responding")
+      host.mirror.watchEnded(stream: number, now: host.loop.now)
+    }
+    stream = (number, rpc, route)
     for request in requests { rpc.send(WatchRequest(requestUnion: .createRequest(request))) }
   }
 
@@ -331,6 +338,7 @@ package final class MirrorHost {
     } else if reply.created, exchange(&logged.isInterrupted, with: false) {
       log(.info, "the mirror gets changes again")
     }
+    if !reply.events.isEmpty { stream?.route?.connection?.expectEvents() }
     mirror.receive(reply, from: number, now: loop.now)
   }
 

@@ -26,10 +26,11 @@ class SharedStream: RoutedRequest, CallHandler {
   private let path: String
   private var call: Call?
   /// Set while the stream is open, or waits for a member.
-  private var route: MemberRoute?
+  private(set) var route: MemberRoute?
   /// Not `--max-recv-bytes`: one long event would stop the watches of all clients.
   private var replies: GRPCDeframer
   private var retryTimer: Timer?
+  private var lastAttempt: Instant = Instant(nanoseconds: 0)
 
   /// - Parameter requiresLeader: the member ends the stream when it knows no leader.
   init(_ link: ClusterLink, _ path: String, requiresLeader: Bool) {
@@ -52,6 +53,10 @@ class SharedStream: RoutedRequest, CallHandler {
   func lost(_ loss: Loss) {}
   /// `canSend` was false, and is true again.
   func drained() {}
+  var expectedReply: ExpectedReply? { nil }
+  var remedy: Remedy? { nil }
+  /// Continues at another member.
+  func move() {}
 
   final var isOpen: Bool { call != nil }
 
@@ -62,13 +67,15 @@ class SharedStream: RoutedRequest, CallHandler {
 
   final func openStream() {
     guard route == nil, retryTimer == nil else { return }
+    lastAttempt = link.loop.now
     route = MemberRoute(link.members, wait: .forProxy)
     route?.send(self)
   }
 
   final func openStreamLater() {
     guard retryTimer == nil else { return }
-    retryTimer = Timer(link.loop, after: Limits.GRPCProxy.streamRetryInterval) { [weak self] in
+    let pause: TimeSpan = max(.zero, lastAttempt + Limits.GRPCProxy.streamRetryInterval - link.loop.now)
+    retryTimer = Timer(link.loop, after: pause) { [weak self] in
       guard let self else { return }
       retryTimer = nil
       if isNeeded { openStream() }
@@ -81,12 +88,8 @@ class SharedStream: RoutedRequest, CallHandler {
     call.take()?.cancel()
   }
 
-  /// Closes the stream if its member has left the cluster. Returns whether it has.
-  final func closeStreamAtFormerMember() -> Bool {
-    guard call != nil, route?.pool?.retiredAt != nil else { return false }
-    closeStream()
-    return true
-  }
+  /// Moves the stream if its member has left the cluster.
+  final func leaveFormerMember() { if call != nil, route?.pool?.retiredAt != nil { move() } }
 
   private func lose(_ loss: Loss) {
     closeStream()

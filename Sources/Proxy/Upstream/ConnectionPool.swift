@@ -38,6 +38,7 @@ package final class ConnectionPool {
   var rejection: (health: EndpointHealth, backoff: Backoff, files: TLSFileWatch)?
   /// A client of the TCP gateway could not be connected, so a probe must also pass a new connection.
   var hasFailedTunnel: Bool = false
+  package internal(set) var pace: EndpointPace = EndpointPace()
   private var lastRecheck: Instant
   let dialer: UpstreamDialer
   /// Called when a connection that was usable has ended.
@@ -46,7 +47,7 @@ package final class ConnectionPool {
   /// Free HTTP/1.1 connections, the most recently used last.
   private var idle: [UpstreamConnection] = []
   /// HTTP/2 connections.
-  private var shared: [UpstreamConnection] = []
+  private(set) var shared: [UpstreamConnection] = []
   private var waiting: [Lane: [any UpstreamWaiter]] = [:]
   /// HTTP/1.1 connections that are not ready yet. One is spare if its request got a freed connection first, or has left.
   private var openingCount: Int = 0
@@ -135,13 +136,18 @@ package final class ConnectionPool {
   /// An HTTP/2 connection for a request that is no gRPC. Where there is none, it starts to prepare one for later requests.
   private func sharedForPages(_ isOwn: Bool) -> UpstreamConnection? {
     // `--proxy-read-timeout` concerns one request, so each needs a connection of its own.
-    guard dialer.settings.readTimeout <= .zero else { return nil }
-    if let connection = shared.first(where: {
-      $0.servesPages && $0.hasRoom && (!isOwn || $0.silentSince == nil)
-    }) {
+    let mayShare: Bool = dialer.settings.readTimeout <= .zero
+    if mayShare,
+      let connection = shared.first(where: {
+        $0.servesPages && $0.hasRoom && (!isOwn || $0.silentSince == nil)
+      })
+    {
       return connection
     }
-    let servesNoPages: Bool = shared.contains { $0.lane == .calls && $0.isReady && !$0.servesPages }
+    // One that carries no pages is still of use for challenges.
+    let servesNoPages: Bool = shared.contains {
+      $0.lane == .calls && $0.isReady && !(mayShare && $0.servesPages)
+    }
     if !isOwn, !servesNoPages, dialer.loop.now >= nextPageAttempt { openShared(.calls) }
     return nil
   }
@@ -255,7 +261,7 @@ package final class ConnectionPool {
       guard let found, found.identity.isKnown else { return }
       for connection in connections where connection.finding?.mayChange == true {
         var renewed = found
-        renewed.listing = connection.finding?.listing
+        (renewed.listing, renewed.member) = (connection.finding?.listing, connection.finding?.member)
         connection.finding = renewed
       }
       dialer.history.choice.report(found.identity, at: url)

@@ -106,6 +106,15 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
 
   package var lane: Lane { request.message == nil ? .pages : .calls }
   package var isServedByLearner: Bool { request.message == nil }
+  package var expectedReply: ExpectedReply? { .other }
+  package var remedy: Remedy? {
+    onlyReads ? .move(bodyLimit > Limits.Page.bodyBytes ? .lastingStall : .stall) : nil
+  }
+
+  package func move() {
+    call.take()?.cancel()
+    route?.restart()
+  }
 
   package func open(on connection: UpstreamConnection) -> Bool {
     (self.connection, status, body, sentAt) = (connection, 0, [], loop.now)
@@ -146,6 +155,9 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
       return route.cameBack(isWhole: true)
     }
     connection?.noteReply(after: loop.now - sentAt)
+    if [HealthProbe.callPath, History.path].contains(request.path) {
+      connection?.pool.pace.challenges.add(loop.now - sentAt)
+    }
     (status, headers) = (call.status, call.headers)
     onProgress?(self)
   }

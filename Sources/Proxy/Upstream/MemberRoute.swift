@@ -4,33 +4,12 @@ import EtcdHTTP
 import EtcdInternalClient
 import EtcdWire
 
-/// A request on a `MemberRoute`. It knows its own bytes, and receives the reply.
-package protocol RoutedRequest: AnyObject {
-  /// Asked at each attempt.
-  var lane: Lane { get }
-  /// A learner can answer the request. Asked only when no voter is available.
-  var isServedByLearner: Bool { get }
-  /// The request is made for a certificate user, so only a member that lists this proxy may get it.
-  var namesUser: Bool { get }
-  /// Sends the request from its beginning. Returns false if the connection accepts no new calls.
-  func open(on connection: UpstreamConnection) -> Bool
-  func attemptFailed(_ reason: String)
-  /// No member's reply will come. The route has ended.
-  func refused(_ refusal: MemberRoute.Refusal)
-}
-
-extension RoutedRequest {
-  package var isServedByLearner: Bool { false }
-  package var namesUser: Bool { false }
-  package func attemptFailed(_ reason: String) {}
-}
-
 /// The way of one request to a member. It chooses the member, waits for a connection, and chooses another member after a failure. Every
 /// request of a proxy goes this way: those of its clients, and its own.
 ///
 /// A request is sent again only if nothing of it has left, or if it only reads. etcd 3.4 sends any request again, and so may execute it
 /// twice: proxy/httpproxy/reverse.go.
-package final class MemberRoute: UpstreamWaiter {
+package final class MemberRoute: UpstreamWaiter, Listed {
   /// Why no member's reply will come.
   package enum Refusal {
     case noEndpoints
@@ -71,7 +50,7 @@ package final class MemberRoute: UpstreamWaiter {
   /// The only member that may get the request; nil for any.
   private let onlyMember: EndpointTable.ID?
   /// Strong reference until the route ends: nobody else may hold a request that waits.
-  private var request: (any RoutedRequest)?
+  private(set) var request: (any RoutedRequest)?
   /// The member had failed before, and no other was left.
   private var isLastResort: Bool = false
   /// The connection before this request: the bytes that had left on it, and whether it had carried other requests.
@@ -83,6 +62,10 @@ package final class MemberRoute: UpstreamWaiter {
   private var foundLoop: Bool = false
   /// The members that do not accept the request's user, and the reason of the last one.
   private var unlisted: (members: [EndpointTable.ID], reason: String)?
+  /// Set while the `LatenessMonitor` lists this route.
+  private(set) var expected: (reply: ExpectedReply, since: Instant)?
+  package var place: Int = -1
+  private(set) var hedge: Hedge?
 
   package init(
     _ members: UpstreamMembers, wait: ClientSettings.ConnectWait? = nil, onlyMember: EndpointTable.ID? = nil
@@ -107,6 +90,7 @@ package final class MemberRoute: UpstreamWaiter {
     attempts += 1
     self.pool = pool
     if wait == nil { isLastResort = members.requestStarted(pool.id) }
+    if let reply = request.expectedReply { expect(reply) }
     pool.connect(self, lane)
   }
 
@@ -137,7 +121,7 @@ package final class MemberRoute: UpstreamWaiter {
 
   func connected(_ connection: UpstreamConnection) {
     guard let request else { return }
-    if connection.forwardsIdentity, !connection.isListed, request.namesUser { return skip(connection, request) }
+    guard connection.admits(request) else { return skip(connection, request) }
     self.connection = connection
     before = (connection.sentBytes, connection.isUsed)
     sentAt = members.now
@@ -150,10 +134,7 @@ package final class MemberRoute: UpstreamWaiter {
   private func skip(_ connection: UpstreamConnection, _ request: any RoutedRequest) {
     unlisted = ((unlisted?.members ?? []) + [connection.pool.id], connection.identityRefusal)
     attempts -= 1
-    if !connection.lane.isHTTP2 {
-      // Posted, because the next waiter may skip it too.
-      members.loop.post { if connection.isAvailable { connection.pool.connectionFreed(connection) } }
-    }
+    connection.returnUnused()
     leaveMember()
     send(request)
   }
@@ -167,7 +148,7 @@ package final class MemberRoute: UpstreamWaiter {
   package func accepts(_ call: Call) -> Bool {
     if call.didReceiveAll || call.status == 508, members.via.isIn(call.headers) { return false }
     if isLastResort, let pool { members.probeSoon(pool.endpoint) }
-    sentAt = nil
+    replyArrived()
     return true
   }
 
@@ -227,6 +208,61 @@ package final class MemberRoute: UpstreamWaiter {
     isReplayable ? send(request) : refuse(refusal)
   }
 
+  // MARK: Late members
+
+  /// The member owes a reply from now on, unless it owes one already.
+  package func expect(_ reply: ExpectedReply) {
+    guard expected == nil, members.pools.count > 1 || reply == .events, onlyMember == nil, let pool else {
+      return
+    }
+    let (now, monitor) = (members.now, members.lateness)
+    expected = (reply, now)
+    monitor.add(self, reply)
+    monitor.review(by: now + pool.pace.limit(for: reply))
+  }
+
+  package func replyArrived() {
+    // The wait for a new connection says nothing about later requests.
+    if let (reply, since) = expected {
+      pool?.pace.answered(reply, sentAt: max(since, sentAt ?? since), at: members.now)
+    }
+    sentAt = nil
+    expectNothing()
+    hedge.take()?.cancel()
+  }
+
+  package func expectNothing() { if expected.take() != nil { members.lateness.remove(self) } }
+
+  /// Sends the request to another member, after its call has been canceled. It has not failed, so this counts as no attempt.
+  package func restart() {
+    guard let request else { return }
+    if connection == nil { pool?.leave(self) } else { mayHaveArrived = true }
+    attempts -= 1
+    // The late member ranks below the others, and stays available in case they fail.
+    (tried, lastResorts) = ([], 0)
+    leaveMember()
+    send(request)
+  }
+
+  /// Returns false if no other member is suitable.
+  func startHedge() -> Bool {
+    guard let pool, let request, let other = members.pick(without: tried + [pool.id], amongConnected: true),
+      !members.table.isLate(other.id), !other.refuses(request.lane)
+    else { return false }
+    let hedge = Hedge(for: self, at: other)
+    self.hedge = hedge
+    other.connect(hedge, request.lane)
+    return true
+  }
+
+  func hedgeWon(_ call: Call, on connection: UpstreamConnection) {
+    guard let request, let first = pool, let sentAt else { return call.cancel() }
+    leaveMember()
+    (pool, self.connection, before, mayHaveArrived) = (connection.pool, connection, (0, true), true)
+    if wait == nil { isLastResort = members.requestStarted(connection.pool.id) }
+    if let overtaken = request.adopt(call) { members.lateness.overtaken(overtaken, at: first, sentAt: sentAt) }
+  }
+
   // MARK: The end
 
   /// The member's reply was of no use. The next `send` prefers the other members.
@@ -250,6 +286,8 @@ package final class MemberRoute: UpstreamWaiter {
   }
 
   private func leaveMember() {
+    expectNothing()
+    hedge.take()?.cancel()
     if wait == nil, let pool { members.requestFinished(pool.id) }
     (pool, connection, sentAt) = (nil, nil, nil)
   }

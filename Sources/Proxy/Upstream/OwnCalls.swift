@@ -15,11 +15,18 @@ package final class OwnCalls: CallRouter {
   private final class Request: RoutedRequest {
     let rpc: RPC
     let lane: Lane
+    var onStall: (() -> Void)?
 
     init(_ rpc: RPC, _ lane: Lane) { (self.rpc, self.lane) = (rpc, lane) }
     var namesUser: Bool { rpc.options.metadata.claimedUser != nil }
     func open(on connection: UpstreamConnection) -> Bool { rpc.open(on: connection) }
     func refused(_ refusal: MemberRoute.Refusal) { rpc.unreachable(refusal.status) }
+    var expectedReply: ExpectedReply? { onStall == nil ? .other : .events }
+    /// The mirror's reads may be large.
+    var remedy: Remedy? {
+      onStall != nil || rpc.isUnansweredRead ? .move(lane == .mirror ? .lastingStall : .stall) : nil
+    }
+    func move() { (onStall ?? rpc.reopen)() }
   }
 
   /// - Parameter settings: for the user, the limits of messages and `connectWait`. Its endpoints and TLS are not used.
@@ -45,6 +52,17 @@ package final class OwnCalls: CallRouter {
       members, wait: members.settings.connectWait.map { settings.connectWait ?? $0 }, onlyMember: onlyMember)
     routes.updateValue(route, forKey: ObjectIdentifier(call))?.end()
     route.send(Request(call, lane))
+  }
+
+  /// Calls `reopen` when the member of this watch has stalled, and another one responds. Returns the watch's route.
+  package func monitor(_ watch: RPC, reopen: @escaping () -> Void) -> MemberRoute? {
+    guard let route = routes[ObjectIdentifier(watch)], let request = route.request as? Request else {
+      return nil
+    }
+    request.onStall = reopen
+    route.expectNothing()
+    route.expect(.events)
+    return route
   }
 
   package func forget(_ call: RPC) { routes.removeValue(forKey: ObjectIdentifier(call))?.end() }

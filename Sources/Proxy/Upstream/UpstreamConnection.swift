@@ -44,8 +44,6 @@ package final class UpstreamConnection: Listed, CallConnection {
   private var isChecking: Bool = false
   /// HTTP/1.1: the check's request occupies the connection.
   private var isBusyWithCheck: Bool = false
-  /// It ended because nothing came for `--proxy-read-timeout`.
-  package private(set) var didTimeOut = false
   /// When a call last began or ended.
   private(set) var lastChange: Instant
   /// Strong reference: once the endpoint has left the cluster, only its last connections keep the pool.
@@ -61,6 +59,7 @@ package final class UpstreamConnection: Listed, CallConnection {
   private var fastestReply: TimeSpan?
   /// Since when the connection owes a reply, and the bytes that had left at the last tick.
   private var challenged: (since: Instant, sentBytes: UInt64)?
+  private(set) var lastEvent: Instant?
 
   /// - Parameter finding: of a check that has just used up another connection. This one is then not checked.
   init(_ lane: Lane, _ dialer: UpstreamDialer, pool: ConnectionPool, finding: ConnectionCheck? = nil) {
@@ -120,6 +119,15 @@ package final class UpstreamConnection: Listed, CallConnection {
       handler)
   }
 
+  /// A request for a certificate user may only go to a member that lists this proxy.
+  func admits(_ request: any RoutedRequest) -> Bool { !forwardsIdentity || isListed || !request.namesUser }
+
+  /// The waiter that got this connection opens no call on it.
+  func returnUnused() {
+    // Posted, because the next waiter may do the same.
+    if !lane.isHTTP2 { loop.post { [self] in if isAvailable { pool.connectionFreed(self) } } }
+  }
+
   // MARK: The check of the history
 
   private func beginCheck() {
@@ -163,11 +171,28 @@ package final class UpstreamConnection: Listed, CallConnection {
   func challenge(since: Instant) {
     guard challenged == nil, canBeChallenged else { return }
     challenged = (since, sentBytes)
+    dialer.review(loop.now)
     MemberFetch(HealthProbe.callPath, message: [], to: .connection(self)).start { [self] _ in
       challenged = nil
+      dialer.review(loop.now)
       if isAvailable { pool.connectionResponds(self) }
     }
   }
+
+  /// A watch on this connection is active, so the connection is challenged soon if nothing more arrives.
+  ///
+  /// - Parameter isOverdue: an event is known to be missing. Repeating this does not postpone the challenge.
+  package func expectEvents(isOverdue: Bool = false) {
+    if isOverdue, let lastEvent, lastEvent >= lastReceived, loop.now - lastEvent < Limits.Lateness.attentionTime
+    {
+      return
+    }
+    lastEvent = loop.now
+    dialer.review(loop.now + Limits.Upstream.shortestProbeInterval)
+  }
+
+  /// Since when nothing has arrived during a handshake or a challenge.
+  var unansweredSince: Instant? { isReady ? challenged.map { max($0.since, lastReceived) } : lastReceived }
 
   /// Nil unless the connection has failed a challenge. When a machine disappears or a firewall drops a flow, nothing closes it.
   var silentSince: Instant? {
@@ -190,7 +215,6 @@ package final class UpstreamConnection: Listed, CallConnection {
     }
     connection.tick(at: now)
     if settings.readTimeout > .zero, lane == .http1, hasCalls, silence >= settings.readTimeout {
-      didTimeOut = true
       return close("i/o timeout")
     }
     let writeTimeout: TimeSpan = (lane.isHTTP2 ? settings.sharedWriteTimeout : nil) ?? settings.writeTimeout

@@ -16,6 +16,8 @@ final class UpstreamDialer {
   /// Bounds the HTTP/1.1 connections to all endpoints: they share the process's descriptors with the clients' connections.
   let http1Limit: Int
   var http1Count: Int = 0
+  /// Asks the `LatenessMonitor` to examine the connections by this time.
+  var review: (_ by: Instant) -> Void = { _ in }
   /// Carry the bytes of busy HTTP/2 connections; nil: the loop does.
   private let ioThreads: IOThreads?
 

@@ -17,6 +17,7 @@ package final class UpstreamMembers {
   private var leaving: [ConnectionPool] = []
   private var lastID: EndpointTable.ID = 0
   private(set) lazy var waiting: WaitingRoutes = WaitingRoutes(self)
+  private(set) lazy var lateness: LatenessMonitor = LatenessMonitor(self)
   let dialer: UpstreamDialer
   private var downstream: DownstreamProxies = DownstreamProxies()
   private(set) var log: EndpointLog
@@ -56,6 +57,7 @@ package final class UpstreamMembers {
     history.isOutvoted = { [unowned self] pool in
       pools.contains { $0 !== pool && $0.url == pool.url && table[$0.id]?.state.responds == true }
     }
+    dialer.review = lateness.review(by:)
     probeTimer = Timer(loop) { [unowned self] in probe() }
     ticker = Timer(loop, every: tickInterval) { [unowned self] in tick() }
   }
@@ -81,6 +83,8 @@ package final class UpstreamMembers {
   package func close() {
     waiting.close()
     history.close()
+    lateness.close()
+    dialer.review = { _ in }
     let all: [ConnectionPool] = exchange(&pools, with: []) + leaving
     (probeTimer, ticker, onDoubt) = (nil, nil, { _ in })
     updateTable()
@@ -179,6 +183,7 @@ package final class UpstreamMembers {
   }
   func requestStarted(_ id: EndpointTable.ID) -> Bool { table.requestStarted(id) }
   func requestFinished(_ id: EndpointTable.ID) { table.requestFinished(id) }
+  func setLate(_ isLate: Bool, _ pool: ConnectionPool) { table.setLate(isLate, pool.id) }
 
   /// The endpoint has refused a request because of its role. Returns whether another endpoint may serve it.
   func refused(as role: EndpointRole, by pool: ConnectionPool) -> Bool {
@@ -307,6 +312,7 @@ package final class UpstreamMembers {
       if settings.removalTime != nil, !pools.contains(where: { $0.url == pool.url }) { leave(pool) }
       if pool.connections.isEmpty { leaving.removeAll { $0 === pool } }
     }
+    lateness.review(by: now)
     reportHealth()
     assert(
       dialer.http1Count == (pools + leaving).flatMap(\.connections).count { !$0.lane.isHTTP2 },
@@ -329,6 +335,23 @@ package final class UpstreamMembers {
       connection.giveUp()
     }
     tunnels?.close(pool)
+  }
+
+  /// If the member is silent for the proxy too, there is no reason to wait longer.
+  func leaderHasLost(_ member: MemberID) {
+    for pool in pools {
+      let own: [UpstreamConnection] = pool.connections.filter { $0.finding?.member == member }
+      let lastReceived: [Instant] = own.map(\.lastReceived) + [tunnels?.lastReceived(pool)].compactMap(\.self)
+      guard own.contains(where: { $0.silentSince != nil }),
+        lastReceived.allSatisfy({ now - $0 >= Limits.Upstream.silentTime })
+      else { continue }
+      change(pool) { [now] in
+        $0.failed(
+          pool.id, EndpointHealth(.silent, "it does not answer, and the leader has lost it too"), at: now)
+      }
+      for connection in own { connection.giveUp() }
+      tunnels?.close(pool)
+    }
   }
 
   /// Ends the endpoint's open requests, so that watches resume elsewhere.
@@ -354,6 +377,7 @@ package final class UpstreamMembers {
   package var servesOnlyGRPC: Bool {
     pools.contains { $0.servesOnlyGRPC } && availablePools.allSatisfy { $0.servesOnlyGRPC }
   }
+  package var hedgeCount: UInt64 { lateness.hedgeCount }
   package var connectionCount: Int { pools.reduce(0) { $0 + $1.connections.count } }
   package func isConnected(_ id: EndpointTable.ID) -> Bool { table[id]?.isConnected ?? false }
   package var hasConnected: Bool { table.hasConnected }

@@ -9,7 +9,7 @@ extension Limits {
     package static var failureWait: TimeSpan { .seconds(2) }
     /// Attempts of a read whose reply was older than one before, and of a renewal whose member went away.
     package static var readAttempts: Int { 5 }
-    /// Wait before a broken stream of watches is opened again.
+    /// The shortest time between two attempts to open a shared stream.
     package static var streamRetryInterval: TimeSpan { .milliseconds(100) }
     /// A progress request without a reply for this long is repeated.
     package static var progressReplyTime: TimeSpan { .milliseconds(500) }

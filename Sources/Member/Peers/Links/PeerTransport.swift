@@ -144,6 +144,11 @@ package final class PeerTransport {
   /// When a member's connection became active; nil if it is not connected.
   package func activeSince(_ id: MemberID) -> Instant? { peers[id]?.activeSince }
 
+  /// The members from which nothing has arrived for this long.
+  package func members(silentFor time: TimeSpan) -> [MemberID] {
+    peers.values.filter { dialer.loop.now - $0.heardAt >= time }.map(\.id).sorted()
+  }
+
   /// Whether a stream is open, from this member or to it.
   func hasStream(_ id: MemberID) -> Bool { peers[id]?.hasStream ?? false }
 

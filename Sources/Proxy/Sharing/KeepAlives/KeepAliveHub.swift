@@ -3,6 +3,7 @@ import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
 import EtcdInternalClient
+import EtcdUpstream
 import EtcdWire
 
 /// The stream to a member that keeps leases alive for many clients. When it breaks, open renewals are sent again at another member: a
@@ -13,6 +14,7 @@ final class KeepAliveHub: SharedStream {
   private var lastStream = 0
   /// Breaks since the last reply.
   private var breaks = 0
+  private var unanswered: Int = 0
   /// The header of replies that no member made.
   private(set) var header = ResponseHeader()
   /// Renewals that the proxy answered without a member.
@@ -48,7 +50,7 @@ final class KeepAliveHub: SharedStream {
       sharedCount += 1
       clients[stream]?.renewed(LeaseKeepAliveResponse(header: header, id: renewal.lease, ttl: renewal.ttl))
     case .wait: sharedCount += 1
-    case .send: isOpen ? send(LeaseKeepAliveRequest(id: lease)) : openStream()
+    case .send: isOpen ? sendRenewal(of: lease) : openStream()
     }
   }
 
@@ -65,17 +67,29 @@ final class KeepAliveHub: SharedStream {
   override var isNeeded: Bool { !clients.isEmpty }
 
   override func opened() {
-    for lease in table.pendingLeases.sorted() { send(LeaseKeepAliveRequest(id: lease)) }
+    unanswered = 0
+    for lease in table.pendingLeases.sorted() { sendRenewal(of: lease) }
   }
 
-  /// The member has left the cluster: renewals go to another one, open ones included.
-  func leaveFormerMember() {
-    if closeStreamAtFormerMember(), !table.pendingLeases.isEmpty { openStream() }
+  override var remedy: Remedy? { .move(.stall) }
+
+  /// Open renewals are sent again.
+  override func move() {
+    closeStream()
+    if !table.pendingLeases.isEmpty { openStream() }
+  }
+
+  private func sendRenewal(of lease: Int64) {
+    send(LeaseKeepAliveRequest(id: lease))
+    unanswered += 1
+    route?.expect(.renewal)
   }
 
   override func received(_ message: UnsafeRawBufferPointer) {
     guard let reply = try? LeaseKeepAliveResponse(decoding: message) else { return }
-    breaks = 0
+    (breaks, unanswered) = (0, unanswered - 1)
+    route?.replyArrived()
+    if unanswered > 0 { route?.expect(.renewal) }
     if let header = reply.header { self.header = header }
     for stream in table.renewed(KeepAliveTable.Renewal(lease: reply.id, ttl: reply.ttl)) {
       clients[stream]?.renewed(reply)

@@ -72,10 +72,11 @@ final class SharedWatchStream: SharedStream {
     sendProgressRequest()
   }
 
-  /// The member has left the cluster: the watches go on at another one.
-  func leaveFormerMember() { if closeStreamAtFormerMember() { broke() } }
+  override var expectedReply: ExpectedReply? { .events }
+  override var remedy: Remedy? { .move(.lastingStall) }
+  override func move() { restart() }
 
-  /// Replies that are under way belong to the former history.
+  /// Drops the replies that are under way, which may belong to a former history.
   func restart() {
     closeStream()
     broke()
@@ -115,6 +116,7 @@ final class SharedWatchStream: SharedStream {
       groups.remove(reply.watchID)
       hub.ended(reply.watchID, reply)
     } else {
+      if !reply.events.isEmpty { route?.connection?.expectEvents() }
       hub.delivered(reply.watchID, reply)
     }
   }

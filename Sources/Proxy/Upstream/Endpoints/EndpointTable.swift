@@ -43,6 +43,8 @@ package struct EndpointTable {
     fileprivate var nextProbe: Instant?
     fileprivate var lastProbe: Instant?
     fileprivate var requestsSinceProbe: Int = 0
+    /// It responds much later than it usually does. See `LatenessMonitor`.
+    package fileprivate(set) var isLate: Bool = false
     fileprivate var priority: UInt16 = 0
     fileprivate var facts: EndpointPreference.Facts = EndpointPreference.Facts()
     /// The endpoints with the lowest rank get the requests. Nil if this one gets none.
@@ -99,7 +101,10 @@ package struct EndpointTable {
       let state: EndpointHealth.State = record.state == .opaque && record.repeats > 1 ? .healthy : record.state
       let tier: Int = (state.isAvailable ? 0 : 2) + (isStandIn ? 1 : 0)
       let isExcluded: Bool = record.isForeign || isStandIn && record.role != .learner
-      records[index].rank = isExcluded ? nil : tier << 24 | state.rawValue << 16 | Int(record.priority)
+      // Lateness is weak evidence. It never sends a request to an endpoint in a worse state, or to an address that DNS has dropped.
+      let delay: Int = record.isLate || record.priority == .max ? 1 : 0
+      records[index].rank =
+        isExcluded ? nil : tier << 24 | state.rawValue << 17 | delay << 16 | Int(record.priority)
       records[index].isStandIn = isStandIn
     }
     let best: Int = records.compactMap(\.rank).min() ?? .max
@@ -177,6 +182,14 @@ package struct EndpointTable {
     if let index = index(of: id) { records[index].facts.measured(roundTrip) }
   }
 
+  func isLate(_ id: ID) -> Bool { index(of: id).map { records[$0].isLate } ?? false }
+
+  mutating func setLate(_ isLate: Bool, _ id: ID) {
+    guard let index = index(of: id), records[index].isLate != isLate else { return }
+    records[index].isLate = isLate
+    updateRanks()
+  }
+
   /// A request could not be delivered.
   mutating func failed(_ id: ID, _ health: EndpointHealth, at now: Instant) {
     guard let index = index(of: id) else { return }
@@ -227,7 +240,7 @@ package struct EndpointTable {
     if !wasOutage, !hasAvailable { retryFailed(at: now) }
   }
 
-  /// The one rule for giving up connections and the requests on them. They have been silent or leaderless from `since` until `until`.
+  /// Whether to give up connections and their requests on the proxy's own evidence. They have been silent or leaderless from `since` until `until`.
   ///
   /// That alone is not enough: the member may only be paused, and during an election all are leaderless. So an endpoint must have done
   /// better for a while, which may be the same one on a new connection.
@@ -296,6 +309,12 @@ package struct EndpointTable {
 
   /// Another endpoint serves more calls than this one.
   func hasBetterRole(than id: ID) -> Bool { self[id]?.isStandIn ?? true }
+  /// Another endpoint is healthy and responds on time.
+  func hasAlternative(to id: ID) -> Bool {
+    records.contains {
+      $0.id != id && $0.servesAll && $0.state == .healthy && !$0.isLate && $0.priority != .max
+    }
+  }
   var hasAvailable: Bool { records.contains(where: \.isAvailable) }
   var hasConnected: Bool { records.contains { $0.servesAll && $0.isConnected } }
   package var reachesLeader: Bool {

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdHTTP
 import EtcdProxyHistory
 import EtcdTelemetry
@@ -12,7 +13,7 @@ import EtcdWire
 /// an empty range. A learner serves no watches, and is asked for its status instead.
 struct ConnectionCheck {
   /// Marks the request. A proxy answers it with the identity that it serves, and does not forward it.
-  static let field: String = "etcd-proxy-check"
+  static let field: String = History.checkField
 
   var identity: ClusterIdentity = ClusterIdentity()
   /// `GET /history` has given the identity.
@@ -27,6 +28,10 @@ struct ConnectionCheck {
   let refusesHTTP: Bool
   /// Nil if the endpoint does not know `--identity-proxies`. It holds only for the connection that was asked.
   var listing: IdentityFields.Listing?
+  /// The member that has answered; nil if a proxy or Go etcd has.
+  var member: MemberID?
+  /// If that member leads: the members that it has not heard for an election timeout.
+  private(set) var lostMembers: [MemberID] = []
 
   init(status: Int, _ headers: HeaderList, _ body: Bytes) {
     closesConnection = headers.has("connection", "close")
@@ -37,8 +42,13 @@ struct ConnectionCheck {
       json["cluster"] != nil || headers.contains(Self.field)
     else { return }
     (identity, isFromPage, servesPages) = (ClusterIdentity(json: json), true, true)
-    mayChange =
-      identity.history == nil || [Self.field, ConnectionPool.memberField].contains { headers.contains($0) }
+    let isProxy: Bool = [Self.field, ConnectionPool.memberField].contains { headers.contains($0) }
+    mayChange = identity.history == nil || isProxy
+    func id(_ json: JSONValue?) -> MemberID? {
+      json?.string.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
+    }
+    member = isProxy ? nil : id(json["member"])
+    lostMembers = json["lost"]?.array?.compactMap(id) ?? []
   }
 
   /// Sends `GET /history`. Calls `done` once, with nil if the connection was lost.

@@ -1,0 +1,35 @@
+import EtcdBase
+
+/// What a request waits for.
+package enum ExpectedReply {
+  case read, write
+  /// The renewal of a lease, which takes about as long as a read.
+  case renewal
+  /// A reply that may take any time, such as that of a lock.
+  case other
+  /// Nothing in particular: the request is a watch that can continue at another member.
+  case events
+}
+
+/// How quickly an endpoint has responded lately.
+package struct EndpointPace {
+  package private(set) var reads: ResponseTimes = ResponseTimes()
+  private var writes: ResponseTimes = ResponseTimes()
+  /// Requests that need no disk and no quorum.
+  package internal(set) var challenges: ResponseTimes = ResponseTimes()
+  /// When the newest read that has been answered was sent.
+  private(set) var newestAnsweredRead: Instant = Instant(nanoseconds: 0)
+  var lastChallenge: Instant = Instant(nanoseconds: 0)
+
+  func limit(for reply: ExpectedReply) -> TimeSpan {
+    let times: ResponseTimes = reply == .write ? writes : reads
+    return times.mean == nil ? challenges.limit : times.limit
+  }
+
+  mutating func answered(_ reply: ExpectedReply, sentAt: Instant, at now: Instant) {
+    if reply == .write { writes.add(now - sentAt) }
+    guard reply == .read else { return }
+    reads.add(now - sentAt)
+    newestAnsweredRead = max(newestAnsweredRead, sentAt)
+  }
+}

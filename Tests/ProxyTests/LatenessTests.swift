@@ -1,0 +1,96 @@
+import EtcdBase
+import EtcdEvent
+import EtcdForwarding
+import EtcdInternalClient
+import EtcdWire
+import Testing
+
+@testable import EtcdProxyServer
+@testable import EtcdUpstream
+
+/// A gRPC proxy in front of two members, of which the first one becomes late.
+@Suite struct LatenessTests {
+  private let proxies = GRPCProxies()
+  private let fakes: [FakeMember]
+  private let client: Client
+  private var members: UpstreamMembers { proxies.commands[0].members }
+
+  init() throws {
+    fakes = try proxies.members(2)
+    (fakes[0].historyFields, fakes[1].historyFields) = (#""member":"a","#, #""member":"b","#)
+    client = try proxies.start(["--endpoints=10.0.0.1:2379,10.0.0.2:2379"])
+    #expect(run(proxies.loop) { members.table.records.map(\.state) == [.healthy, .healthy] })
+  }
+
+  private func read(_ count: Int) throws {
+    for _ in 0..<count { #expect(try call(client, EtcdRPC.rangeOnce, RangeRequest(key: "k".bytes)).count == 1) }
+  }
+
+  @Test func `a read at a frozen member is hedged, and the member gets requests again when it responds`() throws
+  {
+    fakes[0].isFrozen = true
+    try read(6)
+    #expect(members.hedgeCount == 1 && fakes.map(\.requests.count) == [1, 6])
+    fakes[0].isFrozen = false
+    #expect(run(proxies.loop) { members.table.hasAlternative(to: members.pools[1].id) })
+  }
+
+  @Test func `a member that passes challenges but answers no read is avoided after one hedge`() throws {
+    try read(410)
+    fakes[0].holdsCalls = true
+    try read(6)
+    #expect(fakes[0].held.count == 1)
+  }
+
+  @Test func `a list is not hedged while its member passes challenges`() throws {
+    try read(210)
+    let before = members.hedgeCount
+    for fake in fakes { fake.holdsCalls = true }
+    var hasEnded = false
+    client.probe(RangeRequest(key: [1], rangeEnd: [2]), timeout: .milliseconds(600)) { _ in hasEnded = true }
+    #expect(run(proxies.loop) { hasEnded } && members.hedgeCount == before)
+  }
+
+  @Test func `a write at a member that the leader has lost fails, and is not repeated`() {
+    fakes[0].isFrozen = true
+    fakes[1].historyFields += #""lost":["a"],"#
+    var failures: [RPCStatus] = []
+    for _ in fakes {
+      client.callOnce("/etcdserverpb.KV/Put", PutRequest(key: [1]), timeout: .seconds(9)) {
+        if case .failure(let status) = $0 { failures.append(status) }
+      }
+    }
+    #expect(run(proxies.loop) { !failures.isEmpty })
+    #expect(failures.map(\.code) == [.unavailable] && fakes.map(\.requests.count) == [1, 1])
+  }
+
+  @Test func `a member that the leader has lost keeps its connection while it responds to the proxy`() throws {
+    let connection = try #require(members.pools[0].shared.first)
+    members.leaderHasLost(try #require(connection.finding?.member))
+    #expect(connection.isAvailable)
+  }
+}
+
+@Suite struct LatenessRulesTests {
+  @Test(arguments: [1, 40, 600] as [Int64])
+  func `the limit follows the usual response time, and one outlier moves it little`(usual: Int64) {
+    var times = ResponseTimes()
+    for _ in 0..<50 { times.add(.milliseconds(usual)) }
+    #expect(times.limit == .milliseconds(usual + 20))
+    times.add(.seconds(30))
+    #expect(times.limit < .milliseconds(3 * (usual + 20)))
+  }
+
+  @Test func `hedges stay below two percent even if every read is late`() {
+    var hedges = 0
+    for var budget in [Limits.Lateness.lateHedges, Limits.Lateness.trialHedges].map(HedgeBudget.init) {
+      for _ in 0..<20_000 {
+        budget.earn()
+        guard budget.allowsHedge else { continue }
+        budget.spend()
+        hedges += 1
+      }
+    }
+    #expect((300...400).contains(hedges))
+  }
+}
