@@ -41,8 +41,10 @@ class Outcome:
 def trial(cluster, kind, event, targeted_method):
     role, how = event.split("-")
     client = cluster.start_proxy(kind).client()
+    # Go's proxy opens a watch of its own when it starts.
+    before = {member: member.calls(targeted_method) for member in cluster.members}
     watcher, holder = Watcher(client, b"events/"), LeaseHolder(client)
-    victim = max(cluster.members, key=lambda member: member.calls(targeted_method))
+    victim = max(cluster.members, key=lambda member: member.calls(targeted_method) - before[member])
     survivor = cluster.assign(victim, role)
     direct = Client(survivor.endpoint)
     # The short timeout keeps events coming if a proposal is lost with the leader.

@@ -33,6 +33,8 @@ class Member(ClusterMember):
         if cluster.drops_packets:
             self.address, self.launcher = routes.address(number + 1), ["ip", "netns", "exec", self.name]
             machines.connect(self.name, self.address)
+            # An earlier deployment may have used this address with another MAC address.
+            machines.command(["ip", "neigh", "flush", "to", self.address])
         elif cluster.link:
             self.address = cluster.link.near
         self.origin = f"{cluster.peer_scheme}://{cluster.link.far if cluster.link else self.address}"
