@@ -284,7 +284,8 @@ package final class ConnectionPool {
       waiting.allSatisfy { lane, all in all.isEmpty || connections.contains { $0.lane == lane } },
       "a request waits for nothing")
     recheckIfDue(isBusy: record?.isBusy == true || connections.contains(where: \.hasCalls), at: now)
-    for connection in Array(connections) { connection.tick(isDoubted: record?.silentSince != nil, at: now) }
+    let isDoubted: Bool = record?.silentSince != nil || record?.state.isAvailable == false
+    for connection in Array(connections) { connection.tick(isDoubted: isDoubted, at: now) }
     // A firewall that has dropped one HTTP/1.1 connection has also dropped those that have been idle for longer.
     let unanswered: Instant? = connections.filter { !$0.lane.isHTTP2 && $0.hasCalls && $0.isLate }.map(
       \.lastChange

@@ -325,7 +325,9 @@ package final class UpstreamMembers {
       guard let since = connection.silentSince else { continue }
       // The probe avoids silent connections, so it shows whether a new one would work.
       if record?.state.responds == true { probeSoon(pool.endpoint) }
-      if table.mustLeave(.silent, since: since, until: now) { connection.giveUp() }
+      guard table.mustLeave(.silent, since: since, until: now) else { continue }
+      connection.giveUp()
+      table.gaveUpSilentConnection(pool.id, at: now)
     }
     // The other connections cannot be challenged. They stay while the endpoint shows any sign of life.
     guard let since = record?.silentSince, table.mustLeave(.silent, since: since, until: now) else { return }
@@ -345,10 +347,11 @@ package final class UpstreamMembers {
       guard own.contains(where: { $0.silentSince != nil }),
         lastReceived.allSatisfy({ now - $0 >= Limits.Upstream.silentTime })
       else { continue }
-      change(pool) { [now] in
-        $0.failed(
-          pool.id, EndpointHealth(.silent, "it does not answer, and the leader has lost it too"), at: now)
-      }
+      var health = EndpointHealth(.silent, "it does not answer, and the leader has lost it too")
+      health.wasEstablished = true
+      change(pool) { [now] in $0.failed(pool.id, health, at: now) }
+      // Other threads may have only idle watches there.
+      onProbe?(pool.endpoint, health)
       for connection in own { connection.giveUp() }
       tunnels?.close(pool)
     }

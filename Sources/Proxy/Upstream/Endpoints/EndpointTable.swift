@@ -207,6 +207,12 @@ package struct EndpointTable {
     if records[index].nextProbe != nil { records[index].nextProbe = now }
   }
 
+  /// Later probes use new connections, so they can no longer show that the remaining ones are affected too.
+  mutating func gaveUpSilentConnection(_ id: ID, at now: Instant) {
+    guard let index = index(of: id), !records[index].state.responds else { return }
+    records[index].silentSince = records[index].silentSince ?? now
+  }
+
   mutating func probed(_ id: ID, _ health: EndpointHealth, at now: Instant) {
     guard let index = index(of: id) else { return }
     note(health, index, at: now)
