@@ -136,9 +136,7 @@ package final class PeerInput {
   }
 
   /// Its process has ended: no link is left, and all its addresses refuse connections. Repeated while that lasts.
-  func peerIsGone(_ peer: MemberID) {
-    if replica.node.lead == peer.rawValue { replica.leaderIsGone() }
-  }
+  func peerIsGone(_ peer: MemberID) { replica.reportGone(peer) }
 
   func peerSaysRemoved() {
     if !replica.isStopped { verdict = .removed }

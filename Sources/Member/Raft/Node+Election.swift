@@ -19,6 +19,7 @@ extension Node {
   mutating func tickElection() {
     electionElapsed += 1
     leaderlessTicks += 1
+    if tickFailover() { return }
     // The campaigns of others must not prolong this wait: it may be that none of them can win.
     let yields: Bool =
       (config.candidacy == .last || campaignsLast)
@@ -33,25 +34,6 @@ extension Node {
     hup()
     // The witness's ticks may be late. A second pre-vote disturbs nobody.
     if succeeds, role == .preCandidate { electionElapsed = electionTimeout - 1 }
-  }
-
-  mutating func drawElectionTimeout() {
-    isLeaderGone = false
-    electionTimeout = config.electionTicks + random.below(config.electionTicks)
-  }
-
-  /// The leader's process has ended: its links broke and it accepts no new ones. So this member need not wait for its
-  /// whole election timeout. The others refuse to vote for one minimal election timeout after they heard from the
-  /// leader, so it waits for that. Members take turns, so that two do not campaign at once.
-  ///
-  /// If the leader still runs, nothing is lost: members that hear from it refuse the vote, and without a quorum the
-  /// term stays. Like etcd's random timeout, this one decides when an election starts, never who wins.
-  package mutating func leaderIsGone() {
-    guard role == .follower, lead != 0, config.candidacy == .usual else { return }
-    let others = tracker.membership.voters.ids.filter { $0 != lead && $0 != witness }.sorted()
-    guard let turn = others.firstIndex(of: id) else { return }
-    electionTimeout = min(electionTimeout, config.electionTicks + 1 + 2 * turn)
-    isLeaderGone = true
   }
 
   mutating func tickLeader() {
@@ -101,6 +83,7 @@ extension Node {
   private mutating func becomePreCandidate() {
     invariant(role != .leader, "a leader became pre-candidate")
     tracker.resetVotes()
+    failover = Failover()
     lead = 0
     role = .preCandidate
     logger(electionLevel, "\(hexID) became pre-candidate at term \(term)")
@@ -132,7 +115,8 @@ extension Node {
     lead = 0
     electionElapsed = 0
     heartbeatElapsed = 0
-    drawElectionTimeout()
+    electionTimeout = config.electionTicks + random.below(config.electionTicks)
+    failover = Failover()
     transferee = 0
     tracker.resetVotes()
     for place in tracker.members.indices {
@@ -190,7 +174,7 @@ extension Node {
     campaign(config.preVotes ? .preElection : .election)
   }
 
-  private mutating func campaign(_ kind: Campaign) {
+  mutating func campaign(_ kind: Campaign) {
     var request = RaftMessage()
     if kind == .preElection {
       becomePreCandidate()
@@ -242,7 +226,7 @@ extension Node {
       broadcastAppend()
     // A pre-vote response carries a future term. Keep our own.
     case .lost: becomeFollower(term: term, lead: 0)
-    case .pending: break
+    case .pending: retrySoonIfSplit()
     }
   }
 
@@ -269,7 +253,10 @@ extension Node {
     let isForced = m.context == Campaign.transferContext
     if isForced { transferTerm = m.term }
     let isInLease = config.checksQuorum && lead != 0 && electionElapsed < config.electionTicks
-    if isForced || !isInLease { return false }
+    if isForced || !isInLease || failover.isLeaderGone { return false }
+    if m.type == .preVote, role == .follower {
+      deferredPreVote = DeferredPreVote(candidate: m.from, term: m.term, index: m.index, logTerm: m.logTerm)
+    }
     logVote(
       m, "ignored",
       ": lease is not expired (remaining ticks: \(config.electionTicks - electionElapsed))")
@@ -292,9 +279,11 @@ extension Node {
         electionElapsed = 0
         vote = m.from
       }
+      noteRival(m, isGranted: true)
     } else {
       logVote(m, "rejected")
       send(RaftMessage(type: m.type.voteResponse, to: m.from, term: term, reject: true))
+      noteRival(m, isGranted: false)
     }
   }
 

@@ -35,8 +35,9 @@ package struct Node {
   var heartbeatElapsed = 0
   /// Drawn anew at each change of role: `electionTicks` up to twice that, less one.
   var electionTimeout = 0
-  /// The timeout was shortened because the leader is gone. A message from the leader restores it.
-  var isLeaderGone = false
+  var failover: Failover = Failover()
+  /// Not part of `failover`: the leader's last messages may arrive after the request.
+  var deferredPreVote: DeferredPreVote?
   var random: SeededRandom
 
   // Used by a leader only.
@@ -228,7 +229,7 @@ package struct Node {
   /// As etcd 3.4: raft/raft.go, Step.
   mutating func receive(_ m: RaftMessage) throws(RaftError) {
     if m.term > term {
-      if isIgnoredForLease(m) { return }
+      if isIgnoredForLease(m) || outranks(m) { return }
       handleHigherTerm(of: m)
     } else if m.term < term && m.term != 0 {
       return handleLowerTerm(of: m)
@@ -295,6 +296,7 @@ package struct Node {
     case .timeoutNow: handleTimeoutNow(m)
     case .readIndex: forward(m, "index reading")
     case .readIndexResp: handleReadResponse(m)
+    case .preVoteResp: handlePollResponse(m)
     default: break
     }
   }
@@ -302,7 +304,7 @@ package struct Node {
   private mutating func noteLeader(_ leader: UInt64) {
     electionElapsed = 0
     lead = leader
-    if isLeaderGone { drawElectionTimeout() }
+    failover = Failover()
   }
 
   private mutating func stepCandidate(_ m: RaftMessage) throws(RaftError) {

@@ -14,8 +14,8 @@ extension Replica {
 
   /// Whether a read that is served at `clock` proves that this member leads, so that it may promise time to a lease.
   ///
-  /// A read index proves who led when it was requested. The members that confirmed it vote for nobody else for an election
-  /// timeout. If this process was paused for longer, the proof is too old, and the caller has to read again.
+  /// A read index proves that no successor was elected before it was requested. One may be elected right afterwards, but extends every
+  /// lease by an election timeout. If this process was paused for longer, the proof is too old, and the caller has to read again.
   package func provesLeadership(at clock: Instant) -> Bool {
     clock - reads.requestedAt <= options.electionTimeout
   }

@@ -139,8 +139,14 @@ package final class Replica {
   /// Messages to a member are being lost.
   package func reportUnreachable(_ peer: MemberID) { node.reportUnreachable(peer.rawValue) }
 
-  /// The leader's process has ended: an election may begin at once.
-  package func leaderIsGone() { node.leaderIsGone() }
+  /// A member's process seems to have exited. If it was the leader, an election may begin at once.
+  ///
+  /// The report may be false. A Go leader that is cut off renews leases without a quorum for up to two election timeouts, and its successor
+  /// extends them by only one. So its followers must wait for the other one. For a leader of ours, see `provesLeadership`.
+  package func reportGone(_ peer: MemberID) {
+    guard node.lead == peer.rawValue, releases.told[peer]?.level ?? .none >= .first else { return }
+    node.leaderIsGone()
+  }
 
   /// Refuses new requests, and fails every caller that waits.
   package func stop(_ status: RPCStatus) {

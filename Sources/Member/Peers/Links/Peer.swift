@@ -115,6 +115,7 @@ final class Peer {
       // Messages that were not sent yet are lost.
       transport.metrics[id, default: PeerMetrics()].sendFailures += 1
       logStream(.warning, "lost", "stream \(kind.name) writer")
+      reportIfGone()
     }
   }
 
@@ -172,8 +173,13 @@ final class Peer {
     let isAllLost = !readers.values.contains(where: \.isOpen)
     guard isAllLost else { return }
     becomeInactive(reason)
-    // Both streams were refused at each address: the process is gone.
-    if refusals >= 2 * urls.count { transport.input.peerIsGone(id) }
+    reportIfGone()
+  }
+
+  /// The process is gone if both streams were refused at each address, and the streams that it opened are closed too. While those are
+  /// open, only its port is unreachable, as during the restart of a sidecar, and it still sends its messages by POST.
+  private func reportIfGone() {
+    if refusals >= 2 * urls.count, !hasStream { transport.input.peerIsGone(id) }
   }
 
   private func becomeInactive(_ reason: String) {
