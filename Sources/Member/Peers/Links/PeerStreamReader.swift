@@ -2,6 +2,8 @@ import EtcdBase
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
+import EtcdRaft
+import EtcdReplica
 import EtcdTLS
 import EtcdTransport
 
@@ -18,6 +20,8 @@ final class PeerStreamReader: PeerCallOwner {
   private var reason = Bytes()
   private(set) var isOpen = false
   private var again: Timer?
+  /// When the last series of quick attempts began. See `quickPause`.
+  private var lostAt: Instant?
   /// For attempts that reach the peer and are rejected.
   private(set) var backoff: Backoff = Backoff(
     from: Limits.Peer.dialInterval, upTo: Limits.Peer.refusedDialInterval)
@@ -105,14 +109,28 @@ final class PeerStreamReader: PeerCallOwner {
   func fail(_ reason: String) {
     let isRefused = call?.isRefused ?? false
     let rejection = call?.rejection
+    let pause: TimeSpan? = quickPause(now: peer.transport.dialer.loop.now)
     if isOpen { peer.streamLost(kind) } else { call?.avoidAddress() }
     stop()
     peer.streamFailed(kind, reason, isRefused: isRefused, isRejected: rejection != nil)
+    if let pause, peer.obstacle == nil { return start(after: pause) }
     guard rejection != nil || peer.obstacle != nil || status == 412 else {
       backoff.reset()
       return start(after: Limits.Peer.dialInterval)
     }
     start(after: backoff.failed(at: peer.transport.dialer.loop.now, isRefusal: needsOperator(rejection)))
+  }
+
+  /// A series has about six attempts, so a flapping link is dialed about twice as often as without them.
+  private static var quickSeriesInterval: TimeSpan { Limits.Peer.dialInterval * 5 }
+
+  /// After a stream from the leader breaks, a refused connection starts the election, so the first attempts follow quickly, with exponential
+  /// backoff. One is not enough: an exiting process may close its listener last.
+  private func quickPause(now: Instant) -> TimeSpan? {
+    guard peer.transport.input.replica.node.lead == peer.id.rawValue else { return nil }
+    if isOpen, lostAt.map({ now - $0 > Self.quickSeriesInterval }) ?? true { lostAt = now }
+    guard let lostAt, (now - lostAt) * 2 < Limits.Peer.dialInterval else { return nil }
+    return max(now - lostAt, .milliseconds(1))
   }
 
   /// The reason for earlier rejections may be gone.
