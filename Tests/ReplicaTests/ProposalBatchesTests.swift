@@ -16,7 +16,7 @@ import Testing
     lone.run()
     let (replica, now) = (lone.replica, Instant(nanoseconds: 1))
     try replica.node.step(RaftMessage(type: .heartbeat, to: 1, from: 2, term: replica.node.term + 1))
-    replica.output.removeAll()
+    lone.run()
     for number: UInt8 in 1...3 { try replica.propose([number], id: UInt64(number), by: nil, now: now) }
     #expect(replica.advance(now: now))
     #expect(replica.output.messages.filter { $0.type == .prop } == [proposal(1, 2, 3)])

@@ -71,6 +71,8 @@ extension Replica {
   private func canReachLeader(now: Instant) -> Bool {
     // During a leadership transfer the leader refuses proposals.
     if node.lead == 0 || node.transferee != 0 { return false }
+    // Until `leaderChanged` has run, the proposal would count as sent to the former leader, and fail.
+    if leadership.leader != node.lead, leadership.leader != 0 { return false }
     if isLeader || isLinked(MemberID(node.lead)) { return true }
     guard let since = leadership.unlinkedSince else { return false }
     return now - since > options.electionTimeout * 2
@@ -97,7 +99,9 @@ extension Replica {
   /// Without a next leader they fail after an election timeout.
   func newLeaderHasCommitted(now: Instant) {
     // A lost leader that still runs may forward them late. It is silent if the witness stands in for it.
-    let mayPassOn = isLinked(MemberID(leadership.lostLeader)) && !node.reliesOnWitness
+    let mayPassOn =
+      isLinked(MemberID(leadership.lostLeader)) && !node.reliesOnWitness
+      && !node.isSilent(leadership.lostLeader)
     // After a leadership transfer it is known to run, and a slow commit must not fail the writes that it has held.
     let grace = node.transferTerm == node.term ? options.electionTimeout : options.heartbeatInterval
     proposals.hastenOrphans(to: mayPassOn ? now + grace : now)
