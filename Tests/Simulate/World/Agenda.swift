@@ -60,6 +60,8 @@ enum Event {
   case seal(host: Int, process: UInt32)
   case kill(host: Int, process: UInt32)
   case repair(host: Int, process: UInt32)
+  /// The member finds that `peer` refuses connections.
+  case refusal(host: Int, process: UInt32, peer: Int)
   case message(Int)
   case request(Int)
   case reply(Int)

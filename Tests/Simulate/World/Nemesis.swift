@@ -80,6 +80,7 @@ final class Nemesis {
     case .bridge:
       guard let host = some, running.count > 2 else { return false }
       return halves(bridge: host)
+    case .refusedLink, .refusedLeader, .falseRefusal, .resetLink: return breakConnections(fault)
     case .flap: return flap()
     case .swizzle: return swizzle()
     case .clientsCut:
@@ -191,6 +192,20 @@ final class Nemesis {
     for host in world.hosts where host !== bridge { sides[below(2)].append(host) }
     guard !sides[0].isEmpty, !sides[1].isEmpty else { return false }
     cut(links(between: sides[0], and: sides[1]), 40 * Self.second)
+    return true
+  }
+
+  /// The leader keeps running and serving its clients, while some or all of its followers conclude that it is gone.
+  private func breakConnections(_ fault: Fault) -> Bool {
+    guard let leader = world.leader else { return false }
+    let followers = running.filter { $0 !== leader && (fault == .refusedLeader || below(2) == 0) }
+    guard !followers.isEmpty else { return false }
+    let isOneSided = below(2) == 0
+    let broken = links(between: [leader], and: followers).filter { !isOneSided || $0.0 == leader.place }
+    if fault != .falseRefusal { cut(broken, fault == .resetLink ? Self.second / 10 : 10 * Self.second) }
+    world.refuse(followers, at: leader)
+    // The transport repeats its report with each attempt to connect.
+    for _ in 0..<below(4) { until(Self.second) { [unowned world] in world.refuse(followers, at: leader) } }
     return true
   }
 

@@ -88,6 +88,15 @@ extension World {
     }
   }
 
+  /// Each of `callers` soon finds that `peer` refuses connections, whether or not that is true. Messages in flight may arrive later.
+  func refuse(_ callers: [Host], at peer: Host) {
+    for caller in callers where caller !== peer {
+      guard let member = caller.member else { continue }
+      let delay = plan.latency + Int64(random.below(10_000_000))
+      agenda.add(.refusal(host: caller.place, process: member.process, peer: peer.place), at: now + delay)
+    }
+  }
+
   /// As the transport reports it: a snapshot always, other messages where the stream notices.
   private func lost(_ message: RaftMessage, from host: Int, _ process: UInt32) {
     count(.messageLost)

@@ -75,6 +75,7 @@ enum Fault: Int, CaseIterable {
   // The network.
   case lossyNetwork, doublingNetwork, reorderingNetwork, slowNetwork, slowLink
   case oneWayCut, cutLink, isolatedMember, isolatedLeader, halves, bridge, flap, swizzle
+  case refusedLink, refusedLeader, falseRefusal, resetLink
   case clientsCut, repliesLost
   // Processes.
   case kill, killLeader, powerCut, powerCutLeader, powerCutAll, killInWrite, pause, pauseLeader, restartLoop

@@ -150,6 +150,10 @@ final class World {
         kill(hosts[host], losesPower: random.below(2) == 0, downFor: 100_000_000)
       }
     case .repair(let host, let process): if hosts[host].processes == process { hosts[host].repair?.step() }
+    case .refusal(let host, let process, let peer):
+      guard let member = member(host, process, event) else { return }
+      member.replica.reportGone(hosts[peer].record.id)
+      member.scheduleTurn(after: 0)
     case .message(let slot): arrive(slot, event)
     case .request(let number): requestArrives(number, event)
     case .reply(let number): clients[operations[number].client].replied(number)
@@ -195,6 +199,7 @@ final class World {
     guard host.isUp else { return }
     say("\(host.name) is killed\(losesPower ? ", its power cut" : "")")
     host.kill(losesPower: losesPower, &random)
+    if !losesPower { refuse(hosts, at: host) }
     let pause =
       downFor ?? Int64(50_000_000 + random.below(random.below(4) == 0 ? 30_000_000_000 : 3_000_000_000))
     agenda.add(.restart(host: host.place), at: now + pause)
