@@ -43,8 +43,8 @@ def killed(score):
         load.stop()
         print("losses: kill -9 of the leader, ms without an answer: %s; median %.0f, worst %.0f"
               % (listed(gaps), statistics.median(gaps) * 1000, max(gaps) * 1000), flush=True)
-        # An election timeout is one to two seconds; on a busy machine somebody may have to ask twice.
-        score.budget("writes resume within one election", statistics.median(gaps) <= 2.0, listed(gaps))
+        # The worst case allows for the fallback, a random timeout of one to two seconds.
+        score.budget("writes resume before an election timeout", statistics.median(gaps) <= 0.5, listed(gaps))
         score.budget("the worst of %d kills" % len(gaps), max(gaps) <= (2.0 if LONG else 4.0), listed(gaps))
         kept(score, "kill -9", cluster, load)
     finally:
@@ -80,7 +80,7 @@ def ended(score):
         print("losses: SIGTERM of the leader, ms without an answer: %s; median %.1f, worst %.1f; without: median %.1f, worst %.1f"
               % (listed(gaps), statistics.median(gaps) * 1000, max(gaps) * 1000,
                  statistics.median(usual) * 1000, max(usual) * 1000), flush=True)
-        # An election without a hand-over takes a second at least; a busy machine makes everything slower.
+        # A busy machine makes everything slower.
         score.budget("SIGTERM of the leader: half of the gaps are short",
                      statistics.median(gaps) < max(0.25, min(0.7, 8 * statistics.median(usual))), listed(gaps))
         score.budget("SIGTERM of the leader: no gap is an election's", sorted(gaps)[-2] < 0.9, listed(gaps))

@@ -54,7 +54,7 @@ LONG = [
     "http_transport readers large_reads", "live_fuzzing --seconds 2", "random_workloads 300 12", "doctor changes", "grpc_services @3.5",
     "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
-    "backup_checks long_snapshot", "slow_disks", "broken_links", "shrinking", "restore_times earlier_release",
+    "backup_checks long_snapshot", "slow_disks", "broken_links", "lost_leaders", "shrinking", "restore_times earlier_release",
     "transfers earlier_release", "forwarded_identity earlier_release", "stop_signals rollback", "helm_chart package templates tenants",
     "console_tenants callers certificates"] + MATRIX
 
@@ -111,7 +111,7 @@ WAITING_BUDGETS = [
 BUDGETS = [
     "bad_clients", "crowded_ports", "witness losses costs", "auth guessing load", "range_streams cost", "console million", "writes_once stalled ends",
     "threads http_proxy gateway", "slow_readers", "recovery killed ended behind", "followers cost", "backups away moments", "self_repair large",
-    "http_proxy crowds kills", "grpc_upstream paces", "leasing owned", "join bootstrap large_volume", "crashes 200"]
+    "http_proxy crowds kills", "grpc_upstream paces", "leasing owned", "join bootstrap large_volume", "crashes 200", "lost_leaders killed frozen"]
 BUDGETS += ["reloads_under_load %s_full" % kind for kind in ("http_proxy", "grpc_proxy", "gateway", "mirror")]
 
 # `make sanitize` leaves these out. They test the command-line tools or the test runner, and only `etcd` is instrumented.
