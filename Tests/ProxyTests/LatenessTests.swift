@@ -5,6 +5,7 @@ import EtcdInternalClient
 import EtcdWire
 import Testing
 
+@testable import EtcdForwarding
 @testable import EtcdProxyServer
 @testable import EtcdUpstream
 
@@ -36,7 +37,6 @@ import Testing
   }
 
   @Test func `a member that passes challenges but answers no read is avoided after one hedge`() throws {
-    try read(410)
     fakes[0].holdsCalls = true
     try read(6)
     #expect(fakes[0].held.count == 1)
@@ -79,6 +79,19 @@ import Testing
     #expect(times.limit == .milliseconds(usual + 20))
     times.add(.seconds(30))
     #expect(times.limit < .milliseconds(3 * (usual + 20)))
+  }
+
+  @Test(arguments: [1, 4, 100])
+  func `a stream keeps exactly its unanswered renewals, in whatever order replies come`(piece: Int) {
+    func frames(_ messages: [some WireMessage]) -> Bytes {
+      messages.flatMap { $0.encoded().withUnsafeBytes { Bytes(framing: $0) } }
+    }
+    var (replies, open) = (RenewalReplies(), frames([1, 2, 3, 2].map { LeaseKeepAliveRequest(id: $0) }))
+    let body = frames([2, 1].map { LeaseKeepAliveResponse(id: $0, ttl: 9) })
+    for start in stride(from: 0, to: body.count, by: piece) {
+      open = body[start...].prefix(piece).withUnsafeBytes { replies.receive($0, answering: open) } ?? []
+    }
+    #expect(replies.isBetweenMessages && open == frames([3, 2].map { LeaseKeepAliveRequest(id: $0) }))
   }
 
   @Test func `hedges stay below two percent even if every read is late`() {

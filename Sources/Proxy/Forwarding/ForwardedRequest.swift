@@ -75,6 +75,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     var largeOn: UpstreamConnection?
     /// Replies of the JSON gateway's streams are made of lines.
     var lastByte: UInt8 = lineEnd
+    var renewals: RenewalReplies = RenewalReplies()
   }
 
   init(_ exchange: Exchange, _ head: CallHead?, _ context: ProxyCall?, _ forwarder: Forwarder) {
@@ -359,7 +360,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   var remedy: Remedy? {
     guard hasWholeBody, !opensWebSocket else { return nil }
     // A lease may be renewed twice, and a watch without a reply has delivered nothing.
-    if kind == .keepAlive || kind == .watch { return reply.gauge.isBetweenMessages ? .move(.stall) : nil }
+    if kind == .keepAlive || kind == .watch { return reply.renewals.isBetweenMessages ? .move(.stall) : nil }
     guard upload.isComplete, onlyReads else { return nil }
     if kind == .range, range?.rangeEnd.isEmpty == true { return .hedge(.overdue) }
     // These read the whole store, or run a profiler.
@@ -384,15 +385,14 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     return first
   }
 
-  /// Members answer renewals in order, so the stream can continue elsewhere with the unanswered ones. `resendable` keeps those.
+  /// In such a stream, `resendable` holds the unanswered renewals.
   private var renewsLeases: Bool { kind == .keepAlive && isGRPC }
 
-  private func renewalsAnswered(_ count: Int) {
+  private func renewalsAnswered(by bytes: UnsafeRawBufferPointer) {
     route.replyArrived()
-    guard var rest = upload.resendable?[...] else { return }
-    for _ in 0..<count { rest.removeFirst(rest.firstFrameLength ?? 0) }
-    upload.resendable = Bytes(rest)
-    if !rest.isEmpty { route.expect(.renewal) }
+    route.forgetFailures()
+    upload.resendable = upload.resendable.flatMap { reply.renewals.receive(bytes, answering: $0) }
+    if upload.resendable?.isEmpty == false { route.expect(.renewal) }
   }
 
   // MARK: The member's reply
@@ -416,7 +416,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     if renewsLeases {
       // After a move, the client has a head already.
       if reply.hasBegun, call.didReceiveAll || call.status != 200 { return fail(RPCStatus(call.grpcStatus)) }
-      renewalsAnswered(0)
+      if upload.resendable?.isEmpty == false { route.expect(.renewal) }
     }
     if isInspected {
       // A page instead of a gRPC reply is not passed on: the call's status tells of it.
@@ -481,9 +481,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
       reply.largeOn?.largeReplies += 1
     }
     reply.owed.add(bytes.count)
-    let earlier: Int = reply.gauge.messageCount
-    if isInspected || renewsLeases, let fault = reply.gauge.check(bytes) { return fail(RPCStatus(fault)) }
-    if renewsLeases { renewalsAnswered(reply.gauge.messageCount - earlier) }
+    if isInspected, let fault = reply.gauge.check(bytes) { return fail(RPCStatus(fault)) }
+    if renewsLeases { renewalsAnswered(by: bytes) }
     if kind == .watch { route.connection?.expectEvents() }
     if let context { read(bytes, of: call, context) } else { exchange.send(bytes) }
     clientDrained()
@@ -533,6 +532,9 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     let failure: CallFailure =
       failure == .notProcessed && (call.didReceiveHead || reply.hasBegun) ? .connectionLost : failure
     dropCall()
+    if renewsLeases, failure == .connectionLost, remedy != nil, route.hasAlternative {
+      return route.callFailed(failure, isWhole: true, onlyReads: true)
+    }
     // Over HTTP/2 the member itself reset this call. Over HTTP/1.1 its connection ended, which says less.
     let isReset = if case .reset = failure { isGRPC } else { false }
     if reply.hasBegun || isReset || failure == .notProcessed && !hasWholeBody && exchange.isHTTP2 {

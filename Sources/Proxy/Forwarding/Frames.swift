@@ -9,9 +9,6 @@ struct FrameGauge {
   private var rest = 0
   private var length: UInt32 = 0
   private var headCount = 0
-  /// The messages that have begun.
-  private(set) var messageCount: Int = 0
-  var isBetweenMessages: Bool { rest == 0 && headCount == 0 }
 
   init(limit: Int) { self.limit = limit }
 
@@ -30,7 +27,6 @@ struct FrameGauge {
       position += 1
       if headCount == 5 {
         rest = Int(length)
-        messageCount += 1
         (length, headCount) = (0, 0)
         if rest > limit {
           return GRPC.Fault(code: 8, message: "grpc: received message larger than max (\(rest) vs. \(limit))")

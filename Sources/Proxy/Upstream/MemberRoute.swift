@@ -244,6 +244,11 @@ package final class MemberRoute: UpstreamWaiter, Listed {
     send(request)
   }
 
+  /// A stream has made progress, so its earlier failures no longer count.
+  package func forgetFailures() { (attempts, tried, lastResorts) = (1, [], 0) }
+
+  package var hasAlternative: Bool { pool.map { members.table.hasAlternative(to: $0.id) } ?? false }
+
   /// Returns false if no other member is suitable.
   func startHedge() -> Bool {
     guard let pool, let request, let other = members.pick(without: tried + [pool.id], amongConnected: true),

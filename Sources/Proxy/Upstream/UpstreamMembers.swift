@@ -326,8 +326,8 @@ package final class UpstreamMembers {
       // The probe avoids silent connections, so it shows whether a new one would work.
       if record?.state.responds == true { probeSoon(pool.endpoint) }
       guard table.mustLeave(.silent, since: since, until: now) else { continue }
+      change(pool) { [now] in $0.givesUpConnection(pool.id, silentSince: since, at: now) }
       connection.giveUp()
-      table.gaveUpSilentConnection(pool.id, at: now)
     }
     // The other connections cannot be challenged. They stay while the endpoint shows any sign of life.
     guard let since = record?.silentSince, table.mustLeave(.silent, since: since, until: now) else { return }

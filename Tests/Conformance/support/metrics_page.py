@@ -42,8 +42,8 @@ SECTIONS = [
     ("Waiting member", "A process with [`--join`](join.md) exports these metrics until it serves clients. Before a process has opened its data,\n"
      "its only other metrics are `etcd_server_phase`, `etcd_server_transfer_received_bytes` and, without `--join`,\n`etcd_server_has_leader`.",
      ["WaitingPages"]),
-    ("All proxies and the TCP gateway", "The TCP gateway does not export `etcd_proxy_history_changes_total`.",
-     ["MetricsPage", "CertificateWatch", "HistoryChoice+Metrics", "UpstreamHistory"]),
+    ("All proxies and the TCP gateway", "The TCP gateway does not export `etcd_proxy_hedged_requests_total` and `etcd_proxy_history_changes_total`.",
+     ["MetricsPage", "CertificateWatch", "HistoryChoice+Metrics", "UpstreamHistory", "Forwarder"]),
     ("HTTP proxy", "A gRPC proxy with `--forward-pages` also exports these metrics.", ["ForwarderMetrics"]),
     ("gRPC proxy", "An HTTP proxy that uses gRPC proxy features, such as `--proxy-share`, also exports these metrics. The `leasing` metrics\n"
      "require a leasing prefix. `etcd_grpc_proxy_member_scrape_success` appears only at the gRPC proxy's `--metrics-addr`.",

@@ -53,7 +53,8 @@ extension Limits {
     package static var largeReplyMemory: TimeSpan { .seconds(30) }
     /// The hedges of reads at a late member: 1% of the reads. They are saved up, because all readers need one at the same moment.
     package static var lateHedges: (readsEach: Int, initial: Int, saved: Int) { (100, 64, 4_096) }
-    /// The hedges that test whether a member is slower than the others: 0.5% of the reads.
-    package static var trialHedges: (readsEach: Int, initial: Int, saved: Int) { (200, 0, 8) }
+    /// The hedges that test whether a member is slower than the others: 0.5% of the reads. The lower half of this budget is kept for reads
+    /// that have waited for `lastingStall`.
+    package static var trialHedges: (readsEach: Int, initial: Int, saved: Int) { (200, 4, 8) }
   }
 }

@@ -207,9 +207,13 @@ package struct EndpointTable {
     if records[index].nextProbe != nil { records[index].nextProbe = now }
   }
 
-  /// Later probes use new connections, so they can no longer show that the remaining ones are affected too.
-  mutating func gaveUpSilentConnection(_ id: ID, at now: Instant) {
-    guard let index = index(of: id), !records[index].state.responds else { return }
+  /// The endpoint is silent too, unless it has passed a probe since. Later probes use new connections, so they cannot show that the
+  /// remaining ones are affected.
+  mutating func givesUpConnection(_ id: ID, silentSince since: Instant, at now: Instant) {
+    guard let index = index(of: id), !records[index].state.responds || records[index].confirmedAt < since else {
+      return
+    }
+    failed(id, EndpointHealth(.silent, "it does not answer"), at: now)
     records[index].silentSince = records[index].silentSince ?? now
   }
 

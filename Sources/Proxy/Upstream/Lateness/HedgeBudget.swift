@@ -10,6 +10,7 @@ struct HedgeBudget {
   }
 
   var allowsHedge: Bool { credit >= cost }
+  var hasSurplus: Bool { 2 * (credit - cost) >= capacity }
   mutating func earn() { if credit < capacity { credit += 1 } }
   mutating func spend() { credit -= cost }
 }

@@ -21,6 +21,8 @@ final class LatenessMonitor {
   private var trialHedges: HedgeBudget = HedgeBudget(Limits.Lateness.trialHedges)
   private var timer: Timer?
   private var nextReview: Instant = Instant(nanoseconds: .max)
+  /// The endpoints to probe after this review, because they may have lost the leader.
+  private var doubted: Set<EndpointTable.ID> = []
   private var isPostponed: Bool = false
   private var lastQuestion: Instant = Instant(nanoseconds: 0)
 
@@ -74,10 +76,12 @@ final class LatenessMonitor {
     var stalls: [EndpointTable.ID: Remedy.Evidence] = [:]
     for pool in members.pools {
       let stall: Remedy.Evidence? = members.pools.count > 1 ? examine(pool, at: now) : nil
-      if let stall { stalls[pool.id] = stall }
+      stalls[pool.id] = stall ?? (members.table[pool.id]?.state == .leaderless ? .stall : nil)
       members.setLate(stall != nil || stragglers.contains { $0.pool === pool }, pool)
     }
     for route in routes { examine(route, stalls, at: now) }
+    for pool in members.pools where doubted.contains(pool.id) { members.probeSoon(pool.endpoint) }
+    doubted = []
   }
 
   // MARK: Endpoints
@@ -138,6 +142,7 @@ final class LatenessMonitor {
       let limit: TimeSpan = pool.pace.limit(for: reply)
       review(by: since + (reply == .other && now - since >= limit ? Limits.Lateness.attentionTime : limit))
       guard now - since >= limit else { return }
+      if reply == .renewal, now - since >= Limits.Upstream.silentTime { doubted.insert(pool.id) }
       // An HTTP/1.1 connection cannot be challenged.
       let tested: UpstreamConnection? =
         route.connection?.canBeChallenged == true
@@ -153,8 +158,10 @@ final class LatenessMonitor {
     else { return }
     // Nothing has been sent yet, so even a write can go elsewhere.
     guard route.connection != nil else { return evidence >= .stall ? route.restart() : () }
-    let isLate: Bool = members.table.isLate(pool.id)
-    let mayHedge: Bool = route.hedge == nil && (isLate ? lateHedges : trialHedges).allowsHedge
+    let isLate: Bool = evidence >= .stall || members.table.isLate(pool.id)
+    let mayTry: Bool =
+      now - since >= Limits.Lateness.lastingStall ? trialHedges.allowsHedge : trialHedges.hasSurplus
+    let mayHedge: Bool = route.hedge == nil && (isLate ? lateHedges.allowsHedge : mayTry)
     guard mayHedge || reply != .read else { return }
     switch route.request?.remedy {
     case .move(let needed) where evidence >= needed: route.request?.move()

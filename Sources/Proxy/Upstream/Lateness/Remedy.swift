@@ -3,7 +3,7 @@ package enum Remedy {
   package enum Evidence: Comparable {
     /// The request is overdue, and the member has answered no newer read.
     case overdue
-    /// Nothing arrives on a connection to the member, not even the reply to a challenge.
+    /// Nothing arrives on a connection to the member, not even the reply to a challenge. A member without a leader counts too.
     case stall
     /// That has gone on for `Limits.Lateness.lastingStall`.
     case lastingStall
