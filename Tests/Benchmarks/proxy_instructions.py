@@ -1,6 +1,6 @@
 """Instructions per request at each kind of proxy, side by side for several builds. The counts stay the same on a busy machine.
 
-usage: proxy_instructions.py [-k WORD] PROGRAM ...
+usage: proxy_instructions.py [-k WORD] [--members COUNT] PROGRAM ...
 
 Each PROGRAM is a build of `etcd`. The last column is the last program's count over the first one's. Needs valgrind and h2load.
 """
@@ -8,9 +8,10 @@ import argparse
 import concurrent.futures
 
 import bench
+from support.clusters import Cluster
 from support.counters import InstructionCounter
 from support.fronts import Watch, proxy
-from support.lib import OURS, Client, Server, message, scratch, until
+from support.lib import OURS, Client, message, scratch, until
 from support.proxies import Proxy, ask
 
 COUNT = 1000
@@ -63,8 +64,9 @@ PROXIES = {
     "gRPC leasing": (None, ["--experimental-leasing-prefix=lz/"], ["read", "put"])}
 
 
-def measure(program, mode, flags, loads):
-    member = Server(OURS, flags=["--unsafe-no-fsync"])
+def measure(program, mode, flags, loads, size):
+    cluster = Cluster([OURS] * size, ["--unsafe-no-fsync"])
+    member = cluster.members[0]
     direct = Client(member.endpoint)
     for prefix in (b"", b"ns/"):
         direct.call("KV/Txn", success=[{"request_put": {"key": b"%sk%02d" % (prefix, number), "value": bytes(256)}} for number in range(100)])
@@ -73,7 +75,7 @@ def measure(program, mode, flags, loads):
     if mode:
         front = Proxy(counter.command, mode, ["http://127.0.0.1:%d" % member.peer], flags)
     else:
-        front = proxy(counter.command, member.endpoint, "--data-dir", scratch("proxy"), *flags)
+        front = proxy(counter.command, cluster.endpoints, "--data-dir", scratch("proxy"), *flags)
         front.url = "http://" + front.endpoint
     assert until(lambda: b"mirror_following 0" not in ask(front.port, "GET", "/metrics").body)
     counts = []
@@ -81,19 +83,21 @@ def measure(program, mode, flags, loads):
         counter.by_thread(lambda load=load: load(front, direct, COUNT // 5))
         counts.append(sum(counter.by_thread(lambda load=load: load(front, direct, COUNT))) / COUNT)
     front.kill()
-    member.kill()
+    for member in cluster.members:
+        member.kill()
     return counts
 
 
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("-k", default="", help="only the rows whose name contains this")
+    parser.add_argument("--members", type=int, default=3, help="with one, the proxy neither chooses nor times members")
     parser.add_argument("programs", nargs="+")
     options = parser.parse_args()
     for name, (mode, flags, loads) in PROXIES.items():
         loads = [load for load in loads if options.k in "%s: %s" % (name, load)]
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
-            runs = [pool.submit(measure, program, mode, flags, loads) for program in options.programs if loads]
+            runs = [pool.submit(measure, program, mode, flags, loads, options.members) for program in options.programs if loads]
         for load, *counts in zip(loads, *(run.result() for run in runs)):
             print("%-42s%s %6.3f" % ("%s: %s" % (name, load), "".join("%9.0f" % count for count in counts), counts[-1] / counts[0]), flush=True)
 

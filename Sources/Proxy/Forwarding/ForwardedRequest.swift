@@ -352,7 +352,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     case .range, .rangeStream: .read
     case .put, .deleteRange, .txn: isKnownToRead ? .read : .write
     case .keepAlive: .renewal
-    case nil where exchange.target.starts(with: "/v2/keys".utf8): exchange.method == .get ? .read : .write
+    case nil where exchange.target.starts(with: v2KeysPath): exchange.method == .get ? .read : .write
     default: .other
     }
   }
@@ -573,4 +573,5 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   func callDrained(_ call: EtcdHTTP.Call) { if call === self.call { openClientWindow() } }
 }
 
+private let v2KeysPath: Bytes = "/v2/keys".bytes
 private let lineEnd: UInt8 = UInt8(ascii: "\n")
