@@ -20,6 +20,8 @@ package struct PipelineSettings: Sendable {
   /// `/health` is the proxy's own, and `--host-whitelist` covers its status endpoints too.
   package var hasOwnHealth: Bool = false
   package var hasProfiles: Bool = false
+  /// `GET /kv/` reads keys.
+  package var servesKeys: Bool = false
   /// `--resolver-prefix` and `--resolver-ttl`.
   package var registration: (prefix: String, ttlSeconds: Int)?
 
