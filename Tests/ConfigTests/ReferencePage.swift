@@ -6,12 +6,13 @@ enum ReferencePage {
     var out = """
       # Flags
 
-      This page lists the flags of `etcd`, `etcd gateway` and `etcd grpc-proxy`. It is generated from the flag tables
+      This page lists the flags of `etcd`, [`etcd proxy`](#etcd-proxy), `etcd gateway` and `etcd grpc-proxy`. It is generated from the flag tables
       in `Sources/Common/Config`; run `ETCD_REWRITE_GOLDENS=1 make unit ONLY=ShippedFile` to update it.
 
       Each member flag has an environment variable, and most have a key in the configuration file. Setting both a
       flag and its variable is an error. With `--config-file`, other flags and variables are ignored, and a warning
-      is logged for each. `--check-config` prints the effective settings and their sources.
+      is logged for each. A proxy refuses to start if that would drop readonly mode, a namespace or tenants.
+      `--check-config` prints the effective settings and their sources.
 
       "Since" gives the Go etcd release that introduced a flag.
 
@@ -27,8 +28,17 @@ enum ReferencePage {
         "| Flag | Environment variable | Configuration key | Default | Description |\n|---|---|---|---|---|\n"
       out += flags.map(row).joined()
     }
+    out += "\n## `etcd proxy`\n\n\(UnifiedProxyFlag.sourcesText)\n"
+    for (title, flags) in UnifiedProxyFlag.groups { out += "\n### \(title)\n\n" + table(flags.map(\.flag)) }
     return out + GatewaySettings.command.page + GRPCProxySettings.command.page
   }()
+
+  static func table<Target>(_ flags: [Flag<Target>]) -> String {
+    "| Flag | Default | Description |\n|---|---|---|\n"
+      + flags.map {
+        "| `--\($0.name)` | \($0.defaultText.isEmpty ? "" : "`\($0.defaultText)`") | \($0.help) |\n"
+      }.joined()
+  }
 
   private static func row(_ flag: MemberFlag) -> String {
     let key =
@@ -48,13 +58,7 @@ enum ReferencePage {
 extension ProxyCommand {
   /// The command's section of `docs/flags.md`.
   var page: String {
-    var out =
-      "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables. Its [configuration file](reload.md#use-a-configuration-file) has the flag names as keys.\n\n"
-    out += "| Flag | Default | Description |\n|---|---|---|\n"
-    for flag in flags {
-      out +=
-        "| `--\(flag.name)` | \(flag.defaultText.isEmpty ? "" : "`\(flag.defaultText)`") | \(flag.help) |\n"
-    }
-    return out
+    "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables. Its [configuration file](reload.md#use-a-configuration-file) has the flag names as keys.\n\n"
+      + ReferencePage.table(flags)
   }
 }

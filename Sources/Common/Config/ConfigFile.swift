@@ -8,6 +8,8 @@ import EtcdBase
 struct ConfigFile {
   private(set) var settings = Settings.defaults
   private(set) var notes: [ConfigNote] = []
+  /// Unknown keys that were meant to restrict a proxy.
+  private(set) var ignoredRestrictions: [Restriction] = []
   /// Known before the key `proxy` is stored, which is one of the last.
   private var isProxy: Bool = false
 
@@ -82,6 +84,10 @@ struct ConfigFile {
     case .none:
       let keys: [String] = MemberFlag.all.filter { $0.file == .top || $0.file == .proxy }.flatMap(\.names)
       warnUnknown(pair.key, among: keys + Self.sections)
+      let value: String = pair.value.isNull ? "" : pair.value.string ?? String(utf8: pair.value.serialized())
+      if let restriction = Restriction(pair.key, key: name, value: value) {
+        ignoredRestrictions.append(restriction)
+      }
     }
   }
 

@@ -4,6 +4,8 @@ import EtcdBase
 package enum ConfigOutcome: Sendable {
   /// Start with these settings. Log the notes first, in their order.
   case run(Settings, notes: [ConfigNote])
+  /// `etcd proxy`.
+  case proxy(UnifiedProxySettings)
   /// `etcd gateway start`.
   case gateway(GatewaySettings)
   /// `etcd grpc-proxy start`.
@@ -74,5 +76,10 @@ package struct ConfigInput: Sendable {
 
   func variable(_ name: String) -> String? {
     environment.lazy.compactMap { $0.cut(at: "=") }.first { $0.before == name }?.after
+  }
+
+  /// A unit file marks its own value of `ETCD_X` by the same value in `DEFAULT_ETCD_X`. Other settings may override such a variable.
+  func isUnitDefault(_ name: String) -> Bool {
+    variable("DEFAULT_" + name).map { $0 == variable(name) } ?? false
   }
 }

@@ -11,6 +11,8 @@ package func configure(_ input: ConfigInput) -> ConfigOutcome {
 func configure(_ input: ConfigInput, _ reader: inout ConfigReader) -> ConfigOutcome {
   let words = input.arguments.map { Argument($0) }
   switch input.arguments.first {
+  case UnifiedProxySettings.commandName:
+    return UnifiedProxyReader(input: input).outcome(Array(words.dropFirst()))
   case GatewaySettings.command.name:
     return GatewaySettings.command.outcome(words.dropFirst(), input) { .gateway($0) }
   case GRPCProxySettings.command.name:
@@ -41,7 +43,9 @@ struct ConfigReader {
     do throws(FlagParser<Settings>.Stop) { operands = try readArguments(words, &parser) } catch {
       switch error {
       case .help:
-        return .exit(code: 0, standardOutput: Help.flags, standardError: plainNotes + Help.usage + "\n")
+        return .exit(
+          code: 0, standardOutput: Help.introduction + Help.flags, standardError: plainNotes + Help.usage + "\n"
+        )
       case .malformed(let text):
         // Scripts read the first line, and people the last.
         return .exit(
@@ -51,7 +55,7 @@ struct ConfigReader {
     }
     if let word = operands.first?.text {
       let commands: [String] = [
-        GatewaySettings.command.name, GRPCProxySettings.command.name, "discovery-token",
+        GatewaySettings.command.name, GRPCProxySettings.command.name, "discovery-token", "proxy", "reload",
       ]
       return refusal(.verifying("'\(word)' is not a valid flag\(didYouMean(word, commands))"))
     }
@@ -59,6 +63,11 @@ struct ConfigReader {
       return .exit(code: 0, standardOutput: Help.version, standardError: plainNotes)
     }
     do { try readRest() } catch { return refusal(error) }
+    if settings.printsConfig {
+      return isProxy
+        ? ProxyMigration(settings).outcome
+        : refusal(.verifying("--print-config is for proxies; a member has --check-config"))
+    }
     return settings.checksOnly ? page() : .run(settings, notes: notes)
   }
 
@@ -91,6 +100,9 @@ struct ConfigReader {
       try readEnvironment()
       applyDependentDefaults()
       findEarlierData()
+      // The other variables have been applied, or have conflicted with a flag.
+      let unread: [Restriction] = Restriction.inEnvironment(input).filter { $0.name.hasSuffix("READONLY") }
+      if isProxy { try require(unread, reason: "this command line does not read it") }
     } else {
       try readFile()
     }
@@ -168,7 +180,7 @@ struct ConfigReader {
       let name = String(entry.prefix { $0 != "=" })
       if used.contains(name) { continue }
       if shadowed.contains(name) {
-        if isUnitDefault(name) { continue }
+        if input.isUnitDefault(name) { continue }
         throw .conflict(
           "conflicting environment variable \(goQuoted(name)) is shadowed by corresponding command-line flag (either unset environment variable or disable flag)"
         )
@@ -180,17 +192,14 @@ struct ConfigReader {
     }
   }
 
-  /// A unit file marks its own value of `ETCD_X` by the same value in `DEFAULT_ETCD_X`. A flag may override such a variable.
-  private func isUnitDefault(_ variable: String) -> Bool {
-    input.variable("DEFAULT_" + variable).map { $0 == input.variable(variable) } ?? false
-  }
-
   /// A unit without a data directory has left the data in `NAME.etcd`. The default of a later unit must not start an empty member beside it.
   private mutating func findEarlierData() {
-    guard !given.contains("data-dir"), isUnitDefault("ETCD_DATA_DIR"), settings.text(ofFlag: "proxy") == "off"
+    guard !given.contains("data-dir"), input.isUnitDefault("ETCD_DATA_DIR"),
+      settings.text(ofFlag: "proxy") == "off"
     else { return }
     let names: [String] =
-      [settings.name] + (isUnitDefault("ETCD_NAME") && !given.contains("name") ? [Settings.defaults.name] : [])
+      [settings.name]
+      + (input.isUnitDefault("ETCD_NAME") && !given.contains("name") ? [Settings.defaults.name] : [])
     guard let earlier = names.map({ "\($0).etcd" }).first(where: { input.mayExist($0 + "/member") }) else {
       return
     }
@@ -222,7 +231,7 @@ struct ConfigReader {
 
   private mutating func readFile() throws(ConfigFailure) {
     let path = settings.configFile
-    let checksOnly = settings.checksOnly
+    let commandLine: Settings = settings
     for name in given where MemberFlag.named(name)?.group != .startup {
       note(.warning, "etcdmain", "flag \"--\(name)\" is ignored because a configuration file is used")
     }
@@ -242,7 +251,7 @@ struct ConfigReader {
     do throws(ConfigFailure) { try file.decode(bytes) } catch { failure = error }
     settings = file.settings
     settings.configFile = path
-    settings.checksOnly = checksOnly
+    (settings.checksOnly, settings.printsConfig) = (commandLine.checksOnly, commandLine.printsConfig)
     settings.origins["config-file"] =
       given.contains("config-file") ? .flag : .environment("ETCD_CONFIG_FILE")
     notes += file.notes
@@ -251,6 +260,28 @@ struct ConfigReader {
       settings.initialCluster = ""
     }
     if let failure { throw failure }
+    var outside: [Restriction] = Restriction.inEnvironment(input)
+    if input.isUnitDefault("ETCD_PROXY"), settings.proxy == "on" {
+      outside.removeAll { $0.name == "ETCD_PROXY" }
+    }
+    outside += given.compactMap { Restriction("--" + $0, key: $0, value: commandLine.text(ofFlag: $0)) }
+    // Nor may a member start in the place of a readonly proxy.
+    try require(
+      outside.filter { isProxy || ["--proxy", "ETCD_PROXY"].contains($0.name) },
+      reason: "only the configuration file counts")
+    if isProxy { try require(file.ignoredRestrictions, reason: "this file has no such key") }
+  }
+
+  private var isProxy: Bool {
+    let directory: String = settings.dataDirectory.isEmpty ? settings.name + ".etcd" : settings.dataDirectory
+    return settings.proxy != "off"
+      || input.mayExist(directory + "/proxy") && !input.mayExist(directory + "/member")
+  }
+
+  private func require(_ restrictions: [Restriction], reason: String) throws(ConfigFailure) {
+    var features: ProxyFeatures = settings.proxyFeatures
+    features.isReadOnly = settings.proxy == "readonly"
+    try Restriction.require(restrictions, of: features, reason: reason, isHTTPProxy: true)
   }
 
   private mutating func noteVersion() {

@@ -2,12 +2,40 @@ import EtcdBase
 
 /// Texts of `--help`, `--version` and `--check-config`, made from the table of flags.
 enum Help {
-  /// Printed before the flags, and alone after an error.
+  /// The first screen of `--help`.
+  static let introduction: String = """
+    etcd is a distributed, consistent key-value store for configuration and service discovery.
+
+    Commands:
+      etcd [flags]            Run a member of a cluster. Its flags follow below.
+      etcd proxy [flags]      Run a proxy in front of a cluster. See `etcd proxy --help`.
+      etcd discovery-token    Create a discovery URL for a new cluster.
+      etcd reload PID         Make a member or proxy reload its configuration, and wait for the result.
+
+    Examples:
+      # One member, with its console at http://localhost:2379/
+      etcd
+
+      # A cluster of three: run this on each machine behind the DNS name
+      etcd --join etcd.example.com --join-secret-file join.secret
+
+      # A readonly proxy that keeps answering while the cluster is down
+      etcd proxy --readonly --discovery-srv example.com --mirror all --stale 1h
+      curl localhost:2379/kv/app/mode
+
+    Go etcd's `etcd --proxy`, `etcd grpc-proxy start` and `etcd gateway start` work too.
+
+    """
+
+  /// Printed on standard error with the help, and alone after an error.
   static let usage = """
     Usage:
 
       etcd [flags]
         Start a member.
+
+      etcd proxy [flags]
+        Start a proxy. Add --help for examples.
 
       etcd discovery-token [--size 3] [--endpoints http://127.0.0.1:2379]
         Create a discovery token for a new cluster and print its URL.
@@ -32,7 +60,7 @@ enum Help {
   /// Tools parse the first line. As etcd 3.4: etcdmain/config.go; the lines about Go hold the nearest equivalents.
   static let version = """
     etcd Version: \(etcdVersion)
-    Git SHA: Not provided (use ./build instead of go build)
+    Git SHA: Not provided
     Go Version: none (written in Swift)
     Go OS/Arch: linux/\(architecture)
     etcd-swift Version: \(projectVersion)
@@ -79,7 +107,7 @@ enum Help {
   static func page(of settings: Settings) -> String {
     var out = ""
     for flag in MemberFlag.all
-    where flag.group != .ignored && flag.name != "version" && flag.name != "check-config" {
+    where flag.group != .ignored && !["version", "check-config", "print-config"].contains(flag.name) {
       if case .alias = flag.support { continue }
       out += setting(flag.name, flag.flag.text(of: settings), settings.origin(of: flag.name))
     }

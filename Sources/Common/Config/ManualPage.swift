@@ -4,7 +4,8 @@ enum ManualPage {
     var page = Roff(name: "etcd", purpose: "member, proxy and gateway of a distributed key-value store")
     page.section("SYNOPSIS")
     page.lines([
-      "etcd [flags]", "etcd --config-file FILE", "etcd gateway start [flags]", "etcd grpc-proxy start [flags]",
+      "etcd [flags]", "etcd --config-file FILE", "etcd proxy [flags]", "etcd reload PID",
+      "etcd gateway start [flags]", "etcd grpc-proxy start [flags]",
       "etcd discovery-token [--size N] [--endpoints URL]",
     ])
     page.section("DESCRIPTION")
@@ -22,6 +23,9 @@ enum ManualPage {
           [flag.help, flag.supportNote ?? ""].filter { !$0.isEmpty }.joined(separator: " "))
       }
     }
+    page.section("ETCD PROXY")
+    page.paragraph(UnifiedProxyFlag.sourcesText)
+    for flag in UnifiedProxySettings.allFlags { page.entry("--\(flag.name)", flag.defaultText, flag.help) }
     GatewaySettings.command.describe(in: &page)
     GRPCProxySettings.command.describe(in: &page)
     page.section("SIGNALS")

@@ -1,6 +1,6 @@
 import EtcdBase
 
-/// The settings of any long-running program: a member, the HTTP proxy, the gRPC proxy or the gateway.
+/// The settings of any long-running program: a member, or a proxy on any of its command lines.
 package protocol ProgramSettings: Sendable {
   /// `etcd`, or the name of its subcommand.
   static var commandName: String { get }
@@ -83,6 +83,7 @@ package func configureAgain(_ input: ConfigInput) throws(ConfigFailure) -> (
   var reader = ConfigReader(input: input)
   switch configure(input, &reader) {
   case .run(let settings, let notes): return (settings, notes.filter { $0.level == .warning }.map(\.message))
+  case .proxy(let settings): return (settings, settings.warnings)
   case .gateway(let settings): return (settings, settings.warnings)
   case .grpcProxy(let settings): return (settings, settings.warnings)
   case .exit(_, _, let errors): throw reader.failure ?? .bare(String(errors.dropLast()))

@@ -221,6 +221,7 @@ package struct Settings: ClientPortOwner {
   package var configFile = ""
   var printsVersion = false
   var checksOnly = false
+  var printsConfig: Bool = false
 
   /// Source of each value, by flag name. A flag that is missing here has its default.
   package internal(set) var origins: [String: SettingOrigin] = [:]
@@ -250,6 +251,11 @@ extension Settings {
     return advertisePeerURLs.first { url in
       url.hasAddress && !url.host.hasPrefix("127.") && !["::1", "::", "0.0.0.0"].contains(url.host)
     }?.host
+  }
+  /// An HTTP proxy without client TLS files connects to the members' client ports with its peer files.
+  /// As etcd 3.4: etcdmain/etcd.go, startProxy.
+  package var proxyUsesPeerFiles: Bool {
+    clientTLS.isEmpty && clientTLS.trustedCAFile.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
   }
   package var isNewCluster: Bool { initialClusterState == "new" }
   /// Store size at which writes are refused. Nil: no quota.

@@ -102,7 +102,7 @@ extension ConfigReader {
         )
       }
     }
-    if settings.logger == "capnslog" {
+    if settings.logger == "capnslog", settings.origins["logger"] != nil {
       note(bare: "[WARNING] Deprecated '--logger=capnslog' flag is set; use '--logger=zap' flag instead")
     }
     if !settings.logPackageLevels.isEmpty {

@@ -111,7 +111,7 @@ extension ConfigReader {
   }
 
   /// As etcd 3.6: embed/config.go, Validate.
-  private func checkRegistry() throws(ConfigFailure) {
+  func checkRegistry() throws(ConfigFailure) {
     let registry = settings.registry
     guard registry.isUsed else { return }
     if !settings.discoveryProxy.isEmpty {

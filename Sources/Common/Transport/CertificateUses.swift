@@ -49,6 +49,12 @@ package struct CertificateUses: Sendable {
       expectsVerification: settings.peerTLS.requiresClientCertificate && Self.namesSecurePeers(settings))
   }
 
+  package init(_ settings: UnifiedProxySettings) {
+    addClientPorts(settings.base, generatedIn: settings.generatedPairFolder)
+    all.append(.init(.callingMembers, settings.memberTLS.outgoing, flag: "--cert"))
+    all.append(.init(.callingPeers, settings.base.peerTLS.outgoing, flag: "--peer-cert-file"))
+  }
+
   package init(_ settings: GRPCProxySettings) {
     addListener(settings.clientTLS, generatedIn: settings.dataDirectory + "/fixtures/proxy")
     all.append(.init(.callingMembers, settings.upstreamTLS.outgoing, flag: "--cert"))
@@ -95,11 +101,10 @@ package struct CertificateUses: Sendable {
   }
 }
 
-extension Settings {
-  /// An HTTP proxy without client TLS files connects to the members' client ports with its peer files.
-  /// As etcd 3.4: etcdmain/etcd.go, startProxy.
-  package var proxyUsesPeerFiles: Bool {
-    clientTLS.isEmpty && clientTLS.trustedCAFile.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
+extension UnifiedProxySettings {
+  /// Where the data directory keeps the key pair of `--auto-tls`. It may have belonged to either of the older proxies.
+  package var generatedPairFolder: String {
+    access(base.dataDirectory + "/clientCerts", F_OK) == 0 ? "/clientCerts" : "/fixtures/proxy"
   }
 }
 

@@ -26,6 +26,10 @@ struct Obstacles {
       case let settings as Settings:
         check(settings)
         _ = try SpanExporter.collector(in: settings.clientPorts.tracing)
+      case let settings as UnifiedProxySettings:
+        check(CertificateUses(settings), logs: settings.base.logOutputs + [settings.base.clientPorts.accessLog])
+        check(ports: try checkProxy(settings), isProxy: true)
+        _ = try SpanExporter.collector(in: settings.base.clientPorts.tracing)
       case let settings as GRPCProxySettings:
         check(CertificateUses(settings), logs: [settings.clientPorts.accessLog])
         check(ports: try checkGRPCProxy(settings), isProxy: true)

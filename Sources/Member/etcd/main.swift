@@ -69,6 +69,10 @@ case .check(let settings, let output, let errors):
   let obstacles = Obstacles(to: settings)
   for line in obstacles.remarks + obstacles.found.map({ "a start would be refused: \($0)" }) { complain(line) }
   exit(obstacles.found.isEmpty ? 0 : 1)
+case .proxy(let settings):
+  serve(settings, as: "proxy") {
+    runProxy(settings, $0, log: $1, seed: randomNumbers.next(), complain: complain)
+  }
 case .gateway(let settings):
   serve(settings, as: "gateway") {
     runGateway(settings, $0, log: $1, seed: randomNumbers.next(), complain: complain)

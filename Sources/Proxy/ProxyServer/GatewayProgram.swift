@@ -80,6 +80,7 @@ final class GatewayProgram: ProxyProgram {
   func start() {
     pages?.start()
     gateway.start()
+    log(.notice, configuration.summary(members))
   }
 
   func reload(_ new: ProxyConfiguration, _ done: () -> Void) throws {

@@ -1,6 +1,7 @@
 // The checks of `--check-config` and of a reload. They discover no members, and leave no files behind.
 import EtcdBase
 import EtcdConfig
+import EtcdDiscovery
 import EtcdTransport
 import EtcdUpstream
 
@@ -33,6 +34,21 @@ package func checkGRPCProxy(_ settings: GRPCProxySettings) throws -> [EndpointUR
   if !generatesPair { _ = try configuration.makeServerTLS(.silent) }
   if generatesPair || settings.features.mirror.isOn,
     let problem = StartChecks.obstacle(toWritingIn: settings.dataDirectory)
+  {
+    throw ProxyFailure(problem)
+  }
+  return configuration.listenURLs + configuration.metricsURLs
+}
+
+/// The same for `etcd proxy`.
+package func checkProxy(_ settings: UnifiedProxySettings) throws -> [EndpointURL] {
+  let configuration = try ProxyConfiguration(settings, usesServerRecords: settings.recordKind == "server")
+  try configuration.check()
+  if case .peers(let text) = configuration.source.seeds { _ = try peerURLs(text) }
+  let generatesPair: Bool = settings.base.clientTLS.isAutomatic && settings.base.clientTLS.isEmpty
+  if !generatesPair { _ = try configuration.makeServerTLS(.silent) }
+  if generatesPair || configuration.source.directory != nil,
+    let problem = StartChecks.obstacle(toWritingIn: settings.base.dataDirectory)
   {
     throw ProxyFailure(problem)
   }

@@ -15,7 +15,7 @@ import EtcdTransport
 import EtcdUpstream
 import EtcdWire
 
-/// A running proxy: the ports for its clients, and the pipeline that their requests pass. `etcd --proxy` and `etcd grpc-proxy` are two
+/// A running proxy: the ports for its clients, and the pipeline that their requests pass. `etcd proxy`, `etcd --proxy` and `etcd grpc-proxy` are
 /// command lines of it.
 final class ProxyEngine: ProxyProgram {
   let server: DownstreamServer
@@ -161,7 +161,9 @@ final class ProxyEngine: ProxyProgram {
       pipeline.tick(at: loop.now)
     }
     pipeline.sources.start()
-    if source != nil { configuration.logStart(log) }
+    guard source != nil else { return }
+    configuration.logStart(log)
+    log(.notice, configuration.summary(members))
   }
 
   /// Sends what this turn produced. Bytes for one side may make the other side produce more, so it takes several rounds.
@@ -179,7 +181,7 @@ final class ProxyEngine: ProxyProgram {
 
   // MARK: Reload
 
-  /// The flags that both command lines have, and that a reload applies.
+  /// The flags that all these command lines have, and that a reload applies.
   static let reloadableFlags: Set<String> = [
     "access-log", "access-log-format", "max-open-requests-per-client", "max-requests-per-second-per-client",
     "max-concurrent-streams", "grpc-keepalive-min-time", "grpc-keepalive-interval", "grpc-keepalive-timeout",

@@ -8,6 +8,48 @@ import EtcdTransport
 import EtcdUpstream
 import Glibc
 
+/// Runs `etcd proxy` until a signal.
+package func runProxy(
+  _ settings: UnifiedProxySettings, _ live: LiveConfiguration, log: Log, seed: UInt64,
+  complain: (String) -> Void
+) -> ProgramEnd {
+  signal(SIGUSR1, SIG_IGN)
+  return runProgram(live, CertificateUses(settings), log: log, complain: complain) { loop in
+    if let problem = HTTPServer.tooFewDescriptors() { throw ProxyFailure(problem) }
+    let usesServerRecords: Bool = settings.choosesServerRecords()
+    let configuration = try ProxyConfiguration(settings, usesServerRecords: usesServerRecords)
+    var flags: Set<String> = [
+      "endpoints", "initial-cluster", "endpoint-weights", "nearest-first", "failure-wait", "refresh-interval",
+      "dial-timeout", "drain-timeout", "drain-delay",
+    ]
+    func allowReload(_ apply: @escaping (ProxyConfiguration, @escaping () -> Void) throws -> Void) {
+      live.allowReload(of: flags) { (new: UnifiedProxySettings, done) in
+        guard new.endpoints.isEmpty == settings.endpoints.isEmpty,
+          new.base.initialCluster.isEmpty == settings.base.initialCluster.isEmpty
+        else {
+          throw ProxyFailure("another way of finding the members needs a restart or SIGUSR2")
+        }
+        try apply(ProxyConfiguration(new, usesServerRecords: usesServerRecords), done)
+      }
+    }
+    if settings.isTCP {
+      let program = try GatewayProgram(
+        loop, configuration, listenAddress: configuration.listenURLs[0].authority, seed: seed, log: log)
+      allowReload(program.reload)
+      return program
+    }
+    let engine = try ProxyEngine(loop, configuration, seed: seed, log: log)
+    engine.allowReloadOfTenants(live)
+    flags.formUnion(
+      ProxyEngine.reloadableFlags.union([
+        "readonly", "max-request-bytes", "max-response-bytes", "read-timeout", "write-timeout",
+        "dial-keepalive-time", "dial-keepalive-timeout", "permit-without-stream",
+      ]))
+    allowReload(engine.reload)
+    return engine
+  }
+}
+
 /// Runs `etcd --proxy on|readonly` until a signal. As etcd 3.4: etcdmain/etcd.go, startProxy.
 ///
 /// - Parameter seed: for the random waits between connection attempts.

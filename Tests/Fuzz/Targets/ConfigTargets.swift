@@ -37,6 +37,7 @@ private func once(_ arguments: [String], _ environment: [String], _ file: Bytes?
   switch configure(input) {
   case .run(let settings, let notes):
     return [settings.name, settings.initialCluster] + notes.map { $0.line(settings.logFormat, at: time) }
+  case .proxy(let settings): return settings.endpoints + settings.warnings
   case .gateway(let settings): return ["\(settings)"]
   case .grpcProxy(let settings): return ["\(settings)"]
   case .token(let settings): return ["\(settings)"]

@@ -104,6 +104,9 @@ extension Flag {
     case .int64(let path): target[keyPath: path] = try dialect.int64(text)
     case .uint(let path, _): target[keyPath: path] = Int(clamping: try dialect.uint64(text))
     case .uint32(let path): target[keyPath: path] = try readUInt32(text)
+    case .time(let path, _)
+    where name.hasPrefix("proxy-") && text.first?.isNumber == true && "smh".contains(text.suffix(1)):
+      target[keyPath: path] = try dialect.duration(text)
     case .time(let path, let unit): target[keyPath: path] = try readTime(try dialect.uint64(text), unit)
     case .duration(let path): target[keyPath: path] = try dialect.duration(text)
     case .urls(let path):
@@ -167,7 +170,7 @@ extension Flag {
   /// The command-line form of a YAML list. Nil unless the flag takes comma-separated values, and the list has only such values.
   func text(ofList items: [JSONValue]) -> String? {
     switch kind {
-    case .list, .uniqueList: break
+    case .list, .uniqueList, .origins: break
     default: guard name == "join" else { return nil }
     }
     let words = items.compactMap { $0.string ?? $0.int64.map { String($0) } }.filter { !$0.contains(",") }

@@ -20,6 +20,9 @@ package struct FlagParser<Target: Sendable> {
   /// a flag whose value was refused. Empty otherwise.
   package private(set) var suggestion: String = ""
 
+  /// After `parse` throws: the long flag that the table lacks, if that was the mistake.
+  private(set) var unknownName: String?
+
   package init(_ flags: [Flag<Target>], _ dialect: FlagDialect) {
     self.flags = flags
     self.dialect = dialect
@@ -58,7 +61,7 @@ package struct FlagParser<Target: Sendable> {
     guard !name.isEmpty, !name.hasPrefix("-") else { throw .malformed("bad flag syntax: \(word)") }
     guard let flag = flags.first(where: { $0.name == name || dialect == .go && $0.shorthand == name }) else {
       if name == "help" || dialect == .go && name == "h" { throw .help }
-      suggestion = didYouMean(name, longNames, prefix: "--")
+      (unknownName, suggestion) = (name, didYouMean(name, longNames, prefix: "--"))
       throw .malformed(dialect.unknown(name))
     }
     var value = parts.count == 2 ? parts[1] : nil

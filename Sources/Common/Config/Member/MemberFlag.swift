@@ -68,7 +68,7 @@ package struct MemberFlag: Sendable {
     case monitoring = "Profiling and Monitoring"
     case logging = "Logging"
     case clientPorts = "Client ports"
-    case proxy = "v2 Proxy (deprecated)"
+    case proxy = "HTTP proxy"
     case experimental = "Experimental feature"
     case unsafe = "Unsafe feature"
     case unbuilt = "Unsupported (etcd 3.5 and 3.6)"

@@ -210,7 +210,7 @@ extension MemberFlag {
     MemberFlag(
       "discovery-fallback", .choice(\.discoveryFallback, ["proxy", "exit"]), "proxy", .clustering,
       file: .proxy,
-      "Behavior if the discovered cluster is already full: 'proxy' (v2 API only) or 'exit'. With --join, a standby serves as a proxy only if 'proxy' is set explicitly."
+      "Behavior if the discovered cluster is already full: 'proxy' or 'exit'. With --join, a standby serves as a proxy only if 'proxy' is set explicitly."
     ),
     MemberFlag(
       "discovery-proxy", .text(\.discoveryProxy), "", .clustering,
@@ -459,6 +459,9 @@ extension MemberFlag {
       "check-config", .bool(\.checksOnly), "false", .startup, file: .none,
       "Print each setting and its source, validate the configuration, and exit. The exit code is 1 if a problem would prevent startup. Does not check the stored data. Writes no files and opens no ports. Not in Go etcd."
     ),
+    MemberFlag(
+      "print-config", .bool(\.printsConfig), "false", .startup, file: .none,
+      ProxyMigration.help + " Not in Go etcd."),
   ]
 
   /// As etcd 3.4: etcdmain/config.go, ignored.

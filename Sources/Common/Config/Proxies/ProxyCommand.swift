@@ -41,12 +41,18 @@ struct ProxyCommand<Target: ProxySettings>: Sendable {
     }
     var origins = Dictionary(parser.given.map { ($0.name, SettingOrigin.flag) }) { $1 }
     do throws(ConfigFailure) {
-      if !target.configFile.isEmpty { try readFile(input, into: &target, &origins) }
+      if !target.configFile.isEmpty {
+        try ProxyFile(path: target.configFile, flags: flags).read(input, into: &target, &origins)
+      }
       if let conflict = verify(target) ?? target.drain.fault(flagPrefix: "") { throw .bare(conflict) }
+      let features: ProxyFeatures = (target as? GRPCProxySettings)?.features ?? ProxyFeatures()
+      try Restriction.require(
+        Restriction.inEnvironment(input), of: features, reason: "`etcd \(name)` reads no variables")
     } catch { return .exit(code: 1, standardOutput: "", standardError: error.text + "\n") }
     target.process.origins = origins.sorted { $0.key < $1.key }.map { ($0, $1) }
+    if target.process.printsConfig { return ProxyMigration(target).outcome }
     guard target.process.checksOnly else { return start(target) }
-    let page = flags.filter { $0.name != "check-config" }.map {
+    let page = flags.filter { !["check-config", "print-config"].contains($0.name) }.map {
       Help.setting(
         $0.name, SecretFlags.redacted($0.text(of: target), of: $0.name), target.origin(of: $0.name))
     }

@@ -17,6 +17,7 @@ package protocol ProxySettings: ProgramSettings {
 package struct ProxyProcessSettings: Sendable {
   var configFile: String = ""
   var checksOnly: Bool = false
+  var printsConfig: Bool = false
   var logLevel: String = ""
   var debug: Bool = false
   var drain: DrainSettings = DrainSettings()
@@ -59,6 +60,7 @@ extension ProxySettings {
       Flag(
         "check-config", .bool(\.process.checksOnly), "false",
         "Print each setting and its source, report problems that would prevent startup, and exit."),
+      Flag("print-config", .bool(\.process.printsConfig), "false", ProxyMigration.help),
     ]
   }
 

@@ -8,17 +8,13 @@ import EtcdUpstream
 extension ProxyConfiguration {
   /// `etcd gateway start`. As etcd 3.4: etcdmain/gateway.go, startGateway.
   init(_ settings: GatewaySettings) throws {
-    var upstream = UpstreamSettings(
-      failureWait: Limits.Gateway.outageCheckInterval, dialTimeout: Limits.Gateway.dialTimeout, [.gateway])
+    var upstream: UpstreamSettings = .passingThrough(
+      TLSSettings(certFile: settings.certificateFile, keyFile: settings.keyFile))
     // Zero means five minutes, as in etcd 3.4.
     if settings.isSet("retry-delay") {
       upstream.timings.failureWait = settings.retryDelay > .zero ? settings.retryDelay : .seconds(300)
     }
-    upstream.timings.outageWait = Limits.Gateway.outageCheckInterval
-    (upstream.passesTLSThrough, upstream.sendsProxyProtocol) = (true, settings.sendsProxyProtocol)
-    upstream.endpointTLS = TLSSettings(certFile: settings.certificateFile, keyFile: settings.keyFile)
-    // Probes send nothing secret, and clients verify the member themselves.
-    upstream.endpointTLS.insecureSkipVerify = true
+    upstream.sendsProxyProtocol = settings.sendsProxyProtocol
     let isListed: Bool = settings.join.target == nil && settings.discoveryDomain.isEmpty
     try self.init(
       settings, endpoints: settings.endpoints.filter { isListed && !$0.isEmpty }.map(Self.authority),
@@ -33,7 +29,7 @@ extension ProxyConfiguration {
     }
   }
 
-  private static func authority(_ text: String) throws -> String {
+  static func authority(_ text: String) throws -> String {
     let rest: String =
       text.firstRange(of: "://").map { String(text[$0.upperBound...].prefix { $0 != "/" }) } ?? text
     guard let (_, port) = splitHostPort(rest), UInt16(port) != nil else {

@@ -4,6 +4,7 @@ import EtcdDiscovery
 import EtcdEvent
 import EtcdHTTP
 import EtcdPipeline
+import EtcdProxyHistory
 import EtcdTLS
 import EtcdTenancy
 import EtcdTransport
@@ -33,6 +34,31 @@ struct ProxyConfiguration: Sendable {
   /// Write the lines that other programs wait for.
   var logListening: @Sendable (Log) -> Void = { _ in }
   var logStart: @Sendable (Log) -> Void = { _ in }
+
+  /// The line that a proxy logs when it begins to serve.
+  func summary(_ members: UpstreamMembers) -> String {
+    let (features, isTCP) = (pipeline.features, upstream.passesTLSThrough)
+    let extras: [String] = [
+      (features.mirror.isOn, "a mirror"), (!features.namespace.isEmpty, "a namespace"),
+      (features.hasTenants, "tenants"),
+    ].filter(\.0).map(\.1)
+    let mode: String =
+      (isTCP ? "TCP" : features.isReadOnly ? "readonly" : "read-write") + " proxy"
+      + (extras.isEmpty ? "" : " with " + extras.joined(separator: " and "))
+    let endpoints: String = members.endpoints.map(\.pool.label).joined(separator: ",")
+    let cluster: String =
+      members.history.decision.followed?.cluster.map { "cluster " + String($0, radix: 16) } ?? "cluster"
+    var parts: [String] = [
+      mode, "clients on " + listenURLs.map { isTCP ? $0.authority : $0.text }.joined(separator: ","),
+      endpoints.isEmpty ? "no member found yet" : "\(cluster) at \(endpoints)",
+    ]
+    if pipeline.hasConsole, !isTCP, let url = listenURLs.first(where: { !$0.scheme.isUnix }) {
+      parts.append(
+        "console at \(EndpointURL(scheme: url.scheme, host: url.isWildcard ? "localhost" : url.host, port: url.port).text)/"
+      )
+    }
+    return "ready: " + parts.joined(separator: "; ")
+  }
 
   /// Throws what a start would throw, as far as that is known without the network. Creates no files.
   func check() throws {
@@ -86,6 +112,17 @@ extension ProxyConfiguration {
 }
 
 extension UpstreamSettings {
+  /// The defaults of a proxy that forwards connections.
+  static func passingThrough(_ probeTLS: TLSSettings) -> UpstreamSettings {
+    var settings = UpstreamSettings(
+      failureWait: Limits.Gateway.outageCheckInterval, dialTimeout: Limits.Gateway.dialTimeout, [.gateway])
+    settings.timings.outageWait = Limits.Gateway.outageCheckInterval
+    (settings.passesTLSThrough, settings.endpointTLS) = (true, probeTLS)
+    // Probes send nothing secret, and clients verify the member themselves.
+    settings.endpointTLS.insecureSkipVerify = true
+    return settings
+  }
+
   /// The defaults of a proxy whose clients share calls. Such a call must never wait for a member that is away, or lead back to the proxy.
   static func sharing(_ features: ProxyFeatures, _ wordings: [Wording]) -> UpstreamSettings {
     var settings = UpstreamSettings(

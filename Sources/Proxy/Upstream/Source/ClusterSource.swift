@@ -26,6 +26,12 @@ package struct ClusterSource: Sendable {
   package var ownURLs: [EndpointURL] = []
   /// An endpoint without a scheme uses TLS.
   package var prefersTLS: Bool = false
+  /// SRV records without TLS do not count.
+  package var ignoresPlainRecords: Bool = false
+  /// The member list adds to the client ports among the seeds. Otherwise it replaces them, as Go etcd's auto-sync does.
+  package var extendsSeeds: Bool = false
+  /// The proxy starts even if DNS fails, because its mirror can serve.
+  package var startsWithoutEndpoints: Bool = false
   /// The priorities and weights of SRV records apply.
   package var followsRecordWeights: Bool = false
 
@@ -33,7 +39,7 @@ package struct ClusterSource: Sendable {
 
   var query: EndpointQuery? { if case .query(let query) = seeds { query } else { nil } }
   var joinTarget: JoinTarget? { if case .join(let target, _)? = query { target } else { nil } }
-  var namesPeers: Bool { if case .endpoints = seeds { false } else { query?.namesPeers ?? true } }
+  package var namesPeers: Bool { if case .endpoints = seeds { false } else { query?.namesPeers ?? true } }
   /// The URLs of `--initial-cluster`; empty for any other source.
   var peers: [EndpointURL] { if case .peers(let text) = seeds { (try? peerURLs(text)) ?? [] } else { [] } }
 

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdDiscovery
 import EtcdEvent
+import EtcdHTTP
 import EtcdInternalClient
 import EtcdProxyHistory
 import EtcdWire
@@ -22,8 +23,7 @@ package final class EndpointSource {
   private var endpoints: [MemberEndpoint] = []
   private var addresses: [EndpointURL: (all: Set<SocketAddress>, areSeparate: Bool)] = [:]
   private lazy var client: Client = Client(OwnCalls(members, ClientSettings(endpoints: [])))
-  private var syncTimer: Timer?
-  private var syncFailure: String?
+  private var sync: MemberSync?
   private var startTimer: Timer?
   private lazy var reviewTimer: Timer = Timer(members.loop) { [unowned self] in review() }
   private var onStart: (((any Error)?) -> Void)?
@@ -38,6 +38,7 @@ package final class EndpointSource {
     list?.onAttempt = { [unowned self] in use($0) }
     members.onDoubt = { [weak self] in
       self?.list?.doubt(isUrgent: $0)
+      self?.sync?.doubt()
       self?.reviewTimer.once(after: .zero)
     }
   }
@@ -69,7 +70,7 @@ package final class EndpointSource {
   }
 
   package func close() {
-    (lookup, syncTimer, startTimer, onStart) = (nil, nil, nil, nil)
+    (lookup, sync, startTimer, onStart) = (nil, nil, nil, nil)
     reviewTimer.cancel()
     list?.close()
   }
@@ -87,11 +88,24 @@ package final class EndpointSource {
       }
       return
     }
-    lookup.onFailure = { [unowned self] in onStart.take()?(ProxyFailure($0)) }
-    lookup.onChange = { [unowned self] in configure($0.compactMap(endpoint)) }
+    lookup.onFailure = { [unowned self] in foundNothing($0) }
+    lookup.onChange = { [unowned self] records in
+      let usable: [MemberEndpoint] = records.filter { $0.isSecure || !source.ignoresPlainRecords }.compactMap(
+        endpoint)
+      guard !usable.isEmpty else {
+        return foundNothing("the proxy uses TLS, but DNS has no _etcd-client-ssl records")
+      }
+      configure(usable)
+    }
     lookup.onAnswer = { [unowned self, unowned lookup] in
       members.history.vouch(for: configured.allSatisfy { lookup.answer.contains($0.url) } ? nil : [])
     }
+  }
+
+  private func foundNothing(_ reason: String) {
+    if !source.startsWithoutEndpoints, let done = onStart.take() { return done(ProxyFailure(reason)) }
+    members.log.couldNotList(reason, hasEndpoints: !endpoints.isEmpty)
+    onStart.take()?(nil)
   }
 
   private func endpoint(_ record: SRVEndpoints.Endpoint) -> MemberEndpoint? {
@@ -103,6 +117,8 @@ package final class EndpointSource {
   private func configure(_ endpoints: [MemberEndpoint]) {
     (configured, members.history.choice.configured) = (endpoints, Set(endpoints.map(\.url)))
     use(endpoints)
+    sync?.doubt()
+    if source.extendsSeeds { warnOfPeerPorts() }
   }
 
   private func review() {
@@ -118,34 +134,26 @@ package final class EndpointSource {
   // MARK: Auto-sync
 
   private func scheduleSync() {
-    guard list == nil, source.refreshInterval > .zero else { return syncTimer = nil }
-    syncTimer = Timer(members.loop, after: source.refreshInterval) { [unowned self] in sync() }
+    guard list == nil, source.refreshInterval > .zero else { return sync = nil }
+    sync = MemberSync(members, source, client) { [unowned self] in
+      configured
+    } use: { [unowned self] in
+      use($0)
+    }
   }
 
-  /// Replaces the endpoints by the members' client URLs. As etcd 3.5: client/v3/client.go, autoSync and Sync.
-  private func sync() {
-    let deadline: Instant = members.now + Limits.GRPCProxy.connectWaitTime
-    client.call(EtcdRPC.memberList, MemberListRequest(linearizable: true), deadline: deadline) {
-      [weak self, weak timer = syncTimer] result in
-      // A reload replaces the timer. The reply may then come from the former cluster.
-      guard let self, let timer, timer === syncTimer else { return }
-      timer.once(after: source.refreshInterval)
-      switch result {
-      case .success(let reply):
-        syncFailure = nil
-        // Learners serve hardly any call. A member that has not started yet has no name.
-        let found: [MemberEndpoint] = reply.members.filter { !$0.isLearner && !$0.name.isEmpty }.flatMap {
-          member in
-          member.clientURLs.compactMap { self.source.endpoint($0, name: member.name) }
-        }
-        // The proxy could not return from a provisional choice without the earlier endpoints.
-        let earlier: Set<EndpointURL> = members.history.choice.earlierSites(in: .endpoints).subtracting(
-          found.map(\.url))
-        // A cluster whose members advertise nothing is still reached by the present endpoints.
-        if !found.isEmpty { use(found + earlier.sorted().map { MemberEndpoint(url: $0) }) }
-      case .failure(let failure):
-        guard exchange(&syncFailure, with: "\(failure)") == nil else { return }
-        members.log.log(.warning, "Auto sync endpoints failed.", LogField("error", "\(failure)"))
+  /// A peer port serves gRPC too, so the mistake would otherwise show only with some requests.
+  private func warnOfPeerPorts() {
+    for pool in members.pools {
+      MemberFetch("/members", to: .pool(pool, .calls)).start(timeout: Limits.HTTPProxy.memberListTimeout) {
+        [log = members.log.log] reply in
+        let list = try? MemberList(body: reply.body, clusterHeader: reply.headers["x-etcd-cluster-id"])
+        guard list != nil || pool.url.portNumber == 2380 && reply.status != 404 else { return }
+        let wanted: String = list?.clientURLs.text ?? "usually 2379"
+        log(
+          .error,
+          "\(pool.label) seems to be a peer port. The proxy needs client ports here (\(wanted)); peer URLs belong in --join"
+        )
       }
     }
   }

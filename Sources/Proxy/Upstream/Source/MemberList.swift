@@ -85,7 +85,7 @@ package struct MemberList: Equatable, Sendable {
 
 extension EndpointURL {
   /// Requests to `other` arrive at a port that listens on this URL, as far as the texts show.
-  fileprivate func isReached(by other: EndpointURL) -> Bool {
+  package func isReached(by other: EndpointURL) -> Bool {
     if self == other { return true }
     guard port == other.port, scheme.isUnix == other.scheme.isUnix, !scheme.isUnix else { return false }
     if host == other.host { return true }

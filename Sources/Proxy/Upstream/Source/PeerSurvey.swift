@@ -40,7 +40,10 @@ final class PeerSurvey {
   private func askForMembers(_ peer: EndpointURL) {
     get("/members", from: peer) { [unowned self] reply throws(ProxyFailure) in
       guard reply.status == 200 else {
-        throw ProxyFailure("GET /members was answered with status \(reply.status)")
+        let hint: String =
+          "; this looks like a client port. Name the peer port (usually 2380), or use `etcd proxy --endpoints`"
+        throw ProxyFailure(
+          "GET /members was answered with status \(reply.status)" + (reply.status == 404 ? hint : ""))
       }
       askForHistory(peer, try MemberList(body: reply.body, clusterHeader: reply.headers["x-etcd-cluster-id"]))
     }

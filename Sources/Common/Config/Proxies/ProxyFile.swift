@@ -1,13 +1,20 @@
 import EtcdBase
 
-// The configuration file of the gateway and the gRPC proxy. Go etcd has none, so it can be stricter than a member's: a misspelled
-// `readonly` or a truncated file must not result in a writable proxy.
+/// The flags that say what to do with the settings, and are no settings themselves.
+let startupFlagNames: Set<String> = ["config-file", "check-config", "print-config"]
 
-extension ProxyCommand {
-  func readFile(_ input: ConfigInput, into target: inout Target, _ origins: inout [String: SettingOrigin])
+/// The configuration file of `etcd proxy`, the gateway and the gRPC proxy. Go etcd has none, so it can be stricter than a member's: a
+/// misspelled `readonly` or a truncated file must not result in a writable proxy.
+struct ProxyFile<Target: Sendable> {
+  let path: String
+  let flags: [Flag<Target>]
+  /// Returns what follows an unknown key in the error; nil for a similar key.
+  var advice: (_ key: String) -> String? = { _ in nil }
+
+  /// A key must not contradict a flag in `origins`.
+  func read(_ input: ConfigInput, into target: inout Target, _ origins: inout [String: SettingOrigin])
     throws(ConfigFailure)
   {
-    let path = target.configFile
     let (bytes, root): (Bytes, JSONValue)
     do throws(ConfigInput.FileFailure) { bytes = try input.readFile(path).get() } catch {
       throw .bare(error.text)
@@ -20,10 +27,12 @@ extension ProxyCommand {
       throw .bare("\(path) contains more than one YAML document; remove the separator")
     }
     var seen: Set<String> = []
-    let known = flags.filter { !["config-file", "check-config"].contains($0.name) }
+    let known = flags.filter { !startupFlagNames.contains($0.name) }
     for pair in pairs {
       guard let flag = known.first(where: { $0.name == pair.name.lowercased() }) else {
-        throw .bare("\(path): unknown key \(goQuoted(pair.name))\(didYouMean(pair.name, known.map(\.name)))")
+        throw .bare(
+          "\(path): unknown key \(goQuoted(pair.name))\(advice(pair.name) ?? didYouMean(pair.name, known.map(\.name)))"
+        )
       }
       guard seen.insert(flag.name).inserted else { throw .bare("\(path): \(flag.name) appears twice") }
       guard !pair.value.isNull else { throw .bare("\(path): \(flag.name) has no value") }

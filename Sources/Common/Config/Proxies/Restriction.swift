@@ -1,0 +1,57 @@
+import EtcdBase
+
+/// A setting that limits what a proxy's clients may do, from a place that the command line ignores. Go etcd drops such settings with at most
+/// a warning. Here the proxy refuses to start unless the restriction is in effect anyway.
+struct Restriction {
+  private enum Kind: String, CaseIterable {
+    case readonly, namespace
+    case isolation = "namespace-isolation"
+    case tenants = "tenants-file"
+  }
+
+  /// As the operator wrote it.
+  let name: String
+  private let kind: Kind
+  private let value: String
+
+  /// Nil if the key and value restrict nothing. The key may be misspelled, or be that of another proxy.
+  init?(_ name: String, key: String, value: String) {
+    let word = String(key.lowercased().replacing("_", with: "-").trimmingPrefix("proxy-"))
+    let isMode: Bool = value == "readonly" && editDistance(word, "proxy") <= 2
+    guard let kind = isMode ? .readonly : Kind.allCases.first(where: { editDistance(word, $0.rawValue) <= 2 }),
+      !value.isEmpty
+    else { return nil }
+    if kind == .readonly || kind == .isolation, (try? GoNumber.bool(value)) == false { return nil }
+    (self.name, self.kind, self.value) = (name, kind, value)
+  }
+
+  static func inEnvironment(_ input: ConfigInput) -> [Restriction] {
+    (["proxy", "readonly"] + Kind.allCases.map { "proxy-" + $0.rawValue }).compactMap { key in
+      let name: String = variableName("ETCD", flag: key)
+      return input.variable(name).flatMap { Restriction(name, key: key, value: $0) }
+    }
+  }
+
+  /// - Parameter reason: why the restrictions were not applied.
+  static func require(
+    _ all: [Restriction], of features: ProxyFeatures, reason: String, isHTTPProxy: Bool = false
+  ) throws(ConfigFailure) {
+    guard let lost = all.first(where: { !$0.holds(in: features) }) else { return }
+    let setting: String =
+      !isHTTPProxy
+      ? "--" + lost.kind.rawValue
+      : lost.kind == .readonly ? "\"proxy: readonly\"" : "proxy-" + lost.kind.rawValue
+    throw .bare(
+      "the restriction \(lost.name)=\(lost.value) would be ignored, because \(reason). Set it with \(setting), or remove it"
+    )
+  }
+
+  private func holds(in features: ProxyFeatures) -> Bool {
+    switch kind {
+    case .readonly: features.isReadOnly
+    case .namespace: features.namespace == value
+    case .isolation: features.isolatesNamespace
+    case .tenants: features.tenantsFile == value
+    }
+  }
+}

@@ -1,0 +1,90 @@
+import EtcdBase
+
+/// Reads the settings of `etcd proxy` from its file, its variables and its flags. Each of these overrides the one before.
+struct UnifiedProxyReader {
+  let input: ConfigInput
+
+  func outcome(_ words: [Argument]) -> ConfigOutcome {
+    var (parser, given) = (FlagParser(UnifiedProxySettings.allFlags, .pflag), UnifiedProxySettings.defaults)
+    do throws(FlagParser<UnifiedProxySettings>.Stop) {
+      if let operand = try parser.parse(words, into: &given).first {
+        throw .malformed(
+          "unexpected argument \(goQuoted(operand.text)); the command takes only flags, such as --readonly or --readonly=false"
+        )
+      }
+    } catch {
+      guard case .malformed(let text) = error else {
+        return .exit(code: 0, standardOutput: UnifiedProxyFlag.help, standardError: "")
+      }
+      let advice: String =
+        parser.unknownName.flatMap { UnifiedProxyFlag.suggestion(for: $0, prefix: "--") } ?? parser.suggestion
+      return .exit(code: 2, standardOutput: "", standardError: "\(text)\(advice)\nSee `etcd proxy --help`.\n")
+    }
+    var settings: UnifiedProxySettings = .defaults
+    do throws(ConfigFailure) {
+      try read(into: &settings, flags: Set(parser.given.map(\.name)), from: given)
+      let written: UnifiedProxySettings = settings
+      try settings.complete(input)
+      if settings.base.printsConfig {
+        return .exit(code: 0, standardOutput: written.fileText(withDefaults: true), standardError: "")
+      }
+    } catch { return .exit(code: 1, standardOutput: "", standardError: error.text + "\n") }
+    guard settings.base.checksOnly else { return .proxy(settings) }
+    let page: [String] = UnifiedProxySettings.allFlags.filter { !startupFlagNames.contains($0.name) }.map {
+      Help.setting(
+        $0.name, SecretFlags.redacted($0.text(of: settings), of: $0.name), settings.origin(of: $0.name))
+    }
+    return .check(settings, standardOutput: page.joined(), standardError: "")
+  }
+
+  private func read(
+    into settings: inout UnifiedProxySettings, flags: Set<String>, from given: UnifiedProxySettings
+  ) throws(ConfigFailure) {
+    // The variable of `etcd --proxy` restricts this command too. A file may override the default of the systemd unit.
+    let isReadOnly: Bool = input.variable("ETCD_PROXY") == "readonly"
+    let path: String =
+      flags.contains("config-file") ? given.configFile : input.variable("ETCD_PROXY_CONFIG_FILE") ?? ""
+    if !path.isEmpty {
+      var origins: [String: SettingOrigin] = [:]
+      try ProxyFile(path: path, flags: UnifiedProxySettings.allFlags) { UnifiedProxyFlag.suggestion(for: $0) }
+        .read(input, into: &settings, &origins)
+      settings.origins = origins
+    }
+    if isReadOnly, !input.isUnitDefault("ETCD_PROXY") || settings.origins["readonly"] == nil {
+      (settings.base.proxyFeatures.isReadOnly, settings.origins["readonly"]) = (
+        true, .environment("ETCD_PROXY")
+      )
+    }
+    for (name, text) in input.environment.compactMap({ $0.cut(at: "=") })
+    where name.hasPrefix(Self.prefix) && !text.isEmpty {
+      try read(variable: name, text, into: &settings)
+    }
+    for flag in UnifiedProxySettings.allFlags where flags.contains(flag.name) {
+      flag.copy(from: given, to: &settings)
+      settings.origins[flag.name] = .flag
+    }
+    try Restriction.require(
+      Restriction.inEnvironment(input).filter { !$0.name.hasPrefix("ETCD_PROXY") },
+      of: settings.base.proxyFeatures,
+      reason: "this command's variables begin with \(Self.prefix)")
+  }
+
+  private static let prefix: String = "ETCD_PROXY_"
+
+  private func read(variable name: String, _ text: String, into settings: inout UnifiedProxySettings)
+    throws(ConfigFailure)
+  {
+    guard let flag = UnifiedProxyFlag.all.first(where: { $0.variable == name })?.flag else {
+      // Kubernetes sets these for each Service whose name begins with etcd-proxy.
+      if name.hasSuffix("_SERVICE_HOST") || (name + "_").contains("_PORT_") { return }
+      guard let meant = UnifiedProxyFlag.meant(by: String(name.dropFirst(Self.prefix.count))) else {
+        return settings.warnings.append("unknown environment variable \(name) is ignored")
+      }
+      throw .bare("unknown environment variable \(name) (did you mean \(meant.variable)?)")
+    }
+    do throws(InvalidFlagValue) { try flag.set(text, on: &settings, .pflag) } catch {
+      throw .bare("invalid value \(goQuoted(text)) for \(name): \(error.reason)\(flag.valueHint)")
+    }
+    settings.origins[flag.name] = .environment(name)
+  }
+}

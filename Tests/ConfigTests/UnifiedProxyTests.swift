@@ -1,0 +1,89 @@
+import EtcdBase
+import Testing
+
+@testable import EtcdConfig
+
+@Suite struct UnifiedProxyTests {
+  private func words(_ line: String) -> [String] { line.split(separator: " ").map(String.init) }
+
+  private func read(_ flags: String, _ variables: String = "", file: String? = nil) throws
+    -> UnifiedProxySettings
+  {
+    guard
+      case .proxy(let settings) = outcome(words("proxy " + flags), environment: words(variables), file: file)
+    else {
+      throw try ending(words("proxy " + flags), environment: words(variables), file: file)
+    }
+    return settings
+  }
+
+  @Test func `flags override variables, which override the file`() throws {
+    let read = try read(
+      "--endpoints=flag:1",
+      "ETCD_PROXY_CONFIG_FILE=f ETCD_PROXY_ENDPOINTS=variable:1 ETCD_PROXY_REFRESH_INTERVAL=1m",
+      file: "endpoints: [file:1]\nrefresh-interval: 5s\nmax-request-bytes: 2MiB")
+    #expect(
+      read.endpoints == ["flag:1"] && read.base.proxyRefreshInterval == .seconds(60)
+        && read.maxRequestBytes == 2 << 20)
+  }
+
+  @Test func `the variables of a Kubernetes Service have no effect`() throws {
+    let names = [
+      "SERVICE_HOST", "SERVICE_PORT", "SERVICE_PORT_CLIENT", "PORT", "PORT_2379_TCP", "PORT_2379_TCP_ADDR",
+      "READONLY_PORT",
+    ]
+    let read = try read("--endpoints=a:1", names.map { "ETCD_PROXY_\($0)=tcp://10.0.0.1:2379 " }.joined())
+    #expect(read.warnings.isEmpty && read.origins.count == 1)
+  }
+
+  @Test(arguments: [
+    ("--listen-client-urls=x", "", "", "--listen-addr?"), ("--retry-delay=1s", "", "", "--failure-wait?"),
+    ("--proxy=readonly", "", "", "--readonly?"),
+    ("", "ETCD_PROXY_READ_ONLY=true", "", "ETCD_PROXY_READONLY?"), ("", "", "proxy-mirror: all", "mirror?"),
+    ("", "", "dial-timeout: 30", "missing unit"),
+    ("--tcp --readonly", "", "", "cannot be used with --tcp"),
+    ("--tcp", "ETCD_PROXY=readonly", "", "cannot be used with --tcp"),
+    ("--join=p", "", "", "use only one"), ("--trusted-ca-file=a", "", "", "needs a port with TLS"),
+    ("--readonly false", "", "", "unexpected argument"),
+  ])
+  func `a mistake is refused with advice`(flags: String, variables: String, key: String, advice: String) throws
+  {
+    let end = try ending(
+      words("proxy --config-file=f " + flags), environment: words(variables), file: "endpoints: a:1\n" + key)
+    #expect(end.code != 0 && end.errors.contains(advice))
+  }
+
+  @Test(arguments: [
+    "proxy --discovery=https://u:hunter2@d/t --mirror=all --mirror-user=u:hunter2",
+    "grpc-proxy start --mirror-user=u:hunter2",
+    "--proxy=on --discovery-token=t --discovery-endpoints=a:1 --discovery-user=u --discovery-password=hunter2",
+  ])
+  func `the printed file has no password`(line: String) throws {
+    let end = try ending(words(line + " --print-config"))
+    #expect(end.output.contains("contains a password") && !end.output.contains("hunter2"))
+  }
+
+  @Test(arguments: [
+    ("--config-file=f", "ETCD_PROXY=readonly", ""), ("--config-file=f --proxy=readonly", "", ""),
+    ("--config-file=f --proxy-namespace=n", "", ""),
+    ("--config-file=f", "ETCD_PROXY_TENANTS_FILE=t", ""), ("--config-file=f", "", "readonly: true"),
+    ("--config-file=f", "", "namespace: n"),
+    ("--config-file=f", "", "proxy_tenant_file: t"), ("--proxy=on", "ETCD_PROXY_READONLY=true", ""),
+    ("grpc-proxy start", "ETCD_PROXY=readonly", ""),
+  ])
+  func `an older command line never drops a restriction`(line: String, variables: String, key: String) throws {
+    let end = try ending(words(line), environment: words(variables), file: "proxy: on\n" + key)
+    #expect(end.code == 1 && end.errors.contains("would be ignored"))
+  }
+
+  @Test func `a file may repeat a restriction, and override the unit's default`() throws {
+    let unit = "ETCD_PROXY=readonly DEFAULT_ETCD_PROXY=readonly"
+    #expect(
+      try settings(["--config-file=f", "--proxy=readonly"], file: "proxy: readonly\nreadonly: true").proxy
+        == "readonly")
+    #expect(try settings(["--config-file=f"], environment: words(unit), file: "proxy: on").proxy == "on")
+    #expect(try read("--endpoints=a:1", unit).base.proxyFeatures.isReadOnly)
+    #expect(
+      try !read("--config-file=f", unit, file: "endpoints: a:1\nreadonly: false").base.proxyFeatures.isReadOnly)
+  }
+}

@@ -1,0 +1,67 @@
+import EtcdBase
+import EtcdConfig
+import EtcdTLS
+import Foundation
+import Testing
+
+@testable import EtcdForwarding
+@testable import EtcdPipeline
+@testable import EtcdProxyServer
+@testable import EtcdUpstream
+
+@Suite struct ProxyMigrationTests {
+  /// The shipped files, Compose, Kubernetes, the chart and the three units, and then the flags that need a translation.
+  static let lines = [
+    "--config-file configs/proxy-readonly.yml", "grpc-proxy start --config-file configs/tenants/proxy.yml",
+    "proxy --endpoints a:1 --mirror a,b --failure-wait 5s",
+    "--proxy=on --join=etcd:2380 --listen-client-urls=http://0.0.0.0:2379",
+    "--proxy=readonly --join=etcd-peers:2380 --data-dir=/d",
+    "--proxy=readonly --join=p:2380 --listen-client-urls=https://0.0.0.0:2379 --listen-metrics-urls=http://0.0.0.0:2381 --peer-cert-file=pc --peer-key-file=pk "
+      + "--peer-trusted-ca-file=pa --proxy-advertise-self --proxy-drain-delay=5s --cert-file=c --key-file=k --trusted-ca-file=a --proxy-mirror=all "
+      + "--proxy-stale=1h --proxy-forward-identity --proxy-tenants-file=t --enable-distributed-tracing",
+    "--proxy=readonly --listen-client-urls=http://localhost:23791", "gateway start",
+    "grpc-proxy start --listen-addr 127.0.0.1:23792 --advertise-client-url 127.0.0.1:23792",
+    "--proxy=on --discovery=https://d/t --peer-trusted-ca-file=a --proxy-refresh-interval=9s --proxy-namespace=on --cors=http://a:1",
+    "--proxy=on --discovery-srv=e.test --cert-file=c --key-file=k --proxy-share --proxy-failure-wait=5000",
+    "grpc-proxy start --readonly --endpoints=http://a:1,b:2 --endpoint-weights=5,1 --experimental-leasing-prefix=l --resolver-prefix=r --resolver-ttl=9",
+    "grpc-proxy start --discovery-srv=e.test --cacert=a --mirror=all --forward-pages",
+    "gateway start --join=p --retry-delay=0 --send-proxy-protocol --cert=c --key=k",
+  ]
+
+  private func behavior(_ made: ProxyConfiguration) -> [String] {
+    let (source, upstream, pipeline) = (made.source, made.upstream, made.pipeline)
+    var features = pipeline.features
+    features.preference = ProxyFeatures().preference
+    // The gRPC proxy hides the members whenever it has an address to advertise.
+    features.advertisesSelf = features.advertisesSelf || !pipeline.advertised.address.isEmpty
+    let shared: [Any] = [
+      source.digest, source.namesPeers, source.directory as Any, source.refreshInterval, made.listenURLs,
+      made.metricsURLs, upstream.timings,
+      upstream.dialTimeout, upstream.writeTimeout, upstream.keepalive, upstream.weights.sorted(by: <),
+      upstream.passesTLSThrough,
+      upstream.sendsProxyProtocol, upstream.endpointTLS, source.namesPeers ? upstream.peerTLS : TLSSettings(),
+    ]
+    let requests: [Any] = [
+      features, made.ports, pipeline.access, pipeline.forwardsPages, pipeline.mirrorDirectory as Any,
+      pipeline.registration as Any, made.checksClientAddress,
+    ]
+    return (shared + (upstream.passesTLSThrough ? [] : requests)).map { "\($0)" }
+  }
+
+  @Test(arguments: lines)
+  func `the printed file configures the same proxy`(line: String) throws {
+    let words = line.split(separator: " ").map(String.init)
+    let root = URL(filePath: #filePath).appending(path: "../../..").standardized
+    let file =
+      try words.first { $0.hasPrefix("configs/") }.map {
+        try String(contentsOf: root.appending(path: $0), encoding: .utf8)
+      } ?? ""
+    guard case .exit(0, let printed, _) = configure(words + ["--print-config"], file: file) else {
+      throw ProxyFailure("nothing was printed")
+    }
+    let (old, new) = try (
+      configuration(words, file: file), configuration(["proxy", "--config-file=f"], file: printed)
+    )
+    for (before, after) in zip(behavior(old), behavior(new)) { #expect(before == after) }
+  }
+}
