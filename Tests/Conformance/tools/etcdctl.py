@@ -85,6 +85,7 @@ def without_volatile(arguments, text):
     if arguments.startswith("alarm") and release(GO) == "3.4":  # replies have a header since 3.5
         text = re.sub(r'"header":\{[^}]*\},?|^header \{[^}]*\}\n|^"ClusterID" : N\n"MemberID" : N\n"Revision" : \d+\n"RaftTerm" : N\n', "", text)
     text = without_second_term(text)
+    text = re.sub(r'("clientURLS":\[[^\]]*\]),"clientURLs":\[[^\]]*\]', r"\1", text)  # ours has the spelling of 3.7 too
     if arguments.startswith(("endpoint --cluster", "endpoint status", "endpoint hashkv", "snapshot status")):
         text = re.sub(r"\b\d+\b", "N", text)
         text = re.sub(r"\b[0-9a-f]{5,8}\b", "N", text)

@@ -46,7 +46,7 @@ package final class Invocation {
     path.command.flags.first { $0.name == name && flags.isChanged(name) }?.text(of: flags)
   }
 
-  /// Sets global flags from `ETCDCTL_` variables, unless the command line has set them. `etcdutl` has no variables.
+  /// Sets global flags from `ETCDCTL_` variables, unless the command line has set them. `etcdutl` takes no flags from them.
   private func readEnvironment() throws(Failure) {
     guard !isEnvironmentRead, path.commands[0].name == "etcdctl" else { return }
     isEnvironmentRead = true
@@ -54,11 +54,12 @@ package final class Invocation {
     let isOurs: Bool = path.commands.contains(where: \.isOurs)
     let overridden = ["endpoints", "cacert", "cert", "key"].filter { isOurs && flags.isChanged($0) }.map(
       Environment.variable)
+    let ofWatch: [String] =
+      path.command.name == "watch" ? ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : []
     try Environment.apply(
       Environment.ofThisProcess().filter { !overridden.contains($0.name) },
       to: &flags, path.inheritedFlags,
-      known: path.command.name == "watch"
-        ? ["ETCDCTL_YES", "ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : ["ETCDCTL_YES"])
+      known: Set(["ETCDCTL_YES", OutputVersion.variable] + ofWatch))
     if flags.bool("debug") {
       for flag in path.inheritedFlags.sorted(by: { $0.name < $1.name }) {
         let isList = if case .list = flag.kind { true } else { false }
@@ -73,7 +74,7 @@ package final class Invocation {
     guard let format = Printer.Format(rawValue: flags.text("write-out")) else {
       throw Failure(.badFeature, "unsupported output format")
     }
-    return Printer(format: format, isHex: flags.bool("hex"))
+    return Printer(format: format, version: try .fromEnvironment(), isHex: flags.bool("hex"))
   }
 
   /// The flag of commands that ask a person before they change keys.

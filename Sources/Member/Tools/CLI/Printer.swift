@@ -19,6 +19,7 @@ package struct Printer {
     shorthand: "w")
 
   package let format: Format
+  package var version: OutputVersion = .standard
   package var isHex: Bool = false
   package var valuesOnly: Bool = false
 
@@ -50,7 +51,8 @@ package struct Printer {
   package func show(
     _ header: [String], _ rows: [[String]], fields: String, json: Bytes, protobuf: Bytes? = nil
   ) throws(Failure) {
-    try show(fields: fields, json: json, protobuf: protobuf, table: Table.text(header, rows)) {
+    try show(fields: fields, json: json, protobuf: protobuf, table: Table.text(header, rows, version: version))
+    {
       for row in rows { Output.line(row.joined(separator: ", ")) }
     }
   }

@@ -1,27 +1,39 @@
 /// Draws a table with borders. The header is centred and in capitals, cells are aligned to the right, and cells wider
-/// than 30 characters are wrapped. As olekukonko/tablewriter with etcd's settings.
+/// than 30 characters are wrapped. As olekukonko/tablewriter with etcd's settings. The tables of 3.7 have
+/// box-drawing characters, and do not wrap.
 package enum Table {
   private static let widest = 30
 
-  package static func text(_ header: [String], _ rows: [[String]]) -> String {
-    let head = header.map { wrapped($0.replacing("_", with: " ").uppercased()) }
-    let body = rows.map { $0.map { wrapped($0) } }
+  package static func text(_ header: [String], _ rows: [[String]], version: OutputVersion = .standard) -> String
+  {
+    let isBoxed: Bool = version == .v37
+    func cell(_ text: String) -> [String] { isBoxed ? [trimmed(text)] : wrapped(text) }
+    let head = header.map { cell($0.replacing("_", with: " ").uppercased()) }
+    let body = rows.map { $0.map(cell) }
     let widths = header.indices.map { column in
       (body.map { $0[column] } + [head[column]]).flatMap { $0 }.map(\.count).max() ?? 0
     }
-    let rule = "+" + widths.map { String(repeating: "-", count: $0 + 2) + "+" }.joined() + "\n"
-    var text = rule + lines(head, widths, centred) + rule
-    for row in body { text += lines(row, widths, pushedRight) }
-    return rows.isEmpty ? text : text + rule
+    func rule(_ left: String, _ joint: String, _ right: String) -> String {
+      let parts: [String] = widths.map { String(repeating: isBoxed ? "─" : "-", count: $0 + 2) }
+      return isBoxed
+        ? "\(left)\(parts.joined(separator: joint))\(right)\n" : "+\(parts.joined(separator: "+"))+\n"
+    }
+    let bar: String = isBoxed ? "│" : "|"
+    var text = rule("┌", "┬", "┐") + lines(head, widths, bar, centred)
+    if !rows.isEmpty { text += rule("├", "┼", "┤") }
+    for row in body { text += lines(row, widths, bar, pushedRight) }
+    return text + rule("└", "┴", "┘")
   }
 
-  private static func lines(_ row: [[String]], _ widths: [Int], _ place: (String, Int) -> String) -> String {
+  private static func lines(_ row: [[String]], _ widths: [Int], _ bar: String, _ place: (String, Int) -> String)
+    -> String
+  {
     let height = row.map(\.count).max() ?? 0
     return (0..<height).map { line in
       let cells = zip(row, widths).map { cell, width in
-        " \(place(line < cell.count ? cell[line] : "", width)) |"
+        " \(place(line < cell.count ? cell[line] : "", width)) \(bar)"
       }
-      return "|" + cells.joined() + "\n"
+      return bar + cells.joined() + "\n"
     }.joined()
   }
 

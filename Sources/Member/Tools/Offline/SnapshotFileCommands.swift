@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdStorage
+import EtcdWire
 import Glibc
 
 // Commands on snapshot files, of `etcdctl` and `etcdutl`. As etcd 3.4: etcdctl/ctlv3/command/snapshot_command.go.
@@ -66,7 +67,12 @@ private func status(_ invocation: Invocation) throws(Failure) {
     let file = try SnapshotFile(path: path)
     // etcd 3.4 checks only the pages, which misses a changed byte in a value.
     if file.hasDigest { try file.checkDigest() }
-    return (try file.status(), try file.v2Tree())
+    var status: SnapshotStatus = try file.status()
+    if printer.version == .v37 {
+      status.totalKeys = try liveKeyCount(file.image)
+      status.storageVersion = status.storageVersion ?? ""
+    }
+    return (status, try file.v2Tree())
   }
   try print(status, printer)
   if let v2 {
@@ -74,6 +80,23 @@ private func status(_ invocation: Invocation) throws(Failure) {
     LogLines.info(
       "snapshot/status", "keys of the v2 API are in the file", [("v2-keys", "\(v2.keyCount)")])
   }
+}
+
+/// The number of keys at the newest revision. As etcd 3.7: etcdutl/snapshot/v3_snapshot.go, Status.
+private func liveKeyCount(_ image: any StoreImage) throws -> Int {
+  guard let place: Int = image.bucketNames.firstIndex(of: Bucket.key.name.bytes) else { return 0 }
+  var keys: Set<Bytes> = []
+  var damage: Failure?
+  try image.scan(place, after: nil) { name, value in
+    guard let row = RevisionKey.decode(name), let pair = try? KeyValue(decoding: value) else {
+      damage = Failure(.error, "cannot decode the row \(goQuoted(Bytes(name))) of the key bucket")
+      return false
+    }
+    if row.isTombstone { keys.remove(pair.key) } else { keys.insert(pair.key) }
+    return true
+  }
+  if let damage { throw damage }
+  return keys.count
 }
 
 private func print(_ status: SnapshotStatus, _ printer: Printer) throws(Failure) {

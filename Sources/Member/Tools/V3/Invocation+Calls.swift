@@ -65,7 +65,8 @@ extension Invocation {
     _ unary: Unary<Query, Reply>, _ query: Query, _ line: String
   ) throws(Failure) {
     let changed: Reply = try reply(unary, query, isTimed: false)
-    try printer().show(changed, line, fields: changed.header.fields)
+    let printer: Printer = try printer()
+    try printer.show(changed, line, fields: printer.headerFields(changed.header))
   }
 
   /// Sends a request without a deadline. A signal ends it.

@@ -60,13 +60,14 @@ private func targets(_ invocation: Invocation) throws(Failure) -> [String] {
 private func callEach<Query, Reply>(
   _ invocation: Invocation, _ unary: Unary<Query, Reply>, _ query: Query,
   failed: (_ endpoint: String) -> String, advice: (RPCFailure) -> String = { _ in "" },
-  replied: (_ endpoint: String, Reply) -> Void
+  replied: (_ endpoint: String, Reply, _ took: TimeSpan) -> Void
 ) throws(Failure) -> RPCFailure? {
   var last: RPCFailure?
   for endpoint in try targets(invocation) {
     let client = try invocation.client(for: [endpoint])
+    let start: Instant = invocation.loop.clock
     switch try invocation.call(unary, query, on: client, deadline: invocation.deadline) {
-    case .success(let reply): replied(endpoint, reply)
+    case .success(let reply): replied(endpoint, reply, invocation.loop.clock - start)
     case .failure(let failure):
       last = failure
       Output.errorLine("\(failed(endpoint)) (\(failure.description))\(failure.causes)\(advice(failure))")
@@ -80,7 +81,7 @@ private func endpointStatus(_ invocation: Invocation) throws(Failure) {
   var replies: [(endpoint: String, reply: StatusResponse)] = []
   let failure: RPCFailure? = try callEach(
     invocation, EtcdRPC.status, StatusRequest(), failed: { "Failed to get the status of endpoint \($0)" },
-    replied: { replies.append(($0, $1)) })
+    replied: { endpoint, reply, _ in replies.append((endpoint, reply)) })
   try printer.status(replies)
   if failure != nil { throw .reported }
 }
@@ -90,7 +91,8 @@ private func endpointHashKV(_ invocation: Invocation) throws(Failure) {
   var replies: [(endpoint: String, reply: HashKVResponse)] = []
   let failure: RPCFailure? = try callEach(
     invocation, EtcdRPC.hashKV, HashKVRequest(revision: invocation.flags.integer("rev")),
-    failed: { "Failed to get the hash of endpoint \($0)" }, replied: { replies.append(($0, $1)) })
+    failed: { "Failed to get the hash of endpoint \($0)" },
+    replied: { endpoint, reply, _ in replies.append((endpoint, reply)) })
   try printer.hashKV(replies)
   if let failure { throw Failure(.error, failure.explained) }
 }
@@ -103,10 +105,14 @@ private func runDefrag(_ invocation: Invocation) throws(Failure) {
       throw .reported
     }
   }
+  let version: OutputVersion = try .fromEnvironment()
   let failure: RPCFailure? = try callEach(
     invocation, EtcdRPC.defragment, DefragmentRequest(), failed: { "Failed to defragment etcd member[\($0)]" },
     advice: \.defragmentAdvice,
-    replied: { endpoint, _ in Output.line("Finished defragmenting etcd member[\(endpoint)]") })
+    replied: { endpoint, _, took in
+      let duration: String = version == .v37 ? ". took \(GoDuration.text(took))" : ""
+      Output.line("Finished defragmenting etcd member[\(endpoint)]\(duration)")
+    })
   if failure != nil { throw .reported }
 }
 

@@ -46,7 +46,8 @@ private func revoke(_ invocation: Invocation) throws(Failure) {
   let id = try leaseID(invocation.expectArguments(1, "lease revoke command needs 1 argument")[0])
   let query = LeaseRevokeRequest(id: id)
   let reply = try invocation.reply(EtcdRPC.leaseRevoke, query) { "failed to revoke lease (\($0))" }
-  try invocation.printer().show(reply, "lease \(leaseText(id)) revoked", fields: reply.header.fields)
+  let printer = try invocation.printer()
+  try printer.show(reply, "lease \(leaseText(id)) revoked", fields: printer.headerFields(reply.header))
 }
 
 private func timeToLive(_ invocation: Invocation) throws(Failure) {

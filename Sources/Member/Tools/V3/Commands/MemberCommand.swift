@@ -69,7 +69,9 @@ private func add(_ invocation: Invocation) throws(Failure) {
   if query.isWitness { try ClusterPlaces.refuseSecondWitness(among: ClusterPlaces.find(invocation)) }
   let reply = try invocation.reply(EtcdRPC.memberAdd, query)
   let printer = try invocation.printer()
-  try printer.memberChange(reply.member?.id ?? 0, "added to", reply, reply.header)
+  let change: String =
+    printer.version == .v37 && reply.member?.isLearner == true ? "added as learner to" : "added to"
+  try printer.memberChange(reply.member?.id ?? 0, change, reply, reply.header)
   guard printer.format == .simple else { return }
   let cluster = reply.members.flatMap { member in
     let name = member.id == reply.member?.id ? name : member.name

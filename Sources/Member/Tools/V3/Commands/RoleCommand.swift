@@ -54,7 +54,8 @@ private func list(_ invocation: Invocation) throws(Failure) {
   try invocation.expectArguments(0, "role list command requires no arguments")
   let reply = try invocation.reply(EtcdRPC.roleList, AuthRoleListRequest(), isTimed: false)
   let fields: String = "\"Roles\" :" + reply.roles.map { " \(goQuoted($0))" }.joined() + "\n"
-  try invocation.printer().show(reply, fields: reply.header.fields + fields) {
+  let printer = try invocation.printer()
+  try printer.show(reply, fields: printer.headerFields(reply.header) + fields) {
     for role in reply.roles { Output.line(role) }
   }
 }

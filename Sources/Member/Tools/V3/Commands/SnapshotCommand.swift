@@ -23,7 +23,7 @@ extension Command {
 private func save(_ invocation: Invocation) throws(Failure) {
   let path = try invocation.expectArguments(1, "snapshot save expects one argument")[0]
   let endpoints = try invocation.endpoints()
-  _ = try invocation.printer()
+  let printer = try invocation.printer()
   guard endpoints.count == 1 else {
     throw Failure(
       .interrupted,
@@ -50,6 +50,9 @@ private func save(_ invocation: Invocation) throws(Failure) {
   let v2Keys: Int = (try? SnapshotFile(path: path).v2Tree())?.keyCount ?? 0
   log("saved", [("path", path), ("v2-keys", "\(v2Keys)")])
   Output.line("Snapshot saved at \(path)")
+  if printer.version == .v37, !download.serverVersion.isEmpty {
+    Output.line("Server version \(download.serverVersion)")
+  }
 }
 
 /// Writes a snapshot to `path.part`, and renames it once it is complete.
@@ -57,6 +60,7 @@ private final class Download {
   let path: String
   let part: String
   private(set) var size = 0
+  private(set) var serverVersion: String = ""
   private let descriptor: Int32
   private var problem: String?
   private let progress = Progress()
@@ -105,6 +109,7 @@ private final class Download {
       problem = "write \(part): \(systemText(code))"
       return
     }
+    if size == 0 { serverVersion = reply.version }
     size += reply.blob.count
     let total = Int64(size) + Int64(clamping: reply.remainingBytes)
     progress.show(at: now) { "\(sizeText(Int64(size))) of \(sizeText(total))" }

@@ -15,7 +15,7 @@ struct RangePages {
     hasHeader = header != nil
     switch printer.format {
     case .simple: break
-    case .fields: Output.write(header.fields)
+    case .fields: Output.write(printer.headerFields(header))
     case .json: Output.write(Bytes(RangeResponse(header: header).json(.go).dropLast()))
     case .protobuf: Output.write(RangeResponse(header: header).encoded())
     case .table: throw printer.unsupported
@@ -25,7 +25,7 @@ struct RangePages {
   mutating func add(_ pairs: [KeyValue]) {
     switch printer.format {
     case .simple, .table: printer.lines(pairs)
-    case .fields: for pair in pairs { Output.write(pair.fields()) }
+    case .fields: for pair in pairs { Output.write(printer.pairFields([pair])) }
     case .protobuf: Output.write(RangeResponse(kvs: pairs).encoded())
     case .json:
       for pair in pairs {

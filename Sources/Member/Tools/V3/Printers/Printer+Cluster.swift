@@ -18,7 +18,11 @@ extension Printer {
   {
     // Padded with blanks to 16 characters, as Go's %16x.
     func wide(_ id: UInt64) -> String { String(repeating: " ", count: 16 - hexText(id).count) + hexText(id) }
-    try show(reply, "Member \(wide(id)) \(change) cluster \(wide(header?.clusterID ?? 0))")
+    // Only `member add` returns an ID that the caller does not have yet. The other replies keep their released form by default.
+    let hasHexIDs: Bool = isHex && (version == .v37 || reply is MemberAddResponse)
+    try show(
+      reply, "Member \(wide(id)) \(change) cluster \(wide(header?.clusterID ?? 0))",
+      json: hasHexIDs ? withHexIDs(reply) : nil)
   }
 
   func memberList(_ reply: MemberListResponse) throws(Failure) {
@@ -32,9 +36,9 @@ extension Printer {
         member.peerURLs.joined(separator: ","), member.clientURLs.joined(separator: ","), "\(member.isLearner)",
       ] + role
     }
-    var fields: String = reply.header.fields
+    var fields: String = headerFields(reply.header)
     for member in reply.members {
-      fields += fieldLines(["ID": member.id, "Name": goQuoted(member.name)])
+      fields += fieldLines(["ID": idField(member.id), "Name": goQuoted(member.name)])
       for url in member.peerURLs { fields += fieldLines(["PeerURL": goQuoted(url)]) }
       for url in member.clientURLs { fields += fieldLines(["ClientURL": goQuoted(url)]) }
       fields += fieldLines(["IsLearner": member.isLearner])
@@ -47,7 +51,17 @@ extension Printer {
   }
 
   /// With `--hex`, the numbers of members and of the cluster are written as the simple format has them.
+  private func withHexIDs(_ reply: some JSONMessage) -> JSONValue {
+    reply.jsonValue.mapMembers { field in
+      guard ["cluster_id", "member_id", "ID"].contains(field.name), let id: UInt64 = field.value.uint64 else {
+        return field
+      }
+      return JSONValue.Member(field.name, .string(hexText(id)))
+    }
+  }
+
   private func hexJSON(_ reply: MemberListResponse) -> JSONValue {
+    if version == .v37 { return withHexIDs(reply) }
     let header: ResponseHeader = reply.header ?? ResponseHeader()
     let ids: JSONValue = JSONValue([
       "cluster_id": .string(hexText(header.clusterID)), "member_id": .string(hexText(header.memberID)),
@@ -60,6 +74,8 @@ extension Printer {
         // The last letter is large in etcd 3.5, and so scripts know it.
         "clientURLS": JSONValue(strings: member.clientURLs),
         "isWitness": member.isWitness ? .bool(true) : nil,
+        "clientURLs": member.clientURLs.isEmpty ? nil : JSONValue(strings: member.clientURLs),
+        "isLearner": member.isLearner ? .bool(true) : nil,
       ])
     }
     return JSONValue(["header": ids, "members": .array(members)])
@@ -78,7 +94,7 @@ extension Printer {
         "error": item.isHealthy ? nil : .string(item.error),
       ])
     }
-    let table: String = Table.text(["endpoint", "health", "took", "error"], rows)
+    let table: String = Table.text(["endpoint", "health", "took", "error"], rows, version: version)
     try show(fields: fields.joined(), json: JSONValue.array(json).serialized(), table: table) {
       // As etcd 3.5: only what is unhealthy goes to standard error.
       for item in list {
@@ -92,6 +108,7 @@ extension Printer {
   }
 
   func status(_ list: [(endpoint: String, reply: StatusResponse)]) throws(Failure) {
+    if version == .v37 { return try statusOf37(list) }
     // What etcd 3.6 added comes last, and not in the simple format, so that scripts find their columns.
     let showsAll: Bool = format != .simple && list.contains { $0.reply.downgradeInfo != nil }
     let header: [String] =
@@ -125,17 +142,55 @@ extension Printer {
         "DowngradeTargetVersion": goQuoted(reply.downgradeInfo?.targetVersion ?? ""),
         "DowngradeEnabled": reply.downgradeInfo?.enabled == true,
       ])
-      return reply.header.fields + own + (showsAll ? later : "") + "\n"
+      return headerFields(reply.header) + own + (showsAll ? later : "") + "\n"
+    }
+    try show(header, rows, fields: fields.joined(), json: json(list, as: "Status"))
+  }
+
+  private func statusOf37(_ list: [(endpoint: String, reply: StatusResponse)]) throws(Failure) {
+    let header: [String] = [
+      "endpoint", "ID", "version", "storage version", "db size", "in use", "percentage not in use", "quota",
+      "is leader", "is learner", "raft term", "raft index", "raft applied index", "errors",
+      "downgrade target version", "downgrade enabled",
+    ]
+    let rows: [[String]] = list.map { endpoint, reply in
+      let id: UInt64 = reply.header?.memberID ?? 0
+      let unusedPercent: Int64 = reply.dbSize > 0 ? 100 &- reply.dbSizeInUse &* 100 / reply.dbSize : 0
+      return [
+        endpoint, hexText(id), reply.version, reply.storageVersion, sizeText(reply.dbSize),
+        sizeText(reply.dbSizeInUse), "\(unusedPercent)%", sizeText(reply.dbSizeQuota), "\(reply.leader == id)",
+        "\(reply.isLearner)", "\(reply.raftTerm)", "\(reply.raftIndex)", "\(reply.raftAppliedIndex)",
+        reply.errors.joined(separator: ", "), reply.downgradeInfo?.targetVersion ?? "",
+        "\(reply.downgradeInfo?.enabled == true)",
+      ]
+    }
+    let fields: [String] = list.map { endpoint, reply in
+      let own: String = fieldLines([
+        "Version": goQuoted(reply.version), "StorageVersion": goQuoted(reply.storageVersion),
+        "DBSize": reply.dbSize, "DBSizeInUse": reply.dbSizeInUse, "DBSizeQuota": reply.dbSizeQuota,
+        "Leader": reply.leader, "IsLearner": reply.isLearner, "RaftIndex": reply.raftIndex,
+        "RaftTerm": reply.raftTerm, "RaftAppliedIndex": reply.raftAppliedIndex,
+        "Errors": "[\(reply.errors.joined(separator: " "))]", "Endpoint": goQuoted(endpoint),
+        "DowngradeTargetVersion": goQuoted(reply.downgradeInfo?.targetVersion ?? ""),
+        "DowngradeEnabled": reply.downgradeInfo?.enabled == true,
+      ])
+      return headerFields(reply.header) + own + "\n"
     }
     try show(header, rows, fields: fields.joined(), json: json(list, as: "Status"))
   }
 
   func hashKV(_ list: [(endpoint: String, reply: HashKVResponse)]) throws(Failure) {
+    let showsRevision: Bool = version == .v37
     let fields: [String] = list.map { endpoint, reply in
-      reply.header.fields + fieldLines(["Endpoint": goQuoted(endpoint), "Hash": reply.hash]) + "\n"
+      let own: String = fieldLines(["Endpoint": goQuoted(endpoint), "Hash": reply.hash])
+      let revision: String = showsRevision ? fieldLines(["HashRevision": reply.hashRevision]) : ""
+      return headerFields(reply.header) + own + revision + "\n"
     }
-    let rows: [[String]] = list.map { [$0.endpoint, "\($0.reply.hash)"] }
-    try show(["endpoint", "hash"], rows, fields: fields.joined(), json: json(list, as: "HashKV"))
+    let header: [String] = ["endpoint", "hash"] + (showsRevision ? ["hash revision"] : [])
+    let rows: [[String]] = list.map {
+      [$0.endpoint, "\($0.reply.hash)"] + (showsRevision ? ["\($0.reply.hashRevision)"] : [])
+    }
+    try show(header, rows, fields: fields.joined(), json: json(list, as: "HashKV"))
   }
 
   private func json<Reply: JSONMessage>(_ list: [(endpoint: String, reply: Reply)], as name: String) -> Bytes {
@@ -145,12 +200,13 @@ extension Printer {
 
   func alarm(_ reply: AlarmResponse) throws(Failure) {
     let fields: [String] = reply.alarms.map {
-      fieldLines(["MemberID": $0.memberID, "AlarmType": $0.alarm.text]) + "\n"
+      fieldLines(["MemberID": idField($0.memberID), "AlarmType": $0.alarm.text]) + "\n"
     }
-    try show(reply, fields: reply.header.fields + fields.joined()) {
+    try show(reply, fields: headerFields(reply.header) + fields.joined()) {
       for member in reply.alarms {
-        if member.memberID != 0 { Output.write("memberID:\(member.memberID) ") }
-        Output.line(member.alarm.rawValue == 0 ? "" : "alarm:\(member.alarm.text) ")
+        var line: String = member.memberID == 0 ? "" : "memberID:\(member.memberID) "
+        if member.alarm.rawValue != 0 { line += "alarm:\(member.alarm.text) " }
+        Output.line(version == .v37 ? trimmed(line) : line)
       }
     }
   }

@@ -4,11 +4,13 @@ import EtcdWire
 
 extension Printer {
   func get(_ reply: RangeResponse) throws(Failure) {
-    try show(reply, fields: reply.header.fields + reply.kvs.fields() + reply.lastFields) { lines(reply.kvs) }
+    try show(reply, fields: headerFields(reply.header) + pairFields(reply.kvs) + reply.lastFields) {
+      lines(reply.kvs)
+    }
   }
 
   func put(_ reply: PutResponse) throws(Failure) {
-    try show(reply, fields: reply.header.fields + (reply.prevKv?.fields("Prev") ?? "")) {
+    try show(reply, fields: headerFields(reply.header) + previousFields(reply.prevKv)) {
       Output.line("OK")
       if let pair = reply.prevKv { lines([pair]) }
     }
@@ -16,7 +18,7 @@ extension Printer {
 
   func delete(_ reply: DeleteRangeResponse) throws(Failure) {
     let count: String = fieldLines(["Deleted": reply.deleted])
-    try show(reply, fields: reply.header.fields + count + reply.prevKvs.fields("Prev")) {
+    try show(reply, fields: headerFields(reply.header) + count + pairFields(reply.prevKvs, prefix: "Prev")) {
       Output.line("\(reply.deleted)")
       lines(reply.prevKvs)
     }
@@ -24,8 +26,12 @@ extension Printer {
 
   /// The formats in lines print the replies of the operations one after another.
   func txn(_ reply: TxnResponse) throws(Failure) {
-    let fields: String = reply.header.fields + fieldLines(["Succeeded": reply.succeeded])
-    try show(reply, reply.succeeded ? "SUCCESS" : "FAILURE", fields: fields)
+    let fields: String = headerFields(reply.header) + fieldLines(["Succeeded": reply.succeeded])
+    let namesOf34: Set<String> = ["ResponseRange", "ResponsePut", "ResponseDeleteRange"]
+    let json: JSONValue? =
+      version == .v37 && format == .json
+      ? reply.jsonValue.mapMembers { namesOf34.contains($0.name) ? nil : $0 } : nil
+    try show(reply, reply.succeeded ? "SUCCESS" : "FAILURE", fields: fields, json: json)
     guard format == .simple || format == .fields else { return }
     for operation in reply.responses {
       if format == .simple { Output.line("") }
@@ -44,7 +50,8 @@ extension Printer {
     var message: WatchResponse = reply
     (message.watchID, message.cancelReason, message.fragment) = (0, "", false)
     try show(
-      fields: reply.header.fields + reply.events.map(\.fields).joined(), json: reply.clientJSON,
+      fields: headerFields(reply.header) + reply.events.map(eventFields).joined(),
+      json: reply.clientJSON(version),
       protobuf: message.encoded()
     ) {
       for event in reply.events {
@@ -65,20 +72,25 @@ extension Printer {
   private func line(_ bytes: Bytes) {
     Output.line(isHex ? bytes.map { "\\x" + hex([$0]) }.joined().bytes : bytes)
   }
-}
 
-extension KeyValue {
-  func fields(_ prefix: String = "") -> String {
-    fieldLines([
-      "\(prefix)Key": goQuoted(key), "\(prefix)CreateRevision": createRevision,
-      "\(prefix)ModRevision": modRevision,
-      "\(prefix)Version": version, "\(prefix)Value": goQuoted(value), "\(prefix)Lease": lease,
-    ])
+  /// Pairs in the format `fields`.
+  func pairFields(_ pairs: [KeyValue], prefix: String = "") -> String {
+    pairs.map { pair in
+      fieldLines([
+        "\(prefix)Key": goQuoted(pair.key), "\(prefix)CreateRevision": pair.createRevision,
+        "\(prefix)ModRevision": pair.modRevision, "\(prefix)Version": pair.version,
+        "\(prefix)Value": goQuoted(pair.value), "\(prefix)Lease": leaseField(pair.lease),
+      ])
+    }.joined()
   }
-}
 
-extension [KeyValue] {
-  func fields(_ prefix: String = "") -> String { map { $0.fields(prefix) }.joined() }
+  private func previousFields(_ pair: KeyValue?) -> String {
+    pair.map { pairFields([$0], prefix: "Prev") } ?? ""
+  }
+
+  private func eventFields(_ event: KVEvent) -> String {
+    fieldLines(["Type": event.typeName]) + previousFields(event.prevKv) + pairFields([event.kv ?? KeyValue()])
+  }
 }
 
 extension RangeResponse {
@@ -87,21 +99,23 @@ extension RangeResponse {
 
 extension KVEvent {
   var typeName: String { type == .delete ? "DELETE" : "PUT" }
-  fileprivate var fields: String {
-    fieldLines(["Type": typeName]) + (prevKv?.fields("Prev") ?? "") + (kv ?? KeyValue()).fields()
-  }
 }
 
 extension WatchResponse {
   /// Written directly, not as a `JSONValue`: a watch may print many events.
-  fileprivate var clientJSON: Bytes {
+  fileprivate func clientJSON(_ version: OutputVersion) -> Bytes {
     var json: JSONWriter = JSONWriter()
     json.raw("{\"Header\":")
     json.raw((header ?? ResponseHeader()).json(.go))
     json.raw(",\"Events\":")
     // A response without a header comes from the client, not from the server. In Go its list of events is nil.
     if header == nil { json.null() } else { json.array(events) { $1.raw($0.json(.go)) } }
-    json.raw(",\"CompactRevision\":\(compactRevision),\"Canceled\":\(canceled),\"Created\":\(created)}")
+    json.raw(",\"CompactRevision\":\(compactRevision),\"Canceled\":\(canceled),\"Created\":\(created)")
+    if version == .v37 {
+      json.raw(",\"CancelReason\":")
+      json.raw(JSONValue.string(cancelReason).serialized())
+    }
+    json.raw("}")
     return json.bytes
   }
 }

@@ -6,7 +6,7 @@ extension Printer {
   func grant(_ reply: LeaseGrantResponse) throws(Failure) {
     try show(
       reply, "lease \(leaseText(reply.id)) granted with TTL(\(reply.ttl)s)",
-      fields: reply.header.fields + fieldLines(["ID": reply.id, "TTL": reply.ttl]),
+      fields: headerFields(reply.header) + fieldLines(["ID": leaseField(reply.id), "TTL": reply.ttl]),
       json: inline(
         reply.header, ["ID": .integer(reply.id), "TTL": .integer(reply.ttl), "Error": .string(reply.error)]))
   }
@@ -14,13 +14,14 @@ extension Printer {
   func keepAlive(_ reply: LeaseKeepAliveResponse) throws(Failure) {
     try show(
       reply, "lease \(leaseText(reply.id)) keepalived with TTL(\(reply.ttl))",
-      fields: reply.header.fields + fieldLines(["ID": reply.id, "TTL": reply.ttl]),
+      fields: headerFields(reply.header) + fieldLines(["ID": leaseField(reply.id), "TTL": reply.ttl]),
       json: inline(reply.header, ["ID": .integer(reply.id), "TTL": .integer(reply.ttl)]))
   }
 
   func timeToLive(_ reply: LeaseTimeToLiveResponse, keys: Bool) throws(Failure) {
     let (id, ttl, granted): (Int64, Int64, Int64) = (reply.id, reply.ttl, reply.grantedTTL)
-    let fields: String = reply.header.fields + fieldLines(["ID": id, "TTL": ttl, "GrantedTTL": granted])
+    let fields: String =
+      headerFields(reply.header) + fieldLines(["ID": leaseField(id), "TTL": ttl, "GrantedTTL": granted])
     let list: JSONValue = reply.keys.isEmpty ? .null : JSONValue(strings: reply.keys.map { Base64.encode($0) })
     let json: JSONValue = inline(
       reply.header, ["id": .integer(id), "ttl": .integer(ttl), "granted-ttl": .integer(granted), "keys": list])
@@ -36,7 +37,10 @@ extension Printer {
   func leases(_ reply: LeaseLeasesResponse) throws(Failure) {
     let ids: [Int64] = reply.leases.map(\.id)
     let json: JSONValue = inline(reply.header, ["leases": .array(ids.map { JSONValue(["id": .integer($0)]) })])
-    try show(reply, fields: reply.header.fields + ids.map { fieldLines(["ID": $0]) }.joined(), json: json) {
+    try show(
+      reply, fields: headerFields(reply.header) + ids.map { fieldLines(["ID": leaseField($0)]) }.joined(),
+      json: json
+    ) {
       Output.line("found \(ids.count) leases")
       for id in ids { Output.line(leaseText(id)) }
     }

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdCLI
 import EtcdWire
 
-// As etcd 3.4: etcdctl/ctlv3/command/printer_{simple,fields,json,protobuf,table}.go.
+// As etcd 3.4 and 3.7: etcdctl/ctlv3/command/printer_{simple,fields,json,protobuf,table}.go.
 extension Printer {
   /// Prints a reply. In protobuf it is the message itself, and so it is in JSON unless `json` is given.
   func show(
@@ -19,16 +19,30 @@ extension Printer {
   {
     try show(reply, fields: fields, json: json, simple: { Output.line(line) })
   }
+
+  /// The header in the format `fields`.
+  func headerFields(_ header: ResponseHeader?) -> String {
+    let header: ResponseHeader = header ?? ResponseHeader()
+    return fieldLines(["ClusterID": idField(header.clusterID), "MemberID": idField(header.memberID)])
+      + (version == .v37 && header.revision <= 0 ? "" : fieldLines(["Revision": header.revision]))
+      + fieldLines(["RaftTerm": header.raftTerm])
+  }
+
+  /// The ID of a member or a cluster in the format `fields`.
+  func idField(_ id: UInt64) -> String { isHex && version == .v37 ? hexText(id) : "\(id)" }
+
+  func leaseField(_ id: Int64) -> String { isHex && version == .v37 ? leaseText(id) : "\(id)" }
 }
 
-extension Optional<ResponseHeader> {
-  /// The header in the format `fields`.
-  var fields: String {
-    let header: ResponseHeader = self ?? ResponseHeader()
-    return fieldLines([
-      "ClusterID": header.clusterID, "MemberID": header.memberID, "Revision": header.revision,
-      "RaftTerm": header.raftTerm,
-    ])
+extension JSONValue {
+  /// Replaces the members of all objects, at any depth. Those for which `transform` returns nil are removed.
+  func mapMembers(_ transform: (Member) -> Member?) -> JSONValue {
+    switch self {
+    case .array(let values): .array(values.map { $0.mapMembers(transform) })
+    case .object(let members):
+      .object(members.compactMap(transform).map { Member($0.name, $0.value.mapMembers(transform)) })
+    default: self
+    }
   }
 }
 

@@ -10,19 +10,22 @@ extension Printer {
         "PermType": " \($0.permType.name ?? "")", "Key": goQuoted($0.key), "RangeEnd": goQuoted($0.rangeEnd),
       ])
     }
-    try show(reply, fields: reply.header.fields + fields.joined()) {
+    let showsAllKeys: Bool = version == .v37 && role == "root" && reply.perm.isEmpty
+    let permissions: [Permission] =
+      showsAllKeys ? [Permission(permType: .readwrite, rangeEnd: RangeEnd.open)] : reply.perm
+    try show(reply, fields: headerFields(reply.header) + fields.joined()) {
       Output.line("Role \(role)")
       Output.line("KV Read:")
-      for permission in reply.perm where permission.permType != .write { line(permission) }
+      for permission in permissions where permission.permType != .write { line(permission) }
       Output.line("KV Write:")
-      for permission in reply.perm where permission.permType != .read { line(permission) }
+      for permission in permissions where permission.permType != .read { line(permission) }
     }
   }
 
   func revocation(_ role: String, _ key: Bytes, _ end: Bytes, _ reply: AuthRoleRevokePermissionResponse)
     throws(Failure)
   {
-    try show(reply, fields: reply.header.fields) {
+    try show(reply, fields: headerFields(reply.header)) {
       Output.write(
         end.isEmpty ? "Permission of key ".bytes + key : "Permission of range ".bytes + range(key, end))
       Output.line(" is revoked from role \(role)")
@@ -32,7 +35,8 @@ extension Printer {
   private func line(_ permission: Permission) {
     let (key, end): (Bytes, Bytes) = (permission.key, permission.rangeEnd)
     Output.write("\t".bytes + (end.isEmpty ? key : range(key, end)))
-    Output.line(RangeEnd.ofPrefix(key) == end ? " (prefix ".bytes + key + ")".bytes : [])
+    let isPrefix: Bool = RangeEnd.ofPrefix(key) == end && !(version == .v37 && key.isEmpty)
+    Output.line(isPrefix ? " (prefix ".bytes + key + ")".bytes : [])
   }
 
   /// As etcd 3.4: an open range has no closing bracket.
