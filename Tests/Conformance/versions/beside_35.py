@@ -1,6 +1,6 @@
 """Our members beside Go etcd 3.5 and its clients: what only shows with both at once.
 
-usage: beside_35.py [hashes|learners] ...
+usage: beside_35.py [hashes|client_hashes|learners] ...
 """
 from support.clusters import *
 
@@ -31,6 +31,32 @@ def hashes(score):
     cluster.kill()
 
 
+def client_hashes(score):
+    """Without any flag, clients get the hash of a compaction from both kinds of members."""
+    cluster = Cluster([OURS, NEWER, OURS], flags=STEADY)
+    first = cluster.members[0]
+
+    def hashes_at(revision):
+        replies = [member.call("Maintenance/HashKV", revision=revision) for member in cluster.members]
+        return {(reply.hash, reply.compact_revision) for reply in replies}
+
+    def compact(revision, count):
+        first.call("KV/Compact", revision=revision, physical=True)
+        assert until(lambda: all(open(member.log).read().count("storing new hash") == count for member in cluster.members), 60), cluster.tails()
+
+    assert until(lambda: all('"etcdcluster":"3.5' in run(["curl", "-s", member.url + "/version"])[1] for member in cluster.members), 60)
+    compact(0, 1)
+    for count in (2, 3):
+        for number in range(5):
+            revision = first.call("KV/Put", key=b"key", value=b"%d" % number).header.revision
+        cluster.catch_up()
+        before = first.call("Maintenance/HashKV", revision=revision)
+        score.equal("revision 0 is the newest, also after a compaction at 0", first.call("Maintenance/HashKV").hash, before.hash)
+        compact(revision, count)
+        score.equal("all members return the hash from before the compaction", hashes_at(revision), {(before.hash, before.compact_revision)})
+    cluster.kill()
+
+
 def learners(score):
     """A client whose endpoints include a learner goes on to another member: by code 14 until 3.5, by code 9 since 3.6."""
     cluster = Cluster([OURS])
@@ -52,4 +78,4 @@ def learners(score):
 
 if __name__ == "__main__":
     pb()
-    Score("beside_35").run([hashes, learners], sys.argv[1:])
+    Score("beside_35").run([hashes, client_hashes, learners], sys.argv[1:])

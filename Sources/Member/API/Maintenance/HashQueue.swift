@@ -19,8 +19,7 @@ package final class HashQueue {
   }
 
   package let ofCompactions: CompactionHashes
-  /// Clients get the hashes of compactions too. Otherwise those revisions are compacted to them, as in etcd 3.4.
-  private let tellsCompactions: Bool
+  private let checksCompactions: Bool
   private let store: Store
   private let membership: ClusterMembership
   private let loop: EventLoop
@@ -34,7 +33,7 @@ package final class HashQueue {
       member.stateMachine.membership, member.settings.compactHashCheck
     )
     ofCompactions = CompactionHashes(store: store, isEnabled: isAsked || membership.count > 1, log: member.log)
-    tellsCompactions = isAsked
+    checksCompactions = isAsked
     self.membership = membership
     loop = member.loop
     metrics = member.metrics
@@ -42,13 +41,17 @@ package final class HashQueue {
 
   package var count: Int { tasks.count }
 
+  /// Whether clients get the hashes of compactions, as from etcd 3.5 on. Peers always do, so corruption checks do not depend on it.
+  private var tellsCompactions: Bool { checksCompactions || membership.isAtLeast(.v35) }
+
   /// The hash at a revision, 0 for the newest; that of a compaction is known if all of them are hashed. `done` may run at once,
   /// and does not run once `isCancelled` returns true.
   package func add(
     at revision: Int64, forClient: Bool = false, isCancelled: @escaping () -> Bool = { false },
     _ done: @escaping (Result<KVHash, RPCStatus>) -> Void
   ) {
-    if tellsCompactions || !forClient, let known = ofCompactions.hash(at: revision) {
+    // A compaction at revision 0 is valid, but a client that asks for 0 means the newest revision.
+    if !forClient || (tellsCompactions && revision > 0), let known = ofCompactions.hash(at: revision) {
       return done(.success(known))
     }
     do throws(RPCStatus) {
