@@ -357,7 +357,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     }
   }
 
-  var remedy: Remedy? {
+  var mitigation: Mitigation? {
     guard hasWholeBody, !opensWebSocket else { return nil }
     // A lease may be renewed twice, and a watch without a reply has delivered nothing.
     if kind == .keepAlive || kind == .watch { return reply.renewals.isBetweenMessages ? .move(.stall) : nil }
@@ -532,7 +532,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     let failure: CallFailure =
       failure == .notProcessed && (call.didReceiveHead || reply.hasBegun) ? .connectionLost : failure
     dropCall()
-    if renewsLeases, failure == .connectionLost, remedy != nil, route.hasAlternative {
+    if renewsLeases, failure == .connectionLost, mitigation != nil, route.hasAlternative {
       return route.callFailed(failure, isWhole: true, onlyReads: true)
     }
     // Over HTTP/2 the member itself reset this call. Over HTTP/1.1 its connection ended, which says less.

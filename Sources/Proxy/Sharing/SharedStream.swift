@@ -54,7 +54,7 @@ class SharedStream: RoutedRequest, CallHandler {
   /// `canSend` was false, and is true again.
   func drained() {}
   var expectedReply: ExpectedReply? { nil }
-  var remedy: Remedy? { nil }
+  var mitigation: Mitigation? { nil }
   /// Continues at another member.
   func move() {}
 

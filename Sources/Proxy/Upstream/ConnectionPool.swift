@@ -17,6 +17,8 @@ protocol UpstreamWaiter: AnyObject {
 ///
 /// Requests that are no gRPC share HTTP/2 connections too, where the endpoint answers them there. Members of this project do, and Go's
 /// with TLS; Go's without TLS know only gRPC there. Each connection is checked for this, since another program may take an endpoint's place.
+///
+/// Many properties: each request reads the endpoint's names and times, and a second object would cost it a retain for each.
 package final class ConnectionPool {
   package let id: EndpointTable.ID
   package let url: EndpointURL

@@ -107,7 +107,7 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   package var lane: Lane { request.message == nil ? .pages : .calls }
   package var isServedByLearner: Bool { request.message == nil }
   package var expectedReply: ExpectedReply? { .other }
-  package var remedy: Remedy? {
+  package var mitigation: Mitigation? {
     onlyReads ? .move(bodyLimit > Limits.Page.bodyBytes ? .lastingStall : .stall) : nil
   }
 

@@ -23,7 +23,7 @@ package final class OwnCalls: CallRouter {
     func refused(_ refusal: MemberRoute.Refusal) { rpc.unreachable(refusal.status) }
     var expectedReply: ExpectedReply? { onStall == nil ? .other : .events }
     /// The mirror's reads may be large.
-    var remedy: Remedy? {
+    var mitigation: Mitigation? {
       onStall != nil || rpc.isUnansweredRead ? .move(lane == .mirror ? .lastingStall : .stall) : nil
     }
     func move() { (onStall ?? rpc.reopen)() }

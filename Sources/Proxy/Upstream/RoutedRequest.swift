@@ -17,10 +17,10 @@ package protocol RoutedRequest: AnyObject {
   /// Nil if the request is not monitored for lateness.
   var expectedReply: ExpectedReply? { get }
   /// Asked only when the request or its member is late. Nil if it has to stay.
-  var remedy: Remedy? { get }
-  /// For `Remedy.move`.
+  var mitigation: Mitigation? { get }
+  /// For `Mitigation.move`.
   func move()
-  /// For `Remedy.hedge`: sends the request once more, while its first call stays open.
+  /// For `Mitigation.hedge`: sends the request once more, while its first call stays open.
   func openCopy(on connection: UpstreamConnection, _ handler: any CallHandler) -> Call?
   /// Continues with that copy, whose reply has begun. Returns the first call.
   func adopt(_ copy: Call) -> Call?

@@ -71,7 +71,7 @@ final class KeepAliveHub: SharedStream {
     for lease in table.pendingLeases.sorted() { sendRenewal(of: lease) }
   }
 
-  override var remedy: Remedy? { .move(.stall) }
+  override var mitigation: Mitigation? { .move(.stall) }
 
   /// Open renewals are sent again.
   override func move() {

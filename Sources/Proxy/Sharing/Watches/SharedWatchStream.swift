@@ -73,7 +73,7 @@ final class SharedWatchStream: SharedStream {
   }
 
   override var expectedReply: ExpectedReply? { .events }
-  override var remedy: Remedy? { .move(.lastingStall) }
+  override var mitigation: Mitigation? { .move(.lastingStall) }
   override func move() { restart() }
 
   /// Drops the replies that are under way, which may belong to a former history.

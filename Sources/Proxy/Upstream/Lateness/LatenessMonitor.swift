@@ -6,7 +6,7 @@ import EtcdHTTP
 ///
 /// 1. A request is overdue and its connection is quiet, so the connection is challenged. A member that only waits for its disk or for the
 ///    leader answers at once.
-/// 2. The challenge is overdue too, which is a stall. New requests avoid the member, and the open ones get their `Remedy`.
+/// 2. The challenge is overdue too, which is a stall. New requests avoid the member, and the open ones get their `Mitigation`.
 /// 3. The connection is silent, and the leader has lost the member too. Only now do writes fail.
 ///
 /// While no response is awaited, it runs only once a second.
@@ -73,9 +73,9 @@ final class LatenessMonitor {
     }
     stragglers.removeAll { $0.call == nil }
     if !stragglers.isEmpty { review(by: now) }
-    var stalls: [EndpointTable.ID: Remedy.Evidence] = [:]
+    var stalls: [EndpointTable.ID: Mitigation.Evidence] = [:]
     for pool in members.pools {
-      let stall: Remedy.Evidence? = members.pools.count > 1 ? examine(pool, at: now) : nil
+      let stall: Mitigation.Evidence? = members.pools.count > 1 ? examine(pool, at: now) : nil
       stalls[pool.id] = stall ?? (members.table[pool.id]?.state == .leaderless ? .stall : nil)
       members.setLate(stall != nil || stragglers.contains { $0.pool === pool }, pool)
     }
@@ -87,8 +87,8 @@ final class LatenessMonitor {
   // MARK: Endpoints
 
   /// Returns nil unless a connection has stalled.
-  private func examine(_ pool: ConnectionPool, at now: Instant) -> Remedy.Evidence? {
-    var evidence: Remedy.Evidence?
+  private func examine(_ pool: ConnectionPool, at now: Instant) -> Mitigation.Evidence? {
+    var evidence: Mitigation.Evidence?
     for connection in pool.shared where connection.lane != .check {
       if let last = connection.lastEvent, now - last < Limits.Lateness.attentionTime {
         challengeIfQuiet(connection, for: Limits.Upstream.shortestProbeInterval, since: last, at: now)
@@ -135,7 +135,8 @@ final class LatenessMonitor {
 
   // MARK: Requests
 
-  private func examine(_ route: MemberRoute, _ stalls: [EndpointTable.ID: Remedy.Evidence], at now: Instant) {
+  private func examine(_ route: MemberRoute, _ stalls: [EndpointTable.ID: Mitigation.Evidence], at now: Instant)
+  {
     guard let (reply, since) = route.expected, let pool = route.pool else { return }
     if reply != .events {
       guard now - since < Limits.Lateness.attentionTime else { return route.expectNothing() }
@@ -163,7 +164,7 @@ final class LatenessMonitor {
       now - since >= Limits.Lateness.lastingStall ? trialHedges.allowsHedge : trialHedges.hasSurplus
     let mayHedge: Bool = route.hedge == nil && (isLate ? lateHedges.allowsHedge : mayTry)
     guard mayHedge || reply != .read else { return }
-    switch route.request?.remedy {
+    switch route.request?.mitigation {
     case .move(let needed) where evidence >= needed: route.request?.move()
     case .hedge(let needed) where evidence >= needed && mayHedge:
       guard route.startHedge() else { return }

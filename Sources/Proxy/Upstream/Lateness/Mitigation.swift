@@ -1,5 +1,5 @@
 /// What can be done for a request whose member is late, and how much evidence that needs.
-package enum Remedy {
+package enum Mitigation {
   package enum Evidence: Comparable {
     /// The request is overdue, and the member has answered no newer read.
     case overdue
