@@ -179,8 +179,8 @@ advertise-client-urls: 'http://localhost:2379'
 # Discovery token URL used to bootstrap the cluster.
 discovery:
 
-# Behavior if the discovered cluster is already full: 'proxy' (v2 API only) or 'exit'. With
-# --join, a standby serves as a proxy only if 'proxy' is set explicitly.
+# Behavior if the discovered cluster is already full: 'proxy' or 'exit'. With --join, a standby
+# serves as a proxy only if 'proxy' is set explicitly.
 discovery-fallback: 'proxy'
 
 # HTTP proxy for requests to the discovery service.
@@ -403,7 +403,7 @@ experimental-distributed-tracing-instance-id:
 # Alias: --distributed-tracing-sampling-rate.
 experimental-distributed-tracing-sampling-rate: 0
 
-# ---- v2 Proxy (deprecated) ----
+# ---- HTTP proxy ----
 
 # Run as an HTTP proxy in front of a cluster instead of a member: 'off', 'readonly' or 'on'.
 proxy: 'off'
