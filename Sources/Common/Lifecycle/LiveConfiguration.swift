@@ -17,7 +17,8 @@ package final class LiveConfiguration {
   private var isOutdated: Bool = false
   /// Reloads a file that a flag names, and calls back when it is done.
   private var reloadOtherFile: (EventLoop, @escaping () -> Void) -> Void = { $1() }
-  private var isOtherFileValid: Bool = true
+  /// Why the reload in progress has rejected files.
+  private var errors: [String] = []
 
   /// A change of one of these flags opens the log anew.
   private static let logOutputFlags: Set<String> = [
@@ -52,13 +53,11 @@ package final class LiveConfiguration {
       Self.runOffLoop({ Result { try read() } }, loop) { [self] content in
         do {
           apply(try content.get())
-          isOtherFileValid = true
           log(.notice, "\(subject) reloaded")
         } catch {
-          isOtherFileValid = false
+          errors.append("\(subject) not reloaded: \(error)")
           log(.error, "\(subject) not reloaded: \(error). The previous \(subject) stay in effect")
         }
-        if settings.configFile.isEmpty { ReloadStatus.reloadSucceeded.set(isOtherFileValid) }
         done()
       }
     }
@@ -126,7 +125,7 @@ package final class LiveConfiguration {
 
   private func report(_ applied: [SettingChange], ignored: [SettingChange]) {
     func list(_ changes: [SettingChange]) -> String { changes.map(\.text).joined(separator: ", ") }
-    ReloadStatus.reloadSucceeded.set(isOtherFileValid)
+    ReloadStatus.reloadSucceeded.set(errors.isEmpty)
     ReloadStatus.needsRestart.set(!ignored.isEmpty)
     if !ignored.isEmpty {
       log(.warning, "these changes are ignored until a restart or SIGUSR2: \(list(ignored))")
@@ -140,8 +139,12 @@ package final class LiveConfiguration {
   private func finish(refusal: String?, _ loop: EventLoop) {
     if let refusal {
       ReloadStatus.reloadSucceeded.set(false)
+      errors.append("configuration not reloaded: \(refusal)")
       log(.error, "configuration not reloaded: \(refusal). The previous settings stay in effect")
     }
+    ReloadStatus.reloadSucceeded.set(errors.isEmpty)
+    ReloadStatus.last = .init(time: .now(), error: errors.isEmpty ? nil : errors.joined(separator: "; "))
+    errors = []
     isReloading = false
     if exchange(&isOutdated, with: false) { reload(on: loop) }
   }

@@ -1,3 +1,4 @@
+import EtcdBase
 import Synchronization
 
 /// A fact about the configuration that members and proxies export as a gauge. Any thread may read it.
@@ -28,4 +29,26 @@ package final class ReloadStatus: Sendable {
   package func set(_ value: Bool) { isTrue.store(value, ordering: .relaxed) }
 
   package var value: UInt64 { isTrue.load(ordering: .relaxed) ? 1 : 0 }
+}
+
+extension ReloadStatus {
+  /// A finished reload.
+  package struct Outcome: Sendable {
+    package let time: WallTime
+    /// Why the configuration file or the tenants file was rejected. It may quote the file, including the names of tenants.
+    package let error: String?
+
+    package init(time: WallTime, error: String?) {
+      self.time = time
+      self.error = error
+    }
+  }
+
+  private static let lastOutcome: Mutex<Outcome?> = Mutex(nil)
+
+  /// Nil before the first reload. Any thread may read it.
+  package static var last: Outcome? {
+    get { lastOutcome.withLock { $0 } }
+    set { lastOutcome.withLock { $0 = newValue } }
+  }
 }
