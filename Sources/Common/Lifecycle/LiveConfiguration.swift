@@ -1,3 +1,4 @@
+import CEtcdShim
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
@@ -7,7 +8,7 @@ import EtcdTelemetry
 /// The settings that are in effect, and their reload. A file is validated as a whole, and an invalid one changes nothing.
 package final class LiveConfiguration {
   package private(set) var settings: any ProgramSettings
-  package private(set) var isReloading: Bool = false
+  package var isReloading: Bool { record.startedCount > record.finishedCount }
 
   private let checks: ConfigurationChecks
   private let log: Log
@@ -19,6 +20,13 @@ package final class LiveConfiguration {
   private var reloadOtherFile: (EventLoop, @escaping () -> Void) -> Void = { $1() }
   /// Why the reload in progress has rejected files.
   private var errors: [String] = []
+  /// What the reload in progress has logged, for `etcd reload`.
+  private var reportLines: [String] = []
+  /// Stays open until the program ends.
+  private let recordFile: Int32 = cshim_memory_file(ReloadRecord.fileName)
+  private var record: ReloadRecord = ReloadRecord(programID: WallTime.now().nanoseconds) {
+    didSet { record.write(to: recordFile) }
+  }
 
   /// A change of one of these flags opens the log anew.
   private static let logOutputFlags: Set<String> = [
@@ -53,10 +61,10 @@ package final class LiveConfiguration {
       Self.runOffLoop({ Result { try read() } }, loop) { [self] content in
         do {
           apply(try content.get())
-          log(.notice, "\(subject) reloaded")
+          report(.notice, "\(subject) reloaded")
         } catch {
           errors.append("\(subject) not reloaded: \(error)")
-          log(.error, "\(subject) not reloaded: \(error). The previous \(subject) stay in effect")
+          report(.error, "\(subject) not reloaded: \(error). The previous \(subject) stay in effect")
         }
         done()
       }
@@ -81,19 +89,26 @@ package final class LiveConfiguration {
     _ = Thread(name: "check-config") { findings.post(work()) }
   }
 
+  /// `etcd reload` waits while this is false, because the result would not come from the program that serves the clients.
+  func setReady(_ isReady: Bool) { record.isReady = isReady }
+
   func reload(on loop: EventLoop) {
-    if exchange(&isReloading, with: true) { return isOutdated = true }
+    if isReloading { return isOutdated = true }
+    record.startedCount += 1
     reloadOtherFile(loop) { [self] in reloadSettings(on: loop) }
   }
 
   private func reloadSettings(on loop: EventLoop) {
     // Flags and variables cannot change, and a log level that was set at run time must stay.
-    guard !settings.configFile.isEmpty else { return finish(refusal: nil, loop) }
+    guard !settings.configFile.isEmpty else {
+      reportLines.append("the process has no --config-file, so its settings are unchanged")
+      return finish(refusal: nil, loop)
+    }
     validate(on: loop) { [self] finding in
       switch finding.verdict {
       case .invalid(let reason), .conflict(let reason): finish(refusal: reason, loop)
       case .valid(let new, let warnings):
-        for warning in warnings { log(.warning, warning) }
+        for warning in warnings { report(.warning, warning) }
         do {
           try adopt(new, loop)
           // An upgrade in progress must not return to the earlier content.
@@ -128,24 +143,32 @@ package final class LiveConfiguration {
     ReloadStatus.reloadSucceeded.set(errors.isEmpty)
     ReloadStatus.needsRestart.set(!ignored.isEmpty)
     if !ignored.isEmpty {
-      log(.warning, "these changes are ignored until a restart or SIGUSR2: \(list(ignored))")
+      report(.warning, "these changes are ignored until a restart or SIGUSR2: \(list(ignored))")
     }
-    log(
+    report(
       .notice,
       "configuration reloaded: "
         + (applied.isEmpty ? "no setting in effect has changed" : "changed \(list(applied))"))
+  }
+
+  private func report(_ level: LogLevel, _ line: String) {
+    log(level, line)
+    reportLines.append(line)
   }
 
   private func finish(refusal: String?, _ loop: EventLoop) {
     if let refusal {
       ReloadStatus.reloadSucceeded.set(false)
       errors.append("configuration not reloaded: \(refusal)")
-      log(.error, "configuration not reloaded: \(refusal). The previous settings stay in effect")
+      report(.error, "configuration not reloaded: \(refusal). The previous settings stay in effect")
     }
     ReloadStatus.reloadSucceeded.set(errors.isEmpty)
     ReloadStatus.last = .init(time: .now(), error: errors.isEmpty ? nil : errors.joined(separator: "; "))
-    errors = []
-    isReloading = false
+    var finished = record
+    finished.finishedCount += 1
+    finished.hasFailed = !exchange(&errors, with: []).isEmpty
+    finished.report = exchange(&reportLines, with: []).joined(separator: "\n")
+    record = finished
     if exchange(&isOutdated, with: false) { reload(on: loop) }
   }
 }

@@ -67,6 +67,7 @@ package final class ProgramSignals {
       watches.append(SignalWatch(loop, SIGUSR1) { [unowned self] in terminate(SIGUSR1, "upgrade") })
     }
     HeldSignals.release()
+    configuration.setReady(upgrade.isIdle)
   }
 
   private var isBridge: Bool { BridgeChannel.toParent != nil }

@@ -35,7 +35,7 @@ final class Upgrade {
   private let loop: EventLoop
   private let configuration: LiveConfiguration
   private let log: Log
-  private var phase: Phase = .idle
+  private var phase: Phase = .idle { didSet { configuration.setReady(isIdle) } }
   private var bridge: BridgeProcess?
   /// The signals that have arrived since the upgrade read the configuration. The next program must get them too.
   private var pending: Set<Int32> = []
@@ -57,12 +57,13 @@ final class Upgrade {
     unsetenv(variable)
   }
 
+  var isIdle: Bool { if case .idle = phase { true } else { false } }
   var hasBridge: Bool { bridge != nil }
 
   // MARK: Events
 
   func request() {
-    guard case .idle = phase, bridge == nil else {
+    guard isIdle, bridge == nil else {
       pending.insert(SIGUSR2)
       return log(.notice, "received SIGUSR2: another upgrade will follow the one in progress")
     }

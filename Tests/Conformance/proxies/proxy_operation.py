@@ -2,6 +2,7 @@
 
 usage: proxy_operation.py [CASE ...]
 """
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -11,6 +12,7 @@ import re
 import shutil
 import signal
 import socket
+import subprocess
 
 import grpc
 from support.fronts import FrontProcess, fetch
@@ -59,6 +61,10 @@ class Service:
         os.kill(self.pid, number)
         return self.logged(awaited or OUTCOMES[number])
 
+    def reload(self, changes):
+        self.write(changes)
+        return reload(self.pid)
+
     def page(self, path):
         return fetch("http://127.0.0.1:%d%s" % (self.status_port, path))
 
@@ -71,6 +77,15 @@ class Service:
     def put(self):
         """On a new connection."""
         return fetch_post(self.port, "/v3/kv/put", '{"key":"aw=="}')
+
+
+def reload(pid):
+    code, out, err = run([OURS, "reload", str(pid)])
+    return code, out + err
+
+
+def reports(score, title, result, code, pattern):
+    score.check(title, result[0] == code and re.search(pattern, result[1]), result)
 
 
 def fetch_post(port, path, body):
@@ -401,5 +416,51 @@ def members(score):
     score.check("--proxy readonly does not start on a member's directory", code == 1 and "contains the data of a member" in err, err)
 
 
+def reload_command(score):
+    member = Server(OURS)
+    reports(score, "a member without a file", reload(member.process.pid), 0, "no --config-file")
+    for kind in COMMANDS:
+        front = start(kind, member)
+        reports(score, kind + ": a bad file", front.reload({"log-level": "loud"}), 1, "^configuration not reloaded.*valid values: debug")
+        result = front.reload({"log-level": "error", **listening(kind, "127.0.0.1", free_port())})
+        reports(score, kind + ": applied and ignored changes", result, 0, "until a restart.*listen-.*\nconfiguration reloaded.*log-level")
+        front.server.kill()
+
+
+def reload_overlap(score):
+    front, pipe = start("grpc", Server(OURS), {"drain-timeout": "1s"}), scratch("pipe")
+    os.mkfifo(pipe)
+    front.send(signal.SIGHUP, {"cacert": pipe}, "received SIGHUP")
+    # That reload blocks on the pipe, and fails when the pipe is closed.
+    with concurrent.futures.ThreadPoolExecutor() as pool, open(pipe, "w") as writer:
+        result = pool.submit(front.reload, {"readonly": True})
+        front.logged("(?s)received SIGHUP.*received SIGHUP")
+        writer.write("not a certificate")
+    front.logged("not reloaded")
+    reports(score, "a reload in progress is not taken for the requested one", result.result(), 0, "changed readonly")
+    front.send(signal.SIGUSR2, awaited="serves new connections")
+    reports(score, "a reload during an upgrade", front.reload({"readonly": False}), 0, "changed readonly")
+    score.check("is done by the new program", re.search("(?s)upgrade complete.*reloaded", front.logged("reloaded")) and front.put() == 200)
+
+
+def reload_other_processes(score):
+    # A group of its own, in case the command does signal process 0.
+    for words in ([], ["0"], ["etcd"]):
+        score.equal("invalid arguments: %s" % words, run(["setsid", "-w", OURS, "reload", *words])[0], 2)
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other:
+        reports(score, "another program", reload(other.pid), 1, "not an etcd-swift")
+    score.equal("gets no signal", other.returncode, 0)
+    need(GO, "Go etcd")
+    member = Server(GO)
+    reports(score, "Go etcd, which SIGHUP would kill", reload(member.process.pid), 1, "not an etcd-swift")
+    member.wait_ready()
+    need(EARLIER, "an earlier release")
+    member = Server(EARLIER)
+    has_command = run([EARLIER, "reload", "--help"])[0] == 0
+    reports(score, "an earlier release", reload(member.process.pid), *((0, "unchanged") if has_command else (3, "cannot read the result")))
+    score.check("gets the signal", until(lambda: "received SIGHUP" in member.tail()), member.tail())
+
+
 Score("proxy_operation").run([check_config, reload_mode, reload_limits, reload_endpoints, refused_upgrades, listen_address, during_upgrade, supervised,
-                              probes, stop_during_upgrade, hung_endpoint, reload_timeout, earlier_release, release_030, members])
+                              probes, stop_during_upgrade, hung_endpoint, reload_timeout, earlier_release, release_030, members,
+                              reload_command, reload_overlap, reload_other_processes])
