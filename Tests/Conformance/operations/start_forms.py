@@ -102,6 +102,8 @@ def unit(score):
         except socket.timeout:
             score.check("unit: READY=1", False, "nothing came")
     status_line(score, "unit", client)
+    summary = r"ready: member u1; clients (http://127.0.0.1:%d); peers http://127.0.0.1:%d; cluster \w+ \(1 member\); console \1/\n" % (client, peer)
+    score.check("unit: the summary", until(lambda: re.search(summary, open(log).read())), open(log).read())
     finish(score, "unit", process)
 
 

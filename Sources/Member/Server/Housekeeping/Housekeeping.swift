@@ -63,6 +63,7 @@ final class Housekeeping {
       checks.noteMembers(now: member.loop.now)
       recorder?.caughtUp()
       ports.openToClients()
+      member.log.named("etcdmain")(.notice, member.readySummary)
       Notify.ready()
       ProgramPages.releaseAfterStart(member.loop)
     }
