@@ -163,7 +163,7 @@ package final class MirrorHost {
 
   package var now: Instant { loop.now }
 
-  var isReceivingChanges: Bool {
+  package var isReceivingChanges: Bool {
     mirror.state == .following && !mirror.isClusterAway && !mirror.isStalled(now: now)
   }
 
@@ -387,6 +387,8 @@ package final class MirrorHost {
 
   /// Nil if the mirror has never been loaded, or its saved copy has no date.
   package var knownAgeSeconds: UInt64? { mirror.age(now: loop.now) == .always ? nil : ageSeconds }
+  package var isLoading: Bool { mirror.state == .loading }
+  package var isOutOfSpace: Bool { mirror.state == .stopped }
   package var isServingStale: Bool { staleSeconds > 0 && answersDuringOutage }
 
   package var answersDuringOutage: Bool {

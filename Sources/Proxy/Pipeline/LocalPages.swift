@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdConsole
+import EtcdDiagnosis
 import EtcdDownstream
 import EtcdForwarding
 import EtcdHTTP
@@ -20,6 +21,8 @@ package final class LocalPages {
   private let members: UpstreamMembers
   private let memberList: ProxyMemberList
   private let tenants: Tenants?
+  private let mirror: MirrorHost?
+  private let features: ProxyFeatures
   /// The proxy has the page itself, so that it can say that no member answers.
   private let console: ConsolePage
   private let hasConsole: Bool
@@ -28,6 +31,8 @@ package final class LocalPages {
   init(_ link: ClusterLink, _ settings: PipelineSettings, _ sources: AnswerSources) {
     (members, memberList, tenants) = (link.members, sources.memberList, sources.tenants)
     (hasConsole, isReadOnly) = (settings.hasConsole, settings.features.isReadOnly)
+    mirror = sources.mirrorHost
+    features = settings.features
     console = ConsolePage(isOn: hasConsole)
     metrics = MetricsPage(link.loop)
     status = Self.status(
@@ -95,7 +100,7 @@ package final class LocalPages {
 
   private static let statePath: Bytes = "/console/proxy".bytes
 
-  /// What the console shows when no member answers, and whether it offers changes.
+  /// What the console and the doctor show about the proxy, also when no member answers.
   private func sendState(_ exchange: Exchange) {
     guard exchange.method == .get else { return PlainText.methodNotAllowed(exchange, allow: "GET") }
     let endpoints: [JSONValue] = members.endpoints.map { pool, record in
@@ -103,7 +108,13 @@ package final class LocalPages {
         "name": .string(pool.memberName), "url": .string(pool.url.text), "error": .string(record.reason),
       ])
     }
-    let state: JSONValue = JSONValue(["isReadOnly": .bool(isReadOnly), "endpoints": .array(endpoints)])
+    // The details would show confined clients the load of the others. A proxy with a namespace in front of this one sets the header.
+    let isConfined: Bool =
+      features.hasTenants || features.isolatesNamespace || exchange.headers["x-etcd-namespace"] != nil
+    let state: JSONValue = JSONValue([
+      "isReadOnly": .bool(isReadOnly), "endpoints": .array(endpoints),
+      "details": isConfined ? nil : ProxyFacts(members, features, isReadOnly: isReadOnly, mirror: mirror).json,
+    ])
     exchange.respond(
       200, ["content-type": "application/json", "cache-control": "no-store"], body: state.serialized())
   }

@@ -17,6 +17,7 @@ final class ProxyThread {
   struct Start: Sendable {
     let configuration: ProxyConfiguration
     let via: ViaMark
+    let traffic: EndpointTraffic
     let limits: ClientLimits?
     let spans: SpanQueue?
     let seed: UInt64
@@ -64,6 +65,7 @@ final class ProxyThread {
     // The main thread has read the same settings and files before.
     do {
       proxy = try ProxyEngine(loop, start.configuration, main: start, seed: start.seed, log: start.log)
+      proxy?.members.traffic = start.traffic
       try proxy?.listen()
       proxy?.start()
     } catch {
@@ -98,8 +100,8 @@ final class ProxyThreads {
     threads = (1..<count).map { index in
       ProxyThread(
         .init(
-          configuration: engine.configuration, via: engine.members.via, limits: http.clientLimits,
-          spans: engine.exporter?.queue,
+          configuration: engine.configuration, via: engine.members.via, traffic: engine.members.traffic,
+          limits: http.clientLimits, spans: engine.exporter?.queue,
           seed: seed &+ UInt64(index), log: log,
           askForProbe: { endpoint in tasks.post { $0.members.probeSoon(endpoint) } },
           collectMetrics: { done in tasks.post { $0.page?.collect(done) } }))

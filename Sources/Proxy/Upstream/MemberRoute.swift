@@ -125,6 +125,7 @@ package final class MemberRoute: UpstreamWaiter, Listed {
     self.connection = connection
     before = (connection.sentBytes, connection.isUsed)
     sentAt = members.now
+    connection.pool.pace.requests.increment()
     if !request.open(on: connection) {
       fail(connection.health(after: "the connection cannot be used"), isBlamed: false, isReplayable: true)
     }
@@ -265,6 +266,7 @@ package final class MemberRoute: UpstreamWaiter, Listed {
     leaveMember()
     (pool, self.connection, before, mayHaveArrived) = (connection.pool, connection, (0, true), true)
     if wait == nil { isLastResort = members.requestStarted(connection.pool.id) }
+    connection.pool.pace.requests.increment()
     if let overtaken = request.adopt(call) { members.lateness.overtaken(overtaken, at: first, sentAt: sentAt) }
   }
 

@@ -24,6 +24,8 @@ package final class UpstreamMembers {
   private var probeTimer: Timer?
   private var ticker: Timer?
   private var healthWaiters: [(String?) -> Void] = []
+  /// All threads use the instance of the main one.
+  package var traffic: EndpointTraffic = EndpointTraffic()
   /// Called with each new list of endpoints.
   package var onChange: (([MemberEndpoint]) -> Void)?
   /// Called when a member got connected, and when the members changed while one is.
@@ -305,8 +307,10 @@ package final class UpstreamMembers {
     }
     for pool in pools + leaving {
       pool.tick(table[pool.id], at: now)
+      pool.pace.requests.advance(to: now)
       giveUpSilentConnections(of: pool)
     }
+    traffic.publish(self)
     for pool in leaving where now - (pool.retiredAt ?? now) >= settings.removalTime ?? .zero {
       // The endpoint may only have been replaced by its addresses.
       if settings.removalTime != nil, !pools.contains(where: { $0.url == pool.url }) { leave(pool) }

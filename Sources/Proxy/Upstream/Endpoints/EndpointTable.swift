@@ -25,7 +25,9 @@ package struct EndpointTable {
     package fileprivate(set) var state: EndpointHealth.State = .untested
     /// Why the endpoint is not healthy.
     package fileprivate(set) var reason: String = ""
-    fileprivate(set) var role: EndpointRole = .voter
+    /// The latest failure, which remains after the endpoint has recovered.
+    package fileprivate(set) var lastError: (reason: String, time: Instant)?
+    package fileprivate(set) var role: EndpointRole = .voter
     /// A probe has been answered on a connection that is still open.
     package fileprivate(set) var isConnected: Bool = false
     package fileprivate(set) var failureCount: UInt64 = 0
@@ -235,6 +237,7 @@ package struct EndpointTable {
     record.isRejected = health.isRejection
     if health.state == record.state { record.repeats += 1 } else { (record.since, record.repeats) = (now, 0) }
     (record.state, record.reason, record.confirmedAt) = (health.state, health.reason, now)
+    if health.state > .untested { record.lastError = (health.reason, now) }
     record.role = health.role ?? (health.state == .opaque && record.repeats > 1 ? .voter : record.role)
     if let roundTrip = health.roundTrip { record.facts.measured(roundTrip) }
     if !health.state.isAvailable { record.failureCount += 1 }

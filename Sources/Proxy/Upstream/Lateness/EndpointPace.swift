@@ -11,8 +11,9 @@ package enum ExpectedReply {
   case events
 }
 
-/// How quickly an endpoint has responded lately.
+/// How many requests an endpoint has received lately, and how quickly it has responded.
 package struct EndpointPace {
+  var requests: RecentCount = RecentCount()
   package private(set) var reads: ResponseTimes = ResponseTimes()
   private var writes: ResponseTimes = ResponseTimes()
   /// Requests that need no disk and no quorum.

@@ -1,0 +1,111 @@
+import EtcdBase
+
+/// What a proxy reports about itself to the console and the doctor. Anyone who can read its metrics can read this, so it has no keys,
+/// prefixes or user names.
+package struct ProxyFacts: Sendable {
+  package struct Endpoint: Sendable {
+    package enum State: String, Sendable, JSONConvertible {
+      case unknown, healthy, late, unhealthy, leaderless, unreachable, unresponsive, foreign
+
+      var isFailure: Bool { ![.unknown, .healthy, .late].contains(self) }
+    }
+
+    package var name: String = ""
+    package var url: String = ""
+    /// Set if the host name has several addresses, each of which is an endpoint.
+    package var address: String?
+    /// Nil for a voter.
+    package var role: String?
+    package var state: State = .unknown
+    package var latency: TimeSpan?
+    /// The requests and streams that the proxy has sent there recently.
+    package var requests: UInt64 = 0
+    /// It remains after the endpoint has recovered.
+    package var lastError: String?
+    package var lastErrorAge: TimeSpan?
+
+    package init() {}
+  }
+
+  package struct Mirror: Sendable {
+    package enum State: String, Sendable, JSONConvertible {
+      case loading, following, stale, disconnected, full
+    }
+
+    package var state: State = .loading
+    package var age: TimeSpan?
+
+    package init() {}
+  }
+
+  package struct Reload: Sendable {
+    package var age: TimeSpan = .zero
+    /// The reason for a failure is left to the log, because it may quote a secret from the file.
+    package var succeeded: Bool = true
+
+    package init() {}
+  }
+
+  /// `readonly` or `read-write`, followed by the enabled features.
+  package var mode: [String] = []
+  package var endpoints: [Endpoint] = []
+  package var mirror: Mirror?
+  package var lastReload: Reload?
+  /// The proxy's own result of `diagnose`. Each text continues "The proxy".
+  package var findings: [Finding] = []
+
+  package init() {}
+
+  package func diagnose() -> [Finding] {
+    var found: [Finding] = endpointFindings
+    if mirror?.state == .stale { found.append(Finding(.warning, .lag, "serves stale reads from its mirror")) }
+    if mirror?.state == .full {
+      found.append(Finding(.warning, .quota, "forwards all reads, because its mirror is out of space"))
+    }
+    if lastReload?.succeeded == false {
+      found.append(Finding(.warning, .settings, "rejected a file at its last reload; its log has the reason"))
+    }
+    return found
+  }
+
+  private var endpointFindings: [Finding] {
+    // One address is enough: many members listen on only one of those of `localhost`.
+    let working: [String] = endpoints.filter { !$0.state.isFailure }.map(\.url)
+    if working.isEmpty { return [Finding(.problem, .reachability, "has no healthy endpoint")] }
+    let failed: [String] = Set(endpoints.map(\.url)).subtracting(working).sorted()
+    return failed.isEmpty
+      ? [] : [Finding(.warning, .reachability, "has failed over from " + ClusterFacts.list(failed))]
+  }
+}
+
+extension ProxyFacts: JSONRecord {
+  package static var fields: [JSONField<Self>] {
+    [
+      JSONField("mode", \.mode), JSONField("endpoints", \.endpoints), JSONField("mirror", \.mirror),
+      JSONField("lastReload", \.lastReload), JSONField("findings", \.findings),
+    ]
+  }
+}
+
+extension ProxyFacts.Endpoint: JSONRecord {
+  package static var fields: [JSONField<Self>] {
+    [
+      JSONField("name", \.name), JSONField("url", \.url), JSONField("address", \.address),
+      JSONField("role", \.role),
+      JSONField("state", \.state), JSONField("latencySeconds", \.latency), JSONField("requests", \.requests),
+      JSONField("lastError", \.lastError), JSONField("lastErrorAgeSeconds", \.lastErrorAge),
+    ]
+  }
+}
+
+extension ProxyFacts.Mirror: JSONRecord {
+  package static var fields: [JSONField<Self>] {
+    [JSONField("state", \.state), JSONField("ageSeconds", \.age)]
+  }
+}
+
+extension ProxyFacts.Reload: JSONRecord {
+  package static var fields: [JSONField<Self>] {
+    [JSONField("ageSeconds", \.age), JSONField("succeeded", \.succeeded)]
+  }
+}
