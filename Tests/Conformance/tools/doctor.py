@@ -465,7 +465,7 @@ def proxies(score):
     cluster.members[2].stop()
     score.check("a member is down", until(lambda: "m2 does not reply" in run(words)[1]), run(words))
     code, out, err = run([OURCTL, "--endpoints", proxy(OURS, Server(GO).endpoint).endpoint, "doctor"])
-    score.check("Go members behind it", code == 1 and "nothing was checked" in err and not out, (out, err))
+    score.check("Go members behind it", code == 1 and "nothing was checked" in err and out.startswith("problem  the members cannot be checked"), (out, err))
 
 
 def tokens(score):

@@ -167,6 +167,21 @@ final class ClusterVisit {
     cluster.omissions.append("client URLs and data of the members: a proxy hides them")
   }
 
+  /// The endpoints that are proxies. Call it after a visit, even a failed one, so that it does not wait for a silent endpoint again.
+  func proxies() throws(Failure) -> [ProxyReport] {
+    let candidates: [String] = try invocation.endpoints().filter { endpoint in
+      guard case .failure(let failure) = statuses[endpoint] else { return true }
+      return member(at: endpoint) == nil && (failure.unusable.isEmpty || !failure.isSilence)
+    }
+    let pages = try invocation.fetch("/console/proxy", from: candidates, timeout: Limits.Etcdctl.doctorTime)
+    return zip(candidates, pages).compactMap { endpoint, page in
+      guard case .answered(let json) = page.json, let facts = json["details"].flatMap(ProxyFacts.decoded) else {
+        return nil
+      }
+      return ProxyReport(endpoint: endpoint, facts: facts)
+    }
+  }
+
   private func readsLinearizably(_ endpoints: [String]) throws(Failure) -> Bool {
     let read: RangeRequest = RangeRequest(key: "health".bytes, revision: .max)
     return try call(EtcdRPC.rangeOnce, read, endpoints).contains { reply in

@@ -13,9 +13,10 @@ extension Command {
     long: """
       Checks every member at each URL that it advertises. Reports unreachable members and URLs, a lost quorum, alarms,
       mismatched data, clocks, versions and settings, expiring certificates, slow, full or stalled disks, members that make
-      no progress, and stores near their quota. The last line shows how many more voters can fail.
+      no progress, and stores near their quota. The summary shows how many more voters can fail.
 
       Each finding is followed by remedies, whose commands you can run as printed. Recent events follow the findings.
+      If an endpoint is a proxy, the report ends with its mode, endpoints, mirror and last reload.
 
       With --watch, the command runs until Ctrl-C and does not compare the members' data. On a terminal, it updates one
       screen. With a pipe or -w json, it prints a new report whenever something other than a number has changed.
@@ -39,13 +40,22 @@ private func examine(_ invocation: Invocation) throws(Failure) {
   if invocation.flags.bool("watch") { return try DoctorWatch(invocation, visit, printer).run() }
   let result: Result<ClusterFacts, Failure> = Result { () throws(Failure) in try visit.facts() }
   for notice in visit.notices { Output.errorLine("not checked: " + notice) }
-  let facts: ClusterFacts = try result.get()
-  let report: DoctorReport = DoctorReport(facts)
+  let proxies: [ProxyReport] = try visit.proxies()
+  let report: DoctorReport
+  if case .failure = result, !proxies.isEmpty {
+    // The reason follows on standard error.
+    report = DoctorReport(
+      ClusterFacts(), symptoms: [Symptom(.noEndpoint(error: "the members cannot be checked"))], proxies: proxies
+    )
+  } else {
+    report = DoctorReport(try result.get(), proxies: proxies)
+  }
   // For scripts, a healthy cluster stays one line.
   let showsEvents: Bool = !report.findings.isEmpty || isatty(1) == 1
-  try printer.show(json: facts.json.serialized()) {
+  try printer.show(json: report.json.serialized()) {
     Output.write(report.text(showsEvents: showsEvents))
   }
+  if case .failure(let failure) = result { throw failure }
   if report.findings.contains(where: { $0.severity == .problem }) { throw .reported }
 }
 

@@ -5,35 +5,46 @@ import EtcdDiagnosis
 struct DoctorReport {
   let facts: ClusterFacts
   let symptoms: [Symptom]
+  let proxies: [ProxyReport]
   /// Members with the same condition share one.
   let findings: [Finding]
 
   /// - Parameter symptoms: replaces the results of the checks.
-  init(_ facts: ClusterFacts, symptoms: [Symptom]? = nil) {
+  init(_ facts: ClusterFacts, symptoms: [Symptom]? = nil, proxies: [ProxyReport] = []) {
     self.facts = facts
     self.symptoms = symptoms ?? facts.symptoms()
-    findings = facts.merged(self.symptoms)
+    self.proxies = proxies
+    findings = facts.merged(self.symptoms) + proxies.flatMap(\.findings)
+  }
+
+  var json: JSONValue {
+    let fields: [JSONValue.Member] = facts.json(with: symptoms).members ?? []
+    return .object(
+      proxies.isEmpty ? fields : fields + [JSONValue.Member("proxies", .array(proxies.map(\.json)))])
   }
 
   /// The lines that a small screen keeps longest come first.
   private enum Part: Comparable {
-    case sum, finding, member, remedy, note, omission
+    case sum, finding, member, remedy, proxy, note, omission
     /// Counted from the newest.
     case event(age: Int)
   }
 
   private typealias Line = (part: Part, text: String)
 
-  /// A line for each finding, its remedy below it, the events, and a line that sums up.
+  /// A line for each finding, its remedy below it, the events, a line that sums up, and the proxies.
   func text(showsEvents: Bool = true) -> String {
-    let lines: [Line] = findingLines + (showsEvents ? eventLines : []) + [(.sum, sum)] + omissionLines
+    let lines: [Line] =
+      findingLines + (showsEvents ? eventLines : []) + [(.sum, sum)] + omissionLines + proxyLines
     return lines.map { Self.harmless($0.text) + "\n" }.joined()
   }
 
   /// The lines for a terminal of this size. Long ones are left to wrap, so that commands can be copied.
   func screen(time: String, rows: Int, columns: Int) -> [String] {
     let head: [Line] = ([(.sum, time + "  " + sum)] + memberLines).map { ($0, String($1.prefix(columns))) }
-    let lines: [Line] = (head + findingLines + omissionLines + eventLines).map { ($0, Self.harmless($1)) }
+    let lines: [Line] = (head + proxyLines + findingLines + omissionLines + eventLines).map {
+      ($0, Self.harmless($1))
+    }
     let heights: [Int] = lines.map { Self.height(of: $0.text, columns: columns) }
     if heights.reduce(0, +) <= rows { return lines.map(\.text) }
     var room: Int = rows - 1
@@ -56,7 +67,7 @@ struct DoctorReport {
   var state: [String] {
     let texts: [String] = findings.map { "\($0.severity) \($0.member) " + $0.text.filter { $0.isLetter } }
     return texts + facts.members.map { "\($0.id.hex) \($0.name) \(role(of: $0))" }
-      + facts.events.suffix(1).map(\.id)
+      + facts.events.suffix(1).map(\.id) + proxies.flatMap(\.state)
   }
 
   // MARK: Lines
@@ -84,6 +95,8 @@ struct DoctorReport {
     facts.recentEvents.reversed().enumerated().reversed().map { (.event(age: $0), "event    " + $1.line) }
   }
 
+  private var proxyLines: [Line] { proxies.flatMap(\.lines).map { (.proxy, $0) } }
+
   private var omissionLines: [Line] { facts.omissions.map { (.omission, "not checked: " + $0) } }
 
   private var memberLines: [Line] {
@@ -106,7 +119,7 @@ struct DoctorReport {
       ? "witness" : member.isLearner ? "learner" : member.id == facts.leader ? "leader" : "follower"
   }
 
-  private static func padded(_ text: String, to width: Int) -> String {
+  static func padded(_ text: String, to width: Int) -> String {
     text + String(repeating: " ", count: max(0, width - text.count))
   }
 

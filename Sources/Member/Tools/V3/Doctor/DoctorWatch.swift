@@ -53,7 +53,7 @@ final class DoctorWatch {
       var facts: ClusterFacts = try visit.factsAgain()
       facts.omissions += visit.notices
       if facts.events.isEmpty { facts.events = report?.facts.events ?? [] }
-      return DoctorReport(facts)
+      return DoctorReport(facts, proxies: try visit.proxies())
     } catch {
       if error.code == .badArguments { throw error }
       // Nothing tells of the members, as behind a proxy. So they stay as they were last known.
@@ -62,14 +62,15 @@ final class DoctorWatch {
         (last.members[index].facts, last.members[index].process) = (nil, nil)
       }
       last.clock = TimeSpan(nanoseconds: invocation.loop.wallNanoseconds)
-      return DoctorReport(last, symptoms: [Symptom(.noEndpoint(error: error.text))])
+      return DoctorReport(
+        last, symptoms: [Symptom(.noEndpoint(error: error.text))], proxies: try visit.proxies())
     }
   }
 
   private var timeText: String { CivilTime(nanoseconds: time.nanoseconds).text(decimals: 0) }
 
   private func print(_ report: DoctorReport) throws(Failure) {
-    let fields: [JSONValue.Member] = report.facts.json(with: report.symptoms).members ?? []
+    let fields: [JSONValue.Member] = report.json.members ?? []
     let json: JSONValue = .object([JSONValue.Member("timeSeconds", time.json)] + fields)
     try printer.show(json: json.serialized()) { Output.line(timeText + "\n" + report.text()) }
     Output.flush()
