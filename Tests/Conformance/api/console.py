@@ -536,13 +536,13 @@ def fronts(score):
                 score.check("%s: a deleted key, with its age" % name, until(lambda: re.search(r"Deleted at revision \d+, (just now|.* ago)", page.text)), page.text)
                 score.equal("%s: its restore" % name, ["Restore" in page.text, "etcdctl undelete" in page.text], [front is not readonly, front is readonly])
                 page.open(address("key", "/config/app/1"))
-                score.check("%s: a key" % name, page.shows("yyyyy", "Revision", "Edit"), page.text)
-                page.click("Edit")
-                page.fill("value", "by " + name)
-                page.click("Save")
-                if name == "readonly proxy":
-                    score.check("it refuses a change", page.shows("readonly"), page.text)
+                score.check("%s: a key" % name, page.shows("yyyyy", "Revision"), page.text)
+                if front is readonly:
+                    score.check("it offers no change", not {"Edit", "Delete"} & set(page.rows("button")), page.text)
                 else:
+                    page.click("Edit")
+                    page.fill("value", "by " + name)
+                    page.click("Save")
                     score.check("%s: a change" % name, until(lambda: cluster.members[0].call("KV/Range", key=b"/config/app/1").kvs[0].value == b"by " + name.encode()), page.text)
                 score.equal("the browser has no complaints", page.complaints(), [])
         theirs = Server(GO)

@@ -1,11 +1,12 @@
 // The console of etcd: finds the view for the address, keeps it up to date while somebody looks, and signs users in.
 
-import { checkCertificate, session, signIn, signOut } from './api.js'
+import { checkCertificate, proxyState, session, signIn, signOut } from './api.js'
 import { Events } from './events.js'
 import { Keys } from './keys.js'
 import { Leases } from './leases.js'
 import { Locks } from './locks.js'
 import { Overview } from './overview.js'
+import { ProxyView } from './proxy.js'
 import { servesTenants, Tenants } from './tenants.js'
 import { capital, h, show } from './text.js'
 
@@ -13,6 +14,8 @@ const main = document.getElementById('main')
 const dialog = document.getElementById('sign-in')
 const form = dialog.querySelector('form')
 let view = null
+
+proxyState().then(proxy => { document.querySelector('nav [href="#/proxy"]').hidden = !proxy?.details })
 
 // A proxy with tenants refuses the views of the whole cluster to every caller, so the console starts with the tenants instead.
 const tenantsCheck = servesTenants().then(found => {
@@ -38,6 +41,7 @@ function open() {
     ['leases', () => new Leases(main)],
     ['locks', () => new Locks(main, argument)],
     ['events', () => new Events(main)],
+    ['proxy', () => new ProxyView(main)],
     ['tenants', () => new Tenants(main)],
   ])
   view = views.get(name)?.() ?? (session.hasTenants ? new Tenants(main) : new Overview(main))

@@ -1,6 +1,6 @@
 // Keys: folders and keys below a prefix, and one key with its value, its history and its changes as they come.
 
-import { after, agesOf, call, compare, endOf, get, mayWrite, Pace, pairOf, put, rangeOf, remove, rights, watch } from './api.js'
+import { after, agesOf, call, compare, endOf, get, mayWrite, Pace, pairOf, proxyState, put, rangeOf, remove, rights, watch } from './api.js'
 import { Deletion } from './deleted.js'
 import { addAges, entryList, Search, summary } from './entries.js'
 import { bytesOf, count, fill, h, keyText, leaseText, plural, preview, show, size, spell, textOf, toBase64, toFolder, toKey, unspell, wholeCharacters, writeRefusal } from './text.js'
@@ -24,6 +24,7 @@ export class Keys {
     this.drawForm(isKey, text)
     // Nobody who may not ask for his rights gets buttons.
     this.rights = rights().catch(() => [])
+    this.proxy = proxyState()
     if (text) this.search = new Search(this.body, this.bytes, text, error => this.fail(error))
     const started = this.search?.run() ?? (isKey ? this.openKey() : this.list(this.bytes))
     started.catch(error => this.fail(error))
@@ -108,9 +109,9 @@ export class Keys {
     await this.countKeys(entries)
     // A folder with a single key is not worth a click.
     const shown = this.shown = entries.map(entry => entry.count === 1 ? entry.first : entry)
-    const ranges = await this.rights
+    const [ranges, proxy] = await Promise.all([this.rights, this.proxy])
     const writes = ranges === null || ranges.some(range => range.writes)
-    const draw = () => this.isOpen && !this.isEditing && this.shown === shown && this.drawList(shown, next, writes)
+    const draw = () => this.isOpen && !this.isEditing && this.shown === shown && this.drawList(shown, next, writes && !proxy?.isReadOnly)
     draw()
     if (!this.events) this.drawChanges()
     if (!shown.length) return this.offerDeleted(endOf(prefix), this.revision, writes)
@@ -158,15 +159,15 @@ export class Keys {
   // One key
 
   async openKey() {
-    const [reply, ranges] = await Promise.all([call('kv/range', { key: toBase64(this.bytes) }), this.rights])
+    const [reply, ranges, proxy] = await Promise.all([call('kv/range', { key: toBase64(this.bytes) }), this.rights, this.proxy])
     const pair = reply.kvs?.length ? pairOf(reply.kvs[0]) : null
     if (!this.isOpen) return
-    this.mayWrite = mayWrite(ranges, this.bytes)
+    this.mayWrite = mayWrite(ranges, this.bytes) && !proxy?.isReadOnly
     this.drawChanges()
     if (!pair) {
       show(this.body, h('header', null, h('h2', null, 'This key does not exist.'),
         this.mayWrite && h('button.plain', { type: 'button', onclick: () => this.edit(null) }, 'Create it')))
-      return this.offerDeleted(new Uint8Array(), Number(reply.header.revision), this.mayWrite)
+      return this.offerDeleted(new Uint8Array(), Number(reply.header.revision), mayWrite(ranges, this.bytes))
     }
     this.pair = pair
     this.drawKey(pair, [])

@@ -13,7 +13,7 @@ const shownEvents = 5
 
 const signs = { good: '✓', note: 'i', warning: '!', problem: '✕' }
 const words = { good: 'well', note: 'Note', warning: 'Warning', problem: 'Problem' }
-const sign = kind => h(`span.sign.${kind}`, { title: words[kind] }, signs[kind])
+export const sign = kind => h(`span.sign.${kind}`, { title: words[kind] }, signs[kind])
 
 const backupText = backup => !backup ? 'Backups: unknown' : !backup.restorableSeconds ? 'No backup can be restored'
   : `Restorable to ${new Date(backup.restorableSeconds * 1000).toISOString().slice(0, 19)}Z`
@@ -212,7 +212,7 @@ export class Overview {
         leader && `, ${leader.name || leader.id} leads`,
         answering.length > 0 && `. Revision ${count(Math.max(...answering.map(({ facts }) => facts.revision)))}.`,
         ` Failure tolerance: ${failureTolerance ?? 'unknown'}.`,
-        this.proxy && ' You are viewing this cluster through a proxy.'))
+        this.proxy && [' You are viewing this cluster through ', this.proxy.details ? h('a', { href: '#/proxy' }, 'a proxy') : 'a proxy', '.']))
   }
 
   drawMembers(members) {

@@ -48,6 +48,9 @@ static const uint8_t events_js[] = {
 static const uint8_t tenants_js[] = {
 #embed "../../Console/Web/tenants.js"
 };
+static const uint8_t proxy_js[] = {
+#embed "../../Console/Web/proxy.js"
+};
 
 #define SCRIPT "text/javascript; charset=utf-8"
 static const struct cshim_file files[] = {
@@ -66,6 +69,7 @@ static const struct cshim_file files[] = {
   {"locks.js", SCRIPT, locks_js, sizeof locks_js},
   {"events.js", SCRIPT, events_js, sizeof events_js},
   {"tenants.js", SCRIPT, tenants_js, sizeof tenants_js},
+  {"proxy.js", SCRIPT, proxy_js, sizeof proxy_js},
 };
 
 size_t cshim_console_count(void) { return sizeof files / sizeof files[0]; }
