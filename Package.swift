@@ -312,7 +312,7 @@ let package = Package(
       uses: [
         "Base", "Wire", "Config", "Event", "HTTP", "Console", "Client", "Telemetry", "Transport", "Services",
         "ProxyHistory", "Upstream", "Downstream", "Policy", "Forwarding", "Mirroring", "Sharing", "Leasing",
-        "Tenancy", "Diagnosis",
+        "Tenancy", "Diagnosis", "TLS",
       ]),
     module(
       "ProxyServer", "Proxy/ProxyServer",

@@ -87,7 +87,7 @@ package final class ProxyCall: CallContext {
   }
 
   /// The size of the reply so far, including what the client has not read yet of a member's reply.
-  package var replyBytes: Int { max(restoredBytes, exchange.sentBytes) }
+  package var replyBytes: Int { max(restoredBytes, server.sentBytes) }
 
   /// Sends the reply to a unary call, or one message of a stream. It has absolute keys.
   package func send(_ message: Bytes) {

@@ -9,6 +9,7 @@ package enum RequestOwner: Int {
   case decoder = -2
   case v2Mirror = -3
   case held = -4
+  case keyRead = -5
 }
 
 extension Exchange {

@@ -44,6 +44,14 @@ final class Admission {
     return head.map(forbids) != true || refuse { refuseWrite(exchange) }
   }
 
+  /// The same for a request below `/kv/`, which readonly mode and every namespace allow.
+  func admitsKeyRead(_ exchange: Exchange) -> Bool {
+    guard !members.via.isIn(exchange.headers) else { return refuse { members.via.refuse(exchange) } }
+    guard settings.access.admits(exchange, log) else { return false }
+    return exchange.method == .get || exchange.method == .head
+      || refuse { PlainText.methodNotAllowed(exchange, allow: "GET, HEAD") }
+  }
+
   /// The rules whose errors are sent in the call's own encoding, such as in a message of a WebSocket.
   func refusal(of head: CallHead) -> RPCStatus? {
     head.requiresLeader && hasLostLeader ? .noLeader : head.namespaceRefusal

@@ -16,6 +16,8 @@ package final class AnswerSources {
   package let forwarder: Forwarder
   package let tenants: Tenants?
   let memberList: ProxyMemberList
+  /// Nil unless the proxy serves `/kv/`.
+  let keyReads: KeyReads?
   private(set) var mirrorHost: MirrorHost?
   private(set) var v2Mirror: MirroredV2Keys?
   private var mirror: MirroredKV?
@@ -31,6 +33,7 @@ package final class AnswerSources {
     self.link = link
     forwarder = Forwarder(link, hasMetrics: settings.forwardsPages)
     memberList = ProxyMemberList(link, settings)
+    keyReads = settings.servesKeys && settings.servesJSON ? KeyReads(link) : nil
     tenants = features.hasTenants ? Tenants(try .read(features.tenantsFile), link) : nil
     link.members.history.onReset = { [unowned self] in dropState(.historyChanged) }
     guard features.handlesCalls else { return }
@@ -87,7 +90,8 @@ package final class AnswerSources {
   /// before the watches, or its keys would be given back one by one to a cluster in which others may own them.
   private lazy var all: [any ProxyState] = {
     let all: [(any ProxyState)?] = [
-      link.order, memberList, tenants, mirror, leasing, watches, cache, renewals, authentication, v2Mirror,
+      link.order, memberList, keyReads, tenants, mirror, leasing, watches, cache, renewals, authentication,
+      v2Mirror,
       forwarder,
     ]
     return all.compactMap(\.self)

@@ -29,6 +29,8 @@ package struct PipelineSettings: Sendable {
 }
 
 extension PipelineSettings {
+  var servesJSON: Bool { forwardsPages || features.mirror.isOn || hasConsole }
+
   var decodesAllJSON: Bool {
     features.changesCalls || features.mirror.isOn || features.ordersReads
       || features.handlesCalls && limits.restrictJSON

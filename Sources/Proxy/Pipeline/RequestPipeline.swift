@@ -80,6 +80,10 @@ package final class RequestPipeline: ExchangeHandler, Service {
     {
       return begin(exchange, admitted)
     }
+    if !exchange.isGRPC, let reads = sources.keyReads, KeyQuery.owns(exchange) {
+      guard admission.admitsKeyRead(exchange), hostCheck.admits(exchange, orLater: self) else { return }
+      return reads.begin(exchange, self)
+    }
     if normalizesPaths, !exchange.isGRPC { exchange.normalizeTarget() }
     let head = identify(exchange)
     if let tenants, let head, !tenants.identify(head, exchange, orLater: self) { return }
@@ -141,6 +145,25 @@ package final class RequestPipeline: ExchangeHandler, Service {
     }
   }
 
+  /// Takes one call of a `KeyRead` through the stages. Nil if it has failed, or is held and will begin again at `handler`.
+  func open(
+    _ method: EtcdWire.Method, on exchange: Exchange, _ collector: ReplyCollector,
+    orLater handler: any ExchangeHandler
+  ) -> ServerCall? {
+    let head = CallHead(
+      exchange, routes[method.id], .json, rules, forwardsIdentity: members.tls.forwardsIdentity)
+    guard tenants?.identify(head, exchange, orLater: handler) ?? true,
+      let server = decoder.open(
+        exchange, method, for: self, requiresLeader: head.requiresLeader, collector: collector)
+    else { return nil }
+    head.route.callCount += 1
+    sources.forwarder.noteToken(of: head, exchange)
+    let call = ProxyCall(server, head)
+    if let refusal = admission.refusal(of: head) { server.fail(refusal) }
+    if method.kind.streamsRequests { call.passOn(UnsafeRawBufferPointer(start: nil, count: 0)) }
+    return server.isFinished ? nil : server
+  }
+
   // MARK: The messages of a decoded call
 
   package func receive(_ message: UnsafeRawBufferPointer, for server: ServerCall) throws(RPCStatus) {
@@ -172,6 +195,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     case .forwarder: sources.forwarder
     case .decoder: decoder
     case .held: exchange.userData as? HeldRequest ?? pages.status
+    case .keyRead: exchange.userData as? InnerCalls ?? pages.status
     case .v2Mirror: sources.v2Mirror ?? pages.status
     case .pages: pages.status
     }
@@ -184,7 +208,9 @@ package final class RequestPipeline: ExchangeHandler, Service {
   package func requestCancelled(_ exchange: Exchange) { owner(of: exchange).requestCancelled(exchange) }
   package func exchangeDrained(_ exchange: Exchange) { owner(of: exchange).exchangeDrained(exchange) }
   package func awaitsBody(_ exchange: Exchange) -> Bool { owner(of: exchange).awaitsBody(exchange) }
-  package func waitsForEvents(_ exchange: Exchange) -> Bool { exchange.waitsForEvents }
+  package func waitsForEvents(_ exchange: Exchange) -> Bool {
+    exchange.waitsForEvents || sources.keyReads != nil && KeyQuery.waits(exchange)
+  }
 
   package func requestStalled(_ exchange: Exchange) {
     // A WebSocket has its HTTP response already.

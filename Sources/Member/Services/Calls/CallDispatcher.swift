@@ -183,6 +183,18 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     return call?.isFinished == false ? call : nil
   }
 
+  /// Opens one of several calls that serve an HTTP request in turn. Its headers count as those of a call in JSON.
+  package func open(
+    _ exchange: Exchange, _ method: EtcdWire.Method, for service: any Service, requiresLeader: Bool,
+    collector: ReplyCollector
+  ) -> ServerCall? {
+    guard let gateway else { return nil }
+    exchange.replaceHeaders(Gateway.metadata(of: exchange, isSocket: false))
+    let json = JSONTranscoder(gateway, isSocket: false, collector: collector)
+    let call = makeCall(exchange, method, service, requiresLeader: requiresLeader, json: json)
+    return call?.isFinished == false ? call : nil
+  }
+
   /// Answers a request below the gateway's path that is no call.
   package func refuseAtGateway(_ exchange: Exchange) {
     if let gateway, beginJSON(exchange, nil, gateway) != nil { PlainText.notFound(exchange) }

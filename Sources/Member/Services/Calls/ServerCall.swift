@@ -79,6 +79,9 @@ package final class ServerCall: Listed {
     owner.loop.post { if !self.isFinished { self.owner.returnWindow(self, count) } }
   }
 
+  /// The size of the replies so far.
+  package var sentBytes: Int { json?.collector?.byteCount ?? exchange.sentBytes }
+
   var hiddenKeyBytes: Int { context?.hiddenKeyBytes ?? 0 }
 
   // MARK: Unary replies
@@ -227,7 +230,7 @@ package final class ServerCall: Listed {
   }
 
   /// The client has gone: nothing is sent, and the call counts as cancelled.
-  func cancel() {
+  package func cancel() {
     guard !isFinished else { return }
     didFinish(.cancelled, sent: nil)
   }

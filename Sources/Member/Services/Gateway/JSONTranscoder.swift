@@ -10,6 +10,8 @@ import EtcdWire
 /// grpc-gateway 1.x: runtime/handler.go, errors.go; grpc-websocket-proxy: websocket_proxy.go.
 final class JSONTranscoder {
   private let gateway: Gateway
+  /// If set, it gets the replies, and nothing is written to the exchange.
+  let collector: ReplyCollector?
   private var splitter: JSONSplitter
   private let isSocket: Bool
   private var frames = WebSocketReader()
@@ -27,7 +29,8 @@ final class JSONTranscoder {
   /// Further input is ignored: the client sent its last request, or an invalid one.
   private var ignoresInput = false
 
-  init(_ gateway: Gateway, isSocket: Bool) {
+  init(_ gateway: Gateway, isSocket: Bool, collector: ReplyCollector? = nil) {
+    self.collector = collector
     self.gateway = gateway
     splitter = JSONSplitter(limit: gateway.valueLimit)
     self.isSocket = isSocket
@@ -140,6 +143,10 @@ final class JSONTranscoder {
 
   /// Replies to a unary call with an encoded message.
   func reply(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(DecodeError) {
+    if let collector {
+      try collector.receive(message)
+      return collector.onEnd(nil)
+    }
     if isSocket {
       try sendText(call) { output throws(DecodeError) in try call.method.transcribeReply(message, to: &output) }
       return close(call, .normal)
@@ -152,6 +159,7 @@ final class JSONTranscoder {
 
   /// Sends one encoded message of a stream.
   func send(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(DecodeError) {
+    if let collector { return try collector.receive(message) }
     let method = call.method
     guard backlog.isEmpty, message.count <= Limits.Watch.printedBytes else {
       if backlog.isEmpty { call.owner.loop.post { call.continueBacklog() } }
@@ -191,6 +199,7 @@ final class JSONTranscoder {
   func sendPiece(_ piece: UnsafeRawBufferPointer, before: StaticString = "", for call: ServerCall)
     throws(DecodeError)
   {
+    if let collector { return try collector.receive(piece) }
     let isFirst: Bool = pieces == nil
     var reply: ReplyTranscription = pieces ?? ReplyTranscription(call.method)
     func write(_ output: inout ByteWriter) throws(DecodeError) {
@@ -217,6 +226,7 @@ final class JSONTranscoder {
 
   /// Ends a stream or a reply in pieces with status OK.
   func finish(_ call: ServerCall) {
+    if let collector { return collector.onEnd(nil) }
     endPieces(call)
     if isSocket { return close(call, .normal) }
     startStream(call)
@@ -233,6 +243,7 @@ final class JSONTranscoder {
   }
 
   func fail(_ status: RPCStatus, for call: ServerCall) {
+    if let collector { return collector.onEnd(status) }
     let isOfStream = !failedBeforeCall && call.method.kind.streamsResponses
     let body = isOfStream ? status.gatewayStreamBody : status.gatewayBody
     if isSocket {

@@ -1,0 +1,90 @@
+import EtcdBase
+import EtcdEvent
+import EtcdForwarding
+import EtcdHTTP
+import EtcdInternalClient
+import EtcdTLS
+import EtcdUpstream
+import EtcdWire
+
+/// Exchanges the credentials of Basic authentication for tokens, so that members need not hash a password for each request.
+///
+/// A cached token needs no expiry: members check it with each call, and a password change revokes it. Keeping it also lets a mirror
+/// recognize the client during an outage.
+final class PasswordTokens {
+  /// The token is empty while authentication is off.
+  typealias Answer = Result<String, RPCStatus>
+
+  private struct Entry {
+    let token: String
+    let receivedAt: Instant
+  }
+
+  private let link: ClusterLink
+  /// The tables are indexed by a keyed hash, and hold no password.
+  private let secret: Bytes = secureRandomBytes(AuthenticatedCipher.keyBytes)
+  private var entries: [Key: Entry] = [:]
+  private var logins: [Key: [(Answer) -> Void]] = [:]
+  private var loginCounts: [String: Int] = [:]
+
+  init(_ link: ClusterLink) { self.link = link }
+
+  func token(for credentials: BasicCredentials, _ exchange: Exchange, _ done: @escaping (Answer) -> Void) {
+    let id = id(of: credentials)
+    if let entry = entries[id], isUsable(entry) { return done(.success(entry.token)) }
+    if logins[id]?.append(done) != nil { return }
+    let client = exchange.clientAddress
+    guard loginCounts[client, default: 0] < Limits.KeyReads.loginsPerClient else {
+      return done(.failure(.tooManyRequests))
+    }
+    logins[id] = [done]
+    loginCounts[client, default: 0] += 1
+    var metadata = HeaderList()
+    ForwardedFields.addClients(exchange.headers, client, to: &metadata)
+    link.client.callOnce(
+      "/etcdserverpb.Auth/Authenticate",
+      AuthenticateRequest(name: credentials.name, password: credentials.password), metadata: metadata,
+      timeout: Limits.KeyReads.loginTimeout
+    ) { [self] reply in
+      loginCounts[client] = loginCounts[client].flatMap { $0 > 1 ? $0 - 1 : nil }
+      let answer = answer(to: reply, earlier: entries.removeValue(forKey: id)?.token)
+      if case .success(let token) = answer {
+        if entries.count >= Limits.KeyReads.passwords { entries.remove(at: entries.startIndex) }
+        entries[id] = Entry(token: token, receivedAt: link.loop.now)
+      }
+      for done in logins.removeValue(forKey: id) ?? [] { done(answer) }
+    }
+  }
+
+  private func isUsable(_ entry: Entry) -> Bool {
+    !entry.token.isEmpty || link.loop.now - entry.receivedAt < Limits.KeyReads.anonymousTime
+      || !link.members.table.reachesLeader
+  }
+
+  private func answer(to reply: Result<Bytes, RPCStatus>, earlier: String?) -> Answer {
+    switch reply {
+    case .success(let message):
+      return (try? AuthenticateResponse(decoding: message)).map { .success($0.token) } ?? .failure(.authFailed)
+    case .failure(let error):
+      if error.isOutage, let earlier { return .success(earlier) }
+      return error == .authNotEnabled ? .success("") : .failure(error)
+    }
+  }
+
+  /// Returns true if the error shows that the token is outdated. The next request then logs in again.
+  func discard(_ token: String, of credentials: BasicCredentials, after error: RPCStatus) -> Bool {
+    guard
+      error == .invalidAuthToken || error == .authOldRevision
+        || token.isEmpty && (error == .userEmpty || error.code == .permissionDenied)
+    else { return false }
+    let id = id(of: credentials)
+    if entries[id]?.token == token { entries[id] = nil }
+    return true
+  }
+
+  func removeAll() { entries = [:] }
+
+  private func id(of credentials: BasicCredentials) -> Key {
+    Key(AuthenticatedCipher.derive(from: secret, for: "\(credentials.name):\(credentials.password)".bytes))
+  }
+}
