@@ -1,7 +1,10 @@
-"""The promises of the proxy manual, for each encoding, each source of answers and both command lines.
+"""The promises of the proxy manual, for each encoding, each source of answers and each command line.
+
+key_reads.py has the cases that concern only /kv/.
 
 usage: pipeline.py [CASE ...]
 """
+import functools
 import json
 import os
 import pathlib
@@ -10,7 +13,8 @@ import urllib.request
 from unittest import mock
 
 from support.clusters import STEADY, Cluster
-from support.callers import GRPC, Front, WebSocket, callers, failure_of, fronts
+from support.callers import GRPC, Front, WebSocket, callers, failure_of
+from support.callers import fronts as start_fronts
 from support.faults import Faults
 from support.lib import GO, OURS, Client, Score, Server, until
 from support.proxies import ask
@@ -23,6 +27,12 @@ LEADER = [("hasleader", "true")]
 TOKEN = [("token", "unused")]
 MIRROR_REVISION = "etcd_proxy_mirror_revision"
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
+fronts = functools.partial(start_fronts, commands=("HTTP", "gRPC", "etcd"))
+
+
+def serves_keys(caller):
+    """True for one caller of each proxy that has /kv/."""
+    return caller.front.command == "etcd" and isinstance(caller, GRPC)
 
 
 def start_member(*flags):
@@ -51,6 +61,9 @@ def namespace(score):
         score.equal("%s: events" % caller, [next(watch).events[0].kv.key for watch in watches], [key] * 2)
         reads = [pairs(caller.call("KV/Range", key=key, serializable=turn > 1)) for turn in range(6)]
         score.equal("%s: repeated reads" % caller, reads, [[(key, b"2")]] * 6)
+        if serves_keys(caller):
+            found = json.loads(caller.front.get("/kv/?key=&prefix&limit=2").body)["kvs"]
+            score.equal("%s: /kv/" % caller, ([pair["key"] for pair in found], caller.front.get("/kv/?key=outside").status), ([key.decode(), "l/0000"], 404))
         txn = caller.call("KV/Txn", compare=[{"key": key, "target": "VALUE", "value": b"2"}], success=[{"request_range": {"key": key}}])
         score.equal("%s: a transaction" % caller, pairs(txn.responses[0].response_range), [(key, b"2")])
         score.equal("%s: an open range ends with the namespace" % caller, caller.call("KV/Range", key=b"m", range_end=b"\0").count, 0)
@@ -75,6 +88,7 @@ def admission(score):
                     failure_of(caller.call, "Lease/LeaseKeepAlive", ID=foreign)]
         score.equal("%s: readonly refuses writes" % caller, [code for code, _ in refusals], [7] * 3)
         score.equal("%s: and counts them" % caller, caller.front.metric("etcd_proxy_readonly_refused_total") - before, 3)
+        score.equal("%s: only etcd proxy serves /kv/" % caller, caller.front.get("/kv/?prefix").status == 200, caller.front.command == "etcd")
         score.equal("%s: a transaction reads" % caller, caller.call("KV/Txn", success=[{"request_range": {"key": b"k"}}]).responses[0].response_range.count, 0)
     for caller in callers(fronts([member], "--namespace=ns/", "--namespace-isolation", sources=DECODING)):
         refusals = [failure_of(caller.call, "KV/Compact", revision=1), failure_of(caller.call, "Lease/LeaseRevoke", ID=foreign),
@@ -116,6 +130,8 @@ def records(score):
                 score.check("%s: X-Etcd-Member" % caller, caller.headers.get("x-etcd-member") in (member.name, member.endpoint), caller.headers)
         log = pathlib.Path(front.access_log)
         score.check("%s: the access log" % front.name, until(lambda log=log: log.read_text().count("upstream_addr=" + member.endpoint) == 3), log.read_text())
+        if front.command == "etcd":
+            score.check("%s: /kv/ in the access log" % front.name, front.get("/kv/logged") and until(lambda log=log: "/kv/logged" in log.read_text()))
         if front.source != "plain":
             score.equal("%s: the call counter" % front.name, front.metric(counter), 3)
 
@@ -136,6 +152,11 @@ def sharing(score):
             score.check("%s: the proxy answers reads" % caller, until(is_local))
             seen = [caller.call("KV/Put", key=key, value=b"%d" % turn) and read() for turn in range(10)]
             score.equal("%s: a write is visible immediately" % caller, seen, [[b"%d" % turn] for turn in range(10)])
+        if front.command == "etcd" and front.source != "shared":
+            def is_local_key(front=front):
+                before = front.metric(hits[front.source])
+                return front.get("/kv/?key=" + front.name.replace(" ", "+")).body == b"9" and front.metric(hits[front.source]) > before
+            score.check("%s: the proxy answers /kv/" % front.name, until(is_local_key))
         if front.source == "leasing":
             score.equal("%s: the leasing key is that of Go's proxy" % front.name, direct.call("KV/Range", key=b"ns/lz/" + key).count, 1)
         before = front.metric("etcd_grpc_proxy_member_watches")
@@ -195,7 +216,7 @@ def ordering(score):
 
 def limits(score):
     member, _ = start_member("--max-request-bytes=5000000", "--max-txn-ops=400")
-    started = [Front([member], "HTTP", source, ["--readonly"] * (source == "plain")) for source in Front.SOURCES]
+    started = [Front([member], command, source, ["--readonly"] * (source == "plain")) for source in Front.SOURCES for command in ("HTTP", "etcd")]
     started += [Front([member], "gRPC", source, ["--max-send-bytes=3000000"]) for source in DECODING]
     for caller in callers(front.wait_ready() for front in started):
         def compare(size, caller=caller):
@@ -295,6 +316,9 @@ def outage(score, stop):
         if caller.front.source == "mirror":
             age = caller.call("KV/Range", key=b"k").header.stale_seconds
             score.check("%s: a stale read states its age" % caller, age and (isinstance(caller, WebSocket) or "etcd-stale-seconds" in caller.headers))
+            if serves_keys(caller):
+                reply = caller.front.get("/kv/?prefix")
+                score.check("%s: also below /kv/" % caller, reply.status == 200 and reply.get("etcd-stale-seconds"), reply.shown())
     if stop == signal.SIGKILL:
         for caller in started[0].callers[1:]:
             score.equal("%s: a new watch over HTTP does not hang" % caller, failure_of(caller.watch, key=b"k")[0], 14)
@@ -344,6 +368,9 @@ def permissions(score):
             return [failure_of(caller.call, "KV/Range", metadata, key=b"k", serializable=True)[0] for metadata in (root, root, root, nobody, ())]
         score.check("%s: an anonymous watch ends" % caller, next(watch).canceled)
         score.check("%s: each caller has its own permissions" % caller, until(lambda codes=codes: codes() == [0, 0, 0, 7, 3]), codes())
+        if serves_keys(caller):
+            statuses = [caller.front.get("/kv/?key=k", **{"authorization": token for _, token in metadata}).status for metadata in (root, nobody, ())]
+            score.equal("%s: also below /kv/" % caller, statuses, [404, 403, 401])
 
 
 def shutdown(score):

@@ -5,8 +5,8 @@ import socket
 
 from google.protobuf import json_format
 
-from support.fronts import SMALL_WINDOW, proxy
-from support.lib import OURS, Client, message, scratch, until, value
+from support.fronts import SMALL_WINDOW, FrontProcess, proxy
+from support.lib import OURS, Client, free_port, message, scratch, until, value
 from support.proxies import Proxy, ask
 from support.websockets import JSONSocket
 
@@ -121,7 +121,7 @@ class WebSocket(JSON):
 
 
 class Front:
-    """A proxy with one source of answers. `flags` are those of the gRPC proxy, and are translated for the HTTP proxy."""
+    """A proxy with one source of answers. `flags` are those of the gRPC proxy, and are translated for the other commands."""
     SOURCES = {"plain": [], "shared": ["--share"], "mirror": ["--mirror=all"], "leasing": ["--experimental-leasing-prefix=lz/"]}
     GENERAL = ("--access-log", "--max-request", "--host-whitelist", "--enable-distributed-tracing", "--distributed-tracing")
 
@@ -132,12 +132,20 @@ class Front:
         if command == "gRPC":
             flags = [flag for flag in flags if flag != "--share"] + ["--forward-pages", "--data-dir", scratch("proxy")]
             self.server = proxy(OURS, [member.endpoint for member in members], *flags)
+        elif command == "etcd":
+            port = free_port()
+            self.server = FrontProcess([OURS, "proxy", "--listen-addr=127.0.0.1:%d" % port, "--data-dir", scratch("proxy"),
+                                        "--endpoints", ",".join(member.endpoint for member in members), *["--threads=2"] * (source == "plain"),
+                                        *(flag.replace("--experimental-", "--") for flag in flags)], port)
         else:
             mode = "readonly" if "--readonly" in flags else "on"
             flags = [flag if flag.startswith(self.GENERAL) else "--proxy-" + flag[2:].removeprefix("experimental-") for flag in flags if flag != "--readonly"]
             self.server = Proxy(OURS, mode, ["http://127.0.0.1:%d" % member.peer for member in members], flags + list(http_flags))
         self.port, self.endpoint = self.server.port, self.server.endpoint
         self.callers = [kind(self) for kind in (GRPC, JSON, WebSocket)]
+
+    def get(self, target, method="GET", **fields):
+        return ask(self.port, method, target, fields=[(name.replace("_", "-"), text) for name, text in fields.items()], timeout=2 * PATIENCE)
 
     def metric(self, name):
         return value(ask(self.port, "GET", "/metrics").body.decode(), name)
@@ -149,10 +157,10 @@ class Front:
         return self
 
 
-def fronts(members, *flags, sources=tuple(Front.SOURCES), mirror_flags=()):
-    """Both command lines with each source. Only the HTTP proxy can be plain."""
+def fronts(members, *flags, sources=tuple(Front.SOURCES), mirror_flags=(), commands=("HTTP", "gRPC")):
+    """Each command line with each source. The gRPC proxy cannot be plain."""
     started = [Front(members, command, source, [*flags, *(mirror_flags if source == "mirror" else ())])
-               for source in sources for command in ("HTTP", "gRPC") if (command, source) != ("gRPC", "plain")]
+               for source in sources for command in commands if (command, source) != ("gRPC", "plain")]
     return [front.wait_ready() for front in started]
 
 

@@ -221,10 +221,11 @@ class TenantProxy(FrontProcess):
         features = [*features, *(["tenants-file=%s" % site.file] if has_tenants else [])]
         if site.has_users and "mirror=all" in features:
             features.append("mirror-user=root:" + PASSWORD)
-        if kind == "gRPC":
-            words = ["grpc-proxy", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(member.secure_url for member in site.members),
+        if kind != "HTTP":
+            command = ["grpc-proxy", "start", "--forward-pages"] if kind == "gRPC" else ["proxy"]
+            words = [*command, "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(member.secure_url for member in site.members),
                      "--cert", pair_file(own_name), "--key", pair_file(own_name), "--cacert", ca_file(), *(server_flags("") if has_tls else []),
-                     "--metrics-addr", self.metrics_url, "--forward-pages", *("--" + each for each in features if each != "share")]
+                     "--metrics-addr", self.metrics_url, *("--" + each for each in features if each != "share")]
         else:
             words = ["--proxy", "on", "--listen-client-urls", "%s://127.0.0.1:%d" % ("https" if has_tls else "http", port), "--initial-cluster", site.initial,
                      *server_flags(own_name), "--listen-metrics-urls", self.metrics_url, *("--proxy-" + each for each in features)]
