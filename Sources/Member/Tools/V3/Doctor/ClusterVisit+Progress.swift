@@ -36,8 +36,9 @@ extension ClusterVisit {
 
   /// Hashes each member's keys at a revision that all have.
   ///
-  /// No member hashes the revision of a compaction, which is the newest one right after a restore. There, revision 0 asks for the current
-  /// state instead. If writes or a compaction come between the replies, the next round uses a newer revision.
+  /// At the revision of a compaction, which is the newest one right after a restore, a member refuses or returns a hash that it computed
+  /// earlier. There, revision 0 asks for the current state instead. If writes or a compaction come between the replies, the next round
+  /// uses a newer revision.
   func readHashes(of members: inout [ClusterFacts.Member], _ places: [String?], omissions: inout [String])
     throws(Failure)
   {
@@ -48,6 +49,7 @@ extension ClusterVisit {
     else {
       return
     }
+    if reached.contains(where: { members[$0].facts?.compactRevision ?? 0 >= revision }) { revision = 0 }
     var replies: [Result<HashKVResponse, RPCFailure>] = []
     var hashes: [ClusterFacts.KeyHash?] = []
     for _ in 0..<Limits.Fitness.hashRounds {
