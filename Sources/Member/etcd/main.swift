@@ -56,6 +56,9 @@ if Restorer.enterChild() {
   PipedFiles.adopt()
   exit(CommandLineRun.run(Argument.ofThisProcess(), root: UtilityTable.root))
 }
+if ProcessArguments.texts.dropFirst().first == "reload" {
+  exit(ReloadCommand.run(Array(ProcessArguments.texts.dropFirst(2))))
+}
 ProgramSignals.prepareProcess()
 var randomNumbers = SystemRandomNumberGenerator()
 switch configure(.ofThisProcess()) {
