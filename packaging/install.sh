@@ -24,5 +24,5 @@ for program in etcdctl etcdutl; do
 done
 for unit in systemd/*.service; do
   install -D -m 0644 "$unit" "$root$units/${unit##*/}"
-  sed -i "s|^ExecStart=/usr/bin/|ExecStart=$prefix/bin/|" "$root$units/${unit##*/}"
+  sed -i "/^Exec/s|=/usr/bin/|=$prefix/bin/|" "$root$units/${unit##*/}"
 done

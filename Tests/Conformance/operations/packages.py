@@ -89,6 +89,7 @@ def part_services():
     machine.must(FILL)
     holds(machine, "the member serves", VERSION)
     fronts(machine)
+    proxy_with_file(machine)
     score.check("there are manual pages", "member, proxy and gateway" in machine.run("zcat /usr/share/man/man1/etcd.1.gz")[1])
     score.equal("the manual includes the internals", machine.run("cd /usr/share/doc/etcd-swift && ls ARCHITECTURE.md docs/internals/modules.md")[0], 0)
     score.check("there are release notes", machine.run("zcat /usr/share/doc/etcd-swift/changelog.Debian.gz")[1].startswith("etcd-swift ("))
@@ -108,8 +109,31 @@ def fronts(machine):
         score.check("it is upgraded in place", until(lambda: "upgrade complete" in machine.must(journal) and machine.must(state) == before), machine.must(journal))
         code, out, err = machine.run("etcdctl --endpoints 127.0.0.1:%d get key1 --print-value-only" % port)
         score.equal("and a client reads through it", (code, out), (0, "value1\n"))
+    score.equal("all services reload", machine.run("systemctl reload " + " ".join(SERVICES)), (0, "", ""))
     users = machine.must("for unit in %s; do stat -c %%u /proc/$(systemctl show -p MainPID --value $unit); done" % " ".join(SERVICES)).split()
     score.check("no service runs as root", len(users) == 4 and "0" not in users, users)
+
+
+PROXY_PIDS = "systemctl show -p MainPID --value " + " ".join(SERVICES[1:])
+
+
+def proxy_with_file(machine):
+    """`etcd proxy`, set up as /etc/default/etcd-proxy describes it, through reloads and a package upgrade."""
+    file, put = "/etc/etcd/proxy.yml", "etcdctl --endpoints 127.0.0.1:23791 put a 1"
+    machine.must("mkdir -p /etc/etcd && sed -n 's/10.0.0.1.*2379/127.0.0.1:2379/; /readonly/d; s/^#   //p' /etc/default/etcd-proxy > " + file)
+    machine.must("sed -i 's/^#PROXY_ARGS/PROXY_ARGS/' /etc/default/etcd-proxy && systemctl restart etcd-proxy")
+    before = machine.must(PROXY_PIDS)
+    score.check("the service is readonly by default", "readonly" in machine.run(put)[2])
+    score.equal("a reload fails for a bad file", machine.run("echo 'readonly: maybe' >> %s; systemctl reload etcd-proxy" % file)[0], 1)
+    machine.must("sed -i s/maybe/false/ %s && systemctl reload etcd-proxy" % file)
+    score.equal("a good file is in effect at once", machine.run(put)[1], "OK\n")
+    _, _, err = machine.run("runuser -u nobody etcd reload " + before.split()[0])
+    score.check("another user cannot reload", "not permitted" in err, err)
+    apt(machine, "install --reinstall ./etcd-swift_*.deb")
+    score.equal("a package upgrade restarts no proxy", machine.must(PROXY_PIDS), before)
+    for pid in before.split():
+        score.check("but replaces its program", until(lambda: machine.run("readlink /proc/%s/exe" % pid)[1] == "/usr/bin/etcd\n"))
+    machine.must("rm -r /etc/etcd")
 
 
 def part_debian():
@@ -402,7 +426,10 @@ def part_upgrade():
     operator = Operator()
     for machine in operator.machines.values():
         shutil.copy(older, os.path.join(machine.home, os.path.basename(made("*.deb"))))
-    operator.follow(EXAMPLE_CLUSTER + ["deploy-proxies.md", "upgrade.md"])
+    operator.follow(EXAMPLE_CLUSTER + ["deploy-proxies.md"])
+    before = operator.machines["m1"].must(PROXY_PIDS)
+    operator.follow(["upgrade.md"])
+    score.equal("no proxy was restarted", operator.machines["m1"].must(PROXY_PIDS), before)
     check = next(block for _, _, block in operator.blocks if "can-stop" in block)
     operator.refused("here", "unknown flag", check.replace("etcdctl", GOCTL))
     operator.machines["m3"].must("systemctl stop etcd")
