@@ -24,6 +24,7 @@ SETTING: re.Pattern = re.compile(r"^( *)#(?= *(?:- )?(?!usage:)([a-z][\w-]*(?=:(
 COMMAND: re.Pattern = re.compile(r"^#   +([a-z]+ .*?)(?:  .*)?$", re.M)
 # The settings, and the programs of the commands, that the cases below run. Add a check to a case before you add a name here.
 COVERED: dict[str, str] = {
+    "proxy.yml": "mirror stale cert-file key-file trusted-ca-file cert key cacert",
     "proxy-readonly.yml": "client-transport-security cert-file key-file trusted-ca-file peer-transport-security cert-file key-file trusted-ca-file "
                           "proxy-forward-identity proxy-tenants-file",
     "tenants/proxy.yml": "enable-distributed-tracing distributed-tracing-address distributed-tracing-service-name sh for etcd",
@@ -100,6 +101,21 @@ def coverage(score: Score) -> None:
     for name in sorted({*texts, *COVERED}):
         found: list[str] = [key for _, key in SETTING.findall(texts[name])] + [command.split()[0] for command in commands(name)]
         score.equal(f"every example in {name} is tested", found, COVERED.get(name, "").split())
+
+
+def proxy_file(score: Score) -> None:
+    enter_new_directory()
+    url: str = "https://127.0.0.1:12379"
+    FrontProcess([OURS, *f"""--listen-client-urls={url} --advertise-client-urls={url}
+        --cert-file=server.pem --key-file=server-key.pem --trusted-ca-file=ca.pem --client-cert-auth""".split()], 12379)
+    assert succeeds(f"--endpoints={url}", *CLIENT[1:], "put", "a", "1")
+    Path("proxy.yml").write_text(uncommented("proxy.yml"))
+    proxy: FrontProcess = start(score, "proxy", "--config-file=proxy.yml")
+    score.check("client.pem reads through the proxy", until(lambda: run([OURCTL, *CLIENT, "get", "a"])[1] == "a\n1\n"), proxy.tail())
+    score.check("and cannot write", "readonly" in run([OURCTL, *CLIENT, "put", "a", "2"])[2])
+    curl: list[str] = ["curl", "-sf", "--cacert", "ca.pem", "https://127.0.0.1:2379/metrics"]
+    score.check("a client needs a certificate", run(curl)[0])
+    score.check("the mirror follows", until(lambda: "mirror_following 1" in run([*curl, "--cert", "client.pem", "--key", "client-key.pem"])[1]))
 
 
 def readonly_proxy(score: Score) -> None:
@@ -203,4 +219,4 @@ if __name__ == "__main__":
     if not os.environ.get("INSIDE") and "--list" not in sys.argv:
         sys.exit(within())
     os.environ.update(PATIENT_ETCDCTL)
-    Score("config_examples").run([coverage, readonly_proxy, member_variables, tenants, join_variables, sample_file, kubernetes_secret])
+    Score("config_examples").run([coverage, proxy_file, readonly_proxy, member_variables, tenants, join_variables, sample_file, kubernetes_secret])
