@@ -1,5 +1,5 @@
 # A readonly proxy in front of the three members of configs/cluster. It forwards reads and watches, and rejects
-# writes. See docs/readonly-proxy.md; etcd.conf.yml describes each key.
+# writes. See docs/proxies.md#reject-writes; etcd.conf.yml describes each key.
 proxy: readonly
 data-dir: proxy.etcd
 listen-client-urls: http://127.0.0.1:2379

@@ -218,14 +218,15 @@ def without_proc(score: Score) -> None:
 
 
 def local_cluster(score: Score) -> None:
-    """The README's cluster starts again after authentication was enabled. Its ports are fixed, so it gets its own network namespace."""
+    """`make cluster` starts again after authentication was enabled. Its ports are fixed, so it gets its own network namespace."""
     if run(["unshare", "--net", "true"])[0] != 0:
-        return print("SKIPPED: the README's cluster needs the permission to create a network namespace")
+        return print("SKIPPED: `make cluster` needs the permission to create a network namespace")
     directory = Path(scratch("cluster"))
     (directory / "bin").mkdir(parents=True)
     (directory / "bin/etcd").symlink_to(os.path.abspath(OURS))
     (directory / "bin/etcdctl").symlink_to(os.path.abspath(OURCTL))
-    writes = [line for line in Path(ROOT, "README.md").read_text().splitlines() if re.match(r"bin/etcdctl .*:12379 (put|user|auth) ", line)]
+    writes = ["bin/etcdctl --endpoints 127.0.0.1:12379 " + words
+              for words in ("put greeting hello", "user add root:secret", "user grant-role root root", "auth enable")]
     script = """cd "$1" && ip link set lo up || exit
         for commands in "$3" ""; do
           : > log

@@ -56,11 +56,11 @@ class Reader:
 
 
 def part_readme():
-    """The README's members find each other, and its proxy serves reads and rejects writes."""
-    reader = Reader("../README.md", "readme")
+    """The README's members find each other, and its proxy rejects writes and serves reads, also after all members have stopped."""
+    reader = Reader("../README.md", "readme", words={"curl localhost:": 'echo "processes: $(jobs -pr | wc -l)"; curl -sS localhost:'})
     os.symlink(reader.bin, reader.work + "/bin")
     with reader:
-        reader.check("Voters: m1, m2, m3", "OK\ngreeting\nhello", "etcdproxy: readonly", "Authentication Enabled\ngreeting\nhello")
+        reader.check("OK\n/app/mode\nblue", "etcdproxy: readonly", "processes: 1\nblue")
         score.equal("the README's commands leave no files", sorted(os.listdir(reader.work)), ["bin", "done", "out"])
 
 
@@ -88,6 +88,17 @@ def part_bootstrap():
     for section, words in (("token", "http://127.0.0.1:32380"), ("dns", "http://n2.example.test:2379"), ("tls", "greeting\nhello")):
         with Reader("bootstrap.md", section) as reader:
             reader.check(words)
+
+
+def part_migrate():
+    """The printed file keeps the port, the namespace and readonly mode."""
+    reader = Reader("proxy-compatibility.md", "migrate")
+    reader.commands += """etcd 2> member.log &
+        until etcdctl put app/mode blue; do sleep 0.5; done
+        until etcdctl --endpoints 127.0.0.1:23790 get mode; do sleep 0.5; done
+        ! etcdctl --endpoints 127.0.0.1:23790 put mode green"""
+    with reader:
+        reader.check("mode\nblue", "etcdproxy: readonly")
 
 
 def part_profiles():
@@ -271,7 +282,7 @@ def part_moving():
 
 
 PARTS = {"tutorial": part_tutorial, "bootstrap": part_bootstrap, "replace": part_replace, "external": part_external, "stacked": part_stacked,
-         "moving": part_moving, "profiles": part_profiles, "readme": part_readme}
+         "moving": part_moving, "profiles": part_profiles, "readme": part_readme, "migrate": part_migrate}
 
 
 if __name__ == "__main__":

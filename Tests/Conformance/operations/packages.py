@@ -221,6 +221,17 @@ def alone(root, title, words, env={}):
     return process
 
 
+OLDER_PROXIES = """endpoints=10.77.0.1:2379,10.77.0.2:2379,10.77.0.3:2379
+echo GATEWAY_FLAGS=--listen-addr 0.0.0.0:23790 --endpoints $endpoints > /etc/default/etcd-gateway
+echo GRPC_PROXY_FLAGS=--listen-addr 0.0.0.0:23792 --advertise-client-url 10.77.0.1:23792 --endpoints $endpoints \
+  --cert{,-file}=/etc/etcd/proxy.pem --key{,-file}=/etc/etcd/proxy-key.pem --{cacert,trusted-ca-file}=/etc/etcd/ca.pem \
+  --mirror all --mirror-user mirror:third-secret > /etc/default/etcd-grpc-proxy
+printf '%s\n' ETCD_PROXY=on ETCD_LISTEN_CLIENT_URLS=https://0.0.0.0:23791 \
+  ETCD_INITIAL_CLUSTER=m1=https://10.77.0.1:2380,m2=https://10.77.0.2:2380,m3=https://10.77.0.3:2380 \
+  ETCD_{CERT_FILE=/etc/etcd/proxy.pem,KEY_FILE=/etc/etcd/proxy-key.pem,TRUSTED_CA_FILE=/etc/etcd/ca.pem} \
+  ETCD_PEER_{CERT_FILE=/etc/etcd/peer.pem,KEY_FILE=/etc/etcd/peer-key.pem,TRUSTED_CA_FILE=/etc/etcd/peer-ca.pem} > /etc/default/etcd-proxy"""
+
+
 class Operator(Workstation):
     """A workstation with new machines. Most methods are orders that the guides give in `<!-- test:`, to check the result of a step."""
 
@@ -292,8 +303,13 @@ class Operator(Workstation):
         for member in members.values():
             self.serves(member["clientURLs"][0])
 
+    def use_older_proxies(self):
+        """Starts the three older commands where the guide starts `etcd proxy`, which earlier releases lack."""
+        self.proxy_ports = [23790, 23791, 23792]
+        self.edits += [("echo PROXY_ARGS=.*", OLDER_PROXIES), ("restart etcd-proxy", "restart " + " ".join(SERVICES[1:]))]
+
     def proxies_serve(self):
-        for port in (23790, 23791, 23792):
+        for port in self.proxy_ports:
             self.serves("https://%s1:%d" % (NETWORK, port))
 
     def settings_match(self):
@@ -424,6 +440,7 @@ def part_upgrade():
         shutil.copy(library, content + library)
     command(["dpkg-deb", "-Znone", "--build", content, older])
     operator = Operator()
+    operator.use_older_proxies()
     for machine in operator.machines.values():
         shutil.copy(older, os.path.join(machine.home, os.path.basename(made("*.deb"))))
     operator.follow(EXAMPLE_CLUSTER + ["deploy-proxies.md"])

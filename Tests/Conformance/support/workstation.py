@@ -15,6 +15,8 @@ class Workstation:
     def __init__(self, score, machines):
         self.score = score
         self.blocks, self.said = [], ""
+        # The proxies on m1. The last one has a mirror.
+        self.proxy_ports = [23791]
         self.machines = {machine.name: machine for machine in machines}
         self.work, self.tools, self.state = scratch("work"), scratch("tools"), scratch("state")
         for folder in (self.work, self.tools):
@@ -114,10 +116,10 @@ class Workstation:
 
     def proxies(self):
         """The proxies on m1 lend nobody their rights, and the mirror has the keys."""
-        for port in (23790, 23791, 23792):
+        for port in self.proxy_ports:
             code, _, err = self.here("env -u ETCDCTL_USER ETCDCTL_ENDPOINTS=https://%s1:%d etcdctl get greeting" % (NETWORK, port))
             self.score.check("port %d refuses a client without a user" % port, code and re.search("permission denied|user name is empty", err), err)
-        health = "curl -s --cacert ca.pem --cert client.pem --key client-key.pem https://%s1:23792/metrics | grep etcd_proxy_mirror_" % NETWORK
+        health = "curl -s --cacert ca.pem --cert client.pem --key client-key.pem https://%s1:%d/metrics | grep etcd_proxy_mirror_" % (NETWORK, port)
         self.score.check("the mirror follows", until(lambda: re.search(r"^etcd_proxy_mirror_following 1", self.here(health)[1], re.M)), self.here(health))
 
     def expect(self, *words):
