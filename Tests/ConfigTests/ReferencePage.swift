@@ -58,7 +58,7 @@ enum ReferencePage {
 extension ProxyCommand {
   /// The command's section of `docs/flags.md`.
   var page: String {
-    "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables. Its [configuration file](reload.md#use-a-configuration-file) has the flag names as keys.\n\n"
+    "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables. Its [configuration file](proxy-compatibility.md#configuration-files) has the flag names as keys.\n\n"
       + ReferencePage.table(flags)
   }
 }

@@ -73,7 +73,7 @@ case .check(let settings, let output, let errors):
   for line in obstacles.remarks + obstacles.found.map({ "a start would be refused: \($0)" }) { complain(line) }
   exit(obstacles.found.isEmpty ? 0 : 1)
 case .proxy(let settings):
-  serve(settings, as: "proxy") {
+  serve(settings, as: "etcdmain") {
     runProxy(settings, $0, log: $1, seed: randomNumbers.next(), complain: complain)
   }
 case .gateway(let settings):
