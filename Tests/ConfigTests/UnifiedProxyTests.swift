@@ -76,6 +76,17 @@ import Testing
     #expect(end.code == 1 && end.errors.contains("would be ignored"))
   }
 
+  @Test func `the variable of a member's file is not silently ignored`() throws {
+    #expect(
+      try ending(words("proxy --endpoints=a:1"), environment: ["ETCD_CONFIG_FILE=f"]).errors.contains(
+        "ETCD_PROXY_CONFIG_FILE"))
+  }
+
+  @Test func `a proxy that relies on its saved peers gets them in the printed file`() throws {
+    let end = try ending(words("--proxy=on --print-config"), file: #"{"PeerURLs":["http://a:1"]}"#)
+    #expect(end.output.contains(#"initial-cluster: "peer1=http://a:1""#))
+  }
+
   @Test func `a file may repeat a restriction, and override the unit's default`() throws {
     let unit = "ETCD_PROXY=readonly DEFAULT_ETCD_PROXY=readonly"
     #expect(

@@ -65,7 +65,7 @@ struct ConfigReader {
     do { try readRest() } catch { return refusal(error) }
     if settings.printsConfig {
       return isProxy
-        ? ProxyMigration(settings).outcome
+        ? ProxyMigration(settings, input).outcome
         : refusal(.verifying("--print-config is for proxies; a member has --check-config"))
     }
     return settings.checksOnly ? page() : .run(settings, notes: notes)

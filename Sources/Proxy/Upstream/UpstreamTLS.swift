@@ -83,7 +83,11 @@ package final class UpstreamTLS {
 
   /// Why a peer port with TLS ended the connection before its reply.
   func reason(forPeer rejection: ConnectionFailure) -> String {
-    if case .tls(let error) = rejection { return explained(error, .peers) }
+    if case .tls(let error) = rejection {
+      let advice: String =
+        "; peer ports have their own flags: --peer-trusted-ca-file, --peer-cert-file and --peer-key-file"
+      return explained(error, .peers) + (Self.namesFiles(peerSettings) ? "" : advice)
+    }
     // A peer port checks the address after the handshake, so it sends no alert.
     return
       "it closed the connection without a reply, as a peer port does if --peer-cert-file is not valid for the proxy's "

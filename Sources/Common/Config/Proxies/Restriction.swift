@@ -26,7 +26,7 @@ struct Restriction {
   }
 
   static func inEnvironment(_ input: ConfigInput) -> [Restriction] {
-    (["proxy", "readonly"] + Kind.allCases.map { "proxy-" + $0.rawValue }).compactMap { key in
+    (["proxy", "readonly", "tenants-file"] + Kind.allCases.map { "proxy-" + $0.rawValue }).compactMap { key in
       let name: String = variableName("ETCD", flag: key)
       return input.variable(name).flatMap { Restriction(name, key: key, value: $0) }
     }
@@ -39,7 +39,7 @@ struct Restriction {
     guard let lost = all.first(where: { !$0.holds(in: features) }) else { return }
     let setting: String =
       !isHTTPProxy
-      ? "--" + lost.kind.rawValue
+      ? "`etcd proxy --\(lost.kind.rawValue)`"
       : lost.kind == .readonly ? "\"proxy: readonly\"" : "proxy-" + lost.kind.rawValue
     throw .bare(
       "the restriction \(lost.name)=\(lost.value) would be ignored, because \(reason). Set it with \(setting), or remove it"

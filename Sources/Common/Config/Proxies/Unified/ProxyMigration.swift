@@ -9,7 +9,7 @@ struct ProxyMigration {
   private var values: [String: String] = [:]
 
   /// `etcd --proxy`.
-  init(_ old: Settings) {
+  init(_ old: Settings, _ input: ConfigInput) {
     for flag in UnifiedProxyFlag.all {
       guard let name = flag.httpName, old.origins[name] != nil else { continue }
       values[flag.name] = MemberFlag.named(name)?.flag.embeddedText(of: old)
@@ -17,6 +17,16 @@ struct ProxyMigration {
     (values["readonly"], values["data-dir"]) = (String(old.proxy == "readonly"), old.dataDirectory + "/proxy")
     (values["listen-addr"], values["initial-cluster"]) = (old.listenClientURLs.text, old.initialCluster)
     if !old.discoveryDomain.isEmpty { values["discovery-srv-records"] = "server" }
+    // Without a flag that names the cluster, the old proxy uses the peers that it has saved.
+    let isNamed: Bool =
+      !old.initialCluster.isEmpty
+      && ![.byDefault, .derived("--name")].contains(old.origin(of: "initial-cluster"))
+    if !isNamed, !old.usesDiscovery, !old.join.isOn,
+      let saved = try? input.readFile(old.dataDirectory + "/proxy/cluster").get(),
+      let peers = (try? JSONValue(parsing: saved))?["PeerURLs"]?.array?.compactMap(\.string), !peers.isEmpty
+    {
+      values["initial-cluster"] = peers.enumerated().map { "peer\($0 + 1)=\($1)" }.joined(separator: ",")
+    }
     if case .derived? = old.origins["advertise-client-urls"] { values["advertise-client-urls"] = nil }
     if values["max-request-bytes"] != nil {
       values["max-request-bytes"] = String(old.maxRequestBytes + Limits.Request.grpcOverheadBytes)

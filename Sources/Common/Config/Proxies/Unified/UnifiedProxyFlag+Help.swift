@@ -14,7 +14,7 @@ extension UnifiedProxyFlag {
 
         # Readonly, and still answering while the cluster is down
         etcd proxy --readonly --discovery-srv example.com --mirror all --stale 1h
-        curl localhost:2379/kv/app/mode
+        curl localhost:2379/kv/app/mode    # the value of the key /app/mode
 
         # TLS for clients, for the members' client ports, and for the peer ports that a discovery URL names
         etcd proxy --readonly --discovery https://discovery.example.com/TOKEN --listen-addr 0.0.0.0:2379 \\

@@ -60,7 +60,10 @@ struct UnifiedProxyFlag: Sendable {
     Self(
       "endpoints", .list(\.endpoints), "",
       "Client addresses of one or more members, such as 10.0.0.1:2379. The proxy finds the others."),
-    shared("discovery-srv", "Find the members by the DNS SRV records of this domain."),
+    shared(
+      "discovery-srv",
+      "Find the members by the DNS SRV records of this domain. If it has only _etcd-server records, the proxy needs access to the peer ports."
+    ),
     shared(
       "discovery",
       "Find the members by their discovery URL. It names their peer ports, so the proxy needs access to those."),

@@ -63,6 +63,16 @@ struct UnifiedProxyReader {
       flag.copy(from: given, to: &settings)
       settings.origins[flag.name] = .flag
     }
+    // These variables may be meant for a member in the same environment. The file may contain a restriction.
+    for flag in ["config-file", "namespace", "trusted-ca-file"].compactMap(UnifiedProxyFlag.named)
+    where settings.origins[flag.name] == nil {
+      let name: String = variableName("ETCD", flag: flag.name)
+      guard input.variable(name)?.isEmpty == false else { continue }
+      let text: String =
+        "`etcd proxy` does not read \(name); use \(flag.variable) or --\(flag.name), or unset it"
+      if flag.name == "config-file" { throw .bare(text) }
+      settings.warnings.append(text)
+    }
     try Restriction.require(
       Restriction.inEnvironment(input).filter { !$0.name.hasPrefix("ETCD_PROXY") },
       of: settings.base.proxyFeatures,
