@@ -113,7 +113,8 @@ struct OriginalTests {
   private func compare(_ mistake: Mistake) throws {
     let ours: Ended
     switch outcome(mistake.arguments, environment: mistake.environment, file: mistake.file) {
-    case .run, .proxy, .gateway, .grpcProxy, .token, .check: ours = Ended(code: -1, output: "", errors: "started")
+    case .run, .proxy, .gateway, .grpcProxy, .token, .check:
+      ours = Ended(code: -1, output: "", errors: "started")
     case .exit(let code, let output, let errors): ours = Ended(code: code, output: output, errors: errors)
     }
     let theirs = try run(mistake, seconds: ours.errors == "started" ? 3 : 30)
