@@ -55,7 +55,7 @@ import Testing
       for match in page.matches(of: /"(console\/[a-z.]+)"/) { wanted.append("/" + match.output.1) }
       for match in page.matches(of: /from '\.\/([a-z.]+)'/) { wanted.append("/console/" + match.output.1) }
     }
-    #expect(seen.count == 15)
+    #expect(seen.count == 16)
   }
 
   @Test func `a file that has not changed is not sent again`() throws {

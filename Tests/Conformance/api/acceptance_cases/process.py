@@ -148,7 +148,7 @@ def streams_at_the_end(side):
 
 case("GRPC-22, ERR-46 streams when the member ends", streams_at_the_end)
 case("OPS-53 levels and packages of the old log", started("--debug", *URLS, until=SERVING, keep=lambda text, place, ports: ["Deprecated '--debug'" in text, re.search(r" D \| ", text) is not None]), started("--log-package-levels", "etcdserver=ERROR,embed=WARNING", *URLS, until=serves, keep=says("embed: name", "etcdserver: starting", "Deprecated '--log-package-levels")),
-     started("--log-level", "error", *URLS, until=serves, keep=says("embed: name", "Deprecated")), started("--log-outputs", "stdout", *URLS, until=SERVING, keep=says("embed: name = default")))
+     started("--logger", "capnslog", "--log-level", "error", *URLS, until=serves, keep=says("embed: name", "Deprecated")), started("--log-outputs", "stdout", *URLS, until=SERVING, keep=says("embed: name = default")))
 case("OPS-54, 55 several outputs of the new log", started("--logger", "zap", "--log-outputs", "stderr,CWD/a.log,CWD/b.log", *URLS, until=SERVING, keep=lambda text, place, ports: [("starting an etcd server" in open(os.path.join(place, f)).read(), all(line.startswith('{"level":"') for line in open(os.path.join(place, f)) if line.strip())) for f in ("a.log", "b.log")] + ["starting an etcd server" in text]),
      started("--logger", "zap", "--log-outputs", "CWD/none/a.log", *URLS, keep=lambda text, place, ports: "no such file or directory" in text), started("--logger", "zap", "--log-level", "error", *URLS, until=serves, keep=lambda text, place, ports: '"level":"info"' in text), started("--logger", "zap", "--log-level", "debug", *URLS, until=SERVING, keep=lambda text, place, ports: '"level":"info"' in text))
 
