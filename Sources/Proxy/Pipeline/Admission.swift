@@ -22,6 +22,7 @@ final class Admission {
   private let log: Log
   var isReadOnly: Bool
   private let hasTenants: Bool
+  private let v2Path: Bytes = "/v2/".bytes
   private var refusedWrites: UInt64 = 0
   /// Since when no member with a leader has been in reach; nil while one is.
   private var leaderlessSince: Instant?
@@ -102,7 +103,10 @@ final class Admission {
   private func admitsHTTP(_ exchange: Exchange, _ route: CallRoute?, _ rules: NamespaceRules) -> Bool {
     let isForGateway = route != nil || exchange.isForGateway
     let isCall = isForGateway && (exchange.method == .post || exchange.opensWebSocket)
-    if !isForGateway, ReadOnlyRules.effect(ofPage: exchange.target) == .recovers {
+    // The lookup would be a seventh of the work for a v2 request.
+    if !isForGateway, !exchange.target.starts(with: v2Path),
+      ReadOnlyRules.effect(ofPage: exchange.target) == .recovers
+    {
       return refuse {
         PlainText.reply(exchange, 403, "etcdproxy: recovery commands must go directly to a member\n")
       }
