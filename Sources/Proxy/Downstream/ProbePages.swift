@@ -12,6 +12,7 @@ package struct ProbePages {
 
   /// Shared by all threads of the proxy.
   static let isShuttingDown: AtomicFlag = AtomicFlag()
+  package static var reportsShutdown: Bool { isShuttingDown.isRaised }
 
   private static let livenessPath: Bytes = "/livez".bytes
   private static let readinessPath: Bytes = "/readyz".bytes

@@ -113,7 +113,9 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
 
   package func drain(_ done: @escaping () -> Void) {
     for request in requests where request.exchange.waitsForEvents {
-      if !request.endLongPoll() { request.fail(503, "the proxy is stopping") }
+      // After an upgrade, the client can ask here again. Otherwise an error sends it to another endpoint, while that is still possible.
+      let endsCleanly: Bool = request.exchange.didSendHead || !ProbePages.reportsShutdown
+      if !endsCleanly || !request.endLongPoll() { request.fail(503, "the proxy is stopping") }
     }
     done()
   }
