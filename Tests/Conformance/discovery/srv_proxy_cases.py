@@ -309,8 +309,11 @@ def part_grpcproxy(score):
         keeper = client.stream("Lease/LeaseKeepAlive", iter(beats.get, None), metadata=[("token", "its own")])
         beats.put(message("LeaseKeepAliveRequest")(ID=lease))
         next(keeper)
+        creation = message("WatchRequest")(create_request={"key": b"never"})
+        unshared = client.stream("Watch/Watch", iter([creation]), metadata=[("token", "its own")])
+        next(unshared)
         ended = []
-        threading.Thread(target=lambda: ended.append((stream_end(keeper), time.time())), daemon=True).start()
+        threading.Thread(target=lambda: ended.append((stream_end(unshared), time.time())), daemon=True).start()
         moved = time.time()
         names.set(*zone("p.test", ["n2", "n3"], six))
         score.check(word + "others are seen", soon(score, lambda: connected() == ["n2", "n3"]), front.tail())
@@ -352,6 +355,8 @@ def part_grpcproxy(score):
             score.check("a stream at a member that left may go on for half a minute", ended and ended[0][0] == 14 and 28 < took,
                         (ended, took, front.tail()))
             score.budget("and not much longer", took < 36, took)
+            beats.put(message("LeaseKeepAliveRequest")(ID=lease))
+            score.equal("a client's own keep-alive stream continues at another member", next(keeper).ID, lease)
             score.check("and is still registered after that", len(proxies()) == 1, proxies())
         beats.put(None)
         shared.put(None)
