@@ -21,7 +21,7 @@ package func runProgram(
 ) -> ProgramEnd {
   signal(SIGPIPE, SIG_IGN)
   HeldSignals.hold()
-  let loop = EventLoop()
+  let loop: EventLoop = .forRestOfProcess()
   do {
     let program = try make(loop)
     let expiry = CertificateWatch(loop, certificates, log: log)
@@ -35,6 +35,14 @@ package func runProgram(
   } catch {
     complain("\(error)")
     return .code(1)
+  }
+}
+
+extension EventLoop {
+  /// A loop that is never freed. A timer that is released after its loop crashes, and the order in which a stopped proxy's objects are
+  /// released depends on which requests were under way. The process exits or executes a program right afterwards.
+  package static func forRestOfProcess() -> EventLoop {
+    Unmanaged.passRetained(EventLoop()).takeUnretainedValue()
   }
 }
 

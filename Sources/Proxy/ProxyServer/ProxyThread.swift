@@ -60,7 +60,7 @@ final class ProxyThread {
 
   /// The part that runs on the thread.
   private static func run(_ start: Start, _ clients: AtomicCount, _ tasks: Mailbox<Task>, _ wake: Wake) {
-    let loop: EventLoop = EventLoop()
+    let loop: EventLoop = .forRestOfProcess()
     var proxy: ProxyEngine?
     // The main thread has read the same settings and files before.
     do {

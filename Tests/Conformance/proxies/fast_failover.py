@@ -230,9 +230,21 @@ def v2_watches(cluster, kind):
         proxy.kill()
 
 
+def upgrades(cluster, kind):
+    """A probe that is under way changes the order in which a proxy is taken apart, so this takes many rounds."""
+    for _ in range(60):
+        proxy, member = cluster.start_proxy(kind), follower(cluster)
+        with ThreadPoolExecutor() as pool:
+            outcomes = [pool.submit(v2_outcome, open_v2_watch(proxy, "/v2/keys/x?wait=true", member), False) for _ in range(3)]
+            with upgrading(proxy):
+                score.equal(f"{kind}: an upgrade ends the polls cleanly", [outcome.result() for outcome in outcomes], ["empty"] * 3)
+        proxy.kill()
+
+
 def case(check, kind, is_secure=False):
     return f"{check.__name__}_{kind}{'_secure' * is_secure}", lambda: check(Deployment(OURS, tls=is_secure, users=is_secure), kind)
 
 
 score.run(dict([*(case(check, kind) for check in (events, hedging, short_pause) for kind in ("grpc", "http", "share")),
-                case(events, "grpc", is_secure=True), case(hedging, "http", is_secure=True), case(v2_watches, "http"), case(v2_watches, "share")]))
+                case(events, "grpc", is_secure=True), case(hedging, "http", is_secure=True), case(v2_watches, "http"), case(v2_watches, "share"),
+                case(upgrades, "share")]))

@@ -67,7 +67,7 @@ HEAVY = [
 HEAVY += ["reloads_under_load http_proxy gateway", "reloads_under_load grpc_proxy mirror"]
 # These have leases of three seconds, and the default election timeout.
 HEAVY += ["fast_failover events_%s hedging_%s short_pause_%s" % (kind, kind, kind) for kind in ("grpc", "http", "share")]
-HEAVY += ["fast_failover events_grpc_secure hedging_http_secure", "fast_failover v2_watches_http v2_watches_share"]
+HEAVY += ["fast_failover events_grpc_secure hedging_http_secure", "fast_failover v2_watches_http v2_watches_share upgrades_share"]
 
 # These run one at a time, because what they count depends on how requests are batched or scheduled.
 ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth guessing", "grpc_proxy profiles", "mirror reads"]
