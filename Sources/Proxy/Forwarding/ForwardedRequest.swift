@@ -489,6 +489,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   }
 
   private func read(_ bytes: UnsafeRawBufferPointer, of call: EtcdHTTP.Call, _ context: ProxyCall) {
+    if let length = reply.gauge.firstLength { context.onReplyBegins.take()?(length) }
+    guard !isOver else { return }
     if reader.expectation != nil {
       switch reader.checkOrder(bytes, forwarder.order, context) {
       case .waiting: return

@@ -9,6 +9,8 @@ struct FrameGauge {
   private var rest = 0
   private var length: UInt32 = 0
   private var headCount = 0
+  /// The length of the first message, once its frame header has passed.
+  private(set) var firstLength: Int?
 
   init(limit: Int) { self.limit = limit }
 
@@ -27,6 +29,7 @@ struct FrameGauge {
       position += 1
       if headCount == 5 {
         rest = Int(length)
+        if firstLength == nil { firstLength = rest }
         (length, headCount) = (0, 0)
         if rest > limit {
           return GRPC.Fault(code: 8, message: "grpc: received message larger than max (\(rest) vs. \(limit))")

@@ -12,6 +12,8 @@ package final class ProxyCall: CallContext {
   package let head: CallHead
   /// Set by a source that needs the call's later events.
   package var answer: (any PendingAnswer)?
+  /// Called once when a member's reply begins to arrive, with the length of its first message. The client has seen none of it yet.
+  package var onReplyBegins: ((_ bytes: Int) -> Void)?
   /// Called with the revision of a member's reply, before the client sees any of it.
   package var onRevision: ((Int64) -> Void)?
   /// Called with a member's reply as the client gets it, unless it is too long for the cache.
@@ -118,6 +120,7 @@ package final class ProxyCall: CallContext {
   package func restoreKeys(in reply: inout TxnResponse) { if hiddenKeyBytes > 0 { namespace.out(&reply) } }
 
   package func callFinished() {
+    onReplyBegins = nil
     answer.take()?.ended(self)
     onEnd.take()?()
   }
