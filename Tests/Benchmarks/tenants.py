@@ -1,8 +1,8 @@
 """Whether one tenant can slow down another, and what many tenants cost.
 
-usage: tenants.py [--kind gRPC|HTTP] [--rounds N] [--seconds S] [fairness|scale ...]
+usage: tenants.py [--kind gRPC|HTTP] [--rounds N] [--seconds S] [--round-trip MS] [sharing|fairness|scale ...]
 
-Each part takes about 80 seconds. Needs h2load and a machine that does nothing else.
+Each part takes a few minutes. --round-trip delays the link to the member, and needs root. Needs h2load and a machine that does nothing else.
 """
 import argparse
 import collections
@@ -15,7 +15,8 @@ import struct
 import subprocess
 import time
 
-from support.lib import chosen, grpc_options, message, need, scratch, thread_times
+from support import slow_links
+from support.lib import chosen, grpc_options, message, need, scratch, thread_times, until
 from support.tenancy import KINDS, Site, TenantProxy, tenant, tls_context, under
 from support.wire import DATA, END_HEADERS, END_STREAM, GOAWAY, H2, HEADERS, RST_STREAM, WINDOW_UPDATE, call_head, frame, message_bytes
 
@@ -23,6 +24,9 @@ QUIET_PER_SECOND = 100
 SMALL_BYTES, LARGE_BYTES = 256, 32 << 10
 LIST_KEYS, LIST_VALUE_BYTES = 1000, 1000
 FLOOD = ["-c", "4", "-m", "8"]
+IDLE_TENANTS, WEIGHT = ["idle%d" % number for number in range(10)], 3
+# The method, the size of a value, and the requests in progress on each of four connections: enough to saturate a distant member.
+WORKLOADS = {"small puts": ("Put", SMALL_BYTES, 200), "large puts": ("Put", 8 << 10, 64), "lists": ("Range", 0, 8)}
 TENANTS = 1000
 CONNECTIONS_AT_ONCE, CALLS_AT_ONCE = 20, 5
 
@@ -79,14 +83,55 @@ def fairness_round(site, front, has_tenants, seconds, samples):
     time.sleep(1)
 
 
-def fairness(options):
-    """The flooding tenant has no limit on its rate, so only fair sharing protects the quiet one."""
-    site = Site(tenant("quiet", max_bytes="1GiB"), tenant("flood", max_bytes="1GiB"), has_users=True, flags=["--quota-backend-bytes", str(8 << 30)])
-    site.call("KV/Put", key=b"/quiet/get", value=bytes(SMALL_BYTES))
-    for first in range(0, LIST_KEYS, 100):
-        site.call("KV/Txn", success=[{"request_put": {"key": b"/flood/list/%04d" % n, "value": bytes(LIST_VALUE_BYTES)}} for n in range(first, first + 100)])
+def deploy(options, *tenants, listing):
+    """A member, and a proxy with and without tenants. The tenants in `listing` get keys to list."""
+    site = Site(*tenants, has_users=True, flags=["--quota-backend-bytes", str(8 << 30)],
+                link=slow_links.SlowLink(options.round_trip / 2000) if options.round_trip else None)
+    for name in listing:
+        for first in range(0, LIST_KEYS, 100):
+            site.call("KV/Txn", success=[{"request_put": {"key": b"/%s/list/%04d" % (name.encode(), n), "value": bytes(LIST_VALUE_BYTES)}}
+                                         for n in range(first, first + 100)])
     fronts = {has_tenants: TenantProxy(site, options.kind, has_tls=False, has_tenants=has_tenants) for has_tenants in (True, False)}
     fronts[True].wait_ready()
+    return site, fronts
+
+
+def throughputs(site, front, names, workload, seconds, *, neighbors=(), prefix=""):
+    """The successful requests per second of each of these tenants, while they all run the workload."""
+    method, size, streams = WORKLOADS[workload]
+    fields = {"key": prefix.encode() + b"put", "value": bytes(size)} if method == "Put" else under(prefix + "list/")
+    keys, tokens = [b"/%s/put" % name.encode() for name in names], [site.token(name) for name in names]
+    site.call("KV/Compact", revision=site.call("KV/Put", key=b"round").header.revision, physical=True)
+    os.sync()
+    assert prefix or until(lambda: front.metric("etcd_proxy_tenant_budget_bytes") == 64 << 20, 30), "the budget does not recover"
+    before = [puts_to(site, key) for key in keys]
+    idle = [Load(front, site.token(name), "Range", seconds, ["--rps", "1"], key=b"health") for name in neighbors]
+    loads = [Load(front, token, method, seconds, ["-c", "4", "-m", str(streams)], **fields) for token in tokens]
+    received = [load.finish()[1] for load in loads + idle]
+    return [(puts_to(site, key) - earlier if method == "Put" else count / (LIST_KEYS * LIST_VALUE_BYTES)) / seconds
+            for key, earlier, count in zip(keys, before, received)]
+
+
+def sharing(options):
+    """Whether busy tenants get the whole cluster, and divide it by their weights."""
+    site, fronts = deploy(options, tenant("light"), tenant("heavy", weight=WEIGHT), *map(tenant, IDLE_TENANTS), listing=["light", "heavy"])
+    for workload in WORKLOADS:
+        rounds = [[*throughputs(site, fronts[False], ["light"], workload, options.seconds, prefix="/light/"),
+                   *throughputs(site, fronts[True], ["light"], workload, options.seconds),
+                   *throughputs(site, fronts[True], ["light"], workload, options.seconds, neighbors=IDLE_TENANTS),
+                   *throughputs(site, fronts[True], ["light", "heavy"], workload, options.seconds)] for _ in range(options.rounds)]
+        plain, alone, beside, light, heavy = map(statistics.mean, zip(*rounds))
+        print("%s: %.0f a second without tenants, %.0f alone; %.0f%% beside idle tenants and %.0f%% for two busy ones (goal: 80%%), "
+              "divided %.2f to 1 (goal: %d)" % (workload, plain, alone, 100 * beside / alone, 100 * (light + heavy) / alone, heavy / light, WEIGHT),
+              flush=True)
+    for process in (*fronts.values(), site):
+        process.kill()
+
+
+def fairness(options):
+    """The flooding tenant has no limit on its rate, so only fair sharing protects the quiet one."""
+    site, fronts = deploy(options, tenant("quiet", max_bytes="1GiB"), tenant("flood", max_bytes="1GiB"), listing=["flood"])
+    site.call("KV/Put", key=b"/quiet/get", value=bytes(SMALL_BYTES))
     samples = {has_tenants: collections.defaultdict(list) for has_tenants in fronts}
     for _ in range(options.rounds):
         for has_tenants, front in fronts.items():
@@ -179,9 +224,12 @@ def main():
     parser.add_argument("--kind", choices=KINDS, default="gRPC", help="the kind of proxy")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=5, help="of each measurement in a round")
+    parser.add_argument("--round-trip", type=float, default=0, help="milliseconds between the proxy and the member")
     parser.add_argument("parts", nargs="*")
-    options, parts = parser.parse_args(), {"fairness": fairness, "scale": scale}
+    options, parts = parser.parse_args(), {"sharing": sharing, "fairness": fairness, "scale": scale}
     need("/usr/bin/h2load", "h2load of nghttp2-client")
+    if options.round_trip:
+        slow_links.enter()
     for name in chosen(parts, options.parts):
         parts[name](options)
 

@@ -13,6 +13,8 @@ struct Demand {
   private(set) var special: Special = .none
   /// The cost apart from the reply.
   private(set) var costBytes: Int = Limits.Tenants.requestCostBytes
+  /// What it adds to the history, which counts against the write rate.
+  private(set) var storedBytes: Int = 0
   var footprint: Footprint?
   /// The oldest revision that the request is certain to read.
   private(set) var revision: Int64 = .max
@@ -34,7 +36,12 @@ struct Demand {
     case .memberList, .health: break
     case .other: try addOther(call.server.method.name, message)
     }
-    costBytes += message.count * (lane == .writes ? Limits.Tenants.writtenByteCost : 1)
+    costBytes += message.count
+    if lane == .writes { store(bytes: footprint?.storedBytes() ?? 0) }
+  }
+
+  mutating func store(bytes: Int) {
+    costBytes += (bytes - exchange(&storedBytes, with: bytes)) * Limits.Tenants.writtenByteCost
   }
 
   private mutating func addOther(_ method: String, _ message: UnsafeRawBufferPointer) throws(RPCStatus) {
@@ -44,7 +51,7 @@ struct Demand {
     case "Status": special = .status
     case "Compact":
       special = .compaction
-      (lane, costBytes) = (.scans, Limits.Tenants.shareBytes * Limits.Tenants.sharesPerRequest)
+      (lane, costBytes) = (.scans, Limits.Scheduling.compactionCostBytes)
     case "Observe": special = .waitsForEvents
     case "Lock":
       let lock = try message.decoded(LockRequest.self)

@@ -6,12 +6,14 @@ import EtcdWire
 /// Deleting or shrinking one key does not pay for the growth of another: concurrent transactions could all claim the same saving.
 enum Footprint {
   case put(key: Bytes, valueBytes: Int)
+  /// A put with `ignore_value`. It stores the current value again, without sending it.
+  case rewrite(key: Bytes)
   /// A lease, or a key whose name the member chooses.
   case fixed(Amount)
   case txn(success: [Footprint], failure: [Footprint])
 
   init(_ put: PutRequest) {
-    self = put.ignoreValue ? .fixed(Amount()) : .put(key: put.key, valueBytes: put.value.count)
+    self = put.ignoreValue ? .rewrite(key: put.key) : .put(key: put.key, valueBytes: put.value.count)
   }
 
   init(_ txn: TxnRequest) {
@@ -35,9 +37,30 @@ enum Footprint {
 
   var keys: [Bytes] {
     switch self {
-    case .put(let key, _): [key]
+    case .put(let key, _), .rewrite(let key): [key]
     case .fixed: []
     case .txn(let success, let failure): (success + failure).flatMap(\.keys)
+    }
+  }
+
+  /// Whether `storedBytes` needs the sizes of the current values.
+  var rewritesValues: Bool {
+    switch self {
+    case .rewrite: true
+    case .put, .fixed: false
+    case .txn(let success, let failure):
+      success.contains(where: \.rewritesValues) || failure.contains(where: \.rewritesValues)
+    }
+  }
+
+  /// The size of the new revisions in the worst case. A key counts twice to pay for its tombstone, because deletions never wait.
+  func storedBytes(valueSizes: [Key: Int] = [:]) -> Int {
+    func sum(_ branch: [Footprint]) -> Int { branch.reduce(0) { $0 + $1.storedBytes(valueSizes: valueSizes) } }
+    return switch self {
+    case .put(let key, let valueBytes): Limits.Scheduling.revisionBytes + 2 * key.count + valueBytes
+    case .rewrite(let key): Footprint.put(key: key, valueBytes: valueSizes[Key(key)] ?? 0).storedBytes()
+    case .fixed(let amount): Limits.Scheduling.revisionBytes + amount.bytes
+    case .txn(let success, let failure): max(sum(success), sum(failure))
     }
   }
 
@@ -45,6 +68,7 @@ enum Footprint {
   func growth(valueSizes: [Key: Int] = [:]) -> Amount {
     switch self {
     case .fixed(let amount): return amount
+    case .rewrite: return Amount()
     case .put(let key, let valueBytes):
       return valueSizes[Key(key)].map { Amount(bytes: max(0, valueBytes - $0)) }
         ?? Amount(bytes: key.count + valueBytes, keys: 1)

@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdEvent
 import EtcdPolicy
 import EtcdWire
 
@@ -19,16 +18,22 @@ final class Tenant {
     tenant: keys.prefix, forbidsWrites: entry.isReadOnly)
   var counters: Counters = Counters()
   private(set) var watchCount: Int = 0
-  private let activity: TenantActivity
+  var share: Budget.Share = Budget.Share()
+  /// Its calls that are queued or have a seat.
+  var scheduledCount: Int = 0 {
+    didSet { scheduler.activeWeight += (scheduledCount.signum() - oldValue.signum()) * share.weight }
+  }
+  private let scheduler: Scheduler
   private let lanes: (points: TenantLane, scans: TenantLane, writes: TenantLane)
 
-  init(_ entry: TenantsFile.Entry, _ keys: TenantKeys, _ activity: TenantActivity, _ loop: EventLoop) {
-    (self.entry, self.keys, self.activity) = (entry, keys, activity)
-    lanes = (TenantLane(loop), TenantLane(loop), TenantLane(loop))
+  init(_ entry: TenantsFile.Entry, _ keys: TenantKeys, _ scheduler: Scheduler) {
+    (self.entry, self.keys, self.scheduler) = (entry, keys, scheduler)
+    lanes = (TenantLane(scheduler), TenantLane(scheduler), TenantLane(scheduler))
   }
 
   func applyLimits(of new: TenantsFile.Entry) {
-    (entry, keys.quota.limit, lanes.writes.budget.bytesPerSecond) = (new, new.quota, new.writeBytesPerSecond)
+    (entry, keys.quota.limit, lanes.writes.rate.perSecond) = (new, new.quota, new.writeBytesPerSecond)
+    scheduler.activeWeight += scheduledCount.signum() * (new.weight - exchange(&share.weight, with: new.weight))
     lanes.writes.wake()
   }
 
@@ -41,17 +46,6 @@ final class Tenant {
   }
 
   var queuedCount: Int { lanes.points.queuedCount + lanes.scans.queuedCount + lanes.writes.queuedCount }
-
-  func noteRequest(at now: Instant) {
-    counters.requests += 1
-    activity.note(ObjectIdentifier(self), at: now)
-  }
-
-  func shareBytes(at now: Instant) -> Int {
-    entry.weight
-      * (activity.isAlone(ObjectIdentifier(self), at: now)
-        ? Limits.Tenants.soleShareBytes : Limits.Tenants.shareBytes)
-  }
 
   func addWatch() throws(RPCStatus) {
     guard entry.maxWatches == 0 || watchCount < entry.maxWatches else {
@@ -88,20 +82,4 @@ final class TenantUser {
   var isOutdated: Bool = false
 
   init(_ name: String, _ tenant: Tenant) { (self.name, self.tenant) = (name, tenant) }
-}
-
-/// Tells in constant time whether any other tenant has been active recently.
-final class TenantActivity {
-  private var last: (tenant: ObjectIdentifier, time: Instant)?
-  /// The last request of any tenant other than `last`.
-  private var otherTime: Instant?
-
-  func note(_ tenant: ObjectIdentifier, at now: Instant) {
-    if tenant != last?.tenant { otherTime = last?.time }
-    last = (tenant, now)
-  }
-
-  func isAlone(_ tenant: ObjectIdentifier, at now: Instant) -> Bool {
-    (tenant == last?.tenant ? otherTime : last?.time).map { now - $0 > Limits.Tenants.activeTime } ?? true
-  }
 }

@@ -21,12 +21,12 @@ final class TenantCall: Listed {
   /// Nil once it has ended.
   private var call: ProxyCall?
   private var phase: Phase = .new
-  /// When it entered the queue, and later when it started.
+  /// When it entered the queue, and later when it was passed on.
   private var since: Instant
   /// The request, while it waits.
   private var held: Bytes?
-  /// What it has to give back to its lane, to the quota and to the count of watches.
-  private var occupiedBytes: Int = 0
+  /// What it has to give back to the budget, to the quota and to the count of watches.
+  private var seat: Budget.Seat?
   private var growth: Amount?
   private var countsAsWatch: Bool = false
   private var watches: TenantWatches?
@@ -55,8 +55,15 @@ final class TenantCall: Listed {
       try tenant.addWatch()
       countsAsWatch = true
     }
+    return schedule(message)
+  }
+
+  /// Returns as `begin` does.
+  private func schedule(_ message: UnsafeRawBufferPointer) -> Bool {
+    tenant.scheduledCount += 1
     if lane.mayStartAtOnce(self) { return start(message) }
     guard lane.enqueue(self) else {
+      tenant.scheduledCount -= 1
       fail(tenant.refuseForOverload())
       return false
     }
@@ -80,14 +87,19 @@ final class TenantCall: Listed {
 
   /// Returns as `begin` does.
   private func start(_ message: UnsafeRawBufferPointer) -> Bool {
-    (phase, since) = (.checking, gate.loop.clock)
-    occupiedBytes = lane.budget.start(costBytes: demand.costBytes, requestBytes: requestBytes, at: since)
+    let bytes = demand.costBytes + lane.expectedReplyBytes
+    since = gate.loop.clock
+    seat = gate.scheduler.budget.occupy(bytes, hasWaited: phase == .queued, at: since)
+    phase = .checking
+    lane.runningBytes += bytes
+    lane.rate.charge(demand.storedBytes, at: since)
     let (worst, keys) = (demand.footprint?.growth(), tenant.keys)
     if demand.special == .compaction, let call {
       phase = .running
       gate.compact(message, for: user, call)
     } else if demand.special == .status
-      ? keys.quota.usage != nil : worst.map({ keys.quota.easilyFits($0) }) ?? true
+      ? keys.quota.usage != nil : worst.map({ keys.quota.easilyFits($0) }) ?? true,
+      demand.footprint?.rewritesValues != true
     {
       run(growingBy: worst)
       return true
@@ -102,11 +114,17 @@ final class TenantCall: Listed {
     let exact: Amount
     do throws(RPCStatus) {
       let sizes = try valueSizes.get()
+      if demand.lane == .writes, let stored = demand.footprint?.storedBytes(valueSizes: sizes),
+        stored > demand.storedBytes
+      {
+        return reschedule(storedBytes: stored)
+      }
       exact = demand.footprint?.growth(valueSizes: sizes) ?? Amount()
     } catch { return fail(error) }
     let quota = tenant.keys.quota
     guard let usage = quota.usage else { return fail(TenantKeys.notMeasured) }
     guard let resource = quota.exceeded(by: exact, withUnmeasured: true) else {
+      since = gate.loop.clock
       run(growingBy: exact)
       return passOn()
     }
@@ -119,10 +137,20 @@ final class TenantCall: Listed {
         resource.rawValue, used: usage[resource], limit: quota.limit[resource], wanted: exact[resource]))
   }
 
+  /// The call stores more than it was admitted for, so it waits again at its true cost.
+  private func reschedule(storedBytes: Int) {
+    refundRate()
+    releaseSeat()
+    demand.store(bytes: storedBytes)
+    phase = .new
+    if let message = held, message.withUnsafeBytes(schedule) { passOn() }
+  }
+
   private func run(growingBy amount: Amount?) {
     (phase, growth) = (.running, amount)
     if let amount { tenant.keys.quota.admit(amount) }
-    if waitsForEvents { releaseLane() }
+    if waitsForEvents { return releaseSeat() }
+    call?.onReplyBegins = { [weak self] in self?.replyBegins(bytes: $0) }
     guard demand.special == .status else { return }
     let quota = tenant.keys.quota
     call?.addRewriting(
@@ -134,13 +162,23 @@ final class TenantCall: Listed {
       })
   }
 
+  /// The latency ends here, so that it does not depend on how fast the client reads.
+  private func replyBegins(bytes: Int) {
+    guard let seat else { return }
+    let (now, category) = (
+      gate.loop.clock, LatencyTargets.Category(demand.lane, costBytes: demand.costBytes + bytes)
+    )
+    if bytes > lane.expectedReplyBytes { lane.noteReply(bytes: bytes) }
+    gate.scheduler.budget.observe(now - since, category, seat, of: &tenant.share, at: now)
+  }
+
   // MARK: The end
 
   /// Call it every second.
   func tick(at now: Instant) {
     if isQueued, now - since > Limits.Tenants.queueTime { return fail(tenant.refuseForOverload()) }
     guard phase == .running, now - since > Limits.Tenants.occupiedTime else { return }
-    releaseLane()
+    releaseSeat()
     // The key of a waiting lock is in the measurements by now.
     if waitsForEvents { releaseQuota() }
   }
@@ -152,9 +190,16 @@ final class TenantCall: Listed {
     call?.server.fail(status, isUnsent: phase != .running && status.code == .unavailable)
   }
 
-  private func releaseLane() {
-    guard occupiedBytes > 0 else { return }
-    lane.budget.release(exchange(&occupiedBytes, with: 0))
+  private func releaseSeat() {
+    guard let seat = seat.take() else { return }
+    lane.runningBytes -= seat.bytes
+    tenant.scheduledCount -= 1
+    gate.scheduler.budget.release(seat, of: &tenant.share, at: gate.loop.clock)
+    gate.scheduler.wake()
+  }
+
+  private func refundRate() {
+    lane.rate.refund(demand.storedBytes)
     lane.wake()
   }
 
@@ -162,18 +207,20 @@ final class TenantCall: Listed {
 
   func ended() {
     guard let call = call.take() else { return }
-    if phase == .queued { lane.dequeued(self) }
+    if phase == .queued {
+      lane.dequeued(self)
+      tenant.scheduledCount -= 1
+      gate.scheduler.wake()
+    }
     if phase == .checking || phase == .running && demand.lane == .writes && call.wasRejected {
-      lane.budget.refund(requestBytes: requestBytes)
+      refundRate()
     }
     if phase == .running, !waitsForEvents {
-      let (now, replyBytes) = (gate.loop.clock, call.replyBytes)
-      tenant.counters.costBytes += demand.costBytes + replyBytes
-      lane.budget.charge(
-        costBytes: demand.costBytes, replyBytes: replyBytes, took: now - since,
-        shareBytes: tenant.shareBytes(at: now), at: now)
+      tenant.counters.costBytes += demand.costBytes + call.replyBytes
+      // A call that failed or was canceled tells nothing about the next reply.
+      if call.replyBytes > 0 { lane.noteReply(bytes: call.replyBytes) }
     }
-    releaseLane()
+    releaseSeat()
     releaseQuota()
     if countsAsWatch { tenant.removeWatches(1) }
     watches.take()?.ended()

@@ -11,16 +11,19 @@ import EtcdWire
 final class TenantGate: AnswerSource {
   let loop: EventLoop
   let usage: UsageMonitor
+  let scheduler: Scheduler
   /// Open calls, in no order.
   private var calls: [TenantCall] = []
 
-  init(_ loop: EventLoop, _ usage: UsageMonitor) { (self.loop, self.usage) = (loop, usage) }
+  init(_ loop: EventLoop, _ usage: UsageMonitor) {
+    (self.loop, self.usage, scheduler) = (loop, usage, Scheduler(loop))
+  }
 
   func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
     // Admission lets only the calls that need no tenant pass without one.
     guard let user = call.head.tenantUser.map({ unsafeDowncast($0, to: TenantUser.self) }) else { return false }
     if user.isOutdated { throw Self.tenantChanged }
-    user.tenant.noteRequest(at: loop.now)
+    user.tenant.counters.requests += 1
     call.annotate("etcd.proxy.tenant", user.tenant.entry.name)
     let demand = try Demand(call, message)
     if demand.revision < user.tenant.keys.compactedRevision { throw .compacted }
@@ -50,7 +53,11 @@ final class TenantGate: AnswerSource {
     }
   }
 
-  func tick(at now: Instant) { for call in calls { call.tick(at: now) } }
+  func tick(at now: Instant) {
+    scheduler.budget.grow(to: loop.clock)
+    scheduler.wake()
+    for call in calls { call.tick(at: now) }
+  }
 
   /// Their clients reconnect, and are identified again.
   func endOutdatedCalls() {

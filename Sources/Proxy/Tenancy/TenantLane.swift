@@ -7,22 +7,25 @@ final class TenantLane {
   /// Deletions count as points or scans, so that a tenant above its write rate can still free space.
   enum Kind { case points, scans, writes }
 
-  var budget: LaneBudget = LaneBudget()
+  var rate: RateLimit = RateLimit(perSecond: 0)
+  var runningBytes: Int = 0
+  private(set) var expectedReplyBytes: Int = 0
   private(set) var queuedCount: Int = 0
-  private let loop: EventLoop
+  private let scheduler: Scheduler
   /// It may contain calls that have ended meanwhile.
   private var queue: ArraySlice<TenantCall> = []
   private var queuedBytes: Int = 0
-  private lazy var timer: Timer = Timer(loop) { [weak self] in self?.startQueued() }
+  private lazy var rateTimer: Timer = Timer(scheduler.loop) { [weak self] in self?.wake() }
 
-  init(_ loop: EventLoop) { self.loop = loop }
+  init(_ scheduler: Scheduler) { self.scheduler = scheduler }
 
-  func mayStartAtOnce(_ call: TenantCall) -> Bool { queuedCount == 0 && verdict(on: call) == .start }
+  func runningBytes(with call: TenantCall) -> Int { runningBytes + call.demand.costBytes + expectedReplyBytes }
 
-  private func verdict(on call: TenantCall) -> LaneBudget.Verdict {
-    let now = loop.clock
-    return budget.verdict(
-      costBytes: call.demand.costBytes, shareBytes: call.tenant.shareBytes(at: now), at: now)
+  /// The estimate follows a larger reply at once, and a smaller one gradually.
+  func noteReply(bytes: Int) { expectedReplyBytes = max(bytes, expectedReplyBytes - expectedReplyBytes / 4) }
+
+  func mayStartAtOnce(_ call: TenantCall) -> Bool {
+    queuedCount == 0 && rate.paidUntil <= scheduler.loop.clock && scheduler.hasRoom(for: call, in: self)
   }
 
   /// Returns false if the queue is full.
@@ -46,18 +49,16 @@ final class TenantLane {
     if queuedCount == 0 { queue = [] }
   }
 
-  /// Looks at the queue again in the next turn of the loop.
-  func wake() { if queuedCount > 0 { timer.once(after: .zero) } }
+  func wake() { if queuedCount > 0 { scheduler.enlist(self) } }
 
-  private func startQueued() {
-    while let call = queue.first {
-      switch call.isQueued ? verdict(on: call) : .start {
-      case .waitForRunning: return
-      case .wait(let time): return timer.once(after: max(.zero, time - loop.clock))
-      case .start:
-        queue.removeFirst()
-        call.leaveQueue()
-      }
-    }
+  /// The first queued call, if the rate allows it. Otherwise the lane returns to the scheduler when it does.
+  func nextCall() -> TenantCall? {
+    queue = queue.drop { !$0.isQueued }
+    let delay = rate.paidUntil - scheduler.loop.clock
+    guard !queue.isEmpty, delay > .zero else { return queue.first }
+    rateTimer.once(after: delay)
+    return nil
   }
+
+  func startNextCall() { queue.popFirst()?.leaveQueue() }
 }

@@ -120,6 +120,9 @@ extension Tenants {
     samples(",reason=\"quota\"") { $0.counters.overQuota }
     samples(",reason=\"overload\"") { $0.counters.overloaded }
     text.gauge(
+      "etcd_proxy_tenant_budget_bytes", "Cost that all tenants together may have in progress.",
+      gate.scheduler.budget.limitBytes)
+    text.gauge(
       "etcd_proxy_tenant_usage_current", "1 if the members have recently measured all tenants, 0 otherwise.",
       usage.isCurrent ? 1 : 0)
     text.counter(

@@ -18,9 +18,8 @@ package final class Tenants: ProxyState {
   private(set) var unknownCallers: UInt64 = 0
   let usage: UsageMonitor
   let loop: EventLoop
-  private let gate: TenantGate
+  let gate: TenantGate
   private let tokens: TokenUsers
-  private let activity: TenantActivity = TenantActivity()
 
   package init(_ file: TenantsFile, _ link: ClusterLink) {
     let ledger = TenantLedger(link.members)
@@ -92,7 +91,7 @@ package final class Tenants: ProxyState {
       let kept = earlier[entry.name].flatMap {
         $0.keys === keys && $0.entry.isReadOnly == entry.isReadOnly ? $0 : nil
       }
-      let tenant = kept ?? Tenant(entry, keys, activity, loop)
+      let tenant = kept ?? Tenant(entry, keys, gate.scheduler)
       tenant.applyLimits(of: entry)
       return tenant
     }

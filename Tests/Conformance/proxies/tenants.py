@@ -437,6 +437,26 @@ def write_rate():
         score.check(front.name + ": canceled writes leave the queue", until(lambda: front.usage("slow")["queued"] == 0), front.usage("slow"))
 
 
+def rewritten_values():
+    site = Site(tenant("blue", write_bytes_per_second=100_000))
+    for front in site.proxies():
+        blue, began = GRPC(front, "blue"), time.monotonic()
+        blue.put(b"k", bytes(20_000))
+        writes = [blue.begin("KV/Put", key=b"k", ignore_value=True) for _ in range(6)]
+        writes += [blue.begin("KV/Txn", success=[put(b"k", ignore_value=True)]) for _ in range(6)]
+        score.equal(front.name + ": puts with ignore_value succeed", {write.code().name for write in writes}, {"OK"})
+        score.check(front.name + ": the values that they store count against the rate", time.monotonic() - began > 1.3)
+
+
+def idle_neighbor():
+    for front in Site(tenant("blue"), GREEN).proxies():
+        blue = GRPC(front, "blue")
+        GRPC(front, "green").pairs()
+        for write in [blue.begin("KV/Put", key=b"k", value=bytes(8192)) for _ in range(200)]:
+            write.result()
+        score.equal(front.name + ": no write waits because of an idle tenant", front.usage("blue")["delayed"], 0)
+
+
 # Compaction
 
 
@@ -518,4 +538,4 @@ def random_with_users():
 
 
 score.run([certificates, passwords, every_call, every_page, go_members, bad_files, reloads, over_quota, filling, leases_and_watches, restarts, write_rate,
-           implicit_leases, unlisted_proxy, compaction, random_without_users, random_with_users])
+           rewritten_values, idle_neighbor, implicit_leases, unlisted_proxy, compaction, random_without_users, random_with_users])

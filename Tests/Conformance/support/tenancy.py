@@ -205,10 +205,16 @@ class Member(ClusterMember):
 
     @functools.cached_property
     def secure_url(self):
-        return "https://127.0.0.1:%d" % free_port()
+        return "https://%s:%d" % (self.link.far if self.link else "127.0.0.1", free_port())
+
+    @property
+    def link(self):
+        """The SlowLink through which proxies reach it, if any."""
+        return getattr(self.cluster, "link", None)
 
     def secure_flags(self):
-        return ["--listen-client-urls", "%s,%s" % (self.url, self.secure_url), "--advertise-client-urls", self.secure_url, *server_flags(""),
+        listened = self.secure_url.replace(self.link.far, self.link.near) if self.link else self.secure_url
+        return ["--listen-client-urls", "%s,%s" % (self.url, listened), "--advertise-client-urls", self.secure_url, *server_flags(""),
                 "--client-cert-auth", *(["--identity-proxies", self.listed_proxy] if self.is_ours else [])]
 
 
@@ -226,6 +232,8 @@ class TenantProxy(FrontProcess):
             words = [*command, "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(member.secure_url for member in site.members),
                      "--cert", pair_file(own_name), "--key", pair_file(own_name), "--cacert", ca_file(), *(server_flags("") if has_tls else []),
                      "--metrics-addr", self.metrics_url, *("--" + each for each in features if each != "share")]
+            # The members' certificate names only the loopback address.
+            words += ["--insecure-skip-tls-verify"] if getattr(site, "link", None) else []
         else:
             words = ["--proxy", "on", "--listen-client-urls", "%s://127.0.0.1:%d" % ("https" if has_tls else "http", port), "--initial-cluster", site.initial,
                      *server_flags(own_name), "--listen-metrics-urls", self.metrics_url, *("--proxy-" + each for each in features)]
@@ -265,7 +273,8 @@ class TenantProxy(FrontProcess):
 class Site(Cluster):
     """Members and a tenants file. With `has_users`, authentication is on and each user has permissions on its tenant's prefix."""
 
-    def __init__(self, *tenants, has_users=False, has_passwords=True, binaries=(OURS,), flags=("--unsafe-no-fsync",)):
+    def __init__(self, *tenants, has_users=False, has_passwords=True, binaries=(OURS,), flags=("--unsafe-no-fsync",), link=None):
+        self.link = link
         self.peer_scheme, self.flags = "http", ["--bcrypt-cost", "4", *(STEADY if len(binaries) > 1 else ()), *flags]
         self.members = [Member(self, "m%d" % number, binary) for number, binary in enumerate(binaries)]
         self.file, self.has_users = pathlib.Path(scratch("tenants")), False

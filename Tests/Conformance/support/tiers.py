@@ -30,7 +30,7 @@ PROXIES = [
     "tcp_gateway", *each("http_proxy", "v2 v3 tls drain golden loops"), *each("grpc_proxy", "cache failover watches leases secure users"),
     *each("readonly", "inspected_bodies websockets"), *each("mirror", "outage rights http_proxy"), "mirror_users keeps_following",
     *each("namespaces", "isolation foreign_keys"), "leasing others", *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
-    *each("tenants", "certificates over_quota"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
+    *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
     *each("proxy_operation", "probes reload_mode earlier_release"), "proxy_saved_state shared_directory", "member_roles promotion",
     *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"),
     "member_metrics client_port", "unsent_writes", "proxy_history restores", *each("upstream_matrix", "frozen cut_off_proxy")]

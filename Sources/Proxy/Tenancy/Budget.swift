@@ -1,0 +1,109 @@
+import EtcdBase
+
+/// The cost that all tenants of a proxy may have in progress together.
+///
+/// It shrinks when a request is late although its tenant has less than its fair share, and otherwise grows. The latency that a tenant
+/// inflicts on itself does not count, because members batch requests: a deeper queue is slower, but has more throughput.
+struct Budget {
+  /// The state of one tenant.
+  struct Share {
+    var weight: Int = 1
+    /// Its cost in progress over time, divided by its weight.
+    fileprivate var load: RecentSum = RecentSum()
+    private var requests: RateLimit = RateLimit(perSecond: Limits.Scheduling.idleRequestsPerSecond)
+
+    /// Returns whether the tenant is nearly idle.
+    fileprivate mutating func countRequest(at now: Instant) -> Bool {
+      let debt = requests.paidUntil - now
+      if debt < Limits.Tenants.burstTime { requests.charge(1, at: now) }
+      return debt <= .zero
+    }
+  }
+
+  /// The part of the budget that a request occupies.
+  struct Seat {
+    let bytes: Int
+    let since: Instant
+    /// Little else was in progress, or as little as the proxy can achieve.
+    fileprivate let isUnloaded: Bool
+    fileprivate let hasWaited: Bool
+  }
+
+  fileprivate struct RecentSum {
+    var value: Double = 0
+    private var time: Instant = Instant(nanoseconds: 0)
+
+    mutating func decay(to now: Instant) {
+      value *= max(0, 1 - ratio(now - time, Limits.Scheduling.loadTime))
+      time = now
+    }
+  }
+
+  private(set) var runningBytes: Int = 0
+  private var limit: Double = Double(Limits.Scheduling.mostBudgetBytes)
+  private var grownAt: Instant = Instant(nanoseconds: 0)
+  private var cutAt: Instant = Instant(nanoseconds: 0)
+  /// The most that was in progress since the last cut. Cutting an unused budget would have no effect.
+  private var peakBytes: Int = 0
+  private var highestLoad: RecentSum = RecentSum()
+  private var targets: LatencyTargets = LatencyTargets()
+
+  var limitBytes: Int { Int(limit) }
+
+  /// Growth is slow just after a cut, when the budget is about right, and then accelerates.
+  mutating func grow(to now: Instant) {
+    let unit = Limits.Scheduling.growthTime
+    resize(to: limit * (1 + ratio(now - cutAt, unit) * ratio(now - grownAt, unit)))
+    grownAt = now
+  }
+
+  mutating func occupy(_ bytes: Int, hasWaited: Bool, at now: Instant) -> Seat {
+    grow(to: now)
+    let isUnloaded = min(runningBytes, limitBytes * 3 / 4) <= Limits.Scheduling.leastBudgetBytes
+    runningBytes += bytes
+    peakBytes = max(peakBytes, runningBytes)
+    return Seat(bytes: bytes, since: now, isUnloaded: isUnloaded, hasWaited: hasWaited)
+  }
+
+  mutating func release(_ seat: Seat, of share: inout Share, at now: Instant) {
+    runningBytes -= seat.bytes
+    assert(runningBytes >= 0, "a seat was released twice")
+    share.load.decay(to: now)
+    highestLoad.decay(to: now)
+    share.load.value += Double(seat.bytes) * Double((now - seat.since).nanoseconds) / Double(share.weight)
+    highestLoad.value = max(highestLoad.value, share.load.value)
+  }
+
+  /// A member has begun to answer a request.
+  mutating func observe(
+    _ latency: TimeSpan, _ category: LatencyTargets.Category, _ seat: Seat, of share: inout Share,
+    at now: Instant
+  ) {
+    targets.record(latency, of: category, isUnloaded: seat.isUnloaded)
+    share.load.decay(to: now)
+    highestLoad.decay(to: now)
+    let isNearlyIdle = share.countRequest(at: now)
+    // A smaller budget would not help a request that had to wait for it. One from before the last cut does not show that cut's effect.
+    guard !seat.isUnloaded, !seat.hasWaited, seat.since >= cutAt,
+      share.load.value < Limits.Scheduling.fairLoad * highestLoad.value
+    else { return }
+    let target = targets[category]
+    guard latency > target else { return resize(to: limit * Limits.Scheduling.timelyGrowth) }
+    if isNearlyIdle, latency < target + Limits.Scheduling.toleratedDelay { return }
+    // Enough to make the request timely, or else to give its tenant a fair share.
+    let (needed, cuts) = (
+      max(ratio(target, latency), share.load.value / highestLoad.value), Limits.Scheduling.cuts
+    )
+    resize(to: min(limit, Double(peakBytes)) * min(max(needed, cuts.lowerBound), cuts.upperBound))
+    (cutAt, peakBytes) = (now, runningBytes)
+  }
+
+  private mutating func resize(to bytes: Double) {
+    limit = min(
+      max(bytes, Double(Limits.Scheduling.leastBudgetBytes)), Double(Limits.Scheduling.mostBudgetBytes))
+  }
+}
+
+private func ratio(_ time: TimeSpan, _ other: TimeSpan) -> Double {
+  Double(max(0, time.nanoseconds)) / Double(other.nanoseconds)
+}
