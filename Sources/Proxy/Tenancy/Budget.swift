@@ -24,8 +24,6 @@ struct Budget {
   struct Seat {
     let bytes: Int
     let since: Instant
-    /// Little else was in progress, or as little as the proxy can achieve.
-    fileprivate let isUnloaded: Bool
     fileprivate let hasWaited: Bool
   }
 
@@ -34,7 +32,7 @@ struct Budget {
     private var time: Instant = Instant(nanoseconds: 0)
 
     mutating func decay(to now: Instant) {
-      value *= max(0, 1 - ratio(now - time, Limits.Scheduling.loadTime))
+      value *= max(0, 1 - (now - time).divided(by: Limits.Scheduling.loadTime))
       time = now
     }
   }
@@ -43,6 +41,9 @@ struct Budget {
   private var limit: Double = Double(Limits.Scheduling.mostBudgetBytes)
   private var grownAt: Instant = Instant(nanoseconds: 0)
   private var cutAt: Instant = Instant(nanoseconds: 0)
+  /// When a request last started beside significant work, and when the budget was last well above its minimum.
+  private var loadedAt: Instant = Instant(nanoseconds: 0)
+  private var roomyAt: Instant = Instant(nanoseconds: 0)
   /// The most that was in progress since the last cut. Cutting an unused budget would have no effect.
   private var peakBytes: Int = 0
   private var highestLoad: RecentSum = RecentSum()
@@ -53,16 +54,17 @@ struct Budget {
   /// Growth is slow just after a cut, when the budget is about right, and then accelerates.
   mutating func grow(to now: Instant) {
     let unit = Limits.Scheduling.growthTime
-    resize(to: limit * (1 + ratio(now - cutAt, unit) * ratio(now - grownAt, unit)))
+    resize(to: limit * (1 + (now - cutAt).divided(by: unit) * (now - grownAt).divided(by: unit)))
     grownAt = now
   }
 
   mutating func occupy(_ bytes: Int, hasWaited: Bool, at now: Instant) -> Seat {
     grow(to: now)
-    let isUnloaded = min(runningBytes, limitBytes * 3 / 4) <= Limits.Scheduling.leastBudgetBytes
+    if runningBytes > Limits.Scheduling.leastBudgetBytes { loadedAt = now }
+    if limitBytes > 2 * Limits.Scheduling.leastBudgetBytes { roomyAt = now }
     runningBytes += bytes
     peakBytes = max(peakBytes, runningBytes)
-    return Seat(bytes: bytes, since: now, isUnloaded: isUnloaded, hasWaited: hasWaited)
+    return Seat(bytes: bytes, since: now, hasWaited: hasWaited)
   }
 
   mutating func release(_ seat: Seat, of share: inout Share, at now: Instant) {
@@ -79,20 +81,24 @@ struct Budget {
     _ latency: TimeSpan, _ category: LatencyTargets.Category, _ seat: Seat, of share: inout Share,
     at now: Instant
   ) {
-    targets.record(latency, of: category, isUnloaded: seat.isUnloaded)
+    let wasAlone = loadedAt < seat.since && runningBytes - seat.bytes <= Limits.Scheduling.leastBudgetBytes
+    let target = targets[category]
+    // If even the smallest budget does not meet a target, the target is out of date.
+    targets.record(
+      latency, of: category, isUnloaded: wasAlone || seat.since - roomyAt > Limits.Scheduling.drainTime, at: now
+    )
     share.load.decay(to: now)
     highestLoad.decay(to: now)
     let isNearlyIdle = share.countRequest(at: now)
     // A smaller budget would not help a request that had to wait for it. One from before the last cut does not show that cut's effect.
-    guard !seat.isUnloaded, !seat.hasWaited, seat.since >= cutAt,
+    guard !wasAlone, !seat.hasWaited, seat.since >= cutAt,
       share.load.value < Limits.Scheduling.fairLoad * highestLoad.value
     else { return }
-    let target = targets[category]
     guard latency > target else { return resize(to: limit * Limits.Scheduling.timelyGrowth) }
     if isNearlyIdle, latency < target + Limits.Scheduling.toleratedDelay { return }
     // Enough to make the request timely, or else to give its tenant a fair share.
     let (needed, cuts) = (
-      max(ratio(target, latency), share.load.value / highestLoad.value), Limits.Scheduling.cuts
+      max(target.divided(by: latency), share.load.value / highestLoad.value), Limits.Scheduling.cuts
     )
     resize(to: min(limit, Double(peakBytes)) * min(max(needed, cuts.lowerBound), cuts.upperBound))
     (cutAt, peakBytes) = (now, runningBytes)
@@ -104,6 +110,6 @@ struct Budget {
   }
 }
 
-private func ratio(_ time: TimeSpan, _ other: TimeSpan) -> Double {
-  Double(max(0, time.nanoseconds)) / Double(other.nanoseconds)
+extension TimeSpan {
+  func divided(by other: TimeSpan) -> Double { Double(Swift.max(0, nanoseconds)) / Double(other.nanoseconds) }
 }

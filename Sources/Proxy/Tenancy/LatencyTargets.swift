@@ -15,8 +15,9 @@ struct LatencyTargets {
   private struct Target {
     var nanoseconds: Int64 = 0
     var samples: Int = 0
+    private var time: Instant = Instant(nanoseconds: 0)
 
-    mutating func add(_ latency: TimeSpan, isUnloaded: Bool) {
+    mutating func add(_ latency: TimeSpan, isUnloaded: Bool, at now: Instant) {
       let wanted = 2 * latency.nanoseconds
       samples = min(samples + 1, Limits.Scheduling.targetSamples)
       if isUnloaded, samples > 1, latency.nanoseconds > nanoseconds {
@@ -25,7 +26,11 @@ struct LatencyTargets {
       } else if isUnloaded || wanted < nanoseconds && samples < Limits.Scheduling.targetSamples {
         // The first requests also wait for connections, so any faster one corrects a new target.
         nanoseconds += (wanted - nanoseconds) / Int64(samples)
+      } else if wanted < nanoseconds {
+        let part = min(1, (now - time).divided(by: Limits.Scheduling.targetAge))
+        nanoseconds -= Int64(Double(nanoseconds - wanted) * part)
       }
+      time = now
     }
   }
 
@@ -37,12 +42,12 @@ struct LatencyTargets {
     TimeSpan(nanoseconds: (targets[category] ?? overall).nanoseconds) + Limits.Scheduling.jitter
   }
 
-  mutating func record(_ latency: TimeSpan, of category: Category, isUnloaded: Bool) {
+  mutating func record(_ latency: TimeSpan, of category: Category, isUnloaded: Bool, at now: Instant) {
     if isUnloaded {
-      targets[category, default: Target()].add(latency, isUnloaded: true)
+      targets[category, default: Target()].add(latency, isUnloaded: true, at: now)
     } else {
-      targets[category]?.add(latency, isUnloaded: false)
+      targets[category]?.add(latency, isUnloaded: false, at: now)
     }
-    if isUnloaded || overall.samples > 0 { overall.add(latency, isUnloaded: isUnloaded) }
+    if isUnloaded || overall.samples > 0 { overall.add(latency, isUnloaded: isUnloaded, at: now) }
   }
 }

@@ -21,6 +21,10 @@ extension Limits {
     static var jitter: TimeSpan { TimeSpan(nanoseconds: 500_000) }
     /// A latency target is the average of about this many samples.
     static var targetSamples: Int { 128 }
+    /// Under lasting load, a target that is too high falls within about this time.
+    static var targetAge: TimeSpan { .seconds(10) }
+    /// After this time at the smallest budget, the work that was admitted before has ended.
+    static var drainTime: TimeSpan { .milliseconds(500) }
     /// A tenant with no more requests than this is nearly idle. Throttling a busy one for it would waste most of the capacity.
     static var idleRequestsPerSecond: Int { 2 }
     /// Its requests may therefore exceed their target by this much.
