@@ -23,7 +23,7 @@ package struct ClusterEvent: Hashable, Sendable {
   package var rank: Int64 = 0
 
   package enum Kind: String, CaseIterable, Sendable, JSONConvertible {
-    case leader, member, alarm, users, quota, deletion, restore, upgrade, start, repair, backup
+    case leader, member, alarm, users, quota, deletion, restore, upgrade, start, repair, backup, compaction
     /// Of a later release.
     case other
   }

@@ -12,6 +12,13 @@ extension ClusterFacts {
     return events.filter { now.seconds - $0.time.seconds < Threshold.recentEvent.seconds }
   }
 
+  /// This is normal for tenants that never compact, so it is only a note.
+  func trimmedHistory() -> Symptom? {
+    eventsOfLastHour.last { $0.kind == .compaction }.map {
+      Symptom(.trimmedHistory($0), remedies: [.keepMoreHistory])
+    }
+  }
+
   /// Nobody knows whether a deletion was meant, so it is only a note.
   func deletions() -> [Symptom] {
     let found: [Symptom] = eventsOfLastHour.reversed().compactMap { event in

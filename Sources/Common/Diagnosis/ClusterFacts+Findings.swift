@@ -12,7 +12,8 @@ extension ClusterFacts {
     found += members.flatMap(certificates) + clocks()
     for check in [repair, quarantine, backups, unencryptedBackups] { found += members.compactMap(check) }
     found +=
-      [missingCompaction(), difference(), versions(), go37BelowItsVersion()].compactMap(\.self) + joinPlan()
+      [missingCompaction(), trimmedHistory(), difference(), versions(), go37BelowItsVersion()].compactMap(
+        \.self) + joinPlan()
     found += settings() + failedChecks() + deletions()
     return Finding.Severity.allCases.flatMap { severity in
       found.filter { $0.condition.classification.severity == severity }

@@ -48,7 +48,7 @@ package final class ClientServices {
     locks = LockDispatcher(member, requests, authorizer, renewals, watch.internalWatches)
     elections = ElectionService(status: member.status, dispatcher: locks)
     defragmenter = Defragmenter(member, requests, storage)
-    ledger = LedgerService(member, authorizer)
+    ledger = LedgerService(member, authorizer, storage)
     all = [
       KVService(
         requests: requests, status: member.status, responder: responder, store: state.store, rights: rights,

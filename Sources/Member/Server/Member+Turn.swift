@@ -44,6 +44,8 @@ extension Member {
       // Before the next slice of a compaction, which may remove key-value pairs that events need.
       services.deliverEvents()
       requests.compactions.step(hasWaitingCallers: replica.hasWaitingCallers)
+      services.ledger.trimmer.step()
+      requests.admission.resumeWrites(now: loop.now)
       hashes.step()
       housekeeping.commitIfFull()
     }

@@ -99,6 +99,9 @@ final class Member {
     services = ClientServices(
       context, requests: requests, leader: peers.leader, changes: members, storage: driver, authorizer,
       responder, hashes)
+    state.requestSpace = { [weak trimmer = services.ledger.trimmer] in trimmer?.requestSpace(cost: $0) ?? false
+    }
+    services.ledger.trimmer.onTrim = { [recorder] in recorder?.trimmedHistory(before: $0, of: $1) }
     v2API =
       settings.enableV2
       ? V2API(context, requests: requests, members: members, authorizer, peers.input.appendStats) : nil
@@ -206,6 +209,7 @@ final class Member {
     }
     driver.carryOut(handle)
     requests.compactions.stop()
+    requests.admission.stop()
     services.stop()
     certificates.stop()
     peers.stop()

@@ -32,6 +32,8 @@ package final class StateMachine {
   /// Term of the entry at the consistent index, as far as the backend knows it.
   var storedTerm: UInt64 = 0
   package let quota: Quota
+  /// Gets the cost of a write that exceeds the quota, and returns true if a compaction may make room. It affects only replies, not state.
+  package var requestSpace: (Int) -> Bool = { _ in false }
   /// Changes of the last applied entry, without those of large deletions.
   package private(set) var changes: [Change] = []
 
@@ -161,14 +163,14 @@ package final class StateMachine {
     try refuseUnderAlarm(body)
     switch body {
     case .put(let put):
-      let fits = admits(cost: Quota.cost(put))
+      let fits = tolerates(cost: Quota.cost(put))
       let result = try store.put(put, into: &changes)
       return fits ? .put(result) : .failed(.noSpace)
     case .deleteRange(let delete):
       return .deleteRange(store.deleteRange(delete, needsReply: needsReply(), into: &changes))
     case .txn(let txn):
       let rules = TxnRules(skipsTopLevelRanges: skipsTopLevelRanges, needsReply: needsReply())
-      let fits = admits(cost: Quota.cost(txn))
+      let fits = tolerates(cost: Quota.cost(txn))
       let result = try store.txn(txn, rules: rules, into: &changes)
       if let error = result.rangeError { return .failed(error) }
       return fits ? .txn(result.response) : .failed(.noSpace)
@@ -196,6 +198,8 @@ package final class StateMachine {
   /// no longer fits then is kept, and its caller gets the error. As etcd 3.4: etcdserver/apply.go, quotaApplierV3.
   package func admits(cost: Int) -> Bool { quota.admits(cost: cost, sizeBytes: sizeBytes) }
 
+  private func tolerates(cost: Int) -> Bool { admits(cost: cost) || requestSpace(cost) }
+
   /// As etcd 3.4: etcdserver/apply.go, applierV3Capped; etcdserver/corrupt.go, applierV3Corrupt.
   private func refuseUnderAlarm(_ body: InternalRaftRequest.Body) throws(RPCStatus) {
     let isFull = alarms.isActive(.nospace)
@@ -217,7 +221,7 @@ package final class StateMachine {
 
   private func grant(_ request: LeaseGrantRequest, now: Instant) throws(RPCStatus) -> ApplyResult {
     do throws(LeaseError) {
-      let fits = admits(cost: Quota.leaseCost)
+      let fits = tolerates(cost: Quota.leaseCost)
       let ttl = try lessor.grant(LeaseID(request.id), ttl: request.ttl, now: now)
       guard fits else { return .failed(.noSpace) }
       return .leaseGrant(

@@ -52,6 +52,7 @@ package enum Condition: Hashable, Sendable {
   // Disks
   case nearQuota(percent: Int64, quotaBytes: Int64)
   case uncompacted(revisions: Int64, bytes: Int64, tenant: String?)
+  case trimmedHistory(ClusterEvent)
   case fragmented(unusedBytes: Int64, sizeBytes: Int64)
   case lowDiskSpace(directories: [String], freeBytes: Int64, SpaceNeed, isFull: Bool)
   case slowDisk(slowest: TimeSpan, isWitness: Bool)
@@ -111,6 +112,7 @@ extension Condition {
     case .quarantine: (.note, .repair)
     case .deletion: (.note, .deletion)
     case .nearQuota, .uncompacted: (.warning, .quota)
+    case .trimmedHistory: (.note, .quota)
     case .fragmented: (.note, .fragmentation)
     case .lowDiskSpace(_, _, _, let isFull): (isFull ? .problem : .warning, .disk)
     case .slowDisk(_, let isWitness): (isWitness ? .note : .warning, .disk)

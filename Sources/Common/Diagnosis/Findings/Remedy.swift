@@ -49,7 +49,7 @@ package indirect enum Remedy: Hashable, Sendable {
   case fasterDisk(isWitness: Bool)
   case speedUpDisks([String])
   case inspectDisk(directory: String)
-  case raiseQuota, compactTenant, compactAutomatically
+  case raiseQuota, compactTenant, compactAutomatically, keepMoreHistory
   case fixBackups, awaitBackup, speedUpBackups, testRestore
   case encryptBackups([String])
   case removeUnencryptedBackups

@@ -94,6 +94,7 @@ extension Renderer {
     case .uncompacted(let revisions, let bytes, let tenant):
       return "the store has grown to \(sizeText(bytes)) with \(revisions) revisions, and is not being compacted"
         + (tenant.map { ": the tenant with the prefix \($0) holds it back" } ?? "")
+    case .trimmedHistory(let event): return event.text
     case .fragmented(let unused, let size):
       return
         "\(has) \(form("a fragmented store", "fragmented stores")): \(upTo)\(sizeText(unused)) of \(sizeText(size)) are unused"

@@ -88,6 +88,9 @@ extension Renderer {
     case .compactTenant:
       text =
         "compact as that tenant, through its proxy. If the tenant was removed, delete the keys under its prefix"
+    case .keepMoreHistory:
+      text =
+        "if tenants need a longer history, raise --quota-backend-bytes on all members, or lower write-bytes-per-second for the busiest tenants"
     case .compactAutomatically:
       text = "to limit the history of all keys, restart each member with --auto-compaction-retention=1h"
     case .fixBackups: text = "fix the cause of that error. Backups are retried automatically"

@@ -22,10 +22,20 @@ struct HistoryClaims {
     }
   }
 
-  /// The tenant that needs the oldest revision; nil if none needs any.
-  var oldest: (prefix: Bytes, revision: Int64)? {
+  private var revisions: [Key: Int64] {
     var revisions = Dictionary(records.map { (Key($0.prefix), $0.revision) }, uniquingKeysWith: max)
     for prefix in configured where revisions[prefix] == nil { revisions[prefix] = 0 }
+    return revisions
+  }
+
+  /// The tenants that have keys or history, and have not compacted as far as `revision`, in order.
+  func prefixes(below revision: Int64) -> [Bytes] {
+    revisions.filter { $0.value < revision }.keys.sorted().map(\.bytes)
+      .filter { store.hasHistory(in: KeyRange($0, RangeEnd.ofPrefix($0))) }
+  }
+
+  /// The tenant that needs the oldest revision; nil if none needs any.
+  var oldest: (prefix: Bytes, revision: Int64)? {
     var oldest: (revision: Int64, prefix: Key)?
     for (prefix, revision) in revisions where oldest.map({ (revision, prefix) < $0 }) ?? true {
       if needsHistory(prefix.bytes) { oldest = (revision, prefix) }

@@ -14,10 +14,12 @@ package final class LedgerService {
   private let authorizer: Authorizer
   private let usage: TenantUsage
   private let compactions: TenantCompactions
+  package let trimmer: HistoryTrimmer
 
-  init(_ member: MemberContext, _ authorizer: Authorizer) {
+  init(_ member: MemberContext, _ authorizer: Authorizer, _ storage: any StoreMaintenance) {
     (self.member, self.authorizer, usage) = (member, authorizer, TenantUsage(member))
     compactions = TenantCompactions(member, usage)
+    trimmer = HistoryTrimmer(member, usage, storage)
   }
 
   /// The prefix of the tenant that needs the oldest history; nil if no tenant needs any.

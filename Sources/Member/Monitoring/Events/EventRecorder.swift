@@ -30,6 +30,8 @@ package final class EventRecorder {
   private var repairs: Int64 = 0
   private var isNearQuota: Bool = false
   private var nextQuotaEvent: Instant?
+  /// The tenants whose loss of history has an event, and when each may get another one.
+  private var trimmed: (prefixes: Set<Bytes>, until: Instant)?
 
   package init(_ journal: Journal, _ replica: Replica, name: String, loop: EventLoop, log: Log) {
     self.replica = replica
@@ -137,6 +139,24 @@ package final class EventRecorder {
 
   /// This member has made a decision of `--join`.
   package func decided(_ text: String) { events.record(own(.member, text)) }
+
+  /// This member has compacted history that these tenants had not given up. That can happen many times a second, and must not displace
+  /// other events.
+  package func trimmedHistory(before revision: Int64, of prefixes: [Bytes]) {
+    if let until = trimmed?.until, loop.now >= until { trimmed = nil }
+    let new = prefixes.filter { trimmed?.prefixes.contains($0) != true }
+    let names = (new + prefixes).withoutDuplicates.map { goQuoted($0) }.joined(separator: ", ")
+    let loss = "; \(prefixes.count) \(prefixes.count == 1 ? "tenant" : "tenants") lost history: \(names)"
+    let event = own(
+      .compaction,
+      "compacted the store at revision \(revision) to stay within its quota" + (prefixes.isEmpty ? "" : loss))
+    log.paced()?(.notice, event.text)
+    guard trimmed == nil || !new.isEmpty else { return }
+    trimmed = (
+      Set(new).union(trimmed?.prefixes ?? []), trimmed?.until ?? loop.now + Limits.Events.quotaInterval
+    )
+    events.record(event)
+  }
 
   /// Call it about once a second.
   package func tick(now: Instant, repair: RepairFacts?) {

@@ -75,7 +75,14 @@ final class Requests: ClientRequests {
     let request = InternalRaftRequest(
       body: body, header: try authorizer.proposalHeader(id: id, body, call))
     try own.requireReaders(body)
-    try admission.admit(cost: Quota.cost(body))
+    let cost = Quota.cost(body)
+    if admission.mustWait(cost: cost) {
+      return try admission.wait(cost: cost, until: now + own.requestTimeout) { [unowned self] failure in
+        if let status = failure ?? (call.isFinished ? .timeout : nil) { return caller.failed(status) }
+        do throws(RPCStatus) { try proposeOnce(body, for: call, by: caller) } catch { caller.failed(error) }
+      }
+    }
+    try admission.admit(cost: cost)
     try replica.propose(request, by: caller, now: loop.now)
     if let trace = call.trace { traces?.proposed(body, id: id, trace) }
   }

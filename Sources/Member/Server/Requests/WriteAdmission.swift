@@ -1,3 +1,4 @@
+import EtcdAPI
 import EtcdBase
 import EtcdInterfaces
 import EtcdStateMachine
@@ -17,6 +18,9 @@ final class WriteAdmission {
   private var ownsAlarm = false
   /// A proposal of the alarm has failed. Its entry may still be committed, until a later disarming is.
   private var isAlarmInDoubt: Bool = false
+  /// Writes that wait for the `HistoryTrimmer`, oldest first, and the sum of their costs.
+  private var waiting: ArraySlice<(cost: Int, deadline: Instant, resume: (RPCStatus?) -> Void)> = []
+  private var waitingBytes: Int = 0
 
   init(_ member: MemberContext) {
     stateMachine = member.stateMachine
@@ -43,6 +47,35 @@ final class WriteAdmission {
   func exceededByOthers() {
     if !stateMachine.alarms.isActive(.nospace) { raiseAlarm() }
   }
+
+  // MARK: Waiting for space
+
+  /// True if the write does not fit now, but may after a compaction that this member sees to.
+  func mustWait(cost: Int) -> Bool {
+    !stateMachine.admits(cost: cost) && !refusesWrites && stateMachine.requestSpace(cost)
+  }
+
+  /// `resume` gets nil when `admit` can decide, or the error for the client.
+  func wait(cost: Int, until deadline: Instant, _ resume: @escaping (RPCStatus?) -> Void) throws(RPCStatus) {
+    guard waitingBytes < Limits.Trimming.waitingBytes else { throw .tooManyRequests }
+    waiting.append((cost, deadline, resume))
+    waitingBytes += cost
+  }
+
+  /// Call it in every turn of the loop.
+  func resumeWrites(now: Instant) {
+    while let first = waiting.first {
+      let isBlocked = mustWait(cost: first.cost)
+      if isBlocked, now < first.deadline { return }
+      waiting.removeFirst()
+      // A slice keeps its removed elements alive.
+      if waiting.isEmpty { waiting = [] }
+      waitingBytes -= first.cost
+      first.resume(isBlocked ? .tooManyRequests : nil)
+    }
+  }
+
+  func stop() { for write in exchange(&waiting, with: []) { write.resume(.stopped) } }
 
   // MARK: The alarm
 
