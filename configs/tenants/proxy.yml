@@ -1,6 +1,6 @@
 # A gRPC proxy that serves the tenants in tenants.yml on one port. See docs/tenants.md.
 #
-# The members need client TLS, automatic compaction and ETCD_IDENTITY_PROXIES, as in etcd.env, and the users in users.yml.
+# The members need client TLS and ETCD_IDENTITY_PROXIES, as in etcd.env, and the users in users.yml.
 # Copy these files to the directory in which you ran pki/certificates.sh, add the certificates, and start the proxy:
 #   sh "$CONFIGS"/pki/named-certificate.sh etcd-proxy 127.0.0.1
 #   for user in root apiserver-blue apiserver-green dashboard; do sh "$CONFIGS"/pki/named-certificate.sh $user; done

@@ -8,8 +8,8 @@ tenants:
     # User names, or common names of client certificates.
     users: [apiserver-blue]
     prefix: /blue/
-    # All limits are optional. Only live keys and values count, so leave room for their history in the members' quota.
-    max-bytes: 512MiB
+    # All limits are optional. Keep the sum of all tenants below a quarter of the members' quota: see docs/quota.md.
+    max-bytes: 256MiB
     max-keys: 500000
     max-leases: 10000
     max-watches: 10000
@@ -19,4 +19,4 @@ tenants:
 
   - {name: blue-readers, users: [dashboard], same-keys-as: blue, readonly: true}
 
-  - {name: green, users: [apiserver-green], prefix: /green/, max-bytes: 256MiB}
+  - {name: green, users: [apiserver-green], prefix: /green/, max-bytes: 128MiB, max-keys: 250000}

@@ -177,7 +177,7 @@ def tenants(score: Score) -> None:
         score.equal(f"the tenants that {user} can list", [line.split(",")[0] for line in ctl(user, "tenant", "list").splitlines()[1:]], names)
     score.check("another certificate lists none", "use --user or --cert" in ctl("client", "tenant", "list"))
 
-    Path("tenants.yml").write_text(Path("tenants.yml").read_text().replace("256MiB", "15"))
+    Path("tenants.yml").write_text(Path("tenants.yml").read_text().replace("128MiB", "15"))
     proxy.process.send_signal(signal.SIGHUP)
     score.check("SIGHUP applies a new limit", until(lambda: "13 B of 15 B" in ctl("root", "tenant", "list")), proxy.tail())
     if not shutil.which("promtool"):

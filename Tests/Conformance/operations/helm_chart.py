@@ -57,7 +57,6 @@ BAD_VALUES = {
 # Changes to the manual's example of tenants.
 BAD_TENANTS = {
     "tenancy.enabled=false": "needs tenancy.enabled", "proxies.readwrite.enabled=false": "needs an enabled proxy",
-    "autoCompactionRetention=0": "never compacts", "autoCompactionRetention=0h": "never compacts",
     "proxies.readwrite.requireClientCertificate=false": "requireClientCertificate=true", "proxies.readwrite.forwardIdentity=false": "has no password",
     "tenancy.tenants[0].max-bytes=much": "max-bytes", "tenancy.tenants[0].maxKeys=1": "maxKeys", "tenancy.tenants[1].name=blue": "listed twice",
     "tenancy.tenants[0].users={nobody}": "not in auth.rbac.users", "tenancy.tenants[0].users={dashboard}": "belongs to both",

@@ -165,7 +165,7 @@ identity:
   # Let the proxies also act for users with the root role.
   allowRoot: false
 
-# Confine the clients of all proxies to their tenants. Needs identity.proxyCommonName and autoCompactionRetention.
+# Confine the clients of all proxies to their tenants. Needs identity.proxyCommonName.
 tenancy:
   enabled: false
   # The users who can see the usage of all tenants.

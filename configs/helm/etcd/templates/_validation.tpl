@@ -28,9 +28,6 @@
 {{- if not (and $hasProxy .Values.identity.proxyCommonName) }}
   {{- fail "tenancy.enabled needs an enabled proxy and identity.proxyCommonName" }}
 {{- end }}
-{{- if not (regexMatch "[1-9]" (toJson .Values.autoCompactionRetention)) }}
-  {{- fail "tenancy.enabled needs autoCompactionRetention, such as 1h. Otherwise, a tenant that never compacts would let the store grow until it is full" }}
-{{- end }}
 {{- if .Values.auth.rbac.create }}
   {{- $users := dict }}
   {{- range .Values.auth.rbac.users }}
