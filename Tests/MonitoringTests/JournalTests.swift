@@ -26,6 +26,14 @@ import Testing
     }
   }
 
+  @Test func `an event keeps its kind when an earlier release passes it on`() {
+    var report = ClusterEvent(.compaction, "1", index: 1, time: .zero, "text")
+    report.kind = .other
+    var list = EventList()
+    list.add(report)
+    #expect(list.events.map(\.kind) == [.compaction])
+  }
+
   @Test func `a peer gets only what has changed`() {
     var list = EventList()
     list.add(event(1))

@@ -11,6 +11,11 @@ package struct EventList {
   /// False if it has a report that is as good, or if the event is older than all that it keeps.
   @discardableResult
   mutating func add(_ event: ClusterEvent) -> Bool {
+    var event = event
+    // An earlier release passes on an event of a newer kind as `other`, but the ID still names the kind.
+    if event.kind == .other, let kind = ClusterEvent.Kind(rawValue: String(event.id.prefix { $0 != "-" })) {
+      event.kind = kind
+    }
     if serials[event.id] != nil, let known: Int = events.lastIndex(where: { $0.id == event.id }) {
       guard event.isBetter(than: events[known]) else { return false }
       events.remove(at: known)
