@@ -69,13 +69,13 @@ def fairness_round(site, front, has_tenants, seconds, samples):
     os.sync()
     alone = quiet_round(site, front, quiet, seconds)
     token, before = site.token("flood"), puts_to(site, b"/flood/put")
-    lists = Load(front, token, "Range", seconds + 1, FLOOD, **under(flood + "list/"))
-    writes = Load(front, token, "Put", seconds + 1, FLOOD, key=flood.encode() + b"put", value=bytes(LARGE_BYTES))
-    time.sleep(0.5)
+    lists = Load(front, token, "Range", seconds + 2, FLOOD, **under(flood + "list/"))
+    writes = Load(front, token, "Put", seconds + 2, FLOOD, key=flood.encode() + b"put", value=bytes(LARGE_BYTES))
+    samples["onset"] += sum(quiet_round(site, front, quiet, 1), [])
     flooded = quiet_round(site, front, quiet, seconds)
     writes.finish()
-    samples["listed"].append(lists.finish()[1] / (seconds + 1))
-    samples["written"].append((puts_to(site, b"/flood/put") - before) * LARGE_BYTES / (seconds + 1))
+    samples["listed"].append(lists.finish()[1] / (seconds + 2))
+    samples["written"].append((puts_to(site, b"/flood/put") - before) * LARGE_BYTES / (seconds + 2))
     for name, first, second in zip(("get", "put"), alone, flooded):
         samples[name, "alone"] += first
         samples[name, "flooded"] += second
@@ -140,6 +140,7 @@ def fairness(options):
     for has_tenants, found in samples.items():
         print("%s: the flood lists %.0f MB/s and writes %.1f MB/s" % (
             "with tenants (goal: 3 times)" if has_tenants else "without tenants", *(statistics.mean(found[name]) / 1e6 for name in ("listed", "written"))))
+        print("  slowest quiet request in the first second: %.0f ms. After that:" % max(found["onset"]))
         for name in ("get", "put"):
             alone, flooded = (statistics.quantiles(found[name, phase], n=100, method="inclusive") for phase in ("alone", "flooded"))
             print("  quiet %s: p50 %.2f ms alone, %.2f ms in the flood; p99 %.2f ms and %.2f ms: %.1f times"

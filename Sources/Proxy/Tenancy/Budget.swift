@@ -96,9 +96,10 @@ struct Budget {
     else { return }
     guard latency > target else { return resize(to: limit * Limits.Scheduling.timelyGrowth) }
     if isNearlyIdle, latency < target + Limits.Scheduling.toleratedDelay { return }
-    // Enough to make the request timely, or else to give its tenant a fair share.
+    // Enough to make the request timely, or else half the way to a fair share for its tenant, because loads follow with a delay.
     let (needed, cuts) = (
-      max(target.divided(by: latency), share.load.value / highestLoad.value), Limits.Scheduling.cuts
+      max(target.divided(by: latency), (share.load.value / highestLoad.value).squareRoot()),
+      Limits.Scheduling.cuts
     )
     resize(to: min(limit, Double(peakBytes)) * min(max(needed, cuts.lowerBound), cuts.upperBound))
     (cutAt, peakBytes) = (now, runningBytes)

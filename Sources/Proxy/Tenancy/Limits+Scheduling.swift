@@ -11,7 +11,7 @@ extension Limits {
     /// It also grows by this factor for each timely request, so that the rare outliers among many requests do not keep it small.
     static var timelyGrowth: Double { 1.005 }
     /// One late request reduces the budget by a factor in this range. The cause may have been a slow disk or an election.
-    static var cuts: ClosedRange<Double> { 0.5...0.95 }
+    static var cuts: ClosedRange<Double> { 0.25...0.95 }
     /// A tenant with at least this fraction of the busiest tenant's load has its fair share.
     static var fairLoad: Double { 0.9 }
     /// Loads are averaged over this time, which spans many batches of replies.

@@ -32,7 +32,7 @@ PROXIES = [
     *each("namespaces", "isolation foreign_keys"), "leasing others", *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
     *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
     *each("proxy_operation", "probes reload_mode earlier_release"), "proxy_saved_state shared_directory", "member_roles promotion",
-    *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"),
+    *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"), "tenant_history no_more_than_needed",
     "member_metrics client_port", "unsent_writes", "proxy_history restores", *each("upstream_matrix", "frozen cut_off_proxy")]
 
 CLUSTERS = [
