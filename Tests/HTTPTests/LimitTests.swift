@@ -446,6 +446,23 @@ private func goAway(_ output: Bytes) -> String? {
     #expect(budget.used < 1_000_000 && budget.dropped == 1)
   }
 
+  @Test func `a client is charged for its buffers on all connections, and loses only its own call`() {
+    let budget = ByteBudget()
+    let benches = [bench(budget, streams: 2), bench(budget, streams: 1), bench(budget, streams: 1)]
+    let tenant = ObjectIdentifier(budget)
+    for bench in benches {
+      bench.recorder.exchanges[0].charge(to: tenant)
+      bench.recorder.exchanges[0].noteBufferedReply(100_000)
+    }
+    let shared = benches[0].connection
+    benches[0].recorder.exchanges[1].noteBufferedReply(200_000)
+    #expect(budget.used >= 500_000)
+    #expect(ServerConnection.greediestClient(of: benches.map { $0.connection })?.key == tenant)
+    #expect(shared.endLargestCall(of: tenant))
+    benches[0].recorder.exchanges[0].noteBufferedReply(0)
+    #expect((200_000..<300_000).contains(shared.heldBytes))
+  }
+
   @Test func `while bytes are tight replies may add little, under both versions`() {
     let budget = ByteBudget(tight: 1_000_000, limit: 100_000_000)
     let other = bench(budget, streams: 1)

@@ -255,6 +255,30 @@ extension Exchange {
     server.noteKept(self, count)
   }
 
+  /// Reports how many bytes of the reply the handler holds and cannot send yet.
+  package func noteBufferedReply(_ count: Int) {
+    guard count != memory.replyBytes, let server, !isClosed else { return }
+    server.noteBufferedReply(self, count)
+  }
+
+  /// Counts the exchange's memory for a client that may have many connections, or share this one, such as a tenant.
+  package func charge(to client: ObjectIdentifier) {
+    memory.client = client
+    server?.unsent.client = client
+  }
+
+  /// Whose memory the exchange uses: by default, its connection's. Nil once closed.
+  package var client: ObjectIdentifier? { server.map { memory.client ?? ObjectIdentifier($0) } }
+
+  /// The handler has finished the reply, although the client may not have read it.
+  package var isAnswered: Bool { didFinish }
+
+  /// Discards the unsent reply, and resets the stream or closes an HTTP/1.1 connection.
+  package func abortToFreeMemory() {
+    guard let server, !isClosed else { return }
+    if let h2 = server.h2 { server.end(self, h2) } else { server.drop("too_much_held") }
+  }
+
   /// Counts a further message of this exchange as a request of its own. The number of requests that a connection may begin in one
   /// turn is limited. `weight`: more than 1 for expensive work.
   package func noteMessage(weight: Int = 1) { server?.turn.begunCount &+= weight }
@@ -292,5 +316,9 @@ struct RequestMemory {
   var withheldBytes: Int = 0
   /// Bytes that the handler keeps until the exchange ends.
   var keptBytes: Int = 0
+  /// Bytes of the reply that the handler cannot send yet.
+  var replyBytes: Int = 0
+  /// Nil if the memory counts for the connection.
+  var client: ObjectIdentifier?
   var reservation: RequestReservation = RequestReservation()
 }

@@ -20,11 +20,44 @@ extension ServerConnection {
     var encryptedBytes: Int = 0
     /// Some replies wait until the peer reads from the connection.
     var hasWaiters: Bool = false
+    /// The client that an exchange was last charged to; nil if there was none. The output counts for it.
+    var client: ObjectIdentifier?
   }
 
-  /// Bytes that this connection holds in memory. When all connections hold too many, the one that holds most is relieved.
+  /// Bytes that this connection holds in memory.
   package var heldBytes: Int {
     output.count + (h2?.held.total ?? heldByHTTP1)
+  }
+
+  /// Divides those bytes and the ciphertext among the connection's clients; see `Exchange.client`. `each` may get a client repeatedly.
+  private func forEachHolding(_ each: (_ client: ObjectIdentifier, _ bytes: Int) -> Void) {
+    var rest = heldBytes + unsent.encryptedBytes
+    if unsent.client != nil, let h2 {
+      for stream in h2.streams.all {
+        each(client(of: stream), stream.h2.heldBytes)
+        rest -= stream.h2.heldBytes
+      }
+    }
+    each(unsent.client ?? ObjectIdentifier(self), rest)
+  }
+
+  private func client(of stream: MessageStream) -> ObjectIdentifier {
+    unsafeDowncast(stream, to: Exchange.self).memory.client ?? ObjectIdentifier(self)
+  }
+
+  /// The client that holds most on all these connections together.
+  package static func greediestClient(of connections: [ServerConnection]) -> (
+    key: ObjectIdentifier, value: Int
+  )? {
+    var held: [ObjectIdentifier: Int] = Dictionary(minimumCapacity: connections.count)
+    for connection in connections { connection.forEachHolding { held[$0, default: 0] += $1 } }
+    return held.max { $0.value < $1.value }
+  }
+
+  package func heldBytes(of client: ObjectIdentifier) -> Int {
+    var sum = 0
+    forEachHolding { if $0 == client { sum += $1 } }
+    return sum
   }
 
   // MARK: Bytes
@@ -39,7 +72,8 @@ extension ServerConnection {
 
   /// Counts `count` more bytes that a stream holds elsewhere: its head, part of a request, watchers.
   func hold(_ exchange: Exchange, _ count: Int) {
-    guard let h2, !h2.isDead else { return }
+    // The bytes of a canceled or aborted stream are released before its handler is told.
+    guard let h2, !h2.isDead, exchange.place >= 0, !exchange.h2.isResetting else { return }
     h2.hold(exchange, count)
     if h2.held.total > Limits.Connection.droppedCallBytes { enforceHeldBytes(h2) }
   }
@@ -49,15 +83,18 @@ extension ServerConnection {
   private func enforceHeldBytes(_ h2: H2Session) {
     let held = h2.held.total - Limits.Connection.streamOverheadBytes * h2.streamCount
     guard held > Limits.Connection.droppedCallBytes, let greediest = h2.greediest else { return }
-    if held - greediest.h2.heldBytes > Limits.Connection.droppedCallBytes { endGreediest() }
+    guard held - greediest.h2.heldBytes > Limits.Connection.droppedCallBytes else { return }
+    if let client = Self.greediestClient(of: [self]) { endLargestCall(of: client.key) }
   }
 
-  /// Ends the call that holds most memory. Other calls go on, because a proxy may share the connection between many clients. If
-  /// no call is large, ends the whole connection. True if ending a call was enough.
+  /// Ends the client's call that holds most memory. Other calls go on, because a proxy may share the connection between many clients. If
+  /// no call is large, and no other tenant has one, ends the whole connection. True if ending a call was enough.
   @discardableResult
-  package func endGreediest() -> Bool {
-    guard let h2, !wantsClose, let greediest = h2.greediest,
-      greediest.h2.heldBytes >= Limits.Connection.smallestDroppedCallBytes
+  package func endLargestCall(of holder: ObjectIdentifier) -> Bool {
+    let streams: [MessageStream] = h2?.streams.all ?? []
+    let own = unsent.client == nil ? streams : streams.filter { client(of: $0) == holder }
+    guard let h2, !wantsClose, let greediest = own.max(by: { $0.h2.heldBytes < $1.h2.heldBytes }),
+      greediest.h2.heldBytes >= (own.count < streams.count ? 1 : Limits.Connection.smallestDroppedCallBytes)
     else {
       drop("too_much_held")
       return false
@@ -66,7 +103,7 @@ extension ServerConnection {
     return true
   }
 
-  private func end(_ stream: MessageStream, _ h2: H2Session) {
+  func end(_ stream: MessageStream, _ h2: H2Session) {
     context.budget.endedCalls += 1
     h2.endHeld(stream)
     wantFlush()
@@ -190,6 +227,12 @@ extension ServerConnection {
     noteHeld(exchange, change)
   }
 
+  func noteBufferedReply(_ exchange: Exchange, _ count: Int) {
+    let change = count - Swift.exchange(&exchange.memory.replyBytes, with: count)
+    if h2 == nil { return noteOutput() }
+    hold(exchange, change)
+  }
+
   private func noteHeld(_ exchange: Exchange, _ change: Int) {
     if h2 != nil { return hold(exchange, change) }
     noteOutput()
@@ -197,7 +240,9 @@ extension ServerConnection {
   }
 
   /// Bytes that the current HTTP/1.1 exchange holds, without its output.
-  var heldByHTTP1: Int { h1?.current.map { $0.memory.gatheredBytes + $0.memory.keptBytes } ?? 0 }
+  var heldByHTTP1: Int {
+    h1?.current.map { $0.memory.gatheredBytes + $0.memory.keptBytes + $0.memory.replyBytes } ?? 0
+  }
 
   // MARK: Time
 

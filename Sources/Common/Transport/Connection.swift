@@ -218,9 +218,6 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     return sending.isStalled(socket.sentBytes, isExpected: waits, for: time, at: now)
   }
 
-  /// Bytes held for this client, ciphertext included.
-  package var heldBytes: Int { server.heldBytes + (tls?.output.count ?? 0) }
-
   /// Accepts no further request. Closes the connection after the replies to open ones.
   package func drain() {
     server.drain()

@@ -220,12 +220,15 @@ package final class HTTPServer {
     onActivity(name.isEmpty ? connection.clientAddress : "\(connection.clientAddress) \(name)", requests, bytes)
   }
 
-  /// Called when all connections together hold too many bytes. Ends the call or connection that holds most.
+  /// Called when all connections together hold too many bytes. Ends a call or connection of the client that holds most.
   private func endGreediest() {
     let open = connections.filter { !$0.server.wantsClose }
-    guard let greediest = open.max(by: { $0.heldBytes < $1.heldBytes }) else { return }
-    let (used, held) = (bytes.used, greediest.heldBytes)
-    let ended = greediest.server.endGreediest() ? "ended the largest call" : "dropped the connection"
+    guard let (client, held) = ServerConnection.greediestClient(of: open.map { $0.server }),
+      let (greediest, _) = open.lazy.map({ ($0, $0.server.heldBytes(of: client)) }).max(by: { $0.1 < $1.1 })
+    else { return }
+    let used = bytes.used
+    let ended =
+      greediest.server.endLargestCall(of: client) ? "ended the largest call" : "dropped the connection"
     log.paced(by: greediest.socket.peer.host)?(
       .warning, "\(ended) of \(greediest.socket.peer), which held most of \(used) bytes: \(held)")
   }
