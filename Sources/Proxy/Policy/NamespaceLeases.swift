@@ -41,10 +41,17 @@ package struct NamespaceLeases: Sendable {
   /// Throws unless the ID is a lease of this namespace, or 0 for none.
   func check(_ id: Int64) throws(RPCStatus) { if id != 0, !owns(id) { throw .leaseNotFound } }
 
+  /// A member refuses the empty key, but sees it only with the prefix. Listings would miss it. It can still be read and deleted, because
+  /// it may have been stored without this check.
+  private func checkWrite(of key: Bytes, lease: Int64) throws(RPCStatus) {
+    if key.isEmpty { throw .keyNotProvided }
+    try check(lease)
+  }
+
   func check(_ txn: TxnRequest) throws(RPCStatus) {
     for operation in txn.success + txn.failure {
       switch operation.request {
-      case .requestPut(let put)?: try check(put.lease)
+      case .requestPut(let put)?: try checkWrite(of: put.key, lease: put.lease)
       case .requestTxn(let inner)?: try check(inner)
       case .requestRange?, .requestDeleteRange?, nil: break
       }
@@ -55,7 +62,8 @@ package struct NamespaceLeases: Sendable {
   package func rewriting(of method: EtcdWire.Method) -> Rewriting {
     switch method.path {
     case "/etcdserverpb.KV/Put":
-      return .checking(PutRequest.self) { put throws(RPCStatus) in try check(put.lease) }
+      return .checking(PutRequest.self) { put throws(RPCStatus) in try checkWrite(of: put.key, lease: put.lease)
+      }
     case "/etcdserverpb.KV/Txn": return .checking(TxnRequest.self) { txn throws(RPCStatus) in try check(txn) }
     case "/v3lockpb.Lock/Lock":
       return .checking(LockRequest.self) { lock throws(RPCStatus) in try check(lock.lease) }
@@ -63,7 +71,7 @@ package struct NamespaceLeases: Sendable {
       return .checking(CampaignRequest.self) { campaign throws(RPCStatus) in try check(campaign.lease) }
     case "/v3electionpb.Election/Proclaim":
       return .checking(ProclaimRequest.self) { proclaim throws(RPCStatus) in
-        try check(proclaim.leader?.lease ?? 0)
+        if let leader = proclaim.leader { try checkWrite(of: leader.key, lease: leader.lease) }
       }
     case "/etcdserverpb.Lease/LeaseRevoke":
       return .checking(LeaseRevokeRequest.self) { revoke throws(RPCStatus) in try check(revoke.id) }

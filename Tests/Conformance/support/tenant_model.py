@@ -5,7 +5,7 @@ from support.callers import failure_of
 from support.tenancy import EVERYTHING
 
 Pair = collections.namedtuple("Pair", "key value create_revision mod_revision version lease")
-# All tenants use these. Some of them resemble the absolute keys of a neighbor.
+# All tenants use these. Some of them resemble the absolute keys of a neighbor. The first cannot be written.
 KEYS = [b"", b"\0", b"\0\0", b"a", b"a/b", b"b", b"/t/a", b"/t0a", b"../t/a", b"\xff", b"\xff\xff"]
 ENDS = [b"", b"", b"\0", b"\0", b"\0\0", b"a0", b"c", b"\xff", b"\xff\xff\xff"]
 # The cache answers only ranges that are read repeatedly.
@@ -67,7 +67,7 @@ class TenantModel:
         kind = self.dice.choice(["put", "put", "put", "range", "range", "delete_range"])
         if kind == "put":
             value = b"%s %d" % (self.name.encode(), self.dice.randrange(1000))
-            return kind, {"key": self.dice.choice(KEYS), "value": value, "lease": self.dice.choice([0, *self.leases]), "prev_kv": True}
+            return kind, {"key": self.dice.choice(KEYS[1:]), "value": value, "lease": self.dice.choice([0, *self.leases]), "prev_kv": True}
         return kind, self.random_range() | ({"limit": self.dice.choice([0, 0, 2])} if kind == "range" else {"prev_kv": True})
 
     def apply(self, kind, fields, reply, revision):
