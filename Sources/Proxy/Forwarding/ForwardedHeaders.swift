@@ -31,6 +31,9 @@ final class ForwardedHeaders {
     let (exchange, isGRPC) = (forwarded.exchange, forwarded.isGRPC)
     let member = connection.pool
     writeFields(of: forwarded)
+    if let call = forwarded.context, call.asksToOmitPrefix {
+      OmittedPrefix.request(byteCount: call.hiddenKeyBytes, in: &request.headers)
+    }
     forwarded.trace?.span.inject(into: &request.headers, isGRPC: isGRPC)
     exchange.forwardTimeout(to: &request.headers)
     if member.url.scheme.isSecure {
@@ -127,6 +130,8 @@ final class ForwardedHeaders {
       return use(member.grpcReplyFields)
     }
     ForwardedFields.reply(headers, into: &fields)
+    // The client may be a proxy that has asked for the same, and has its own prefix to remove.
+    fields.remove(OmittedPrefix.confirmation)
     // Where the endpoint is another proxy, that one knows the member.
     if !fields.contains(ConnectionPool.memberField) {
       fields.add(ConnectionPool.memberField, member.memberName)

@@ -62,7 +62,11 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     var unsentBytes: Int = 0
   }
 
+  private enum BufferState { case unrequested, awaited, granted }
+
   private struct Reply {
+    /// Its place in `ReplyBuffers`. The member's window stays closed while that is awaited.
+    var buffer: BufferState = .unrequested
     var gauge: FrameGauge
     var owed: OwedWindow = OwedWindow()
     /// No other member can get the request any more.
@@ -174,8 +178,14 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   }
 
   func clientDrained() {
-    guard reply.owed.byteCount > 0, context?.server.canSend ?? exchange.canSend else { return }
+    guard reply.owed.byteCount > 0, reply.buffer != .awaited else { return }
+    guard context?.server.canSend ?? exchange.canSend else { return }
     call?.consumed(reply.owed.settle(), windowBytes: exchange.forwardedWindowBytes)
+  }
+
+  func bufferGranted() {
+    reply.buffer = .granted
+    clientDrained()
   }
 
   func requestsEnded(_ context: ProxyCall) { requestEnded() }
@@ -214,6 +224,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   private func end(_ tellClient: () -> Void) {
     guard !isOver else { return }
     isOver = true
+    exchange.noteBufferedReply(0)
     tellClient()
     dropCall()
     route.end()
@@ -424,6 +435,9 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
         return fail(RPCStatus(call.grpcStatus))
       }
       (reply.gauge, reader) = (FrameGauge(limit: forwarder.limits.reply), ReplyReader(expectation))
+      if let context, context.asksToOmitPrefix {
+        context.isPrefixOmitted = call.headers.contains(OmittedPrefix.confirmation)
+      }
     }
     if call.didReceiveAll || expectation == nil { sendHead(call, isWholeReply: call.didReceiveAll) }
   }
@@ -484,6 +498,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     if isInspected, let fault = reply.gauge.check(bytes) { return fail(RPCStatus(fault)) }
     if renewsLeases { renewalsAnswered(by: bytes) }
     if kind == .watch { route.connection?.expectEvents() }
+    context?.receivedReplyBytes += bytes.count
     if let context { read(bytes, of: call, context) } else { exchange.send(bytes) }
     clientDrained()
   }
@@ -500,7 +515,19 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
         if let start { return start.withUnsafeBytes { read($0, of: call, context) } }
       }
     }
+    // A message that these bytes complete counts as output, and must not count twice.
+    exchange.noteBufferedReply(0)
     do throws(RPCStatus) { try reader.read(bytes, forwarder.order, context) } catch { fail(error) }
+    if !isOver, reader.bufferedBytes > 0 { accountForBuffer(context) }
+  }
+
+  private func accountForBuffer(_ context: ProxyCall) {
+    exchange.noteBufferedReply(reader.bufferedBytes)
+    guard reply.buffer == .unrequested, let length = reply.gauge.firstLength,
+      length >= Limits.ReplyBuffers.smallestBytes, ReplyReader.buffersWholeReply(to: context)
+    else { return }
+    reply.buffer = .awaited
+    forwarder.buffers.reserve(length, for: self)
   }
 
   func callEnded(_ call: EtcdHTTP.Call) {

@@ -15,6 +15,7 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   let order: RevisionOrder
   package var limits: MessageLimits
   let headers: ForwardedHeaders
+  let buffers: ReplyBuffers
   /// How long a gRPC call waits for a connected member. If it waits at all, it also fails as those of gRPC's own clients do.
   let connectWait: ClientSettings.ConnectWait?
   /// Nil where the proxy does not export them.
@@ -36,6 +37,7 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
     metrics = hasMetrics ? ForwarderMetrics() : nil
     tokens = TokenRefresher(members)
     log = link.log.named("proxy/httpproxy")
+    buffers = ReplyBuffers(members.loop, log)
   }
 
   // MARK: Decoded calls

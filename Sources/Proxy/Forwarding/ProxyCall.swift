@@ -22,7 +22,10 @@ package final class ProxyCall: CallContext {
   package var onEnd: (() -> Void)?
   package let hiddenKeyBytes: Int
   private lazy var rewriting: Rewriting = head.rules.rewriting(of: server.method)
-  private var restoredBytes: Int = 0
+  /// The member has confirmed that the keys of its reply lack the prefix already.
+  var isPrefixOmitted: Bool = false
+  /// What has arrived of members' replies.
+  var receivedReplyBytes: Int = 0
   private var nextSource: Int = 0
   private var decodedTxn: TxnRequest?
 
@@ -30,6 +33,8 @@ package final class ProxyCall: CallContext {
     (self.server, self.head) = (server, head)
     hiddenKeyBytes = head.prefix.count
     server.context = self
+    // Each tenant has its own rules.
+    if head.tenantUser != nil { server.exchange.charge(to: ObjectIdentifier(head.rules)) }
   }
 
   package var kind: CallRoute.Kind { head.route.kind }
@@ -79,17 +84,21 @@ package final class ProxyCall: CallContext {
 
   // MARK: Restoring keys
 
-  var restoresKeys: Bool { hiddenKeyBytes > 0 && rewriting.reply != nil }
+  /// These replies can be of any size, and need no other change than shorter keys; see `OmittedPrefix`.
+  var asksToOmitPrefix: Bool {
+    hiddenKeyBytes > 0 && (kind == .range || kind == .txn || kind == .deleteRange || kind == .rangeStream)
+  }
+
+  var restoresKeys: Bool { hiddenKeyBytes > 0 && !isPrefixOmitted && rewriting.reply != nil }
 
   /// A reply with absolute keys, or some whole fields of one, as the client must see it.
   func restored(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes {
-    guard hiddenKeyBytes > 0, let restore = rewriting.reply else { return Bytes(message) }
-    restoredBytes += message.count
+    guard hiddenKeyBytes > 0, !isPrefixOmitted, let restore = rewriting.reply else { return Bytes(message) }
     return try restore(message)
   }
 
   /// The size of the reply so far, including what the client has not read yet of a member's reply.
-  package var replyBytes: Int { max(restoredBytes, server.sentBytes) }
+  package var replyBytes: Int { max(receivedReplyBytes, server.sentBytes) }
 
   /// Sends the reply to a unary call, or one message of a stream. It has absolute keys.
   package func send(_ message: Bytes) {
@@ -106,7 +115,7 @@ package final class ProxyCall: CallContext {
   }
 
   package func send(_ reply: consuming TxnResponse) {
-    restoreKeys(in: &reply)
+    if restoresKeys { namespace.out(&reply) }
     server.reply(reply)
   }
 
@@ -116,8 +125,6 @@ package final class ProxyCall: CallContext {
       server.method.kind.streamsResponses ? server.send(encoded: $0) : server.reply(encoded: $0)
     }
   }
-
-  package func restoreKeys(in reply: inout TxnResponse) { if hiddenKeyBytes > 0 { namespace.out(&reply) } }
 
   package func callFinished() {
     onReplyBegins = nil

@@ -25,6 +25,14 @@ struct ReplyReader {
 
   init(_ expectation: RevisionOrder.Expectation?) { self.expectation = expectation }
 
+  var bufferedBytes: Int { held.count + messages.partialCount }
+
+  /// Whether the client gets nothing of a long unary reply until nearly all of it has arrived. JSON is printed field by field, but in a
+  /// transaction one field holds a whole range.
+  static func buffersWholeReply(to call: ProxyCall) -> Bool {
+    call.head.encoding == .grpc ? call.restoresKeys && call.server.method.kind == .unary : call.kind == .txn
+  }
+
   /// Reads the revision at the beginning of the reply. Nothing goes to the client before that.
   mutating func checkOrder(_ bytes: UnsafeRawBufferPointer, _ order: RevisionOrder, _ call: ProxyCall)
     -> Progress

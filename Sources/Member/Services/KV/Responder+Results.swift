@@ -11,6 +11,7 @@ extension Responder {
     case .deleteRange(let result): reply(call, result)
     case .txn(var response):
       response.header = status.header(revision: response.header?.revision ?? 0)
+      if response.mayHaveKeys { response.omitFromKeys(byteCount: call.agreeToOmitPrefix()) }
       reply(call, response)
     case .compaction(var response):
       response.header = status.header(revision: response.header?.revision ?? 0)

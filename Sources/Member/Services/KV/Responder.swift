@@ -66,7 +66,7 @@ package final class Responder {
     let damagedReads: Int = store.damagedReads
     let isWhole = try store.appendRangeResponse(
       range, header: status.header(), byteLimit: replyBytes(call), wait: spareWait,
-      hiddenKeyBytes: call.hiddenKeyBytes, to: &scratch)
+      hiddenKeyBytes: range.rangeEnd.isEmpty ? call.hiddenKeyBytes : call.agreeToOmitPrefix(), to: &scratch)
     try store.requireIntactReads(since: damagedReads)
     guard isWhole else { return try serveLater(range, call) }
     let byteCount = scratch.count - GRPC.prefixBytes
@@ -133,7 +133,7 @@ package final class Responder {
     }
     var response = result.response
     response.header = status.header(revision: response.header?.revision ?? 0)
-    call.context?.restoreKeys(in: &response)
+    response.omitFromKeys(byteCount: call.agreeToOmitPrefix())
     call.reply(response)
     noteRead(.txn(txn), bytes: response.encodedSize, took: loop.clock - began)
   }

@@ -50,14 +50,17 @@ package final class ResponseScheduler {
     begin(
       .range(request),
       try RangeComputation(
-        store: store, request: request, header: status.header(), hiddenKeyBytes: call.hiddenKeyBytes), call)
+        store: store, request: request, header: status.header(), hiddenKeyBytes: call.agreeToOmitPrefix()), call
+    )
   }
 
   /// The same for the records that a deletion returns.
   func begin(deleted request: RangeRequest, _ call: ServerCall) throws(RPCStatus) {
     begin(
       .range(request),
-      try RangeComputation(store: store, request: request, header: status.header(), isDeletion: true), call)
+      try RangeComputation(
+        store: store, request: request, header: status.header(), isDeletion: true,
+        hiddenKeyBytes: call.agreeToOmitPrefix()), call)
   }
 
   /// The same for a transaction that only reads.
@@ -65,7 +68,8 @@ package final class ResponseScheduler {
     begin(
       .txn(request),
       try TxnComputation(
-        store: store, request: request, header: status.header(), hiddenKeyBytes: call.hiddenKeyBytes), call)
+        store: store, request: request, header: status.header(), hiddenKeyBytes: call.agreeToOmitPrefix()), call
+    )
   }
 
   private func begin(_ query: ReadQuery, _ computation: any SlicedReply, _ call: ServerCall) {

@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdWire
 
-/// A stored record as a reply shows it. A mirror leaves out the first bytes of each key, which are its client's namespace.
+/// A stored record as a reply shows it. For a client in a namespace, the first bytes of each key are left out.
 ///
 /// That happens here and not afterwards, because a large reply is sent in slices and its length comes first.
 struct ReplyRecord {

@@ -23,11 +23,19 @@ struct RangePlan {
       record = found.record
     }
 
+    /// How much shorter the record is without the first bytes of its key; see `ReplyRecord`.
+    func savedBytes(hiddenKeyBytes: Int) -> Int {
+      guard hiddenKeyBytes > 0, hiddenKeyBytes <= record.key.count else { return 0 }
+      let rest = record.key.count - hiddenKeyBytes
+      return 1 + WireSize.delimited(record.key.count) - (rest == 0 ? 0 : 1 + WireSize.delimited(rest))
+    }
+
     /// The pair without its value, if the index has all of it. Only a row names its lease.
     func indexed(hiddenKeyBytes: Int = 0) -> IndexedPair? {
       guard !record.isLeased, record.modified == modified else { return nil }
       return IndexedPair(
-        key: UnsafeRawBufferPointer(rebasing: record.key[hiddenKeyBytes...]), created: created,
+        key: UnsafeRawBufferPointer(
+          rebasing: record.key[(hiddenKeyBytes <= record.key.count ? hiddenKeyBytes : 0)...]), created: created,
         modified: modified.main, version: version)
     }
   }
@@ -198,8 +206,8 @@ extension Store {
     if keysOnly, let pair: IndexedPair = hit.indexed(hiddenKeyBytes: hiddenKeyBytes) {
       return 1 + WireSize.delimited(pair.byteCount)
     }
-    if !keysOnly, hiddenKeyBytes == 0, let length = backend.unverifiedLength(at: place(of: hit.modified)) {
-      return 1 + WireSize.delimited(length)
+    if !keysOnly, let length = backend.unverifiedLength(at: place(of: hit.modified)) {
+      return 1 + WireSize.delimited(max(0, length - hit.savedBytes(hiddenKeyBytes: hiddenKeyBytes)))
     }
     var count = 0
     withRow(at: hit.modified) { record in
