@@ -69,7 +69,7 @@ import Testing
     ("--config-file=f", "ETCD_PROXY_TENANTS_FILE=t", ""), ("--config-file=f", "", "readonly: true"),
     ("--config-file=f", "", "namespace: n"),
     ("--config-file=f", "", "proxy_tenant_file: t"), ("--proxy=on", "ETCD_PROXY_READONLY=true", ""),
-    ("grpc-proxy start", "ETCD_PROXY=readonly", ""),
+    ("grpc-proxy start", "ETCD_PROXY=readonly", ""), ("--proxy=on", "ETCD_TENANTS_FILE=t", ""),
   ])
   func `an older command line never drops a restriction`(line: String, variables: String, key: String) throws {
     let end = try ending(words(line), environment: words(variables), file: "proxy: on\n" + key)
