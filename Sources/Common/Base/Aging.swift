@@ -9,5 +9,5 @@ package enum Aging {
   package static var remainingSteps: Int { 100 }
 
   /// For tables that evict entries. One that refuses requests when it is full keeps its size.
-  static func room(_ aged: Int, of capacity: Int) -> Int { isEnabled ? aged : capacity }
+  package static func room(_ aged: Int, of capacity: Int) -> Int { isEnabled ? aged : capacity }
 }

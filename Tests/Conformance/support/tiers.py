@@ -33,6 +33,7 @@ PROXIES = [
     *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
     *each("proxy_operation", "probes reload_mode earlier_release"), "proxy_saved_state shared_directory", "member_roles promotion",
     *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"), "tenant_history no_more_than_needed",
+    *each("namespace_replies", "relative_keys empty_key"),
     "member_metrics client_port", "unsent_writes", "proxy_history restores", *each("upstream_matrix", "frozen cut_off_proxy")]
 
 CLUSTERS = [
