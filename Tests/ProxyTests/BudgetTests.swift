@@ -5,9 +5,10 @@ import Testing
 @testable import EtcdTenancy
 
 struct BudgetTests {
-  /// A cluster that answers in rounds. A round takes the round-trip time, or a millisecond for each 256 KiB in progress if that is longer.
+  /// A cluster that answers in rounds. A round takes the round-trip time, or the time for the work in progress if that is longer.
   private struct Cluster {
     var roundTrip: TimeSpan
+    var bytesPerMillisecond = 256 << 10
     var budget = Budget()
     var (busy, quiet) = (Budget.Share(), Budget.Share())
     var now = Instant(nanoseconds: 0) + .seconds(1)
@@ -21,7 +22,8 @@ struct BudgetTests {
       while now < end {
         let flood = budget.occupy(min(floodBytes, budget.limitBytes), hasWaited: false, at: now)
         let get = due <= now ? budget.occupy(2_048, hasWaited: false, at: now) : nil
-        let latency = max(roundTrip, TimeSpan(nanoseconds: Int64(flood.bytes * 1_000_000 / (256 << 10))))
+        let latency = max(
+          roundTrip, TimeSpan(nanoseconds: Int64(flood.bytes * 1_000_000 / bytesPerMillisecond)))
         now = now + latency
         budget.observe(latency, .init(.writes, costBytes: 4_096), flood, of: &busy, at: now)
         budget.release(flood, of: &busy, at: now)
@@ -61,6 +63,16 @@ struct BudgetTests {
     cluster.roundTrip = .milliseconds(30)
     _ = cluster.run(seconds: 10, floodBytes: 4 << 20, quietEvery: .zero)
     #expect(cluster.run(seconds: 1, floodBytes: 4 << 20, quietEvery: .zero).busyBytes == 4 << 20)
+  }
+
+  @Test func `requests that stall the cluster for seconds shrink the budget`() {
+    var cluster = Cluster(milliseconds: 1)
+    cluster.bytesPerMillisecond = 16 << 10
+    _ = cluster.run(seconds: 10, floodBytes: .max, quietEvery: .seconds(1))
+    #expect(
+      cluster.run(seconds: 30, floodBytes: .max, quietEvery: .seconds(1)).latencies.allSatisfy {
+        $0 < .seconds(1)
+      })
   }
 
   @Test func `a rate allows a burst of one second`() {

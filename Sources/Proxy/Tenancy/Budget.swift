@@ -32,7 +32,8 @@ struct Budget {
     private var time: Instant = Instant(nanoseconds: 0)
 
     mutating func decay(to now: Instant) {
-      value *= max(0, 1 - (now - time).divided(by: Limits.Scheduling.loadTime))
+      // Exponential over many short steps, but a stall does not erase the load that caused it.
+      value /= 1 + (now - time).divided(by: Limits.Scheduling.loadTime)
       time = now
     }
   }
@@ -41,6 +42,8 @@ struct Budget {
   private var limit: Double = Double(Limits.Scheduling.mostBudgetBytes)
   private var grownAt: Instant = Instant(nanoseconds: 0)
   private var cutAt: Instant = Instant(nanoseconds: 0)
+  /// Longer after a very late request, or the budget would recover before the next one could cut it further.
+  private var growthTime: TimeSpan = Limits.Scheduling.growthTime
   /// When a request last started beside significant work, and when the budget was last well above its minimum.
   private var loadedAt: Instant = Instant(nanoseconds: 0)
   private var roomyAt: Instant = Instant(nanoseconds: 0)
@@ -53,8 +56,7 @@ struct Budget {
 
   /// Growth is slow just after a cut, when the budget is about right, and then accelerates.
   mutating func grow(to now: Instant) {
-    let unit = Limits.Scheduling.growthTime
-    resize(to: limit * (1 + (now - cutAt).divided(by: unit) * (now - grownAt).divided(by: unit)))
+    resize(to: limit * (1 + (now - cutAt).divided(by: growthTime) * (now - grownAt).divided(by: growthTime)))
     grownAt = now
   }
 
@@ -103,6 +105,7 @@ struct Budget {
     )
     resize(to: min(limit, Double(peakBytes)) * min(max(needed, cuts.lowerBound), cuts.upperBound))
     (cutAt, peakBytes) = (now, runningBytes)
+    growthTime = min(max(latency * 4, Limits.Scheduling.growthTime), Limits.Scheduling.longestGrowthTime)
   }
 
   private mutating func resize(to bytes: Double) {

@@ -8,6 +8,8 @@ extension Limits {
     static var mostBudgetBytes: Int { 64 << 20 }
     /// Without late requests, the budget doubles in about this time after a cut, and recovers fully in four times as long.
     static var growthTime: TimeSpan { .milliseconds(750) }
+    /// A stall can extend that time up to this.
+    static var longestGrowthTime: TimeSpan { .seconds(5) }
     /// It also grows by this factor for each timely request, so that the rare outliers among many requests do not keep it small.
     static var timelyGrowth: Double { 1.005 }
     /// One late request reduces the budget by a factor in this range. The cause may have been a slow disk or an election.

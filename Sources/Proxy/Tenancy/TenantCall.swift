@@ -40,6 +40,7 @@ final class TenantCall: Listed {
   var tenant: Tenant { user.tenant }
   var isQueued: Bool { phase == .queued && !hasEnded }
   var hasEnded: Bool { call == nil }
+  var hasSeat: Bool { seat != nil }
   private var lane: TenantLane { tenant.lane(demand.lane) }
   private var waitsForEvents: Bool { demand.special == .waitsForEvents }
 
@@ -220,7 +221,8 @@ final class TenantCall: Listed {
       // A call that failed or was canceled tells nothing about the next reply.
       if call.replyBytes > 0 { lane.noteReply(bytes: call.replyBytes) }
     }
-    releaseSeat()
+    // The members execute a write even if its client has given up, so it keeps its seat until that expires.
+    if phase != .running || demand.lane != .writes || !call.wasAbandoned { releaseSeat() }
     releaseQuota()
     if countsAsWatch { tenant.removeWatches(1) }
     watches.take()?.ended()
@@ -235,6 +237,12 @@ extension ProxyCall {
     Self.rejections.contains {
       exchange.isGRPC ? exchange.grpcStatus == Int($0.rawValue) : exchange.status == $0.httpStatus
     }
+  }
+
+  /// It was canceled, or timed out, before a member had answered.
+  fileprivate var wasAbandoned: Bool {
+    replyBytes == 0
+      && (!exchange.isAnswered || exchange.grpcStatus == Int(StatusCode.deadlineExceeded.rawValue))
   }
 
   private static let rejections: [StatusCode] = [.invalidArgument, .permissionDenied, .resourceExhausted]
