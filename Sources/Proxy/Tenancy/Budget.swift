@@ -22,7 +22,7 @@ struct Budget {
 
   /// The part of the budget that a request occupies.
   struct Seat {
-    let bytes: Int
+    fileprivate(set) var bytes: Int
     let since: Instant
     fileprivate let hasWaited: Bool
   }
@@ -67,6 +67,13 @@ struct Budget {
     runningBytes += bytes
     peakBytes = max(peakBytes, runningBytes)
     return Seat(bytes: bytes, since: now, hasWaited: hasWaited)
+  }
+
+  /// The reply has turned out to be larger than expected.
+  mutating func enlarge(_ seat: inout Seat, by bytes: Int) {
+    seat.bytes += bytes
+    runningBytes += bytes
+    peakBytes = max(peakBytes, runningBytes)
   }
 
   mutating func release(_ seat: Seat, of share: inout Share, at now: Instant) {

@@ -7,15 +7,15 @@ extension Limits {
     /// The largest budget. It is enough to saturate a cluster, even over a slow link.
     static var mostBudgetBytes: Int { 64 << 20 }
     /// Without late requests, the budget doubles in about this time after a cut, and recovers fully in four times as long.
-    static var growthTime: TimeSpan { .milliseconds(750) }
+    static var growthTime: TimeSpan { .seconds(1) }
     /// A stall can extend that time up to this.
     static var longestGrowthTime: TimeSpan { .seconds(5) }
     /// It also grows by this factor for each timely request, so that the rare outliers among many requests do not keep it small.
-    static var timelyGrowth: Double { 1.005 }
+    static var timelyGrowth: Double { 1.002 }
     /// One late request reduces the budget by a factor in this range. The cause may have been a slow disk or an election.
     static var cuts: ClosedRange<Double> { 0.25...0.95 }
     /// A tenant with at least this fraction of the busiest tenant's load has its fair share.
-    static var fairLoad: Double { 0.9 }
+    static var fairLoad: Double { 0.95 }
     /// Loads are averaged over this time, which spans many batches of replies.
     static var loadTime: TimeSpan { .milliseconds(100) }
 

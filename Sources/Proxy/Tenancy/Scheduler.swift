@@ -25,6 +25,8 @@ final class Scheduler {
   var activeWeight: Int = 0
   /// The lanes that wait for room. Those that wait for their write rate are not among them.
   private var waiting: [ObjectIdentifier: TenantLane] = [:]
+  /// Writes whose clients have given up. The members still execute them, so they keep their seats.
+  private var abandoned: [TenantCall] = []
   private lazy var timer: Timer = Timer(loop) { [weak self] in self?.takeTurns() }
 
   init(_ loop: EventLoop) { self.loop = loop }
@@ -43,6 +45,23 @@ final class Scheduler {
 
   /// Looks at the waiting lanes again in the next turn of the loop.
   func wake() { if !waiting.isEmpty { timer.once(after: .zero) } }
+
+  func keepSeat(ofAbandoned call: TenantCall) { abandoned.append(call) }
+
+  /// Members apply writes in order, so the reply to one shows that the earlier ones are done.
+  func releaseAbandoned(startedBefore time: Instant) {
+    let count = abandoned.firstIndex { $0.since >= time } ?? abandoned.count
+    guard count > 0 else { return }
+    for call in abandoned.prefix(count) { call.releaseSeat() }
+    abandoned.removeFirst(count)
+  }
+
+  /// Call it every second.
+  func tick() {
+    releaseAbandoned(startedBefore: loop.clock - Limits.Tenants.occupiedTime)
+    budget.grow(to: loop.clock)
+    wake()
+  }
 
   private func takeTurns() {
     var turns = BinaryHeap<Turn>()

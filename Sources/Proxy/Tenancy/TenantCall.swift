@@ -22,7 +22,7 @@ final class TenantCall: Listed {
   private var call: ProxyCall?
   private var phase: Phase = .new
   /// When it entered the queue, and later when it was passed on.
-  private var since: Instant
+  private(set) var since: Instant
   /// The request, while it waits.
   private var held: Bytes?
   /// What it has to give back to the budget, to the quota and to the count of watches.
@@ -40,7 +40,6 @@ final class TenantCall: Listed {
   var tenant: Tenant { user.tenant }
   var isQueued: Bool { phase == .queued && !hasEnded }
   var hasEnded: Bool { call == nil }
-  var hasSeat: Bool { seat != nil }
   private var lane: TenantLane { tenant.lane(demand.lane) }
   private var waitsForEvents: Bool { demand.special == .waitsForEvents }
 
@@ -165,12 +164,17 @@ final class TenantCall: Listed {
 
   /// The latency ends here, so that it does not depend on how fast the client reads.
   private func replyBegins(bytes: Int) {
-    guard let seat else { return }
+    guard var seat else { return }
+    let excess = max(0, demand.costBytes + bytes - seat.bytes)
+    gate.scheduler.budget.enlarge(&seat, by: excess)
+    lane.runningBytes += excess
+    self.seat = seat
     let (now, category) = (
       gate.loop.clock, LatencyTargets.Category(demand.lane, costBytes: demand.costBytes + bytes)
     )
     if bytes > lane.expectedReplyBytes { lane.noteReply(bytes: bytes) }
     gate.scheduler.budget.observe(now - since, category, seat, of: &tenant.share, at: now)
+    if demand.lane == .writes { gate.scheduler.releaseAbandoned(startedBefore: since) }
   }
 
   // MARK: The end
@@ -191,7 +195,7 @@ final class TenantCall: Listed {
     call?.server.fail(status, isUnsent: phase != .running && status.code == .unavailable)
   }
 
-  private func releaseSeat() {
+  func releaseSeat() {
     guard let seat = seat.take() else { return }
     lane.runningBytes -= seat.bytes
     tenant.scheduledCount -= 1
@@ -221,8 +225,11 @@ final class TenantCall: Listed {
       // A call that failed or was canceled tells nothing about the next reply.
       if call.replyBytes > 0 { lane.noteReply(bytes: call.replyBytes) }
     }
-    // The members execute a write even if its client has given up, so it keeps its seat until that expires.
-    if phase != .running || demand.lane != .writes || !call.wasAbandoned { releaseSeat() }
+    if phase == .running, demand.lane == .writes, call.wasAbandoned {
+      gate.scheduler.keepSeat(ofAbandoned: self)
+    } else {
+      releaseSeat()
+    }
     releaseQuota()
     if countsAsWatch { tenant.removeWatches(1) }
     watches.take()?.ended()

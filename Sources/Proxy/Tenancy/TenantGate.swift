@@ -12,7 +12,7 @@ final class TenantGate: AnswerSource {
   let loop: EventLoop
   let usage: UsageMonitor
   let scheduler: Scheduler
-  /// Open calls, and abandoned ones that still have a seat, in no order.
+  /// Open calls, in no order.
   private var calls: [TenantCall] = []
 
   init(_ loop: EventLoop, _ usage: UsageMonitor) {
@@ -30,8 +30,8 @@ final class TenantGate: AnswerSource {
     let tracked = TenantCall(call, user, demand, requestBytes: message.count, self)
     calls.add(tracked)
     call.onEnd = { [self, earlier = call.onEnd] in
+      calls.remove(tracked)
       tracked.ended()
-      removeIfSettled(tracked)
       earlier?()
     }
     return try !tracked.begin(message)
@@ -54,16 +54,9 @@ final class TenantGate: AnswerSource {
   }
 
   func tick(at now: Instant) {
-    scheduler.budget.grow(to: loop.clock)
-    scheduler.wake()
-    for call in calls {
-      let wasAbandoned = call.hasEnded && call.hasSeat
-      call.tick(at: now)
-      if wasAbandoned { removeIfSettled(call) }
-    }
+    scheduler.tick()
+    for call in calls { call.tick(at: now) }
   }
-
-  private func removeIfSettled(_ call: TenantCall) { if !call.hasSeat { calls.remove(call) } }
 
   /// Their clients reconnect, and are identified again.
   func endOutdatedCalls() {
