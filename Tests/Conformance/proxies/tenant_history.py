@@ -12,7 +12,7 @@ from support.callers import failure_of
 from support.lib import OURS, Score, run, until
 from support.tenancy import GRPC, Site, TenantProxy, tenant, under
 
-score = Score("tenant history")
+score = Score("tenant_history")
 QUOTA = 16 << 20
 PERCENT = bytes(QUOTA // 100)
 OK = (0, "")
