@@ -33,14 +33,31 @@ private func save(_ invocation: Invocation) throws(Failure) {
   do throws(Failure) { client = try invocation.client() } catch {
     throw error.code == .badConnection ? Failure(.interrupted, error.text) : error
   }
-  let download = try Download(path)
-  defer { download.discard() }
+  if path == "-" {
+    guard isatty(STDOUT_FILENO) == 0 else {
+      throw .badArguments(
+        "a snapshot is not written to a terminal. Redirect the output, and use `kubectl exec` without -t")
+    }
+    return try Download(to: STDOUT_FILENO, named: "standard output").run(invocation, client)
+  }
+  let part = path + ".part"
+  let descriptor = Glibc.open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+  guard descriptor >= 0 else {
+    throw Failure(.interrupted, "could not open \(part) (open \(part): \(systemText(errno)))")
+  }
+  defer {
+    close(descriptor)
+    unlink(part)
+  }
+  let download = Download(to: descriptor, named: part)
   let log: (String, [(String, String)]) -> Void = { LogLines.info("snapshot/save", $0, $1) }
-  log("created temporary db file", [("path", download.part)])
+  log("created temporary db file", [("path", part)])
   let start = invocation.loop.now
   log("fetching snapshot", [("endpoint", endpoints[0])])
-  try download.fetch(invocation, client, invocation.longDeadline)
-  try download.finish()
+  try download.run(invocation, client)
+  guard rename(part, path) == 0 else {
+    throw Failure(.interrupted, "could not rename \(part) to \(path) (\(systemText(errno)))")
+  }
   try makeDurable(path)
   let took = GoDuration.text(invocation.loop.now - start)
   log(
@@ -55,32 +72,43 @@ private func save(_ invocation: Invocation) throws(Failure) {
   }
 }
 
-/// Writes a snapshot to `path.part`, and renames it once it is complete.
+/// Writes a snapshot to a file or a pipe, and verifies its SHA-256.
 private final class Download {
-  let path: String
-  let part: String
+  private static let digestBytes: Int = 32
+
+  private let name: String
   private(set) var size = 0
   private(set) var serverVersion: String = ""
   private let descriptor: Int32
   private var problem: String?
   private let progress = Progress()
+  private let digest: Digest256 = Digest256()
+  /// The last bytes received. They are written only once they have proved to be the digest, so a reader can tell that a stream has failed.
+  private var tail: Bytes = []
 
-  init(_ path: String) throws(Failure) {
-    self.path = path
-    part = path + ".part"
-    descriptor = Glibc.open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-    guard descriptor >= 0 else {
-      throw Failure(.interrupted, "could not open \(part) (open \(part): \(systemText(errno)))")
+  init(to descriptor: Int32, named name: String) {
+    self.descriptor = descriptor
+    self.name = name
+  }
+
+  func run(_ invocation: Invocation, _ client: Client) throws(Failure) {
+    try fetch(invocation, client, invocation.longDeadline)
+    guard size % 512 == Self.digestBytes else {
+      throw Failure(.interrupted, "sha256 checksum not found [bytes: \(size)]")
+    }
+    guard digest.finish() == tail else {
+      throw Failure(.interrupted, "the snapshot does not match its sha256 checksum")
+    }
+    write(tail)
+    if let problem { throw Failure(.interrupted, problem) }
+    // A pipe does not support fsync.
+    guard fsync(descriptor) == 0 || errno == EINVAL && descriptor == STDOUT_FILENO else {
+      throw Failure(.interrupted, "fsync \(name): \(systemText(errno))")
     }
   }
 
-  func discard() {
-    close(descriptor)
-    unlink(part)
-  }
-
   /// Receives the snapshot. Tries again while no data has arrived and the member is only unavailable.
-  func fetch(_ invocation: Invocation, _ client: Client, _ deadline: Instant?) throws(Failure) {
+  private func fetch(_ invocation: Invocation, _ client: Client, _ deadline: Instant?) throws(Failure) {
     while true {
       let failure = invocation.loop.wait { (done: @escaping (RPCFailure?) -> Void) in
         let stream = client.open(
@@ -105,25 +133,18 @@ private final class Download {
       problem = "the snapshot cannot be read"
       return
     }
-    if let code = BlockingIO.write(reply.blob, to: descriptor) {
-      problem = "write \(part): \(systemText(code))"
-      return
-    }
+    var bytes = tail + reply.blob
+    tail = Bytes(bytes.suffix(Self.digestBytes))
+    bytes.removeLast(tail.count)
+    bytes.withUnsafeBytes { digest.update($0) }
+    write(bytes)
     if size == 0 { serverVersion = reply.version }
     size += reply.blob.count
     let total = Int64(size) + Int64(clamping: reply.remainingBytes)
     progress.show(at: now) { "\(sizeText(Int64(size))) of \(sizeText(total))" }
   }
 
-  func finish() throws(Failure) {
-    guard size % 512 == 32 else {
-      throw Failure(.interrupted, "sha256 checksum not found [bytes: \(size)]")
-    }
-    guard fsync(descriptor) == 0 else {
-      throw Failure(.interrupted, "fsync \(part): \(systemText(errno))")
-    }
-    guard rename(part, path) == 0 else {
-      throw Failure(.interrupted, "could not rename \(part) to \(path) (\(systemText(errno)))")
-    }
+  private func write(_ bytes: Bytes) {
+    if let code = BlockingIO.write(bytes, to: descriptor) { problem = "write \(name): \(systemText(code))" }
   }
 }
