@@ -20,6 +20,28 @@ import Testing
     return roll
   }
 
+  @Test func `data is replaced only if the confirmation names every history`() {
+    var (own, other) = (member(1), member(2, history: "i"))
+    (own.answer, other.answer) = (NameAnswer(), NameAnswer())
+    for confirmed in [[], ["h"], ["h", "j"]] {
+      #expect(roll(own, other).refusalToInstall(replacing: confirmed) != nil)
+    }
+    #expect(roll(own, other).refusalToInstall(replacing: ["h", "i"]) == nil)
+  }
+
+  @Test func `a voter that would not give way prevents a restore`() {
+    var own = member(1)
+    own.answer = NameAnswer()
+    #expect(roll(own, member(2)).refusalToInstall(replacing: ["h"]) != nil)
+  }
+
+  @Test func `a new timeline begins above the known revisions even if the clock is wrong`() {
+    var own = member(1)
+    own.revision = 5_000_000_000
+    #expect(roll(own).firstRevision(above: 2, wallNanoseconds: 0) == 6_000_000_000)
+    #expect(roll(own).firstRevision(above: 7_000_000_000, wallNanoseconds: 0) == 8_000_000_000)
+  }
+
   @Test func `a majority between two leaders is a quorum`() {
     #expect(roll(member(1), member(2)).refusalToRecover != nil)
     #expect(roll(member(1), member(4)).refusalToRecover == nil)

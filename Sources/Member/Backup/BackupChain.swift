@@ -32,7 +32,7 @@ package struct BackupChain: Sendable {
   package var files: [BackupFile] { snapshots + entries + superseded }
   package var through: BackupTime? { files.map(\.through).max() }
   /// The member had reached this revision, whether or not it can be restored.
-  var highestRevision: Int64 { (files.map(\.revision) + checkpoints.map(\.revision)).max() ?? 0 }
+  package var highestRevision: Int64 { (files.map(\.revision) + checkpoints.map(\.revision)).max() ?? 0 }
   /// Nil if the history is unknown.
   package var label: BackupLabel? { labels.count == 1 ? labels.first : nil }
   /// The ID of the key that encrypts the files, as the name of the folder gives it.
@@ -48,7 +48,7 @@ package struct BackupChain: Sendable {
   }
 
   /// From the first to the last time in any name.
-  var period: ClosedRange<BackupTime>? {
+  package var period: ClosedRange<BackupTime>? {
     let times: [BackupTime] = files.flatMap { [$0.from, $0.through] } + checkpoints.map(\.time)
     return times.min().map { $0...(times.max() ?? $0) }
   }
@@ -81,7 +81,7 @@ package struct BackupChain: Sendable {
     "\(cluster.hex)/\(folder(member: member))"
   }
 
-  static func folder(member: String) -> String {
+  package static func folder(member: String) -> String {
     let name = PercentEncoding.component(member.utf8).replacing("%", with: "~")
     return name.allSatisfy { $0 == "." } ? name.replacing(".", with: "~2E") : name
   }

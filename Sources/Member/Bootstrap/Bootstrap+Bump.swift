@@ -45,7 +45,8 @@ extension Bootstrap {
     // An entry adds at most one revision.
     let unapplied = entries.count { $0.index > state.backend.consistentIndex }
     try checkBump(after: min(state.store.currentRevision, Int64(Limits.Raft.index)) + Int64(unapplied))
-    let bump = RevisionBump(amount: requestedBump)
+    let distance = min(recoveryRevision - state.store.currentRevision, Limits.History.revisionBump)
+    let bump = RevisionBump(amount: distance > 0 ? distance : requestedBump)
     try bumpFile.write(bump.json)
     return bump
   }

@@ -67,6 +67,8 @@ package struct Bootstrap {
   package var assignment: Membership?
   /// Forces this start, with this revision bump, whatever the flags say. The caller has checked that no quorum exists.
   package var recoveryBump: Int64?
+  /// If this revision is above that of the store, a recovery continues there instead of adding `recoveryBump`.
+  package var recoveryRevision: Int64 = 0
   /// With `--join`: gives members their current peer URLs, or none.
   package var locate: ([MemberRecord]) -> [MemberRecord] = { $0 }
   var walOptions: WALOptions = WALOptions()

@@ -17,8 +17,14 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
   package var size: ClusterSize?
   /// Decisions made while there was no cluster to record them as events.
   package var events: [String] = []
-  /// The histories that `etcdctl cluster recover` has replaced with this one, oldest first. Their members set their data aside.
+  /// The histories that `etcdctl cluster recover` or `restore` has replaced with this one, oldest first. Their members set their data aside.
   package var superseded: [String] = []
+  /// The members of those histories whose data the operator saw and gave up in a restore.
+  package var givenUp: [MemberID] = []
+  /// A hash of the command that began a timeline on this member. A repetition of that command finds by it that only waiting is left.
+  package var receipt: String?
+  /// `etcdctl cluster restore` has created this member, and its timeline has no identity yet.
+  package var isRestored: Bool = false
   /// The process for which this one has ignored `--force-new-cluster`. It keeps the former members from forming their cluster again.
   package var yieldedTo: String?
   /// The learners that run without `--join`. They are remembered, because that cannot be seen while they are unreachable.
@@ -27,12 +33,17 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
   package init() {}
 
   /// Call it before a recovery. It has an effect only once the member has another history.
-  package mutating func supersedeOwnHistory() { superseded += [cluster?.history].compactMap(\.self) }
+  package mutating func supersedeOwnHistory(receipt: String? = nil) {
+    superseded += [cluster?.history].compactMap(\.self)
+    self.receipt = receipt
+  }
 
   /// Follows the cluster of a running member.
   package mutating func learn(from view: MemberView) {
     (cluster, yieldedTo) = (view.own.cluster, nil)
     guard let history = cluster?.history else { return }
+    isRestored = false
+    if let leader = view.leader, leader.cluster == cluster, givenUp.isEmpty { givenUp = leader.givenUp }
     let known = view.leader.flatMap { $0.cluster == cluster ? $0.superseded : nil } ?? []
     // Its own history is left over from a recovery that did not take place.
     superseded = (known + superseded).withoutDuplicates.filter { $0 != history }.suffix(
@@ -51,7 +62,8 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
       JSONField("id", \.id), JSONField("knownCluster", \.knownCluster), JSONField("addresses", \.addresses),
       JSONField("membership", \.membership), JSONField("cluster", \.cluster), JSONField("peerURLs", \.peerURLs),
       JSONField("size", \.size), JSONField("events", \.events), JSONField("superseded", \.superseded),
-      JSONField("yieldedTo", \.yieldedTo), JSONField("unmanaged", \.unmanaged),
+      JSONField("yieldedTo", \.yieldedTo), JSONField("unmanaged", \.unmanaged), JSONField("givenUp", \.givenUp),
+      JSONField("receipt", \.receipt), JSONField("isRestored", \.isRestored),
     ]
   }
 }

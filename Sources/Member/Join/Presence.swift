@@ -62,12 +62,17 @@ package struct Presence: Equatable, Sendable {
   package var lastIndex: UInt64 = 0
   /// Nil while the store is not open.
   package var revision: Int64?
+  package var keys: Int64?
   /// It serves a store with damaged values, which it cannot send to a new member.
   package var isStoreDamaged: Bool = false
   /// It was started with `--force-new-cluster`, and has not decided yet whether to obey.
   package var isForcing: Bool = false
   /// See `JoinRecord.superseded`.
   package var superseded: [String] = []
+  /// See `JoinRecord.givenUp`.
+  package var givenUp: [MemberID] = []
+  /// See `JoinRecord.receipt`.
+  package var receipt: String?
   /// Of a member: its encoded `LogLineage`, which shows whether two committed logs of one history have forked.
   package var lineage: String?
   /// Of the leader: what the autopilot is waiting for.
@@ -146,7 +151,8 @@ extension Presence: JSONRecord {
       JSONField("isRestoring", \.isRestoring),
       JSONField("revision", \.revision), JSONField("isStoreDamaged", \.isStoreDamaged),
       JSONField("isForcing", \.isForcing),
-      JSONField("superseded", \.superseded),
+      JSONField("superseded", \.superseded), JSONField("givenUp", \.givenUp), JSONField("receipt", \.receipt),
+      JSONField("keys", \.keys),
     ]
   }
 }

@@ -12,6 +12,8 @@ package struct StartCheck {
     case setAside(String)
   }
 
+  package static let restoreReason: String = "an operator has replaced it with restored data"
+
   package private(set) var presence: Presence
   /// For the member that starts.
   package private(set) var routes: PeerRoutes = PeerRoutes()
@@ -52,6 +54,7 @@ package struct StartCheck {
       presence, peers: peers.filter { $0.stage == .member } + peers.filter { $0.stage == .starting }, survey,
       former: routes, now: now)
     if let successor = others.first(where: { $0.leads && $0.supersedes(presence) }) {
+      if successor.givenUp.contains(presence.id) { return .setAside(Self.restoreReason) }
       return .setAside(
         "an operator has recovered the cluster without this member, and \(successor.name) leads it now. "
           + "This data may have acknowledged writes that the cluster lacks")

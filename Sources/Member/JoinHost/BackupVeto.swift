@@ -38,20 +38,10 @@ final class BackupVeto {
     }
     guard thread == nil, now >= nextCheck else { return veto }
     thread = Thread(name: "etcd-join") { [backup, advice, results] in
-      do { results.post(try Self.hasBackups(backup) ? advice : nil) } catch {
+      do { results.post(try backup.listChains().isEmpty ? nil : advice) } catch {
         results.post("--backup-dir may hold an earlier cluster, and cannot be read: \(error)")
       }
     }
     return veto
-  }
-
-  private static func hasBackups(_ backup: BackupSettings) throws -> Bool {
-    let location = try BackupLocation(
-      backup.target, endpoint: backup.endpoint, region: backup.region, credentialsFile: backup.credentialsFile,
-      addressing: backup.addressing)
-    if case .directory(let path) = location, try !SystemDisk().exists(path) {
-      throw JoinFailure("\(path) does not exist: mount or create it")
-    }
-    return try BackupChain.chains(of: location.open(keys: nil).list("").map(\.path)).contains { !$0.isEmpty }
   }
 }

@@ -12,6 +12,12 @@ package struct Handover: Sendable, JSONRecord {
   var routes: PeerRoutes = PeerRoutes()
   /// An operator has ordered a recovery with this revision bump.
   package internal(set) var recoveryBump: Int64?
+  /// Without `--bump-revision`: see `Bootstrap.recoveryRevision`.
+  package internal(set) var recoveryRevision: Int64 = 0
+  /// See `JoinRecord.receipt`.
+  var receipt: String?
+  /// An operator has ordered the switch to the `PreparedData`.
+  var installsData: Bool = false
   /// An operator has ordered the member to rejoin.
   var setsDataAside: Bool = false
   /// See `RecoveryOrder.leavesCluster`.
@@ -37,7 +43,7 @@ package struct Handover: Sendable, JSONRecord {
   init(twin: String) { self.twin = twin }
 
   /// The lobby must not start the member with its present data.
-  var preventsStart: Bool { failure != nil || setsDataAside }
+  var preventsStart: Bool { failure != nil || setsDataAside || installsData }
 
   /// The caller keeps the listening sockets, and ends this program as the result says.
   package func enter() -> ProgramEnd {
@@ -60,6 +66,8 @@ package struct Handover: Sendable, JSONRecord {
       JSONField("routes", \.routes), JSONField("recoveryBump", \.recoveryBump),
       JSONField("setsDataAside", \.setsDataAside),
       JSONField("leavesCluster", \.leavesCluster), JSONField("failure", \.failure), JSONField("twin", \.twin),
+      JSONField("recoveryRevision", \.recoveryRevision), JSONField("receipt", \.receipt),
+      JSONField("installsData", \.installsData),
     ]
   }
 }

@@ -74,7 +74,7 @@ package final class JoinAgent {
     // The lobby needs the identity, even if the member has run for less than a tick.
     keeper.record.cluster = presence.cluster
     // This must follow the last tick, which would take it for the remains of an abandoned recovery and undo it.
-    if next?.recoveryBump != nil { keeper.record.supersedeOwnHistory() }
+    if next?.recoveryBump != nil { keeper.record.supersedeOwnHistory(receipt: next?.receipt) }
     keeper.save(isLast: true)
   }
 
@@ -112,6 +112,8 @@ package final class JoinAgent {
     var own = surveyor.base
     own.describe(member, memberStatus())
     (own.size, own.leads, own.superseded) = (keeper.stored.size, pilot.hasQuorum, keeper.record.superseded)
+    own.givenUp = keeper.record.givenUp
+    own.receipt = keeper.record.receipt
     for (place, seat) in own.seats.enumerated() {
       own.seats[place].isUnmanaged = seat.isLearner && keeper.record.unmanaged.contains(seat.id)
       own.seats[place].holder =

@@ -31,6 +31,16 @@ package struct JoinFiles {
       && SnapStore(disk, directory: directory.snap, log: .silent).hasSnapshot(from: 2) == false
   }
 
+  /// The record of data that `etcdctl cluster restore` has installed, until its timeline has an identity.
+  var recordOfRestore: JoinRecord? {
+    guard hasData, let record = try? read(), record.receipt != nil else { return nil }
+    // Either file may be the first to get the identity.
+    let branch = HistoryFile(disk, member: directory.member).read()?["branch"].flatMap { Branch(json: $0) }
+    return record.isRestored || branch?.origin == .restored ? record : nil
+  }
+
+  var needsRestoreCheck: Bool { isRestoredAlone || recordOfRestore != nil }
+
   /// For a start without `--join`. A standby that has lost its flags would bootstrap an empty cluster at an address that clients use.
   package func refuseBootstrap() throws {
     guard !hasData, let cluster = (try? read())?.knownCluster else { return }
@@ -54,7 +64,7 @@ package struct JoinFiles {
     return record.membership != nil || record.cluster?.history == history ? record : nil
   }
 
-  private var logRepair: LogRepair {
+  var logRepair: LogRepair {
     let snapshots = SnapStore(disk, directory: directory.snap, log: .silent)
     return LogRepair(disk, wal: directory.wal, snapshots, options: WALOptions())
   }
@@ -123,11 +133,14 @@ package struct JoinFiles {
     try checkRoomForCopy()
     // Only the volume of the WAL may be left.
     try disk.makeDirectories(directory.member)
-    let lock = try directory.lock(disk)
-    defer { lock.close() }
     let name =
       DataDirectory.removedPrefix
       + CivilTime(unixSeconds: Int(unixSeconds)).text(decimals: 0).filter { $0 != "-" && $0 != ":" }
+    if try disk.exists(directory.path + "/" + name) || disk.exists(directory.wal + "/" + name) {
+      return try setAside(unixSeconds: unixSeconds + 1, because: reason)
+    }
+    let lock = try directory.lock(disk)
+    defer { lock.close() }
     if !directory.wal.hasPrefix(directory.member + "/"), try disk.exists(directory.wal) {
       try move(
         try disk.names(in: directory.wal).filter { $0.hasSuffix(".wal") || $0 == HistoryFile.nameInWAL },

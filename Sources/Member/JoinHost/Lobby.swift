@@ -59,8 +59,9 @@ final class Lobby {
     self.leave = leave
     files = JoinFiles(SystemDisk(), settings.directory)
     record =
-      files.isRestoredAlone
-      ? JoinRecord() : files.hasData ? files.recordOfData ?? JoinRecord() : try files.read()
+      files.needsRestoreCheck
+      ? files.recordOfRestore ?? JoinRecord()
+      : files.hasData ? files.recordOfData ?? JoinRecord() : try files.read()
     restorer = Restorer(settings, loop, log: log)
     retry = StartRetry(now: loop.clock)
     let tls = try makePeerTLS(settings, log)
@@ -75,11 +76,37 @@ final class Lobby {
     phases.enter(.waiting, waiting.reason)
     try listen(peerTLS: tls.server)
     // Only now is it certain that no other process runs with these settings.
+    let next = try switchData()
     restorer.cleanUp()
+    if let next {
+      loop.post { [unowned self] in finish(.success(next)) }
+      return
+    }
+    if !record.givenUp.isEmpty, files.needsRestoreCheck {
+      // The switch was interrupted, so the former members may have accepted writes that the operator has not seen.
+      record.givenUp = []
+      try files.write(record)
+    }
     machine = firstMachine()
     if Handover.received.setsDataAside, files.hasData { try setDataAside(because: "an operator asked for it") }
     timers.append(Timer(loop, every: Limits.Join.busyInterval) { [unowned self] in tick() })
     loop.post { [unowned self] in tick() }
+  }
+
+  /// Carries out the switch to restored data, or completes an interrupted one. Returns the next stage if there was one.
+  private func switchData() throws -> Handover? {
+    let prepared = PreparedData(settings.directory)
+    guard Handover.received.installsData || prepared.isCommitted else { return nil }
+    do { try prepared.commit(unixSeconds: loop.wallSeconds, log: log) } catch {
+      log(.error, "the restore is canceled: \(error)")
+      return Handover(to: .lobby)
+    }
+    try prepared.install()
+    // Only a fresh order may displace running members. After a crash, they may have gone on for days, so the `RestoreCheck` applies.
+    let displaces = Handover.received.installsData && files.recordOfRestore?.superseded.isEmpty == false
+    var next = Handover(to: displaces ? .member : .lobby)
+    next.receipt = displaces ? Handover.received.receipt : nil
+    return next
   }
 
   private func listen(peerTLS: TLSContext?) throws {
@@ -111,7 +138,7 @@ final class Lobby {
   private func firstMachine() -> Machine {
     guard files.hasData else { return newCandidate() }
     let failure = Handover.received.failure
-    if files.isRestoredAlone, failure == nil { return .restored(RestoreCheck(surveyor.base)) }
+    if files.needsRestoreCheck, failure == nil { return .restored(RestoreCheck(surveyor.base)) }
     if settings.mayForce, failure == nil {
       let end = files.readEndOfLog()
       var base = surveyor.base
@@ -135,8 +162,9 @@ final class Lobby {
 
   private var presence: Presence? {
     guard var own = presenceOfMachine else { return nil }
-    (own.activity, own.isRestoring) = (waiting.reason, restorer.isRunning)
-    if restorer.isRunning || restorer.isReceiving { own.veto = "it is being restored" }
+    (own.activity, own.isRestoring) = (waiting.reason, restorer.isInstalling)
+    if own.stage != .empty { (own.superseded, own.receipt) = (record.superseded, record.receipt) }
+    if restorer.isBusy { own.veto = "it is being restored" }
     if own.stage != .empty, let endOfLog { (own.lastTerm, own.lastIndex) = (endOfLog.term, endOfLog.index) }
     return own
   }
@@ -201,7 +229,7 @@ final class Lobby {
   }
 
   private func step(_ former: Candidate) throws {
-    guard !restorer.isRunning, !restorer.isReceiving else {
+    guard !restorer.isBusy else {
       return waiting.note("this member is being restored", now: loop.now, .notice, log)
     }
     if WAL.exists(SystemDisk(), in: settings.directory.wal),
@@ -243,7 +271,11 @@ final class Lobby {
     var check = former
     guard let reason = check.step(surveyor.survey, now: loop.clock) else { return enter(.member) }
     machine = .restored(check)
-    waiting.note(reason, now: loop.now, .warning, log)
+    let isInterrupted = check.presence.stage == .sidelined && !record.superseded.isEmpty
+    let advice =
+      isInterrupted
+      ? "`etcdctl cluster restore` was interrupted, and completes if you repeat it. Until then, " : ""
+    waiting.note(advice + reason, now: loop.now, .warning, log)
   }
 
   private func step(_ former: StartCheck) throws {
@@ -313,7 +345,7 @@ extension Lobby: OrderTaker {
   func obey(_ handover: Handover) {
     guard machine != nil else { return }
     var next = record
-    if handover.recoveryBump != nil { next.supersedeOwnHistory() }
+    if handover.recoveryBump != nil { next.supersedeOwnHistory(receipt: handover.receipt) }
     finish(Result { try save(next) }.map { handover })
   }
 }

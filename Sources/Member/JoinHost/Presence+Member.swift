@@ -23,6 +23,7 @@ extension Presence {
     (hasLeader, leads) = (status.leader != .none, status.leader == id)
     (lastIndex, lastTerm) = (status.lastIndex ?? 0, status.lastTerm ?? 0)
     revision = status.isWitness ? nil : member.stateMachine.store.currentRevision
+    keys = status.isWitness ? nil : Int64(member.stateMachine.store.keyCount)
     seats = member.proposer.releases.members.map { record in
       var seat = Seat(id: record.id, name: record.name, peerURLs: record.peerURLs.sorted())
       (seat.isLearner, seat.isWitness, seat.hasServed) = (

@@ -27,7 +27,8 @@ package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, 
   guard let target = settings.join.target else { return nil }
   let files = JoinFiles(SystemDisk(), settings.directory)
   if JoinStage.current == .member, files.hasData || files.assignment != nil { return nil }
-  if ForceMarker(SystemDisk(), settings.directory).hasUnfinishedStart, !handover.preventsStart {
+  let mustStay = handover.preventsStart || PreparedData(settings.directory).isCommitted
+  if ForceMarker(SystemDisk(), settings.directory).hasUnfinishedStart, !mustStay {
     return nil
   }
   if JoinStage.current == .removed, files.hasData, files.recordOfData == nil {
@@ -38,9 +39,7 @@ package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, 
     return .code(1)
   }
   // The first start with `--join` has nothing to check.
-  if files.hasData, !files.isRestoredAlone, files.recordOfData == nil, !settings.mayForce,
-    !handover.preventsStart
-  {
+  if files.hasData, !files.needsRestoreCheck, files.recordOfData == nil, !settings.mayForce, !mustStay {
     return nil
   }
   let log = log.named("join")

@@ -202,6 +202,7 @@ final class Member {
     orders?.handover = gracefulExit == nil && exit != .signal ? next : nil
     if handover != nil { ListeningSockets.keep() }
     join?.stop(then: handover)
+    orders?.stop()
     driver.replica.stop(.stopped)
     // No graceful exit, which would serve on. A successor that has the whole log still saves the others an election timeout.
     if exit == .damaged, driver.isLeader, members.passLeadership(), driver.replica.advance(now: loop.now) {

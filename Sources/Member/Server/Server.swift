@@ -79,6 +79,7 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
     if !settings.join.isOn, settings.isNewCluster { try joinFiles.refuseBootstrap() }
     bootstrap.assignment = settings.join.isOn ? joinFiles.assignment : nil
     bootstrap.recoveryBump = Handover.received.recoveryBump
+    bootstrap.recoveryRevision = Handover.received.recoveryRevision
     if settings.join.isOn { bootstrap.locate = Handover.received.locate }
     bootstrap.seed = seed
     bootstrap.phases = phases

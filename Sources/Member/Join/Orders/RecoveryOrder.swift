@@ -10,9 +10,13 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
   package static let signatureField: String = "x-recovery-signature"
 
   package enum Action: String, Sendable, JSONConvertible {
-    case inspect, listCopies, deleteCopy, recover, rejoin, upload, restore
+    case inspect, listCopies, deleteCopy, recover, rejoin, upload
+    /// Of release 0.4.0: `prepare` and `install` in one order, and only while all processes are empty.
+    case restore
+    /// Release 0.4.0 refuses these actions, whereas it would ignore a new field.
+    case surveyCopies, surveyBackups, prepare, discard, install
 
-    package var changesData: Bool { self != .inspect && self != .listCopies }
+    package var changesData: Bool { ![.inspect, .listCopies, .surveyCopies, .surveyBackups].contains(self) }
   }
 
   /// Nil for an action of a later release.
@@ -33,6 +37,14 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
   package var offset: Int64 = 0
   /// Flags of `snapshot restore`, by their names in `restoreOptions`.
   package var options: [String: String] = [:]
+  /// A random number that ties the orders of one restore together.
+  package var ticket: UInt64?
+  /// The histories that the operator has agreed to replace.
+  package var replaces: [String] = []
+  /// The highest revision in any source that the command has surveyed.
+  package var highestRevision: Int64 = 0
+  /// See `JoinRecord.receipt`.
+  package var receipt: String?
 
   package static let restoreOptions: [String] = [
     "at", "revision", "history", "allow-unencrypted", "skip-hash-check",
@@ -59,6 +71,8 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
       JSONField("copy", \.copy),
       JSONField("upload", \.upload),
       JSONField("offset", \.offset), JSONField("options", \.options),
+      JSONField("ticket", \.ticket), JSONField("replaces", \.replaces),
+      JSONField("highestRevision", \.highestRevision), JSONField("receipt", \.receipt),
     ]
   }
 }
@@ -75,6 +89,11 @@ package struct RecoveryReply: Sendable, JSONRecord {
   package var roll: RollCall?
   package var copies: [DataCopy] = []
   package var restore: RestoreReport?
+  package var sources: [RecoverySource] = []
+  /// On the volume of the data directory.
+  package var freeBytes: Int64?
+  /// The receipt of a completed switch. It comes with the challenge, because the restored data may lack the operator's user.
+  package var receipt: String?
 
   package init() {}
   package init(refusal: String?) { self.refusal = refusal }
@@ -83,7 +102,8 @@ package struct RecoveryReply: Sendable, JSONRecord {
     [
       JSONField("challenge", \.challenge), JSONField("isEmpty", \.isEmpty), JSONField("refusal", \.refusal),
       JSONField("isRecovering", \.isRecovering), JSONField("roll", \.roll), JSONField("copies", \.copies),
-      JSONField("restore", \.restore),
+      JSONField("restore", \.restore), JSONField("sources", \.sources), JSONField("freeBytes", \.freeBytes),
+      JSONField("receipt", \.receipt),
     ]
   }
 }
@@ -114,10 +134,24 @@ package struct RestoreReport: Sendable, JSONRecord {
   package var hasFailed: Bool = false
   /// The warnings and errors of `snapshot restore`.
   package var messages: [String] = []
+  /// Of the data that was restored; nil if it is unknown.
+  package var history: String?
+  package var lastChange: String?
+  package var revision: Int64 = 0
+  /// Of the new timeline.
+  package var firstRevision: Int64 = 0
+  package var keys: Int64 = 0
+  package var storeBytes: Int64 = 0
+  package var member: MemberID = .none
 
   package init() {}
 
   package static var fields: [JSONField<Self>] {
-    [JSONField("hasFailed", \.hasFailed), JSONField("messages", \.messages)]
+    [
+      JSONField("hasFailed", \.hasFailed), JSONField("messages", \.messages), JSONField("history", \.history),
+      JSONField("lastChange", \.lastChange), JSONField("revision", \.revision),
+      JSONField("firstRevision", \.firstRevision), JSONField("keys", \.keys),
+      JSONField("storeBytes", \.storeBytes), JSONField("member", \.member),
+    ]
   }
 }

@@ -7,12 +7,15 @@ package struct RollCall: Sendable, JSONRecord {
   package var others: [Presence] = []
   /// Why a process with data may be missing from `others` although it is running.
   package var doubt: String?
+  /// The process can survey and prepare. False from 0.4.0.
+  package var canPlan: Bool = false
 
   package init() {}
 
   /// - Parameter survey: nil without `--join`.
   package init(_ own: Presence, _ survey: Survey?, now: Instant) {
     self.own = own
+    canPlan = true
     guard let survey else { return }
     survey.share(in: &self.own, now: now)
     let sightings = survey.sightings(now: now)
@@ -136,6 +139,9 @@ package struct RollCall: Sendable, JSONRecord {
   }
 
   package static var fields: [JSONField<Self>] {
-    [JSONField("own", \.own), JSONField("others", \.others), JSONField("doubt", \.doubt)]
+    [
+      JSONField("own", \.own), JSONField("others", \.others), JSONField("doubt", \.doubt),
+      JSONField("canPlan", \.canPlan),
+    ]
   }
 }

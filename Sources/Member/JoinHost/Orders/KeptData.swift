@@ -3,6 +3,7 @@ import EtcdJoin
 import EtcdJoinSecret
 import EtcdRecovery
 import EtcdStorage
+import EtcdWire
 import Glibc
 
 /// Lists and deletes the copies in a data directory: data that was set aside, and the quarantine. It blocks on the disk.
@@ -24,6 +25,22 @@ struct KeptData {
           "quarantine." + $0.stamp, $0.files + [quarantine.notePath($0.stamp)],
           store: directory.snap + "/db" + Quarantine.suffix($0.stamp))
       }
+  }
+
+  /// How far each copy that was set aside reaches.
+  var sources: [RecoverySource] {
+    JoinFiles(disk, directory).copies.map { path in
+      let wal = directory.wal + "/" + lastPart(of: path)
+      let place = DataDirectory(path, wal: exists(wal) ? wal : nil)
+      let history = HistoryFile(disk, member: place.member).history
+      let end = try? JoinFiles(disk, place).logRepair.end()
+      var source = RecoverySource()
+      source.copy = lastPart(of: path)
+      source.history = history?.name
+      source.revision = history?.firstRevision ?? 0
+      (source.lastTerm, source.lastIndex) = (end?.term ?? 0, end?.index ?? 0)
+      return source
+    }
   }
 
   /// The name comes from a request, so it is only ever compared, and never becomes part of a path.

@@ -4,6 +4,7 @@ import EtcdDiagnosis
 import EtcdEvent
 import EtcdInterfaces
 import EtcdJoin
+import EtcdPeers
 import EtcdTelemetry
 import EtcdTransport
 
@@ -16,6 +17,7 @@ package final class MemberOrders: OrderTaker {
   private let observer: any ClusterObserver
   private let status: () -> MemberStatus
   private let base: Presence
+  private let restorer: Restorer?
   private var dispatcher: OrderDispatcher?
 
   package init(
@@ -25,10 +27,17 @@ package final class MemberOrders: OrderTaker {
   ) throws {
     (self.member, self.agent, self.observer, self.status) = (member, agent, observer, status)
     base = Presence(member.settings)
+    restorer =
+      agent == nil
+      ? nil
+      : Restorer(member.settings, member.loop, isServing: true, log: member.log)
+    try? PreparedData(member.settings.directory).remove()
     dispatcher = try OrderDispatcher(
-      self, member.settings, member.loop, dialer: dialer, requireRoot: requireRoot,
+      self, member.settings, member.loop, dialer: dialer, restorer: restorer, requireRoot: requireRoot,
       log: member.log)
   }
+
+  package func stop() { restorer?.stop() }
 
   package func pages(isPeerPort: Bool) -> [String: Route] { dispatcher?.pages(isPeerPort: isPeerPort) ?? [:] }
 

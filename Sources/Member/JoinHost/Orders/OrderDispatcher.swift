@@ -24,6 +24,7 @@ protocol OrderTaker: AnyObject {
 /// Serves `RecoveryOrder.path`. The process that an order names checks it against what it can reach itself, whichever one has relayed it.
 final class OrderDispatcher {
   private typealias Done = (RecoveryReply) -> Void
+  private typealias Work = @Sendable (inout RecoveryReply) throws -> Void
 
   /// The owner of this dispatcher.
   private unowned let taker: any OrderTaker
@@ -34,12 +35,15 @@ final class OrderDispatcher {
   private let loop: EventLoop
   private let log: Log
   private var diskWork: Timer?
+  private let backup: BackupSettings
+  /// The surveys that are running, and the orders that wait for each.
+  private var surveys: [RecoveryOrder.Action: (work: Timer, waiters: [Done])] = [:]
   private var departure: Timer?
   private let startedAt: Instant
-  /// The confirmed orders to recover or rejoin that have not been refused.
+  /// The confirmed orders to recover, install or rejoin that have not been refused.
   private var recoveries: Int = 0
 
-  /// - Parameter restorer: nil in a member.
+  /// - Parameter restorer: nil without `--join`.
   init(
     _ taker: any OrderTaker, _ settings: Settings, _ loop: EventLoop, dialer: PeerCall.Dialer,
     restorer: Restorer? = nil,
@@ -49,6 +53,7 @@ final class OrderDispatcher {
     self.taker = taker
     (self.gate, self.restorer, directory, self.loop, self.log) = (gate, restorer, settings.directory, loop, log)
     relay = OrderRelay(dialer, gate.credentials)
+    backup = settings.backup
     startedAt = loop.clock
   }
 
@@ -73,6 +78,14 @@ final class OrderDispatcher {
       reply.isRecovering =
         recoveries > 0
         || Handover.received.recoveryBump != nil && loop.now - startedAt < Limits.Join.restartTime
+        || Handover.received.installsData
+        || Handover.received.receipt != nil && loop.now - startedAt < Limits.Join.replyLifetime
+      if case let roll = taker.roll, roll.own.hasLeader, roll.own.activity == nil,
+        roll.own.cluster?.history != nil,
+        roll.doubt == nil, roll.straggler(behind: roll.own) == nil
+      {
+        reply.receipt = roll.own.receipt
+      }
       return done(reply)
     }
     guard request.exchange.method == .put else {
@@ -103,23 +116,58 @@ final class OrderDispatcher {
     case .inspect:
       taker.examine { [restorer] roll, _ in
         var reply = RecoveryReply()
-        (reply.roll, reply.restore) = (roll, restorer?.deliverReport())
+        reply.roll = roll
+        do { reply.restore = try restorer?.deliverReport(for: order) } catch { reply.refusal = "\(error)" }
         done(reply)
       }
     case .listCopies: onDisk({ KeptData($0).copies }, done)
     case .deleteCopy: deleteCopy(order, done)
     case .recover: recover(order, done)
     case .rejoin: rejoin(order, done)
-    case .upload, .restore:
-      if let refusal = taker.roll.refusalToRestore {
-        if restorer?.isReceiving == true { restorer?.cleanUp() }
-        return done(RecoveryReply(refusal: refusal))
+    case .surveyCopies:
+      survey(action, done) { [directory] in
+        $0.sources = KeptData(directory).sources
+        $0.freeBytes = try? SystemDisk().freeBytes(at: directory.path)
       }
-      do {
-        if action == .upload { try restorer?.receive(payload, order) } else { try restorer?.start(order) }
-        done(
-          RecoveryReply(refusal: restorer == nil ? "only a process that waits to join can be restored" : nil))
-      } catch { done(RecoveryReply(refusal: "\(error)")) }
+    case .surveyBackups:
+      survey(action, done) { [backup, names = taker.roll.all.map(\.name), wall = loop.wallNanoseconds] in
+        $0.sources = try backup.listSources(names: names, wallNanoseconds: wall)
+      }
+    case .upload: done(withRestorer(order) { try $0.receive(payload, order) })
+    case .prepare, .restore:
+      done(withRestorer(order) { try $0.start(order, firstRevision: firstRevision(order)) })
+    case .discard: done(withRestorer(order) { try $0.discard(order) })
+    case .install: install(order, done)
+    }
+  }
+
+  private func firstRevision(_ order: RecoveryOrder) -> Int64 {
+    taker.roll.firstRevision(above: order.highestRevision, wallNanoseconds: loop.wallNanoseconds)
+  }
+
+  private func withRestorer(_ order: RecoveryOrder, _ work: (Restorer) throws -> Void) -> RecoveryReply {
+    guard let restorer else { return RecoveryReply(refusal: "only a process with --join can be restored") }
+    guard recoveries == 0 else { return RecoveryReply(refusal: "the member is carrying out another command") }
+    // The orders of release 0.4.0 never replace data.
+    if order.ticket == nil || order.action == .restore, let refusal = taker.roll.refusalToRestore {
+      if !restorer.isInstalling { try? restorer.discard(order) }
+      return RecoveryReply(refusal: refusal)
+    }
+    do { try work(restorer) } catch { return RecoveryReply(refusal: "\(error)") }
+    return RecoveryReply()
+  }
+
+  private func install(_ order: RecoveryOrder, _ done: @escaping Done) {
+    var handover = Handover(to: .lobby)
+    handover.installsData = true
+    handover.receipt = order.receipt
+    judge(order) { [restorer] roll, _ in
+      guard let restorer else { return "only a process with --join can be restored" }
+      if let refusal = roll.refusalToInstall(replacing: order.replaces) { return refusal }
+      do { try restorer.seal(order, roll) } catch { return "\(error)" }
+      return nil
+    } then: { [unowned self] in
+      leave(handover, "restore the cluster on this member", order, unless: $0, done)
     }
   }
 
@@ -141,6 +189,8 @@ final class OrderDispatcher {
     var handover = Handover(to: .member)
     let bump = order.bump ?? Limits.Backup.skippedRevisions
     handover.recoveryBump = bump
+    handover.recoveryRevision = order.bump == nil ? min(firstRevision(order), Limits.History.revisionBump) : 0
+    handover.receipt = order.receipt
     judge(order) { roll, _ in
       let isValid = bump >= 0 && bump <= Limits.History.revisionBump - (roll.own.revision ?? 0)
       return isValid ? roll.refusalToRecover : "--bump-revision \(bump) is out of range"
@@ -178,12 +228,13 @@ final class OrderDispatcher {
     }
     taker.examine { [unowned self] roll, hazard in
       let refusal = rule(roll, hazard)
-      guard refusal == nil, order.action == .recover || roll.own.provesQuorum && !order.isForced else {
+      guard refusal == nil, order.action != .rejoin || roll.own.provesQuorum && !order.isForced else {
         return decide(refusal)
       }
       // The lobby of 0.3.0 would reply as if it were restarting.
       let others = roll.survivors.filter { $0 != roll.own && ($0.answer != nil || $0.stage == .member) }
-      relay.findRecovery(among: others[...], decide)
+      let empty = roll.others.filter { $0.stage == .empty && $0.answer != nil && order.action != .rejoin }
+      relay.findRecovery(among: (others + empty)[...], decide)
     }
   }
 
@@ -204,16 +255,41 @@ final class OrderDispatcher {
     guard diskWork == nil else {
       return done(RecoveryReply(refusal: "the member's disk is still busy with an earlier command"))
     }
+    diskWork = onThread { [directory] in
+      $0.copies = try work(directory)
+    } then: { [unowned self] reply in
+      withExtendedLifetime(diskWork.take()) { done(reply) }
+    }
+  }
+
+  /// Concurrent orders share one survey. A backup location that hangs holds up no other action.
+  private func survey(_ action: RecoveryOrder.Action, _ done: @escaping Done, _ work: @escaping Work) {
+    if let running = surveys[action] {
+      guard running.waiters.count < Limits.Join.addresses else {
+        return done(RecoveryReply(refusal: "an earlier survey hangs"))
+      }
+      surveys[action]?.waiters.append(done)
+      return
+    }
+    let timer = onThread(work) { [unowned self] reply in
+      withExtendedLifetime(surveys.removeValue(forKey: action)) {
+        for waiter in $0?.waiters ?? [] { waiter(reply) }
+      }
+    }
+    surveys[action] = (timer, [done])
+  }
+
+  private func onThread(_ work: @escaping Work, then done: @escaping Done) -> Timer {
     let result = Mailbox<RecoveryReply>()
-    let thread = Thread(name: "etcd-join") { [directory] in
+    let thread = Thread(name: "etcd-join") {
       var reply = RecoveryReply()
-      do { reply.copies = try work(directory) } catch { reply.refusal = "\(error)" }
+      do { try work(&reply) } catch { reply.refusal = "\(error)" }
       result.post(reply)
     }
-    diskWork = Timer(loop, every: Limits.Upgrade.pollInterval) { [unowned self] in
+    return Timer(loop, every: Limits.Upgrade.pollInterval) {
       guard let reply = result.takeAll().first else { return }
       thread.join()
-      withExtendedLifetime(diskWork.take()) { done(reply) }
+      done(reply)
     }
   }
 }

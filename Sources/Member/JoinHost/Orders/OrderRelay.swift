@@ -43,11 +43,11 @@ final class OrderRelay {
     guard let other = processes.first else { return done(nil) }
     fetch("GET", [:], [], other) { [unowned self] greeting in
       switch greeting {
-      case .answered(let reply) where reply.isRecovering || reply.isEmpty:
+      case .answered(let reply) where reply.isRecovering || reply.isEmpty && other.stage != .empty:
         done("\(other.name) is carrying out another recovery command")
-      case .noAnswer(let reason):
+      case .noAnswer(let reason) where other.stage != .empty:
         done("\(other.name) has just stopped replying (\(reason)). Run the command again")
-      case .answered, .refused, .notUnderstood: findRecovery(among: processes.dropFirst(), done)
+      case .answered, .noAnswer, .refused, .notUnderstood: findRecovery(among: processes.dropFirst(), done)
       }
     }
   }

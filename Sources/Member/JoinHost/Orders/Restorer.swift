@@ -1,6 +1,7 @@
 import CEtcdShim
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdJoin
 import EtcdJoinSecret
@@ -10,21 +11,33 @@ import EtcdPlatform
 import EtcdStorage
 import Glibc
 
-/// Carries out `etcdctl cluster restore` in a waiting process.
+/// Builds the `PreparedData` for `etcdctl cluster restore`, without touching the data of this process.
 ///
-/// It runs the code of `etcdutl snapshot restore` in a child process. The lobby keeps answering probes meanwhile, and survives a snapshot
-/// that crashes the restore or exhausts its memory.
+/// It runs the code of `etcdutl snapshot restore` in a child process. This process keeps serving meanwhile, and survives a snapshot that
+/// crashes the restore.
 package final class Restorer {
   private static let variable: String = "MEMBER_RESTORE"
+
+  private struct Job {
+    let ticket: UInt64?
+    var heardAt: Instant
+    let watchdog: Timer
+    var uploadedBytes: Int64 = 0
+    var child: UInt64?
+    /// For `RecoveryOrder.Action.restore`.
+    var installsAtOnce: Bool = false
+  }
 
   private let settings: Settings
   private let loop: EventLoop
   private let log: Log
   private let disk: SystemDisk = SystemDisk()
-  /// Exists from the first part of an upload until the restore has ended. It marks the leftovers of a restore as those of this class.
-  private let scratch: String
-  private var upload: (id: UInt64?, bytes: Int64, timeout: Timer)?
-  private var child: ChildProcess?
+  private let prepared: PreparedData
+  private let isServing: Bool
+  /// The command that owns the scratch space. Another command takes it over, so that an interrupted one can be repeated at once.
+  private var job: Job?
+  /// Includes those that were killed, until they are reaped.
+  private var children: [UInt64: ChildProcess] = [:]
   private var report: RestoreReport?
   /// The warnings of a successful restore would be lost with this stage, so it lasts until `etcdctl` has had time to fetch them.
   private var lingersUntil: Instant = Instant(nanoseconds: 0)
@@ -38,38 +51,49 @@ package final class Restorer {
     return true
   }
 
-  init(_ settings: Settings, _ loop: EventLoop, log: Log) {
+  /// - Parameter isServing: a member is running, and needs disk space of its own.
+  init(_ settings: Settings, _ loop: EventLoop, isServing: Bool = false, log: Log) {
     (self.settings, self.loop, self.log) = (settings, loop, log)
-    scratch = settings.directory.path + "/" + NewDataDirectory.uploadName
+    self.isServing = isServing
+    prepared = PreparedData(settings.directory)
   }
 
-  var isRunning: Bool { child != nil || loop.now < lingersUntil }
-  var isReceiving: Bool { upload != nil }
-  private var snapshotPath: String { scratch + "/snapshot.db" }
+  var isInstalling: Bool { job?.installsAtOnce == true || loop.now < lingersUntil }
+  var isBusy: Bool { job != nil || isInstalling }
+  private var snapshotPath: String { prepared.scratch + "/snapshot.db" }
 
-  func deliverReport() -> RestoreReport? {
+  /// Nil while the child is running.
+  func deliverReport(for order: RecoveryOrder) throws -> RestoreReport? {
+    if order.ticket != nil, report?.hasFailed != true { try resume(order) }
     lingersUntil = min(lingersUntil, loop.now + Limits.Join.busyInterval)
     return report
   }
 
-  /// Removes the files of an upload or restore that has ended or was interrupted. They would keep an empty member from starting.
+  /// Ends the job, and removes its files or those of an interrupted one.
   func cleanUp() {
-    upload = nil
-    do {
-      guard try disk.exists(scratch) else { return }
-      while let part = try NewDataDirectory.leftover(disk, settings.directory) { try disk.removeTree(part) }
-      try disk.removeTree(scratch)
-    } catch { log(.warning, "cannot remove the temporary files of a restore: \(error)") }
+    stop()
+    do { try prepared.remove() } catch {
+      log(.warning, "cannot remove the temporary files of a restore: \(error)")
+    }
   }
 
   /// For the end of this program. After an upgrade, the next one would not know the child.
-  func stop() { child?.send(SIGKILL) }
+  func stop() {
+    job = nil
+    for child in children.values { child.send(SIGKILL) }
+  }
+
+  func discard(_ order: RecoveryOrder) throws {
+    try resume(order)
+    cleanUp()
+  }
 
   func receive(_ part: Bytes, _ order: RecoveryOrder) throws {
     guard order.isConfirmed else { return }
-    if order.offset == 0 { cleanUp() } else { try checkUpload(order) }
+    if order.offset == 0 { try begin(order) }
+    try checkUpload(order)
     do {
-      try disk.makeDirectories(scratch)
+      try checkSpace(for: Int64(part.count))
       let file = try disk.open(snapshotPath, .create)
       defer { file.close() }
       try file.write(part, at: Int(order.offset))
@@ -77,32 +101,85 @@ package final class Restorer {
       cleanUp()
       throw error
     }
-    upload = (
-      order.upload, order.offset + Int64(part.count),
-      Timer(loop, after: Limits.Join.uploadSilence) { [unowned self] in cleanUp() }
-    )
+    job?.uploadedBytes += Int64(part.count)
   }
 
-  private func checkUpload(_ order: RecoveryOrder) throws {
-    guard let upload, upload.id == order.upload, upload.bytes == order.offset else {
-      throw JoinFailure("the upload was interrupted, or another one has replaced it. Run the command again")
-    }
-  }
-
-  func start(_ order: RecoveryOrder) throws {
+  /// - Parameter firstRevision: applies unless the order has a bump.
+  func start(_ order: RecoveryOrder, firstRevision: Int64) throws {
     let options = RecoveryOrder.restoreOptions.compactMap { name in
       order.options[name].map { "--\(name)=\($0)" }
     }
-    let arguments =
-      try ["snapshot", "restore"] + source(of: order) + options + settings.directoryFlags + membershipFlags
+    let places = ["--data-dir=" + prepared.directory.path, "--wal-dir=" + prepared.directory.wal]
+    let arguments = try ["snapshot", "restore"] + source(of: order) + options + places + membershipFlags
+    try checkSpace(for: 0)
     guard order.isConfirmed else { return }
-    if order.upload != nil { try checkUpload(order) }
-    (upload, report) = (nil, nil)
-    try disk.makeDirectories(scratch)
-    log(.warning, "an operator has given the command to restore the cluster on this member")
-    child = try InstalledProgram.run(arguments.map(\.bytes), variables: [Self.variable: scratch], loop) {
+    if order.upload == nil { try begin(order) } else { try checkUpload(order) }
+    log(.notice, "an operator has given the command to prepare a restore on this member")
+    let variables = [
+      Self.variable: prepared.scratch, "MEMBER_RESTORE_REVISION": "\(order.bump == nil ? firstRevision : 0)",
+    ]
+    let key = UInt64.random(in: 1 ... .max)
+    children[key] = try InstalledProgram.run(arguments.map(\.bytes), variables: variables, loop) {
       [unowned self] failure, _, errors in
-      finish(failure: failure, errors.map(String.init))
+      children[key] = nil
+      if job?.child == key { finish(failure: failure, errors.map(String.init)) }
+    }
+    job?.child = key
+    job?.installsAtOnce = order.action == .restore
+  }
+
+  /// The last checks before the switch. It adds the record of what the prepared member replaces.
+  func seal(_ order: RecoveryOrder, _ roll: RollCall) throws {
+    try resume(order)
+    guard let report, !report.hasFailed else { throw JoinFailure("the restore has not been prepared") }
+    guard order.bump != nil || report.firstRevision > roll.highestRevision else {
+      throw JoinFailure("the cluster has passed the revision of the prepared data. Run the command again")
+    }
+    if roll.own.stage != .empty { try JoinFiles(disk, settings.directory).checkRoomForCopy() }
+    try JoinFiles(disk, prepared.directory).write(
+      roll.recordOfRestore(member: report.member, receipt: order.receipt))
+  }
+
+  private func begin(_ order: RecoveryOrder) throws {
+    guard !isInstalling else { throw JoinFailure("\(settings.name) is being restored already") }
+    cleanUp()
+    report = nil
+    try disk.makeDirectories(prepared.scratch)
+    let watchdog = Timer(loop, every: Limits.Join.restoreSpaceInterval) { [unowned self] in supervise() }
+    job = Job(ticket: order.ticket ?? order.upload, heardAt: loop.now, watchdog: watchdog)
+  }
+
+  private func resume(_ order: RecoveryOrder) throws {
+    guard let job, job.ticket == order.ticket ?? order.upload else {
+      throw JoinFailure("the restore was interrupted, or another one has replaced it. Run the command again")
+    }
+    self.job?.heardAt = loop.now
+  }
+
+  private func checkUpload(_ order: RecoveryOrder) throws {
+    try resume(order)
+    guard job?.uploadedBytes == order.offset, job?.child == nil else {
+      throw JoinFailure("the upload was interrupted. Run the command again")
+    }
+  }
+
+  private func supervise() {
+    guard let job, !job.installsAtOnce else { return }
+    defer { withExtendedLifetime(job) {} }
+    guard loop.now - job.heardAt < Limits.Join.uploadSilence else { return cleanUp() }
+    guard job.child != nil, report == nil else { return }
+    do { try checkSpace(for: 0) } catch { finish(failure: "\(error)", []) }
+  }
+
+  private func checkSpace(for bytes: Int64) throws {
+    let forWAL = isServing ? Limits.Join.restoreReserveBytes : 0
+    // With less, the member would leave a gap in its backups.
+    let forData = isServing && !settings.backup.target.isEmpty ? Limits.Backup.spoolFreeBytes : forWAL
+    for (path, needed) in [(settings.directory.path, bytes + forData), (settings.directory.wal, forWAL)] {
+      guard let free = try? disk.freeBytes(at: path), free < needed else { continue }
+      throw JoinFailure(
+        "too little disk space in \(path): the restore leaves \(sizeText(free)) free, and the member needs \(sizeText(needed))"
+      )
     }
   }
 
@@ -137,10 +214,47 @@ package final class Restorer {
   private func finish(failure: String?, _ lines: [String]) {
     for line in lines { log(failure == nil ? .notice : .error, "restore: \(line)") }
     var result = RestoreReport()
-    (result.hasFailed, result.messages) = (failure != nil, lines.compactMap(Self.message))
-    if let failure, result.messages.isEmpty { result.messages = [failure] }
-    (report, child) = (result, nil)
-    if failure == nil { lingersUntil = loop.now + Limits.Join.consentTime }
+    result.messages = lines.compactMap(Self.message)
+    do {
+      if let failure { throw JoinFailure(failure) }
+      try verify(&result, lines.compactMap { try? JSONValue(parsing: $0.bytes) })
+      if job?.installsAtOnce == true { try installAtOnce() }
+    } catch {
+      result.hasFailed = true
+      if failure == nil || result.messages.isEmpty { result.messages = ["\(error)"] }
+      if prepared.isCommitted { stop() } else { cleanUp() }
+    }
+    report = result
+  }
+
+  private func verify(_ result: inout RestoreReport, _ records: [JSONValue]) throws {
+    func field(_ name: String) -> String? { records.compactMap { $0[name]?.string }.last }
+    let branch = HistoryFile(disk, member: prepared.directory.member).read()?["branch"].flatMap {
+      Branch(json: $0)
+    }
+    guard let branch, let keys = field("keys").flatMap({ Int64($0) }),
+      let member = field("added-peer-id").flatMap({ MemberID(json: .string($0)) }),
+      let store = try disk.status(of: prepared.directory.snap + "/db")
+    else { throw JoinFailure("the restored data is incomplete") }
+    result.history = branch.parent?.name
+    result.revision = branch.revision
+    result.firstRevision = branch.firstRevision
+    result.lastChange = field("last-change")
+    result.keys = keys
+    result.member = member
+    result.storeBytes = Int64(store.size)
+    try disk.removeTree(snapshotPath)
+    // The first start converts the store into a second file.
+    try checkSpace(for: result.storeBytes)
+  }
+
+  private func installAtOnce() throws {
+    guard !JoinFiles(disk, settings.directory).hasData else {
+      throw JoinFailure("data has appeared in \(settings.dataDirectory)")
+    }
+    try prepared.commit(unixSeconds: loop.wallSeconds, log: log)
+    try prepared.install()
+    lingersUntil = loop.now + Limits.Join.consentTime
     cleanUp()
   }
 

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdPlatform
 import EtcdStateMachine
 import EtcdStorage
 import EtcdV2Tree
@@ -21,6 +22,8 @@ struct Restore {
   private let skipsHash: Bool
   /// Added to the newest revision. If it is not 0, all revisions up to the sum are marked as compacted.
   var bump: Int64
+  /// Set in the child process of a member's `Restorer`. If it is above the snapshot's revision, it applies instead of `bump`.
+  var firstRevision: Int64? = ProcessEnvironment["MEMBER_RESTORE_REVISION"].flatMap { Int64($0) }
   let clusterID: ClusterID
   /// Sorted by ID.
   let members: [MemberRecord]
@@ -88,12 +91,13 @@ struct Restore {
     let (file, status) = try checkedFile()
     let revision: Int64 = status.revision
     for member in members { Self.log("added member", lineFields(of: member)) }
+    let taken: Int64 = try Failure.describing { try file.currentRevision(status) }
+    let bump: Int64 = firstRevision.flatMap { $0 > taken ? $0 - max(0, revision) : nil } ?? self.bump
     let (bumped, isTooLarge) = revision.addingReportingOverflow(bump)
     if isTooLarge || bumped > Int64(Limits.Raft.index) {
       throw .badArguments("--bump-revision \(bump) is too large for revision \(revision)")
     }
     let v2: V2TreeCopy? = try Failure.describing { try file.v2Tree() }
-    let taken: Int64 = try Failure.describing { try file.currentRevision(status) }
     let branch: Branch = Branch(
       origin: .restored, parent: file.history, revision: taken, firstRevision: max(taken, bumped))
     try Failure.describing {
@@ -109,9 +113,21 @@ struct Restore {
       }
     }
     for written in [target.snap, target.wal] { try makeDurable(written) }
+    if firstRevision != nil { try verify(target) }
     let continues = bump > 0 ? [("next-revision", "\(bumped + 1)")] : []
     let parent: [(String, String)] = branch.parent.map { [("parent-history", $0.name)] } ?? []
     Self.log("restored snapshot", details + [("v2-keys", "\(v2?.keyCount ?? 0)")] + continues + parent)
+  }
+
+  /// Reads the result back, because a member is about to give up its data for it.
+  private func verify(_ target: DataDirectory) throws(Failure) {
+    let keys: Int = try Failure.describing {
+      let file = try SnapshotFile(path: target.snap + "/db")
+      _ = try file.status()
+      // The row of a bump has no key.
+      return try liveKeys(file.image).count { !$0.isEmpty }
+    }
+    Self.log("verified the restored store", [("keys", "\(keys)")])
   }
 
   /// Refuses directories in use. An empty directory is accepted, because it may be a mount point.

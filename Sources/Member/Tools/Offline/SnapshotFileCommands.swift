@@ -69,7 +69,7 @@ private func status(_ invocation: Invocation) throws(Failure) {
     if file.hasDigest { try file.checkDigest() }
     var status: SnapshotStatus = try file.status()
     if printer.version == .v37 {
-      status.totalKeys = try liveKeyCount(file.image)
+      status.totalKeys = try liveKeys(file.image).count
       status.storageVersion = status.storageVersion ?? ""
     }
     return (status, try file.v2Tree())
@@ -82,9 +82,9 @@ private func status(_ invocation: Invocation) throws(Failure) {
   }
 }
 
-/// The number of keys at the newest revision. As etcd 3.7: etcdutl/snapshot/v3_snapshot.go, Status.
-private func liveKeyCount(_ image: any StoreImage) throws -> Int {
-  guard let place: Int = image.bucketNames.firstIndex(of: Bucket.key.name.bytes) else { return 0 }
+/// The keys at the newest revision. As etcd 3.7: etcdutl/snapshot/v3_snapshot.go, Status.
+func liveKeys(_ image: any StoreImage) throws -> Set<Bytes> {
+  guard let place: Int = image.bucketNames.firstIndex(of: Bucket.key.name.bytes) else { return [] }
   var keys: Set<Bytes> = []
   var damage: Failure?
   try image.scan(place, after: nil) { name, value in
@@ -96,7 +96,7 @@ private func liveKeyCount(_ image: any StoreImage) throws -> Int {
     return true
   }
   if let damage { throw damage }
-  return keys.count
+  return keys
 }
 
 private func print(_ status: SnapshotStatus, _ printer: Printer) throws(Failure) {

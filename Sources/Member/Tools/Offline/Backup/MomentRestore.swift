@@ -132,6 +132,7 @@ struct MomentRestore {
       return nil
     }
     restore.bump = catalog.bump(from: revision)
+    if let first = restore.firstRevision, first <= catalog.highestRevision { restore.firstRevision = 0 }
     guard let started, let theirs else { return nil }
     let situation: String =
       "other members were already restored to revision \(revision), and began the timeline \(started.name)"

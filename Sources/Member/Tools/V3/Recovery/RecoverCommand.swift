@@ -13,21 +13,48 @@ func recoverCluster(_ invocation: Invocation) throws(Failure) {
   }
   let bump = try invocation.revisionBump()
   let session = try RecoverySession(invocation, preferring: name)
+  let receipt = session.receipt(["recover", name ?? ""])
+  if let successor = session.successors.first(where: { $0.receipt == receipt }) {
+    return try session.reportRepetition(on: successor, verb: "Recovered")
+  }
   if try invocation.printer().format == .simple || !session.isConfirmed {
     try showSurvivors(session.roll, invocation)
   }
   let chosen = try choose(name, session)
-  var order = session.order(.recover, for: chosen)
+  try session.checkConfirmation(against: [chosen.historyLabel])
+  var order = RecoveryOrder(.recover, for: chosen)
   order.bump = bump
+  order.receipt = receipt
   if session.isConfirmed { try session.requireRoute(to: chosen) }
   if session.takesOrders(chosen) { try session.client.send(order) }
-  guard session.isConfirmed else {
-    let endpoints = session.takesOrders(chosen) || chosen.clientURLs.isEmpty ? nil : chosen.clientURLs
-    throw session.unconfirmed(
-      "continue with the data of \(chosen.name), and lose any writes that have not reached it",
-      try session.command(["recover", name ?? chosen.name], keeping: ["bump-revision"], at: endpoints))
-  }
+  let plan = RecoveryPlan(session)
+  plan.showSources()
+  try plan.requireSpace(toRecover: chosen)
+  try plan.refuseIfOthersAreAlive()
+  plan.show(recovering: chosen)
+  guard session.isConfirmed else { throw try proposal(chosen, named: name, plan, session) }
+  order.isConfirmed = true
+  order.highestRevision = plan.highestRevision
+  try session.client.send(order)
   try session.reportNewTimeline(of: chosen, verb: "Recovered")
+}
+
+/// The recommended command comes last.
+private func proposal(_ chosen: Presence, named name: String?, _ plan: RecoveryPlan, _ session: RecoverySession)
+  throws(Failure) -> Failure
+{
+  let purpose = "continue with the data of \(chosen.name), and lose any writes that have not reached it"
+  let command = try session.command(
+    ["recover", name ?? chosen.name, session.confirmation(of: [chosen.historyLabel])],
+    keeping: ["bump-revision", "force"],
+    at: session.takesOrders(chosen) || chosen.clientURLs.isEmpty ? nil : chosen.clientURLs)
+  guard name == nil, session.roll.own.answer != nil, let source = plan.bestSource(aheadOf: chosen) else {
+    return session.unconfirmed(purpose, command)
+  }
+  return session.unconfirmed(
+    purpose,
+    command + "\nRecommended: to restore the more recent data instead, start with\n  "
+      + (try plan.command(restoring: source)))
 }
 
 private func choose(_ name: String?, _ session: RecoverySession) throws(Failure) -> Presence {

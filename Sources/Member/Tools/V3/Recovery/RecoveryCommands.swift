@@ -9,16 +9,16 @@ extension Command {
       long: """
         Shows the members that can be reached, and what each has. With a name and --confirm, that member becomes the only voter of a
         new timeline, and writes that had not reached it are lost. With --join, the other members set their data aside and rejoin.
-        The command refuses while a quorum exists.
-        """, flags: orderFlags + [bumpFlag], run: recoverCluster),
+        The command refuses while a quorum exists, or while unreachable members still write backups.
+        """, flags: planFlags, run: recoverCluster),
     Command(
-      use: "restore [FILE]", short: "Restores a cluster whose members are all empty",
+      use: "restore [FILE]", short: "Restores a cluster from its backups or from a snapshot",
       long: """
         Restores the process at the endpoint from its --backup-dir, or from a snapshot file that the command sends to it (- for the
-        standard input). The other members then join it.
+        standard input). The data is prepared and verified first, while the cluster keeps serving. The other members then join it.
+        If any member has data, --confirm also needs --replace-history.
         """,
-      flags: orderFlags + [
-        bumpFlag,
+      flags: planFlags + [
         .text("at", "The point in time to restore, such as 2026-12-01T03:00:00Z (default: the latest state)"),
         .integer("revision", "The revision to restore, instead of a point in time"),
         .text(
@@ -56,6 +56,15 @@ extension Command {
     "confirm", "Carry the command out; without this flag, it only shows what it would do")
   private static let orderFlags: [CommandFlag] =
     accessFlags + [confirmFlag, .duration("wait", "How long to wait for the result", default: "5m0s")]
-  private static let bumpFlag: CommandFlag = .integer(
-    "bump-revision", "Amount to add to the revision, so that watchers notice (default: 1000000000)")
+  private static let planFlags: [CommandFlag] =
+    orderFlags + [
+      .integer(
+        "bump-revision",
+        "Amount to add to the revision, so that watchers notice (default: enough to exceed all earlier timelines)"
+      ),
+      .text(
+        "replace-history", "Proceed only if the members have this history, as a run without --confirm prints it"
+      ),
+      .bool("force", "Proceed even if unreachable members still write backups"),
+    ]
 }

@@ -16,6 +16,12 @@ struct RecoverySession {
   init(_ invocation: Invocation, preferring name: String? = nil) throws(Failure) {
     try invocation.printer().require(.simple, .json)
     let deadline = invocation.loop.clock + Limits.Join.orderTimeout
+    // The repetition of an interrupted command may find the endpoint in the middle of the switch.
+    while invocation.givenText("replace-history") != nil, invocation.loop.clock < deadline,
+      try Self.isRestarting(invocation)
+    {
+      invocation.loop.pause(Limits.Etcdctl.learnerInterval)
+    }
     var found = try Self.connect(invocation, preferring: name)
     if let doubt = found.roll.doubt { Output.errorLine("Waiting: " + doubt) }
     while found.roll.doubt != nil, invocation.loop.clock < deadline {
@@ -25,6 +31,17 @@ struct RecoverySession {
       }
     }
     (self.invocation, client, roll) = (invocation, found.client, found.roll)
+  }
+
+  private static func isRestarting(_ invocation: Invocation) throws(Failure) -> Bool {
+    for endpoint in try invocation.endpoints() {
+      switch try RecoveryClient(endpoint, invocation).greet() {
+      case .noAnswer, .refused(status: 503, _): continue
+      case .answered(let greeting): return greeting.isRecovering && greeting.receipt == nil
+      default: return false
+      }
+    }
+    return true
   }
 
   private static func connect(_ invocation: Invocation, preferring name: String?) throws(Failure) -> (
@@ -47,6 +64,40 @@ struct RecoverySession {
   }
 
   var isConfirmed: Bool { invocation.flags.bool("confirm") }
+
+  /// `--replace-history`, if it was given. It is empty for a cluster without data.
+  var confirmedHistories: [String]? {
+    invocation.givenText("replace-history").map {
+      $0 == "none" ? [] : $0.split(separator: ",").map(String.init).sorted()
+    }
+  }
+
+  func confirmation(of histories: [String]) -> String {
+    "--replace-history=" + (histories.isEmpty ? "none" : histories.joined(separator: ","))
+  }
+
+  func checkConfirmation(against histories: [String]) throws(Failure) {
+    guard let confirmed = confirmedHistories, confirmed != histories else { return }
+    throw Failure(.error, RollCall.mismatch(confirmed, found: histories))
+  }
+
+  /// For `JoinRecord.receipt`.
+  func receipt(_ request: [String]) -> String {
+    let words = request + ["replace-history", "bump-revision"].map { invocation.givenText($0) ?? "" }
+    return String(CRC32C.of(words.json.serialized()), radix: 16)
+  }
+
+  /// The processes on which an earlier run of this command may have made the switch. Their receipts tell.
+  var successors: [Presence] {
+    guard isConfirmed, let confirmed = confirmedHistories else { return [] }
+    return roll.survivors.filter { $0.receipt != nil && !confirmed.contains($0.historyLabel) }
+  }
+
+  func reportRepetition(on successor: Presence, verb: String) throws(Failure) {
+    Output.errorLine("An earlier run of this command has already made the switch, so it is not made again.")
+    try reportNewTimeline(
+      of: Presence(name: successor.name, peerURLs: successor.peerURLs, process: 0), verb: verb)
+  }
 
   func order(_ action: RecoveryOrder.Action, for target: Presence) -> RecoveryOrder {
     var order = RecoveryOrder(action, for: target)
@@ -81,13 +132,16 @@ struct RecoverySession {
   }
 
   /// This run's program, endpoint and credentials with other arguments, and with those of `flags` that were given.
-  func command(_ arguments: [String], keeping flags: [String] = [], at endpoints: [String]? = nil)
+  func command(
+    _ arguments: [String], keeping flags: [String] = [], at endpoints: [String]? = nil, confirms: Bool = true
+  )
     throws(Failure) -> String
   {
     let kept = (flags + ["join-secret-file", "join-name"]).compactMap { name in
       invocation.givenText(name).map { "--\(name)=\($0)" }
     }
-    return try EtcdctlCall(invocation)(["cluster"] + arguments + kept + ["--confirm"], at: endpoints)
+    return try EtcdctlCall(invocation)(
+      ["cluster"] + arguments + kept + (confirms ? ["--confirm"] : []), at: endpoints)
   }
 
   /// The end of a run without `--confirm`. It is a failure, so that no script takes it for the real thing.
@@ -121,12 +175,22 @@ struct RecoverySession {
 
   /// Waits until the process serves a new timeline, and prints the result.
   ///
-  /// - Parameter observe: sees each reply.
+  /// - Parameters:
+  ///   - receipt: shows the success if the new timeline does not accept the credentials.
+  ///   - observe: sees each reply.
   func reportNewTimeline(
-    of former: Presence, verb: String, observe: (RecoveryReply) throws(Failure) -> Void = { _ in }
+    of former: Presence, verb: String, receipt: String? = nil,
+    observe: (RecoveryReply) throws(Failure) -> Void = { _ in }
   ) throws(Failure) {
     var member = former
+    var isLockedOut = false
     try wait { outcome throws(Failure) in
+      if let receipt, case .refused(let status, _) = outcome, [401, 403].contains(status),
+        case .answered(let greeting) = try client.greet(), greeting.receipt == receipt
+      {
+        isLockedOut = true
+        return nil
+      }
       guard case .answered(let reply) = outcome else { return client.explain(outcome) }
       try observe(reply)
       guard let found = reply.roll?.all.first(where: { $0.peerURLs == former.peerURLs }) else {
@@ -143,8 +207,18 @@ struct RecoverySession {
           "\(found.name) has not begun a new timeline: \(found.activity ?? "it was restarted. Run the command again")"
         )
       }
+      if let other = reply.roll?.straggler(behind: found) {
+        return "\(other.name) still serves the former history"
+      }
       return found.hasLeader && found.process != 0 && found.cluster?.history != nil
         ? found.activity : "\(found.name) is starting"
+    }
+    if isLockedOut {
+      return try invocation.printer().show(json: JSONValue(["member": former.name.json]).serialized()) {
+        Output.line(
+          "\(verb) the cluster on \(former.name). It has the users of the restored data, and no longer accepts your credentials."
+        )
+      }
     }
     guard !member.isStoreDamaged else {
       throw Failure(

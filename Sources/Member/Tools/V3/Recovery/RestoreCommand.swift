@@ -17,30 +17,139 @@ func restoreCluster(_ invocation: Invocation) throws(Failure) {
   if descriptor == -1 { throw Failure(.error, "open \(file ?? ""): \(systemText(errno))") }
   if let file, file != "-", order.options["skip-hash-check"] != "true" { try checkSnapshot(file) }
   let session = try RecoverySession(invocation)
-  let target = session.roll.own
-  try refuseBesideData(session)
-  order.process = target.process
+  let roll = session.roll
+  guard roll.own.answer != nil else {
+    throw Failure(.error, "\(roll.own.name) runs without --join. Use `etcdutl snapshot restore` on each member")
+  }
+  if session.confirmedHistories != roll.histories, !session.successors.isEmpty {
+    let receipt = try readSource(order, descriptor, session) { _ in }
+    if let successor = session.successors.first(where: { $0.receipt == receipt }) {
+      return try session.reportRepetition(on: successor, verb: "Restored")
+    }
+  }
+  try session.checkConfirmation(against: roll.histories)
+  order.process = roll.own.process
+  let plan = RecoveryPlan(session)
+  guard roll.canPlan else { return try restoreUnplanned(order, descriptor, session) }
+  if let refusal = roll.refusalToInstall(replacing: roll.histories) { throw Failure(.error, refusal) }
+  plan.showSources()
+  try plan.refuseIfOthersAreAlive()
+  order.ticket = .random(in: 1 ... .max)
+  order.highestRevision = plan.highestRevision
+  order.replaces = roll.histories
+  do {
+    try prepareAndSwitch(&order, descriptor, plan, session)
+  } catch {
+    order.action = .discard
+    _ = try? session.client.attempt(order)
+    throw error
+  }
+  try session.reportNewTimeline(of: roll.own, verb: "Restored", receipt: order.receipt)
+}
+
+private func prepareAndSwitch(
+  _ order: inout RecoveryOrder, _ descriptor: Int32?, _ plan: RecoveryPlan, _ session: RecoverySession
+) throws(Failure) {
+  let roll = session.roll
+  order.action = .prepare
+  try start(&order, descriptor, session)
+  var report = try awaitReport(order, session)
+  try check(report, session)
+  report.history =
+    report.history ?? plan.copies.first { $0.member == roll.own.name && $0.copy == order.copy }?.history
+  if let obstacle = plan.obstacles(to: roll.survivors, storeBytes: report.storeBytes).first {
+    throw Failure(.error, obstacle)
+  }
+  plan.show(restoring: report, from: order.sourceTitle)
+  // Scripts rely on `--confirm` alone never replacing data.
+  guard session.isConfirmed, session.confirmedHistories ?? [] == roll.histories else {
+    // Empty members have no history by which to recognize the cluster, but their backups do.
+    let isLatest = order.upload == nil && order.copy == nil && order.options.isEmpty
+    let history = isLatest && plan.backups.contains { $0.history == report.history } ? report.history : nil
+    throw try proposal(order, session, adding: history.map { ["--history=" + $0] } ?? [])
+  }
+  order.action = .install
+  try session.client.send(order)
+}
+
+/// A member of release 0.4.0 restores in one step, and only while all members are empty.
+private func restoreUnplanned(_ request: RecoveryOrder, _ descriptor: Int32?, _ session: RecoverySession)
+  throws(Failure)
+{
+  if let refusal = session.roll.refusalToRestore {
+    let advice =
+      ". To replace that data, upgrade \(session.roll.own.name), or name an upgraded member in --endpoints"
+    throw Failure(.error, refusal + (session.roll.survivors.isEmpty ? "" : advice))
+  }
+  var order = request
+  guard session.isConfirmed else {
+    try session.client.send(order)
+    throw try proposal(order, session)
+  }
+  try start(&order, descriptor, session)
+  var hasWarned = false
+  try session.reportNewTimeline(of: session.roll.own, verb: "Restored") { reply throws(Failure) in
+    if let report = reply.restore, !exchange(&hasWarned, with: true) { try check(report, session) }
+  }
+}
+
+private func proposal(_ order: RecoveryOrder, _ session: RecoverySession, adding flags: [String] = [])
+  throws(Failure) -> Failure
+{
+  let roll = session.roll
+  let command = try session.command(
+    ["restore"] + session.invocation.arguments.map(\.text) + flags + [session.confirmation(of: roll.histories)],
+    keeping: RecoveryOrder.restoreOptions + ["set-aside", "bump-revision", "force"])
+  let cost =
+    roll.survivors.isEmpty
+    ? "" : " although there is data on \(ClusterFacts.list(roll.survivors.map(\.name))), and set that aside"
+  return session.unconfirmed(
+    "restore the cluster on \(roll.own.name) from \(order.sourceTitle)" + cost, command)
+}
+
+/// Uploads the snapshot, if there is one, and starts the restore.
+private func start(_ order: inout RecoveryOrder, _ descriptor: Int32?, _ session: RecoverySession)
+  throws(Failure)
+{
   // Not confirmed yet, so that a refusal comes before a long upload.
   try session.client.send(order)
-  guard session.isConfirmed else {
-    throw session.unconfirmed(
-      "restore the cluster on \(target.name) from \(file.map { _ in "the snapshot" } ?? order.copy ?? "its backups")",
-      try session.command(
-        ["restore"] + (file.map { [$0] } ?? []),
-        keeping: RecoveryOrder.restoreOptions + ["set-aside", "bump-revision"]))
-  }
   order.isConfirmed = true
-  if let descriptor { order.offset = try upload(from: descriptor, order, session) }
-  try session.client.send(order)
-  var hasWarned = false
-  try session.reportNewTimeline(of: target, verb: "Restored") { reply throws(Failure) in
-    guard let report = reply.restore, !exchange(&hasWarned, with: true) else { return }
-    if report.hasFailed {
-      let reasons = report.messages.map { $0.hasPrefix("Error: ") ? String($0.dropFirst("Error: ".count)) : $0 }
-      throw Failure(.error, "the restore on \(target.name) has failed: " + reasons.joined(separator: "\n"))
-    }
-    for message in report.messages { Output.errorLine(message) }
+  var upload = order
+  upload.action = .upload
+  let progress = Progress()
+  defer { progress.clear() }
+  order.receipt = try readSource(order, descriptor, session) { part throws(Failure) in
+    try session.client.send(upload, payload: part)
+    upload.offset += Int64(part.count)
+    progress.show(at: session.invocation.loop.clock) { "sent \(sizeText(upload.offset))" }
   }
+  order.offset = upload.offset
+  try session.client.send(order)
+}
+
+/// A restore takes as long as its data needs, unless `--wait` is given.
+private func awaitReport(_ order: RecoveryOrder, _ session: RecoverySession) throws(Failure) -> RestoreReport {
+  let invocation = session.invocation
+  let deadline = invocation.loop.clock + invocation.flags.duration("wait")
+  var poll = RecoveryOrder(.inspect)
+  poll.ticket = order.ticket
+  let progress = Progress()
+  defer { progress.clear() }
+  while !invocation.flags.isChanged("wait") || invocation.loop.clock < deadline {
+    invocation.loop.pause(Limits.Join.busyInterval * 2)
+    if let report = try session.client.send(poll).restore { return report }
+    progress.show(at: invocation.loop.clock) { "preparing the data" }
+  }
+  throw Failure(.error, "the data was not prepared within --wait. The cluster is unchanged")
+}
+
+private func check(_ report: RestoreReport, _ session: RecoverySession) throws(Failure) {
+  if report.hasFailed {
+    let reasons = report.messages.map { $0.hasPrefix("Error: ") ? String($0.dropFirst("Error: ".count)) : $0 }
+    throw Failure(
+      .error, "the restore on \(session.roll.own.name) has failed: " + reasons.joined(separator: "\n"))
+  }
+  for message in report.messages { Output.errorLine(message) }
 }
 
 private func restoreOrder(_ invocation: Invocation) throws(Failure) -> RecoveryOrder {
@@ -65,7 +174,7 @@ private func restoreOrder(_ invocation: Invocation) throws(Failure) -> RecoveryO
   return order
 }
 
-/// A bad file must show before the operator is advised to empty a cluster for it. A pipe can be read only once, so only the member checks it.
+/// A bad file should show before a long upload. A pipe can be read only once, so only the member checks it.
 private func checkSnapshot(_ path: String) throws(Failure) {
   var file = stat()
   guard stat(path, &file) == 0, file.st_mode & S_IFMT == S_IFREG else { return }
@@ -74,38 +183,26 @@ private func checkSnapshot(_ path: String) throws(Failure) {
   }
 }
 
-private func refuseBesideData(_ session: RecoverySession) throws(Failure) {
-  guard session.roll.own.answer != nil else {
-    throw Failure(
-      .error, "\(session.roll.own.name) runs without --join. Use `etcdutl snapshot restore` on each member")
-  }
-  guard let refusal = session.roll.refusalToRestore else { return }
-  let names = session.roll.survivors.filter(session.takesOrders).map(\.name)
-  guard !names.isEmpty else { throw Failure(.error, refusal) }
-  throw Failure(
-    .error,
-    refusal + (session.roll.quorum == nil ? ". To continue with that data, use `etcdctl cluster recover`" : "")
-      + ".\nBefore you give that data up, check with `etcdctl backup list` or `snapshot status` that you have the state that you want, "
-      + "and that you have the join secret or a peer certificate, because empty members cannot check users.\n"
-      + "To stop the cluster and set its data aside, run\n  "
-      + (try session.command(["rejoin"] + names + ["--force"])))
-}
-
-/// Returns the number of bytes.
-private func upload(from descriptor: Int32, _ restore: RecoveryOrder, _ session: RecoverySession)
-  throws(Failure) -> Int64
-{
-  var order = restore
-  order.action = .upload
-  let progress = Progress()
-  defer { progress.clear() }
-  while true {
+/// Passes on the parts of the snapshot, if there is one. Returns the receipt of the command, which covers the snapshot's content.
+private func readSource(
+  _ order: RecoveryOrder, _ descriptor: Int32?, _ session: RecoverySession,
+  _ consume: (Bytes) throws(Failure) -> Void
+) throws(Failure) -> String {
+  var checksum = CRC32C()
+  var bytes = 0
+  while let descriptor {
     let (part, error) = BlockingIO.read(from: descriptor, limit: Limits.Join.uploadPartBytes)
     if let error { throw Failure(.error, "cannot read the snapshot: \(systemText(error))") }
-    if part.isEmpty, order.offset == 0 { throw Failure(.error, "the snapshot is empty") }
-    if part.isEmpty { return order.offset }
-    try session.client.send(order, payload: part)
-    order.offset += Int64(part.count)
-    progress.show(at: session.invocation.loop.clock) { "sent \(sizeText(order.offset))" }
+    if part.isEmpty, bytes == 0 { throw Failure(.error, "the snapshot is empty") }
+    if part.isEmpty { break }
+    checksum.update(part)
+    bytes += part.count
+    try consume(part)
   }
+  return session.receipt(
+    ["restore", order.sourceTitle, String(utf8: order.options.json.serialized()), "\(checksum.value)"])
+}
+
+extension RecoveryOrder {
+  fileprivate var sourceTitle: String { upload == nil ? copy ?? "its backups" : "the snapshot" }
 }
