@@ -247,7 +247,7 @@ let package = Package(
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Discovery", "Raft", "Storage", "StateMachine", "Recovery", "Replica", "Backup", "Monitoring",
-        "Interfaces", "Peers", "Bootstrap", "Join", "JoinSecret", "Lifecycle", "CShim",
+        "Interfaces", "Peers", "Bootstrap", "Join", "JoinSecret", "Lifecycle", "CShim", "V2Tree",
       ]),
     module(
       "Server", "Member/Server",

@@ -307,6 +307,14 @@ groups:
           summary: "{{ $labels.instance }} refuses a member whose data is missing or belongs to another history."
           description: The running members may lack data that the refused one has. `etcdctl doctor` shows both sides.
 
+      - alert: etcdWritesSetAside
+        expr: etcd_server_copies_with_lost_writes{job=~".*etcd.*"} > 0
+        labels: {severity: critical}
+        annotations:
+          runbook_url: docs/alerts.md#etcdwritessetaside
+          summary: "{{ $labels.instance }} has set aside acknowledged writes that a recovery did not keep."
+          description: The writes are still on the member's volume. `etcdctl doctor` shows the revisions and how to get them back.
+
       - alert: etcdSlowApplies
         expr: increase(etcd_server_slow_apply_total{job=~".*etcd.*"}[10m]) > 10
         for: 10m

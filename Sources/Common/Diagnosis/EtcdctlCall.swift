@@ -16,6 +16,8 @@ package struct EtcdctlCall: Hashable, Sendable {
   /// For the recovery commands, which go to one process and always need credentials. Nil and empty: as for the other commands.
   package var recoveryEndpoints: [String]?
   package var recoveryFlags: [String] = []
+  /// Set in the pods of the Helm chart. A cluster that is bootstrapped without the chart's job has no authentication.
+  package var helmRelease: String?
 
   package init() {}
 

@@ -23,7 +23,7 @@ extension Candidate {
         return .wait(
           Finding(
             join: .pledged(coordinator: coordinator.name),
-            remedies: [.when(.gone(coordinator.name), .run(.forceInitialization))]
+            remedies: [.when(.gone(coordinator.name), .run(.forceInitialization))], etcdctl: base.etcdctl
           ).line)
       }
       record.membership = nil
@@ -140,7 +140,8 @@ extension Candidate {
       guard survey.isComplete else { return "asking the other members" }
       return Finding(
         join: .knownCluster(witness.knownCluster ?? "", seenBy: witness.name),
-        remedies: [.startFormerMembers, .when(.startingEmpty, .run(.forceInitialization))]
+        remedies: [.startFormerMembers, .when(.startingEmpty, .run(.forceInitialization))],
+        etcdctl: base.etcdctl
       ).line
     }
     if let failure = survey.lookupFailure { return failure }
@@ -173,8 +174,7 @@ extension Candidate {
       return "\(all.count) of \(size) members have started: \(ClusterFacts.list(all.map(\.name)))"
     }
     if all.contains(where: \.needsConsent), all.allSatisfy({ $0.consent == nil }) {
-      return Finding(join: .needsConsent, remedies: [.run(.initialize), .when(.dataIsLost, .restoreBackup)])
-        .line
+      return base.finding(.needsConsent, .run(.initialize), .when(.dataIsLost, .restoreBackup)).line
     }
     return nil
   }

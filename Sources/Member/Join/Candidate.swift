@@ -18,7 +18,7 @@ package struct Candidate {
   /// A cluster that an operator is emptying. The candidate joins it only if it still has a leader at that time.
   package var shunned: (cluster: ClusterKey, until: Instant)?
   let size: Int
-  private let base: Presence
+  let base: Presence
   private let needsConsent: Bool
   private var consent: (kind: Presence.Consent, until: Instant)?
   private var wanted: ClusterKey?

@@ -38,15 +38,10 @@ extension JoinAgent {
     let shared =
       view?.own.leads == true || view?.leader == nil && (view?.own.hasLeader == true || lostQuorum != nil)
       ? plan : []
-    let copies = setAside.paths
-    guard !copies.isEmpty else { return shared }
-    return shared + [
-      Finding(
-        join: .dataSetAside(paths: copies), member: member.settings.name,
-        remedies: copies.map { .run(.deleteCopy(member: member.settings.name, name: lastPart(of: $0))) },
-        etcdctl: surveyor.base.etcdctl)
-    ]
+    return shared + setAside.findings(member: member.settings.name, surveyor.base.etcdctl)
   }
+
+  package var copiesWithLostWrites: Int { setAside.countWithLostWrites }
 
   private func status(_ request: PageRequest) {
     let seats = (view?.own.seats ?? []).sorted { $0.title < $1.title }

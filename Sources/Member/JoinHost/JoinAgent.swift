@@ -63,7 +63,9 @@ package final class JoinAgent {
     useRoutes()
     timers = [
       Timer(member.loop, every: Limits.Join.busyInterval) { [unowned self] in tick() },
-      Timer(member.loop, every: Limits.Join.idleInterval) { [setAside] in setAside.refresh() },
+      Timer(member.loop, every: Limits.Join.idleInterval) { [setAside] in
+        setAside.refresh(beside: replica.history.record.history)
+      },
     ]
   }
 

@@ -289,7 +289,9 @@ final class Lobby {
       waiting.note(reason, now: loop.now, .warning, log)
       if check.failure != nil, retry.isDue(roll, now: loop.now) { enter(.lobby) }
     case .start: enter(.member, check.routes)
-    case .setAside(let reason): try setDataAside(because: reason)
+    case .setAside(let reason):
+      if reason != StartCheck.restoreReason { LostWrites.prepare(settings, log: log) }
+      try setDataAside(because: reason)
     }
   }
 

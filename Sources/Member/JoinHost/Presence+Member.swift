@@ -4,6 +4,7 @@ import EtcdDiagnosis
 import EtcdInterfaces
 import EtcdJoin
 import EtcdPeers
+import EtcdPlatform
 import EtcdReplica
 import EtcdStateMachine
 
@@ -14,6 +15,7 @@ extension Presence {
       name: settings.name, peerURLs: settings.advertisePeerURLs.map(\.text).sorted(),
       process: .random(in: 1 ... .max))
     (clientURLs, etcdctl) = (settings.advertiseClientURLs.map(\.text), EtcdctlCall(settings))
+    etcdctl.helmRelease = ProcessEnvironment["MEMBER_HELM_RELEASE"]
   }
 
   /// Adds the state of a running member.

@@ -35,6 +35,7 @@ extension Member {
     snapshot.reliesOnWitness = status.reliesOnWitness
     snapshot.repairs = UInt64(clamping: checks.repair.last?.count ?? 0)
     snapshot.historyConflicts = checks.history.conflicts.count
+    snapshot.copiesWithLostWrites = join?.copiesWithLostWrites ?? 0
     snapshot.fitness = FitnessMetrics(driver.replica, peers.transport.view(own: status))
     snapshot.committedIndex = driver.committedIndex
     snapshot.appliedIndex = driver.appliedIndex

@@ -255,7 +255,7 @@ def lost_majority(score):
     for host in (a, b, c):
         host.start()
     for host in (a, b, c):
-        host.await_text("cluster recover m2 --confirm")
+        host.await_text("cluster recover m2")
     score.equal("the survivor is live but not ready", [c.get("/livez")[0], c.get("/readyz")[0]], [200, 503])
     code, text = a.ctl("cluster", "init", "--force", "--command-timeout=3s")
     score.check("not even a forced init bootstraps beside it", code == 1 and not a.has_data(), text)

@@ -189,13 +189,15 @@ tests:
         exp_samples:
           - {labels: '{alertname="etcdTargetsMissing"}', value: 1}
 
-  - name: alarms and history conflicts alert
+  - name: alarms, history conflicts and lost writes alert
     interval: 1m
     input_series:
       - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
       - {series: 'etcd_debugging_server_alarms{job="etcd",instance="m1",alarm_type="NOSPACE"}', values: 1x20}
       - {series: 'etcd_debugging_server_alarms{job="etcd",instance="m2",alarm_type="CORRUPT"}', values: 1x20}
       - {series: 'etcd_server_history_conflicts{job="etcd",instance="m3"}', values: 1x20}
+      - {series: 'etcd_server_copies_with_lost_writes{job="etcd",instance="m1"}', values: 0x20}
+      - {series: 'etcd_server_copies_with_lost_writes{job="etcd",instance="m2"}', values: 1x20}
     promql_expr_test:
       - eval_time: 20m
         expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
@@ -203,6 +205,7 @@ tests:
           - {labels: '{alertname="etcdAlarmRaised",instance="m1"}', value: 1}
           - {labels: '{alertname="etcdAlarmRaised",instance="m2"}', value: 1}
           - {labels: '{alertname="etcdHistoryConflict",instance="m3"}', value: 1}
+          - {labels: '{alertname="etcdWritesSetAside",instance="m2"}', value: 1}
 
   - name: a proxy has a rejected configuration and an expiring certificate
     interval: 1m

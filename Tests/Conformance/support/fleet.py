@@ -123,8 +123,19 @@ class Host:
         """Runs the first command in the reason for waiting, or in the plan, that contains these words, and returns it."""
         found = until(lambda: re.search("run `(etcdctl [^`]*%s[^`]*)`" % words, self.ctl("cluster", "status")[1]), PATIENCE_SECONDS)
         assert found, self.status()
-        self.must(*shlex.split(found[1])[1:])
+        self.follow(found[1])
         return found[1]
+
+    def follow(self, command):
+        """Runs a command as printed. If it only shows a plan, runs the confirmation in that plan too."""
+        if re.search("cluster (recover|restore)", command) and "--confirm" not in command:
+            code, text = self.ctl(*shlex.split(command)[1:])
+            assert code != 0 and (printed := re.findall(r"(?m)^ +(.*etcdctl .*--confirm.*)$", text)), text
+            # The confirmation may begin with variables.
+            code, out, err = run(self.inside(["env", *shlex.split(printed[-1]), "--dial-timeout=30s", "--command-timeout=60s"]))
+            assert code == 0, out + err
+        else:
+            self.must(*shlex.split(command)[1:])
 
     def await_ready(self):
         assert until(lambda: self.get("/readyz")[0] == 200, PATIENCE_SECONDS), (self, self.status())

@@ -12,7 +12,8 @@ COMMANDS = {
     "recoverSpace": "space recover", "defragment": "defrag", "disarm": "alarm disarm",
     "undelete": "undelete (?!--from=).+", "undeleteFromBackups": "undelete --from=.+", "restoreFromBackups": "snapshot restore --from=.+",
     "initialize": "cluster init", "forceInitialization": "cluster init --force",
-    "recover": r"cluster recover \S+ --confirm.*", "restoreCluster": "cluster restore --confirm.*", "rejoin": r"cluster rejoin \S+ --confirm.*",
+    "recover": r"cluster recover \S+(?!.*--confirm).*", "restoreCluster": "cluster restore(?!.*--confirm).*",
+    "restoreCopy": r"cluster restore --set-aside=(?!.*--confirm).*", "rejoin": r"cluster rejoin \S+ --confirm.*",
     "deleteCopy": r"cluster set-aside delete \S+ \S+ --confirm.*",
 }
 

@@ -41,6 +41,7 @@ package enum JoinCondition: Hashable, Sendable {
   case tooManyVoters(Int, size: Int, unfit: String?)
   case tooFewVoters(Int, size: Int)
   case dataSetAside(paths: [String])
+  case writesSetAside(revisions: ClosedRange<Int64>, path: String)
 
   package enum Outlook: Hashable, Sendable {
     case removed(size: Int)
@@ -55,7 +56,7 @@ package enum JoinCondition: Hashable, Sendable {
       .forceRefused, .yielded:
       (.problem, .history)
     case .pledged, .knownCluster, .backupsExist, .needsConsent, .wrongPeerURL, .sameName, .lostQuorum,
-      .answersDiffer:
+      .answersDiffer, .writesSetAside:
       (.problem, .join)
     case .paused, .unknownPlan, .unsafeChange, .nameInUse, .tooFewVoters, .noPlaceForLearner: (.warning, .join)
     case .standby: (.note, .standby)

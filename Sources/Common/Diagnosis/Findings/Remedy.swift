@@ -91,6 +91,7 @@ package indirect enum Remedy: Hashable, Sendable {
   case checkJoinName
   case discardOtherCluster
   case replaceRunningCluster
+  case readCopy(path: String)
   case startFormerMembers
   case changeBackupDirectory
   case alignJoinSettings, rename, correctPeerURL, addMachines

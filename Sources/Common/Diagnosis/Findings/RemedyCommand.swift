@@ -26,6 +26,7 @@ package enum RemedyCommand: Hashable, Sendable {
   case forceInitialization
   case recover(String)
   case restoreCluster
+  case restoreCopy(name: String)
   case rejoin(String)
   case deleteCopy(member: String, name: String)
 }
@@ -34,7 +35,7 @@ extension RemedyCommand {
   var needsQuorum: Bool {
     switch self {
     case .start, .restart, .synchronizeClock, .defragment, .restoreFromBackups, .initialize,
-      .forceInitialization, .recover, .restoreCluster, .rejoin, .deleteCopy:
+      .forceInitialization, .recover, .restoreCluster, .restoreCopy, .rejoin, .deleteCopy:
       false
     default: true
     }

@@ -57,13 +57,25 @@ extension Renderer {
       return Step(
         "alternatively, restore it into the data directory of \(member), on that machine only",
         run: etcdctl(["snapshot", "restore"] + flags))
+    case .initialize where etcdctl.helmRelease != nil:
+      return Step(
+        "if this is a new cluster, wait for the chart's bootstrap job. If there is none, " + helmBootstrap)
+    case .forceInitialization where etcdctl.helmRelease != nil:
+      return Step(
+        helmBootstrap + ", and force the bootstrap only while the chart's bootstrap job is waiting",
+        run: etcdctl("cluster", "init", "--force"))
     case .initialize: return Step("if this is a new cluster, bootstrap it", run: etcdctl("cluster", "init"))
     case .forceInitialization: return Step("force the bootstrap", run: etcdctl("cluster", "init", "--force"))
     case .recover(let member):
       return Step(
-        "continue with the data of \(member), which may lack the latest writes",
-        run: etcdctl.recovery(["recover", member, "--confirm"]))
-    case .restoreCluster: return Step("restore that cluster", run: etcdctl.recovery(["restore", "--confirm"]))
+        "review and confirm the plan to continue with the data of \(member), which may lack the latest writes",
+        run: etcdctl.recovery(["recover", member]))
+    case .restoreCluster:
+      return Step("review and confirm the plan to restore that cluster", run: etcdctl.recovery(["restore"]))
+    case .restoreCopy(let name):
+      return Step(
+        "to return to that copy instead, and give up the writes since the recovery, review and confirm this plan",
+        run: etcdctl.recovery(["restore", "--set-aside=" + name]))
     case .rejoin(let member):
       return Step(
         "set the data of \(member) aside while its process is running, so that it joins as a new member",
@@ -74,6 +86,10 @@ extension Renderer {
           + "a member with \(Limits.Join.copiesSetAside) such copies cannot rejoin",
         run: etcdctl.recovery(["set-aside", "delete", member, name, "--confirm"]))
     }
+  }
+
+  private var helmBootstrap: String {
+    "upgrade the Helm release \(etcdctl.helmRelease ?? "") once with the value initialClusterState=new"
   }
 
   private func control(_ verb: String, _ member: String, _ deployment: Deployment) -> Finding.Step {

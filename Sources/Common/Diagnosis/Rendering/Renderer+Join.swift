@@ -65,6 +65,10 @@ extension Renderer {
     case .tooFewVoters(let voters, let size):
       "the cluster size is \(size), and the number of voters is \(voters)"
     case .dataSetAside(let paths): "keeps data that it has set aside in \(list(paths))"
+    case .writesSetAside(let revisions, let path):
+      "has set aside acknowledged writes that a recovery did not keep: \(path) holds "
+        + (revisions.lowerBound == revisions.upperBound ? "revision" : "revisions \(revisions.lowerBound) to")
+        + " \(revisions.upperBound) of the former timeline"
     }
   }
 

@@ -210,6 +210,10 @@ extension Renderer {
     case .replaceRunningCluster:
       text =
         "pass the names of the running members to `etcdctl cluster rejoin` with --force, and restart this member"
+    case .readCopy(let path):
+      text =
+        "to read those keys and write them again, restore \(path)/member/snap/db with `etcdutl snapshot restore` and its flag --salvage, "
+        + "and start a separate etcd on the result"
     case .startFormerMembers:
       text = "start the members of that cluster, or restore a snapshot with `etcdctl cluster restore`"
     case .changeBackupDirectory: text = "use another --backup-dir"

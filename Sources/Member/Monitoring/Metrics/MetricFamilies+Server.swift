@@ -108,6 +108,10 @@ extension MetricFamily {
       "etcd_server_history_conflicts",
       "The number of peers that this member refuses because their data is missing or belongs to another history.",
       \.historyConflicts),
+    .gauge(
+      "etcd_server_copies_with_lost_writes",
+      "The number of copies that this member has set aside with acknowledged writes that a recovery did not keep.",
+      \.copiesWithLostWrites),
   ]
 
   private static let healthFamilies: [MetricFamily] = [

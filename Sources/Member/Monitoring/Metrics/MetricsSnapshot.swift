@@ -34,6 +34,7 @@ package struct MetricsSnapshot {
   package var repairs: UInt64 = 0
   package var fitness: FitnessMetrics = FitnessMetrics()
   package var historyConflicts: Int = 0
+  package var copiesWithLostWrites: Int = 0
   package var committedIndex: UInt64 = 0
   package var appliedIndex: UInt64 = 0
   package var pendingProposals = 0
