@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdCLI
 import EtcdDiagnosis
 import Testing
@@ -18,6 +19,28 @@ import Testing
     for first in firsts {
       #expect(throws: Failure.self) { try order.checkShrink([first, .init(name: "e-2")]) }
     }
+  }
+
+  /// Each character is a pod: `+` is a fit voter, `-` an unreachable one, and `_` no voter.
+  @Test(arguments: [
+    ("+++", 3, true), ("++-", 3, true), ("+-+", 3, false), ("-++", 3, false), ("_++", 3, false),
+    ("++_", 3, true),
+    ("-++", 5, false), ("-++++", 5, true), ("--+++", 5, false), ("+++--", 3, true), ("+", 3, true),
+    ("++", 2, true),
+  ])
+  func `a rolling update must reach a broken member before the quorum is lost`(
+    pods: String, size: Int, isSafe: Bool
+  ) {
+    let ids = (1...pods.count).map { MemberID(UInt64($0)) }
+    let members = pods.enumerated().filter { $1 != "_" }.map { ordinal, state in
+      var member = ClusterView.Member(
+        ids[ordinal], name: "e-\(ordinal)", state == "+" ? .fit : .unfit(.unreachable))
+      member.links = ids.map { PeerLink(to: $0) }
+      return member
+    }
+    let result: Void? = try? StatefulSetOrder(size: size).checkRollingUpdate(
+      ClusterView(members: members), formerSize: pods.count)
+    #expect((result != nil) == isSafe)
   }
 
   @Test func `every voter needs an ordinal below the size`() throws {

@@ -25,6 +25,11 @@ def with_an_unreachable_member(score):
     score.check("it warns that the first member has not stayed", "Do not scale a StatefulSet down" in text, text)
     code, text = others[0].ctl("cluster", "resize", "1", "--require-order")
     score.check("--require-order fails afterwards too", code == 1 and "still needs m1" in text, text)
+    others[1].kill()
+    others[0].must("cluster", "resize", "3")
+    assert until(lambda: others[0].status()["size"] == 3)
+    code, text = others[0].ctl("cluster", "resize", "1", "--require-order", "--atomic")
+    score.check("--atomic reverts a failed shrink", code == 1 and "size is 3 again" in text and until(lambda: others[0].status()["size"] == 3), text)
 
 
 if __name__ == "__main__":

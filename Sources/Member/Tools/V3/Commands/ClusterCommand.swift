@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
+import Glibc
 
 // cluster: the commands for a cluster that runs with `--join`. Go etcd has none of them.
 
@@ -33,6 +34,10 @@ extension Command {
             "wait", "How long to wait for the cluster to shrink; with 0s, only store the size", default: "5m0s"),
           .bool(
             "require-order", "For a StatefulSet: fail unless the remaining voters have ordinals below SIZE"),
+          .bool("rolling-update", "For a StatefulSet: first check that a rolling update would keep the quorum"),
+          .bool("atomic", "If the cluster fails to shrink, store the former size again"),
+          .text(
+            "if-exists", "Do nothing unless this file exists; for a hook that may run before the installation"),
         ],
         run: resize),
       Command(
@@ -60,16 +65,70 @@ private func resize(_ invocation: Invocation) throws(Failure) {
   guard order == nil || invocation.flags.duration("wait") > .zero else {
     throw .badArguments("--require-order checks the result of the resize, so it cannot be used with --wait=0s")
   }
+  let marker = invocation.flags.text("if-exists")
+  if !marker.isEmpty, access(marker, F_OK) != 0 {
+    guard errno == ENOENT else { throw Failure(.error, "cannot tell whether \(marker) exists") }
+    return Output.errorLine("Nothing was changed, because \(marker) does not exist.")
+  }
   let member = try findMember(invocation)
-  try order?.checkNames(member.status["voters"]?.strings ?? [])
+  let voters = member.status["voters"]?.strings ?? []
+  let formerSize = member.status["size"]?.int64.map { Int(clamping: $0) } ?? voters.count
+  try order?.checkNames(voters)
+  if invocation.flags.bool("rolling-update") {
+    let visit = try ClusterVisit(invocation, comparesData: false)
+    try retry(invocation) { () throws(Failure) in
+      try StatefulSetOrder(size: size).checkRollingUpdate(visit.factsAgain().view, formerSize: formerSize)
+    }
+  }
   let shrinking = try ShrinkWait(invocation, from: member.status, to: size, order: order)
-  let reply = try request(
-    "PUT", "/cluster/size?voters=\(size)", at: member.endpoint, token: member.token, invocation)
-  guard case .answered(let json) = reply else { throw Failure(.error, explanation(reply)) }
-  let status = try shrinking?.run() ?? json
-  try order?.checkResult(status["voters"]?.strings ?? [])
+  let reverts = invocation.flags.bool("atomic") && formerSize > size
+  let status: JSONValue
+  do throws(Failure) {
+    let json = try store(size: size, at: member.endpoint, token: member.token, invocation)
+    status = try shrinking?.run(keepsSize: !reverts) ?? json
+    try order?.checkResult(status["voters"]?.strings ?? [])
+  } catch {
+    throw reverts ? Failure(error.code, error.text + "\n" + revert(to: formerSize, invocation)) : error
+  }
   // Right after the request, the plan still describes the former size.
   try show(status, invocation, withPlan: shrinking != nil)
+}
+
+private func store(size: Int, at endpoint: String, token: String, _ invocation: Invocation) throws(Failure)
+  -> JSONValue
+{
+  let reply = try request("PUT", "/cluster/size?voters=\(size)", at: endpoint, token: token, invocation)
+  guard case .answered(let json) = reply else { throw Failure(.error, explanation(reply)) }
+  return json
+}
+
+/// Returns a sentence about the outcome.
+private func revert(to size: Int, _ invocation: Invocation) -> String {
+  do throws(Failure) {
+    try retry(invocation) { () throws(Failure) in
+      // The member that stored the smaller size may have been removed since.
+      let member = try findMember(invocation)
+      _ = try store(size: size, at: member.endpoint, token: member.token, invocation)
+    }
+    return "The size is \(size) again, so any members that were removed will rejoin"
+  } catch {
+    return "The former size could not be stored (\(error.text)). Run `etcdctl cluster resize \(size)`"
+  }
+}
+
+extension Limits {
+  /// Covers an election, or the reconnection of a member that has just restarted.
+  fileprivate static let resizeRetryTime: TimeSpan = .seconds(10)
+}
+
+private func retry(_ invocation: Invocation, _ step: () throws(Failure) -> Void) throws(Failure) {
+  let deadline = invocation.loop.clock + Limits.resizeRetryTime
+  while true {
+    do throws(Failure) { return try step() } catch {
+      if invocation.loop.clock >= deadline { throw error }
+    }
+    invocation.loop.pause(Limits.Etcdctl.learnerInterval)
+  }
 }
 
 /// Only one process gets the consent, so that two groups that cannot reach each other do not both bootstrap.

@@ -37,7 +37,9 @@ final class ShrinkWait {
   }
 
   /// Returns the final JSON of `/cluster`.
-  func run() throws(Failure) -> JSONValue {
+  ///
+  /// - Parameter keepsSize: false if the caller reverts the size after a failure.
+  func run(keepsSize: Bool) throws(Failure) -> JSONValue {
     let deadline = invocation.loop.clock + invocation.flags.duration("wait")
     repeat {
       if let status = try finalStatus() {
@@ -48,7 +50,8 @@ final class ShrinkWait {
     } while invocation.loop.clock < deadline
     throw Failure(
       .error,
-      "the resize has not finished: \(progress)\nDo not stop any member yet. The size is stored, so run the command again to keep waiting"
+      "the resize has not finished: \(progress)\nDo not stop any member yet"
+        + (keepsSize ? ". The size is stored, so run the command again to keep waiting" : "")
     )
   }
 

@@ -2,8 +2,8 @@ import EtcdBase
 import EtcdCLI
 import EtcdDiagnosis
 
-/// The checks of `cluster resize --require-order`. A StatefulSet with `size` replicas runs the pods with the ordinals below `size`,
-/// whichever members the cluster needs.
+/// The checks of `cluster resize --require-order` and `--rolling-update`. A StatefulSet with `size` replicas runs the pods with the
+/// ordinals below `size`, whichever members the cluster needs.
 struct StatefulSetOrder {
   struct Voter {
     var name: String
@@ -43,6 +43,31 @@ struct StatefulSetOrder {
         throw refusal(
           "\(kept.name) would be removed before \(other.name), which has a higher --leader-priority")
       }
+    }
+  }
+
+  /// Throws if a rolling update after the resize could lose the quorum.
+  ///
+  /// With the Parallel policy, the controller replaces the pods from the last to the first. It waits for each new pod to become ready, but
+  /// ignores the state of those that it has not reached. The check therefore ends at the first broken member: the update either repairs
+  /// that member or goes no further.
+  func checkRollingUpdate(_ cluster: ClusterView, formerSize: Int) throws(Failure) {
+    let voters = cluster.voters.filter { !$0.isWitness }
+    try checkNames(voters.map(\.name))
+    let pods = min(size, max(formerSize, voters.count))
+    // A smaller cluster cannot be updated without an outage.
+    guard pods >= 3 else { return }
+    let removals = voters.filter { !keepsRunning($0.name) }.map { ClusterView.Change.remove($0.id) }
+    for ordinal in (0..<pods).reversed() {
+      guard let voter = voters.first(where: { Self.ordinal(of: $0.name) == ordinal }) else { return }
+      if let hazard = cluster.safety(after: removals + [.stop(voter.id)]).hazard {
+        throw Failure(
+          .error,
+          "nothing was changed, because a rolling update could lose the quorum when it stops \(voter.name): \(hazard.text)\n"
+            + "Repair the cluster first. If a member needs the new settings, upgrade with updateStrategy.type=OnDelete, and delete only its pod"
+        )
+      }
+      if voter.standing.cause != nil { return }
     }
   }
 
