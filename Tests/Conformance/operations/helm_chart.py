@@ -24,6 +24,11 @@ podAnnotations: {note: "a: b"}
 nodeSelector: {disk: ssd}
 tolerations: [{operator: Exists}]
 priorityClassName: high
+serviceAccount: {create: true, annotations: {role: backups}}
+startupProbe: {enabled: true}
+livenessProbe: {enabled: false}
+readinessProbe: {periodSeconds: 7}
+updateStrategy: {rollingUpdate: {partition: 1}}
 extraArgs: [--metrics=extensive]
 extraEnvVars: [{name: AWS_CA_BUNDLE, value: /extra/ca.crt}]
 extraVolumes: [{name: extra, configMap: {name: extra}}]
@@ -42,6 +47,7 @@ metrics: {serviceMonitor: {enabled: true, additionalLabels: {release: prometheus
 BAD_VALUES = {
     "replicaCount=0": "replicaCount", "replicaCount=10": "replicaCount", "replicas=5": "replicas", "tls.source=none": "source",
     "auth.client.secureTransport=false": "client", "jobs.timeoutSeconds=0": "timeout", "disasterRecovery.retention=7d": "retention",
+    "readinessProbe.enabled=false": "readinessProbe", "updateStrategy.rollingUpdate.maxUnavailable=2": "maxUnavailable",
     "fullnameOverride=1st": "not a valid name", "pdb.maxUnavailable=2": "quorum",
     "tls.source=existing": "needs tls.existingSecrets", "tls.existingSecrets.peer=mine": "needs tls.source",
     "tls.certManager.peerIssuerRef.name=mine": "need tls.source", "metrics.prometheusRule.enabled=true": "needs metrics.serviceMonitor",
@@ -83,6 +89,7 @@ def templates(score):
         score.check(setting + " is refused", code == 1 and reason in text, text[-500:])
     objects = render(EVERYTHING)
     score.check("a large number keeps its notation", '"--auto-compaction-retention=10000000"' in json.dumps(objects["StatefulSet", "etcd"]))
+    pod_settings(score, objects)
     one, other = (render(EVERYTHING, name="a" * 52 + end) for end in "bc")
     score.check("long release names give distinct and valid names", not set(one) & set(other) and max(len(name) for kind, name in one if kind == "Job") < 64)
 
@@ -105,6 +112,28 @@ def templates(score):
         score.check(rule["alert"] + " selects only this release", (job in rule["expr"] or service in rule["expr"]) and "job=~" not in rule["expr"])
         rule["expr"] = rule["expr"].replace(job, 'job=~".*etcd.*"').replace("{%s}" % service, "").replace(service + ",", "")
     score.equal("the rules are otherwise the shipped ones", rules, yaml.safe_load(pathlib.Path(alerts.RULES).read_text()))
+
+
+def pod_settings(score, objects):
+    def pods(*flags):
+        return [item["spec"]["template"]["spec"] for item in render(None, *flags).values() if "template" in item.get("spec", {})]
+
+    pod = pod_templates(objects)["etcd"]["spec"]
+    member, = pod["containers"]
+    score.equal("the probes follow the values", {key: member[key].get("periodSeconds") for key in member if "Probe" in key},
+                {"startupProbe": None, "readinessProbe": 7})
+    score.equal("the members have the service account", objects["ServiceAccount", pod["serviceAccountName"]]["metadata"]["annotations"], {"role": "backups"})
+    score.check("peers are identified by name alone", "--peer-skip-client-san-verification" in member["args"])
+    score.equal("unless the values say otherwise", str(pods("--set=extraArgs={--peer-skip-client-san-verification=false}")).count("skip-client-san"), 1)
+    for setting, registry in {"registry=": "all.example", "registry=own.example": "own.example", "repository=own.example/etcd": "own.example"}.items():
+        found = pods("--set=global.imageRegistry=all.example,global.imagePullSecrets={pull},image." + setting)
+        score.equal("the global values with image." + setting,
+                    {(each["containers"][0]["image"].split("/")[0], each["imagePullSecrets"][0]["name"]) for each in found}, {(registry, "pull")})
+    for setting, user in {"replicaCount=3": None, "podSecurityContext.runAsUser=7": 7,
+                          "global.compatibility.openshift.adaptSecurityContext=disabled": 65532}.items():
+        found = pods("--api-versions=security.openshift.io/v1", "--set=" + setting)
+        score.equal("the user on OpenShift with " + setting, {each["securityContext"].get("runAsUser") for each in found}, {user})
+    score.check("the hook passes no newer flag to release 0.4", not re.search("--atomic|--if-exists|--rolling", str(pods("--set=image.tag=0.4.0"))))
 
 
 def tenants(score):
@@ -158,7 +187,7 @@ def releases(score):
     for group, kinds in {"cert-manager.io": ["Certificate", "Issuer"], "monitoring.coreos.com": ["ServiceMonitor", "PrometheusRule"]}.items():
         for kind in kinds:
             define(plane.api, group, kind)
-    for part in (generated_secrets, bootstrap_job, cert_manager, without_lookup):
+    for part in (generated_secrets, bootstrap_job, update_strategy, cert_manager, without_lookup):
         part(score, Release(plane, part.__name__.replace("_", "-"), EVERYTHING if part is generated_secrets else None, "--no-hooks"))
 
 
@@ -221,6 +250,18 @@ def bootstrap_job(score, release):
     release.api.call("PATCH", release.path("statefulsets/etcd/status", "apps/v1"), {"status": {"replicas": 3, "readyReplicas": 3}})
     score.equal("a running cluster is resized first, whatever the values say", upgrade("--set=initialClusterState=new"), (False, True))
     refuses(score, release, "a new join name is refused", "must remain cluster.local", "--set=clusterDomain=other.local")
+    refuses(score, release, "a shrink with a change that may fail is refused", "an upgrade of its own", "--set=replicaCount=1,persistence.size=9Gi")
+    score.equal("a shrink by itself is accepted", upgrade("--set=replicaCount=1"), (False, True))
+
+
+def update_strategy(score, release):
+    """The chart of 0.4.0 left the strategy to the API server's defaults, which server-side apply cannot remove before it owns them."""
+    for side, kinds in (("true", ["RollingUpdate", "OnDelete", "RollingUpdate"]), ("false", ["OnDelete", "RollingUpdate"])):
+        release.must("install", "etcd", charts.of_commit("47e15770"), "--no-hooks")
+        for kind in kinds:
+            release.apply("upgrade", "--set=updateStrategy.type=" + kind, "--server-side=" + side)
+            score.equal("the strategy changes", release.objects("statefulsets", "apps/v1")["etcd"]["spec"]["updateStrategy"]["type"], kind)
+        release.must("uninstall", "etcd")
 
 
 def cert_manager(score, release):

@@ -12,7 +12,7 @@ import time
 
 from cryptography import x509
 
-from support import charts, containers, pki
+from support import charts, containers, own_releases, pki
 from support.fleet import GATEWAY, PATIENCE_SECONDS, enter
 from support.lib import OURCTL, Score, run, scratch, until, value
 from support.object_store import ObjectStore
@@ -73,6 +73,18 @@ class Installation(charts.Release):
         score.equal(stage + ": the proxy returns all writes", self.client("etcd-readonly", "get", "--prefix", "/shop/", "--keys-only")[1].split(), self.written)
         fails(score, stage + ": the certificates grant no access", self.client("etcd-readonly", "get", "/shop/00", user=None), "permission denied")
         score.equal(stage + ": no pod crashed or ignored SIGTERM", self.node.faults, [])
+
+    def count_survivors(self):
+        """Returns a list that gets, at each deletion of a pod, the number of members that have become ready and still run."""
+        counts = []
+        self.node.on_delete = lambda: counts.append(sum(pod.was_ready and not pod.is_frozen for pod in self.members))
+        return counts
+
+    def take_down(self, number):
+        pod = self.members[number]
+        pod.kill()
+        assert until(lambda: not pod.is_ready and all(other.passes("readiness") for other in self.members if other is not pod), PATIENCE_SECONDS)
+        return pod
 
     def await_backup(self):
         now = time.time()
@@ -181,8 +193,7 @@ def upgrades(score):
     release.check(score, "rolled back", 3)
 
     former = release.members
-    former[0].kill()
-    assert until(lambda: not former[0].is_ready and all(pod.passes("readiness") for pod in former[1:]))
+    release.take_down(0)
     fails(score, "a shrink to a member that is down fails", release.attempt("upgrade", "--set=replicaCount=1"), "pre-upgrade")
     logs = [pod.output() for pod in release.node.find(release, "resize")]
     score.check("both attempts of the job name that member", len(logs) == 2 and all("etcd-0" in log.partition("Error")[2] for log in logs), logs)
@@ -194,6 +205,75 @@ def upgrades(score):
     release.must("uninstall", "etcd", "--wait", "--cascade=foreground")
     release.apply("install", "--set=replicaCount=5")
     release.check(score, "installed over the kept volumes", 5)
+
+
+def member_down(score):
+    release = Installation(*start(), "shop")
+    release.apply("install")
+    release.check(score, "installed", 3)
+    survivors = release.count_survivors()
+    for number in (0, 1):
+        former, broken, change = release.members, release.take_down(number), "--set=podAnnotations.repairs=etcd-%d" % number
+        fails(score, "an upgrade without %s is refused" % broken.name, release.attempt("upgrade", change), "pre-upgrade")
+        logs = [pod.output() for pod in release.node.find(release, "resize")]
+        score.check("the job names the member and the remedy", any(broken.name + " is unfit" in log and "OnDelete" in log for log in logs), logs)
+        release.apply("upgrade", change, "--set=updateStrategy.type=OnDelete", "--wait=false")
+        score.equal("no pod has stopped", release.members, former)
+        broken.delete()
+        release.check(score, "repaired " + broken.name, 3)
+        score.equal("the repaired pod has the new settings", release.members[number].metadata["annotations"], {"repairs": broken.name})
+    for verb, repair in (("upgrade", lambda: release.apply("upgrade", "--set=podAnnotations.repairs=etcd-2")),
+                         ("rollback", lambda: release.must("rollback", "etcd", "1", "--wait"))):
+        former = release.members
+        release.take_down(2)
+        repair()
+        release.check(score, "repaired etcd-2 with the " + verb, 3)
+        score.check("all pods were replaced", not set(former) & set(release.members))
+    release.take_down(0)
+    fails(score, "a rollback without etcd-0 is refused", release.helm("rollback", "etcd"), "etcd-resize")
+    score.equal("two members were running at all times", min(survivors), 2)
+
+
+def earlier_release(score):
+    """Both the chart and the programs are those of the last release."""
+    if not all(map(own_releases.starts, (own_releases.EARLIER, own_releases.EARLIER_CTL))):
+        return print("SKIPPED: the earlier release is not built")
+    release = Installation(*start(), "shop")
+    release.chart = charts.of_commit(own_releases.LAST_RELEASE)
+    release.node.programs["earlier"] = os.path.dirname(own_releases.EARLIER)
+    release.apply("install", "--set=image.tag=earlier")
+    release.check(score, "installed", 3)
+    former, secrets, survivors = release.members, release.secrets(), release.count_survivors()
+    version = former[0].exec("etcd", "--version")
+    # With --reuse-values, the chart gets no defaults for its new values.
+    release.must("upgrade", "etcd", charts.packed(), "--reuse-values", "--set=image.tag=", "--wait")
+    release.check(score, "upgraded", 3)
+    score.check("all pods run the new programs", all(pod.exec("etcd", "--version") != version for pod in release.members))
+    score.check("the secrets are unchanged", release.secrets() == secrets)
+    release.must("rollback", "etcd", "1", "--wait")
+    release.check(score, "rolled back", 3)
+    score.equal("two members were running at all times", min(survivors), 2)
+
+
+def subchart(score):
+    """An upgrade of a parent chart runs the pre-upgrade hooks in an empty namespace, as Argo CD's first sync does."""
+    plane, node = start()
+    parent = charts.parent()
+    for state in ("", "existing"):
+        release = Installation(plane, node, "shop" + state)
+        values = {**release.values, "enabled": True, "replicaCount": 1, "minReadySeconds": 0, "initialClusterState": state,
+                  "serviceAccount": {"create": True}, "proxies": {"readonly": {"enabled": not state, "replicaCount": 1}}}
+        if state:
+            # The hook for the users would wait for the restore.
+            values["auth"] = {"rbac": {"create": False}}
+        release.must("install", "etcd", parent, "--set=etcd.enabled=false")
+        code, text = release.helm("upgrade", "etcd", parent, values={"etcd": values})
+        assert code == 0, text
+        if state:
+            assert until(lambda: release.members and release.members[0].passes("liveness"), PATIENCE_SECONDS)
+            score.equal("the hook passes, and nothing bootstraps", (release.objects("jobs", "batch/v1"), release.members[0].passes("readiness")), ({}, False))
+        else:
+            release.check(score, "enabled by an upgrade", 1)
 
 
 def without_backups(score):
@@ -292,4 +372,4 @@ if __name__ == "__main__":
     charts.need_helm()
     containers.need_image()
     enter()
-    Score("helm_pods").run([lifecycle, upgrades, without_backups, existing_secrets, tenants])
+    Score("helm_pods").run([lifecycle, upgrades, member_down, earlier_release, subchart, without_backups, existing_secrets, tenants])

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import sys
 
 import yaml
@@ -37,6 +38,26 @@ def packed(root=ROOT):
     return archive
 
 
+def of_commit(commit):
+    """The directory of the chart as it was at this commit."""
+    folder = scratch("earlier")
+    os.mkdir(folder)
+    for words in (["git", "-C", ROOT, "archive", "-o", folder + ".tar", commit, "configs"], ["tar", "-C", folder, "-xf", folder + ".tar"]):
+        code, _, err = run(words)
+        assert code == 0, err
+    return os.path.join(folder, "configs/helm/etcd")
+
+
+def parent():
+    """The directory of a chart that has ours as a subchart, with the condition `etcd.enabled`."""
+    folder = pathlib.Path(scratch("parent"))
+    (folder / "charts").mkdir(parents=True)
+    shutil.copy(packed(), folder / "charts/etcd.tgz")
+    (folder / "Chart.yaml").write_text(json.dumps({
+        "apiVersion": "v2", "name": "parent", "version": "1.0.0", "dependencies": [{"name": "etcd", "version": VERSION, "condition": "etcd.enabled"}]}))
+    return str(folder)
+
+
 def helm(*words, values=None, config=os.devnull):
     """The exit code, and the output or the error. The empty environment keeps Helm away from any cluster of the user's."""
     code, out, err = run(["env", "-i", "HOME=" + HOME, "KUBECONFIG=" + config, "GOGC=400", originals.helm(), *words, *["--values=-"] * bool(values)],
@@ -44,9 +65,9 @@ def helm(*words, values=None, config=os.devnull):
     return code, out + err if code else out
 
 
-def render(values=None, name="etcd"):
+def render(values=None, *flags, name="etcd"):
     """The objects of `helm template`, by kind and name."""
-    code, text = helm("template", name, packed(), values=values)
+    code, text = helm("template", name, packed(), *flags, values=values)
     assert code == 0, text
     return by_name(text)
 
@@ -69,6 +90,7 @@ class Release:
 
     def __init__(self, plane, namespace, values, *flags, name="etcd"):
         self.api, self.config = plane.api, plane.write_config()
+        self.chart = packed()
         self.namespace, self.name, self.values, self.flags = namespace, name, values, flags
         status, reply = self.api.once("POST", "/api/v1/namespaces", {
             "metadata": {"name": namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
@@ -83,7 +105,7 @@ class Release:
         return text
 
     def attempt(self, verb, *flags):
-        return self.helm(verb, self.name, packed(), *self.flags, *flags, *["--reset-values"] * (verb == "upgrade"), values=self.values)
+        return self.helm(verb, self.name, self.chart, *self.flags, *flags, *["--reset-values"] * (verb == "upgrade"), values=self.values)
 
     def apply(self, verb, *flags):
         code, text = self.attempt(verb, *flags)

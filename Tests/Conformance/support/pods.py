@@ -31,7 +31,7 @@ class Pod(threading.Thread):
         self.namespace = self.metadata["namespace"]
         self.host, self.log, self.process, self.container = Host(self.name, []), scratch("log"), None, None
         self.is_ready, self.is_deleted, self.is_frozen, self.is_listed = False, threading.Event(), False, True
-        self.volumes = {}
+        self.volumes, self.was_ready = {}, False
 
     def path(self, resource, name):
         return "/api/v1/namespaces/%s/%s/%s" % (self.namespace, resource, name)
@@ -67,7 +67,10 @@ class Pod(threading.Thread):
         folder.chmod(0o2775)
         for source in volume.get("projected", {}).get("sources", [volume]):
             for kind in {"secret", "configMap"} & set(source):
-                files = self.data(kind.lower() + "s", source[kind].get("secretName") or source[kind]["name"])
+                reference = kind.lower() + "s", source[kind].get("secretName") or source[kind]["name"]
+                if source[kind].get("optional") and self.node.api.once("GET", self.path(*reference))[0] == 404:
+                    continue
+                files = self.data(*reference)
                 for item in source[kind].get("items") or [{"key": key, "path": key} for key in files]:
                     (folder / item["path"]).write_text(files[item["key"]])
         return folder
@@ -94,6 +97,9 @@ class Pod(threading.Thread):
     def run_container(self, container):
         variables = self.environment(container)
         mounts = [(self.volumes[mount["name"]], mount["mountPath"], mount.get("readOnly")) for mount in container["volumeMounts"]]
+        if programs := self.node.programs.get(container["image"].rpartition(":")[2]):
+            mounts.append((programs, "/programs", True))
+            variables.update(PATH="/programs", LD_LIBRARY_PATH="/usr/local/lib/etcd-swift")
         self.container = containers.Container("h%d" % self.host.number, self.name, "%(runAsUser)d:%(runAsGroup)d" % self.spec["securityContext"],
                                               mounts, variables)
         words = [expand(word, variables) for word in container["command"] + container["args"]]
@@ -116,6 +122,7 @@ class Pod(threading.Thread):
 
     def report(self, phase, is_ready):
         self.is_ready = is_ready
+        self.was_ready |= is_ready
         self.node.publish()
         condition = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())}
         status, reply = self.node.api.once("PATCH", self.path("pods", self.name + "/status"), {
@@ -150,10 +157,14 @@ def expand(text, variables):
 
 
 class Node:
-    """`faults` has a text for each pod that could not start, exited unexpectedly, or ignored SIGTERM."""
+    """`faults` has a text for each pod that could not start, exited unexpectedly, or ignored SIGTERM.
+
+    `programs` maps an image tag to a directory whose programs replace the image's. `on_delete` is called after each deletion of a pod.
+    """
 
     def __init__(self, plane):
         self.api, self.pods, self.claims, self.faults = plane.api, {}, {}, []
+        self.programs, self.on_delete = {}, lambda: None
         self.hosts, self.lock, self.is_stopped = pathlib.Path(scratch("hosts")), threading.Lock(), False
         plane.start_controllers("statefulset-controller", "job-controller", "garbage-collector-controller", schedules=False)
         containers.image()
@@ -185,6 +196,7 @@ class Node:
                     pod.start()
                 if event["type"] == "DELETED" or "deletionTimestamp" in metadata:
                     self.pods[metadata["uid"]].is_deleted.set()
+                    self.on_delete()
 
     def publish(self):
         with self.lock:

@@ -2,6 +2,7 @@
 
 # No registry has the image. Build it with `make package`, and push it to yours.
 image:
+  # Defaults to global.imageRegistry, unless the repository starts with a registry.
   registry: ""
   repository: etcd-swift
   # Defaults to the chart's appVersion.
@@ -9,7 +10,7 @@ image:
   # Takes precedence over the tag.
   digest: ""
   pullPolicy: IfNotPresent
-  # Names of Secrets.
+  # Names of Secrets, in addition to global.imagePullSecrets.
   pullSecrets: []
 
 # Do not change these three after the installation.
@@ -99,6 +100,13 @@ disasterRecovery:
 
 # The members' pods. A rolling update pauses after each one, so that DNS caches can learn its new address.
 minReadySeconds: 30
+updateStrategy:
+  # RollingUpdate, optionally with rollingUpdate.partition, or OnDelete.
+  type: RollingUpdate
+# Each takes the timing fields of a probe, such as periodSeconds. `enabled` turns the startup probe on, or the liveness probe off.
+startupProbe: {}
+livenessProbe: {}
+readinessProbe: {}
 extraArgs: []
 extraEnvVars: []
 extraVolumes: []
@@ -118,6 +126,12 @@ podLabels: {}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+serviceAccount:
+  create: false
+  # Defaults to the release's name if the chart creates the account, and otherwise to "default".
+  name: ""
+  annotations: {}
+# On OpenShift, the three IDs are omitted unless you change runAsUser.
 podSecurityContext:
   enabled: true
   runAsNonRoot: true
@@ -148,6 +162,9 @@ proxies:
       stale: never
       # A Secret with the password of the mirror's user, under the key `password` and without a line break. Generated if empty.
       existingSecret: ""
+    startupProbe: {}
+    livenessProbe: {}
+    readinessProbe: {}
     extraArgs: []
     podAnnotations: {}
     resources:

@@ -24,6 +24,11 @@
 https://{{ include "etcd.fullname" . }}.{{ include "etcd.domain" . }}:2379
 {{- end }}
 
+{{- define "etcd.serviceAccountName" -}}
+{{- $account := .Values.serviceAccount | default dict }}
+{{- $account.name | default (empty $account.create | ternary "default" (include "etcd.fullname" .)) }}
+{{- end }}
+
 {{/* Argument: the name of a certificate. */}}
 {{- define "etcd.tlsSecret" -}}
 {{- $ := first . }}

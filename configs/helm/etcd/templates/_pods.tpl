@@ -13,15 +13,24 @@ spec:
   {{- /* Service links would add ETCD_* variables, which etcd reads as settings. */}}
   enableServiceLinks: false
   automountServiceAccountToken: false
+  {{- $account := $.Values.serviceAccount | default dict }}
+  {{- /* The resize hook may run before the chart has created the account. */}}
+  {{- if not (and $account.create (eq (index . 1) "resize")) }}
+  serviceAccountName: {{ include "etcd.serviceAccountName" $ | quote }}
+  {{- end }}
   {{- /* All names are fully qualified, so they need not go through the search domains first. */}}
   dnsConfig:
     options: [{name: ndots, value: "2"}]
   {{- if $.Values.podSecurityContext.enabled }}
-  securityContext: {{- omit $.Values.podSecurityContext "enabled" | toYaml | nindent 4 }}
+  securityContext: {{- include "etcd.podSecurityContext" $ | nindent 4 }}
   {{- end }}
-  {{- with $.Values.image.pullSecrets }}
+  {{- with concat (($.Values.global).imagePullSecrets | default list) ($.Values.image.pullSecrets | default list) }}
   imagePullSecrets:
+    {{- $names := list }}
     {{- range . }}
+      {{- if kindIs "map" . }}{{ $names = append $names .name }}{{ else }}{{ $names = append $names . }}{{ end }}
+    {{- end }}
+    {{- range uniq $names }}
     - name: {{ quote . }}
     {{- end }}
   {{- end }}
@@ -30,6 +39,21 @@ spec:
   {{ $field }}: {{ toJson $value }}
   {{- end }}
   {{- end }}
+{{- end }}
+
+{{/* OpenShift assigns IDs from the namespace's range, and rejects the default ones. A release whose pods it has admitted with them keeps them. */}}
+{{- define "etcd.podSecurityContext" -}}
+{{- $context := omit .Values.podSecurityContext "enabled" }}
+{{- $mode := (((.Values.global).compatibility).openshift).adaptSecurityContext | default "auto" }}
+{{- $adapts := eq $mode "force" }}
+{{- if and (eq $mode "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
+  {{- $set := include "etcd.statefulSet" . | fromJson }}
+  {{- $adapts = not (and (dig "status" "replicas" 0 $set) (dig "spec" "template" "spec" "securityContext" "runAsUser" 0 $set)) }}
+{{- end }}
+{{- if and $adapts (eq (int $context.runAsUser) 65532) }}
+  {{- $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}
+{{- end }}
+{{- toYaml $context }}
 {{- end }}
 
 {{/* Arguments: the component, and its values. */}}
@@ -65,8 +89,12 @@ affinity:
 {{- define "etcd.container" -}}
 {{- $ := first . }}
 {{- $image := $.Values.image }}
+{{- $registry := $image.registry }}
+{{- if not (or $registry (regexMatch "^([^/]*[.:][^/]*|localhost)/" $image.repository)) }}
+  {{- $registry = ($.Values.global).imageRegistry }}
+{{- end }}
 {{- $version := empty $image.digest | ternary (print ":" ($image.tag | default $.Chart.AppVersion)) (print "@" $image.digest) -}}
-image: {{ print (list $image.registry $image.repository | compact | join "/") $version | quote }}
+image: {{ print (list $registry $image.repository | compact | join "/") $version | quote }}
 imagePullPolicy: {{ $image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 resources: {{- toYaml (last .).resources | nindent 2 }}
@@ -76,7 +104,12 @@ securityContext: {{- omit $.Values.containerSecurityContext "enabled" | toYaml |
 {{- end }}
 
 {{/* A member that waits for a recovery command passes /livez, so it keeps running. */}}
-{{- define "etcd.probes" -}}
+{{- define "etcd.defaultProbes" -}}
+startupProbe:
+  enabled: false
+  httpGet: {path: /livez, port: metrics}
+  timeoutSeconds: 5
+  failureThreshold: 60
 livenessProbe:
   httpGet: {path: /livez, port: metrics}
   timeoutSeconds: 5
@@ -85,6 +118,18 @@ readinessProbe:
   httpGet: {path: /readyz, port: metrics}
   periodSeconds: 2
   timeoutSeconds: 5
+{{- end }}
+
+{{/* Takes the component's values. */}}
+{{- define "etcd.probes" -}}
+{{- $probes := dict }}
+{{- range $name, $probe := include "etcd.defaultProbes" . | fromYaml }}
+  {{- $probe = mergeOverwrite $probe (get $ $name | default dict) }}
+  {{- if dig "enabled" true $probe }}
+    {{- $_ := set $probes $name (omit $probe "enabled") }}
+  {{- end }}
+{{- end }}
+{{- toYaml $probes }}
 {{- end }}
 
 {{- define "etcd.serverArgs" -}}
@@ -135,9 +180,14 @@ readinessProbe:
     - {name: root, mountPath: /etc/etcd/root, readOnly: true}
 {{- end }}
 
-{{/* Argument: the endpoint. */}}
+{{/* Not empty if the image's etcdctl is too old for the flags of the resize hook. */}}
+{{- define "etcd.lacksUpdateCheck" -}}
+{{ regexFind "^v?0\\.4\\b" (.Values.image.tag | default "") }}
+{{- end }}
+
+{{/* Arguments: the endpoint, and a list of further flags. */}}
 {{- define "etcd.resizeContainer" -}}
 {{- $ := first . }}
-{{- include "etcd.etcdctl" (list $ "resize" "cluster" "resize" (toString $.Values.replicaCount) "--require-order"
-  (print "--wait=" $.Values.jobs.timeoutSeconds "s") "--command-timeout=30s" (print "--endpoints=" (last .))) }}
+{{- include "etcd.etcdctl" (concat (list $ "resize" "cluster" "resize" (toString $.Values.replicaCount) "--require-order"
+  (print "--wait=" $.Values.jobs.timeoutSeconds "s") "--command-timeout=30s" (print "--endpoints=" (index . 1))) (last .)) }}
 {{- end }}

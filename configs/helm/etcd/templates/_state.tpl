@@ -4,16 +4,32 @@
 {{ lookup "apps/v1" "StatefulSet" .Release.Namespace (include "etcd.fullname" .) | toJson }}
 {{- end }}
 
-{{/* Not empty if this revision may create an empty cluster. An upgrade may do so to complete an installation that has failed. */}}
+{{/* Not empty if lookups work, and find no trace of this release. */}}
+{{- define "etcd.isAbsent" -}}
+{{- $name := include "etcd.fullname" . }}
+{{- $namespace := .Release.Namespace }}
+{{- if and (lookup "apps/v1" "StatefulSet" $namespace "") (not (or (include "etcd.statefulSet" . | fromJson)
+  (lookup "v1" "ConfigMap" $namespace (print $name "-size")) (lookup "v1" "Secret" $namespace (print $name "-join")))) }}true{{ end }}
+{{- end }}
+
+{{/*
+Not empty if this revision may create an empty cluster. An upgrade may do so if it enables this chart as a subchart, or to complete an
+installation that has failed.
+*/}}
 {{- define "etcd.bootstraps" -}}
 {{- if or (eq .Values.initialClusterState "existing") (include "etcd.statefulSet" . | fromJson | dig "status" "readyReplicas" 0) }}
-{{- else if or .Release.IsInstall (eq .Values.initialClusterState "new") }}true
+{{- else if or .Release.IsInstall (eq .Values.initialClusterState "new") (include "etcd.isAbsent" .) }}true
 {{- else }}
 {{- range (lookup "batch/v1" "Job" .Release.Namespace "").items }}
 {{- $isOurs := regexMatch (printf "^%s-bootstrap-[0-9a-f]{8}$" (include "etcd.fullname" $)) .metadata.name }}
 {{- if and $isOurs (not (dig "status" "succeeded" 0 .)) }}true{{ end }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* Covers the values that a shrink must leave unchanged. The checksum is not secret, so it omits those that may have a password. */}}
+{{- define "etcd.settingsChecksum" -}}
+{{ omit .Values "replicaCount" "pdb" "initialClusterState" "jobs" "auth" "global" | toJson | sha256sum | trunc 8 }}
 {{- end }}
 
 {{/* A Secret as JSON, or an empty object. Argument: the suffix of its name. */}}

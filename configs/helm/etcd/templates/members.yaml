@@ -15,11 +15,21 @@ metadata:
   annotations:
     etcd-swift/cluster-domain: {{ quote .Values.clusterDomain }}
     etcd-swift/tls-source: {{ .Values.tls.source }}
+    checksum/settings: {{ include "etcd.settingsChecksum" . | quote }}
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $name }}-headless
   {{- /* With the default policy, the second pod would wait for the first to become ready. */}}
   podManagementPolicy: Parallel
+  updateStrategy:
+    {{- if eq (toString (.Values.updateStrategy).type) "OnDelete" }}
+    type: OnDelete
+    {{- /* The API server may have added this field as a default, and rejects it with this type. */}}
+    rollingUpdate: null
+    {{- else }}
+    type: RollingUpdate
+    rollingUpdate: {partition: {{ ((.Values.updateStrategy).rollingUpdate).partition | int }}}
+    {{- end }}
   minReadySeconds: {{ .Values.minReadySeconds }}
   selector:
     matchLabels: {{- include "etcd.selector" (list $ "member") | nindent 6 }}
@@ -41,6 +51,13 @@ spec:
             - --client-cert-auth
             - --peer-client-cert-auth
             - --peer-cert-allowed-hostname={{ include "etcd.joinName" . }}
+            {{- /*
+            That name identifies a peer. Its address need not be in DNS: it may be of the other IP family, a sidecar's, or newer than a cache.
+            The user's own setting takes precedence.
+            */}}
+            {{- if not (list .Values.extraArgs .Values.extraEnvVars | toJson | regexMatch "(?i)peer.skip.client.san.verification") }}
+            - --peer-skip-client-san-verification
+            {{- end }}
             - --enable-v2=false
             - --auto-compaction-mode={{ .Values.autoCompactionMode }}
             - --auto-compaction-retention={{ toJson .Values.autoCompactionRetention | trimAll "\"" }}
@@ -90,7 +107,7 @@ spec:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
             - {name: metrics, containerPort: 2381}
-          {{- include "etcd.probes" . | nindent 10 }}
+          {{- include "etcd.probes" .Values | nindent 10 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/etcd}
             - {name: tmp, mountPath: /tmp}

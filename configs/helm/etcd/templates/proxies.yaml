@@ -70,7 +70,7 @@ spec:
           ports:
             - {name: client, containerPort: 2379}
             - {name: metrics, containerPort: 2381}
-          {{- include "etcd.probes" $ | nindent 10 }}
+          {{- include "etcd.probes" $proxy | nindent 10 }}
           volumeMounts:
             - {name: state, mountPath: /var/lib/etcd}
             - {name: proxy, mountPath: /etc/etcd/proxy, readOnly: true}

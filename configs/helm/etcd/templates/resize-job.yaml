@@ -1,7 +1,14 @@
 {{- /*
-The cluster must shrink before the StatefulSet does. If this hook fails, Helm changes nothing and no pod stops.
+The cluster must shrink before the StatefulSet does, and must survive the rolling update. If this hook fails, Helm changes nothing and no pod stops.
 It runs even if replicaCount is unchanged, because a failed upgrade may have left the cluster with another size.
+
+A rollback runs the hook as it was rendered at the time, and Argo CD renders it without lookups, so the job itself must find out whether the
+release exists. Members cannot start without the ConfigMap with the size, so there is nothing to protect until that has been created.
 */ -}}
+{{- $flags := list }}
+{{- if not (include "etcd.lacksUpdateCheck" .) }}
+  {{- $flags = list "--if-exists=/etc/etcd/release/size" "--atomic" (eq (toString (.Values.updateStrategy).type) "OnDelete" | ternary "" "--rolling-update") }}
+{{- end -}}
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -16,5 +23,10 @@ spec:
   template:
     {{- include "etcd.pod" (list $ "resize" .Values.jobs) | nindent 4 }}
       restartPolicy: Never
-      containers: {{- include "etcd.resizeContainer" (list $ (include "etcd.clientURL" .)) | nindent 8 }}
-      volumes: {{- include "etcd.tlsVolumes" (list $ "root") | trim | nindent 8 }}
+      containers: {{- include "etcd.resizeContainer" (list $ (include "etcd.clientURL" .) $flags) | nindent 8 }}
+            - {name: release, mountPath: /etc/etcd/release, readOnly: true}
+      volumes:
+        - name: root
+          secret: {secretName: {{ include "etcd.tlsSecret" (list $ "root") | quote }}, optional: true}
+        - name: release
+          configMap: {name: {{ include "etcd.fullname" . }}-size, optional: true}

@@ -75,6 +75,11 @@
   {{- if and .status.readyReplicas (ne $domain $.Values.clusterDomain) }}
     {{- fail (printf "clusterDomain must remain %s, because members with different join names reject each other" $domain) }}
   {{- end }}
+  {{- /* The hook shrinks the cluster before the API server sees the other changes, and no hook runs if it rejects them. */}}
+  {{- $shrinks := and .status.readyReplicas (lt (int $.Values.replicaCount) (int .spec.replicas)) }}
+  {{- if and $shrinks (ne (dig "metadata" "annotations" "checksum/settings" "" .) (include "etcd.settingsChecksum" $)) }}
+    {{- fail (printf "lower replicaCount in an upgrade of its own, so that a failure of the other changes cannot leave a smaller cluster. First upgrade with replicaCount=%d" (int .spec.replicas)) }}
+  {{- end }}
   {{- if not (has $.Values.tls.source (list $source "existing")) }}
     {{- fail (printf "tls.source is %s, and can change only to existing, because the running members would reject a new CA" $source) }}
   {{- end }}
