@@ -251,7 +251,8 @@ def bootstrap_job(score, release):
     score.equal("a running cluster is resized first, whatever the values say", upgrade("--set=initialClusterState=new"), (False, True))
     refuses(score, release, "a new join name is refused", "must remain cluster.local", "--set=clusterDomain=other.local")
     refuses(score, release, "a shrink with a change that may fail is refused", "an upgrade of its own", "--set=replicaCount=1,persistence.size=9Gi")
-    score.equal("a shrink by itself is accepted", upgrade("--set=replicaCount=1"), (False, True))
+    refuses(score, release, "on request, so is any other change", "an upgrade of its own", "--set=replicaCount=1,minReadySeconds=7,shrinkSeparately=true")
+    score.equal("by default, that is accepted", upgrade("--set=replicaCount=1,minReadySeconds=7"), (False, True))
 
 
 def update_strategy(score, release):

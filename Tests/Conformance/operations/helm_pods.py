@@ -103,10 +103,7 @@ def follow_advice(score, pod, verb):
 
     assert (printed := until(advice, PATIENCE_SECONDS)), pod.exec("etcdctl", "cluster", "status")
     score.check("a member that waits for `%s` is live and not ready" % verb, pod.passes("liveness") and not pod.passes("readiness"))
-    words = shlex.split(printed[1])
-    fails(score, "`%s` needs the confirmation" % verb, pod.exec(*(word for word in words if word != "--confirm")), "nothing was changed")
-    code, text = pod.exec(*words)
-    assert code == 0, (words, text)
+    confirm(pod, shlex.split(printed[1]), b"")
 
 
 def confirm(pod, words, input):
@@ -288,12 +285,12 @@ def without_backups(score):
     fails(score, "so does a rollback to the revision that bootstrapped", release.helm("rollback", "etcd", "1"), "etcd-resize")
     # As the manual says, this ends Helm's state `pending-rollback`.
     release.must("rollback", "etcd", "2", "--no-hooks")
-    score.check("the member keeps waiting", until(lambda: "cluster init" in member.output()) and not member.passes("readiness"), member.output())
+    score.check("the member keeps waiting", until(lambda: "initialClusterState=new" in member.output()) and not member.passes("readiness"), member.output())
     release.apply("upgrade", "--set=initialClusterState=new", "--wait-for-jobs")
     saved, release.written = release.written, []
     release.check(score, "started over", 1)
     member, = release.node.lose_volumes(release, release.members)
-    assert until(lambda: "cluster init" in member.output())
+    assert until(lambda: "initialClusterState=new" in member.output())
     confirm(member, ["etcdctl", "cluster", "restore", "-"], input=snapshot)
     release.written = saved
     release.check(score, "restored from a snapshot", 1)

@@ -14,7 +14,7 @@ SPLIT = [
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",
-    "namespace_replies"]
+    "namespace_replies", "lost_writes"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -75,6 +75,7 @@ ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth gues
 
 # Longer runs and other settings of the scenarios above.
 EXTENDED = [
+    "helm_pods member_down", "helm_pods subchart", "helm_pods earlier_release",
     "kubernetes_tenants short", "helm_pods tenants", "console_tenants usage without_tenants",
     "join_proxies unrelated_cluster", "helm_chart releases", "helm_pods upgrades", "helm_pods without_backups", "helm_pods existing_secrets",
     "packages guide", "health_table witness", "health_table single", "failing_disks again_and_again", "kubernetes direct", "etcdctl @3.5 steps",

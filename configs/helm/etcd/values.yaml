@@ -98,6 +98,9 @@ disasterRecovery:
     # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
     existingSecret: ""
 
+# Refuse an upgrade that lowers replicaCount and changes other values, because Kubernetes may reject those after the shrink.
+shrinkSeparately: false
+
 # The members' pods. A rolling update pauses after each one, so that DNS caches can learn its new address.
 minReadySeconds: 30
 updateStrategy:

@@ -27,9 +27,14 @@ installation that has failed.
 {{- end }}
 {{- end }}
 
-{{/* Covers the values that a shrink must leave unchanged. The checksum is not secret, so it omits those that may have a password. */}}
+{{/* Covers the values whose change the API server always rejects. */}}
+{{- define "etcd.volumesChecksum" -}}
+{{ .Values.persistence | toJson | sha256sum | trunc 8 }}
+{{- end }}
+
+{{/* Covers the values that `shrinkSeparately` keeps unchanged. The checksum is not secret, so it omits those that may have a password. */}}
 {{- define "etcd.settingsChecksum" -}}
-{{ omit .Values "replicaCount" "pdb" "initialClusterState" "jobs" "auth" "global" | toJson | sha256sum | trunc 8 }}
+{{ omit .Values "replicaCount" "shrinkSeparately" "pdb" "initialClusterState" "jobs" "auth" "global" | toJson | sha256sum | trunc 8 }}
 {{- end }}
 
 {{/* A Secret as JSON, or an empty object. Argument: the suffix of its name. */}}

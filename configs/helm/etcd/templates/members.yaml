@@ -15,6 +15,7 @@ metadata:
   annotations:
     etcd-swift/cluster-domain: {{ quote .Values.clusterDomain }}
     etcd-swift/tls-source: {{ .Values.tls.source }}
+    checksum/volumes: {{ include "etcd.volumesChecksum" . | quote }}
     checksum/settings: {{ include "etcd.settingsChecksum" . | quote }}
 spec:
   replicas: {{ .Values.replicaCount }}
@@ -88,6 +89,7 @@ spec:
             - {{ quote . }}
             {{- end }}
           env:
+            - {name: MEMBER_HELM_RELEASE, value: {{ .Release.Name | quote }}}
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}

@@ -77,7 +77,9 @@
   {{- end }}
   {{- /* The hook shrinks the cluster before the API server sees the other changes, and no hook runs if it rejects them. */}}
   {{- $shrinks := and .status.readyReplicas (lt (int $.Values.replicaCount) (int .spec.replicas)) }}
-  {{- if and $shrinks (ne (dig "metadata" "annotations" "checksum/settings" "" .) (include "etcd.settingsChecksum" $)) }}
+  {{- $changesSettings := ne (dig "metadata" "annotations" "checksum/settings" "" .) (include "etcd.settingsChecksum" $) }}
+  {{- $changesVolumes := not (has (dig "metadata" "annotations" "checksum/volumes" "" .) (list "" (include "etcd.volumesChecksum" $))) }}
+  {{- if and $shrinks (or $changesVolumes (and $.Values.shrinkSeparately $changesSettings)) }}
     {{- fail (printf "lower replicaCount in an upgrade of its own, so that a failure of the other changes cannot leave a smaller cluster. First upgrade with replicaCount=%d" (int .spec.replicas)) }}
   {{- end }}
   {{- if not (has $.Values.tls.source (list $source "existing")) }}
