@@ -96,7 +96,7 @@ package final class JoinAgent {
   var plan: [Finding] {
     guard let view else { return [] }
     if let problem = view.rivalry ?? lostQuorum { return [problem] }
-    if view.own.leads { return pilot.plan(view) }
+    if view.own.leads { return waitingFormerMembers(view) + pilot.plan(view) }
     if let leader = view.leader { return leader.plan }
     guard let seat = view.own.seat(MemberID(replica.node.lead)) else {
       return [Finding(join: .paused(reason: "there is no leader"))]
@@ -105,6 +105,15 @@ package final class JoinAgent {
     return [
       Finding(join: .paused(reason: "the leader \(seat.title) does not run with the same --join settings"))
     ]
+  }
+
+  /// A member of a replaced history is no candidate until it has set its data aside, which can fail.
+  private func waitingFormerMembers(_ view: MemberView) -> [Finding] {
+    guard !view.own.superseded.isEmpty else { return [] }
+    return RollCall(view.own, surveyor.survey, now: member.loop.clock).waiting(behind: view.own).compactMap {
+      other in
+      other.activity.map { Finding(join: .formerMemberWaits(other.name, reason: $0)) }
+    }
   }
 
   /// Why the cluster has no leader, and what to do, once it has lost its quorum.

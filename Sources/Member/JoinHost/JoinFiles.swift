@@ -124,7 +124,7 @@ package struct JoinFiles {
     guard copies.count >= Limits.Join.copiesSetAside else { return }
     throw JoinFailure(
       "\(copies.count) earlier copies are kept already. Delete those that you do not need with `etcdctl cluster set-aside`: "
-        + copies.joined(separator: " "))
+        + copies.map { lastPart(of: $0) }.joined(separator: " "))
   }
 
   /// Moves the data into a new directory that is a data directory itself, and returns its path. A separate WAL stays on its own volume.

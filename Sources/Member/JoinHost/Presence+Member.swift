@@ -25,7 +25,11 @@ extension Presence {
     (hasLeader, leads) = (status.leader != .none, status.leader == id)
     (lastIndex, lastTerm) = (status.lastIndex ?? 0, status.lastTerm ?? 0)
     revision = status.isWitness ? nil : member.stateMachine.store.currentRevision
-    keys = status.isWitness ? nil : Int64(member.stateMachine.store.keyCount)
+    if let revision {
+      let store = member.stateMachine.store
+      // The row of a revision bump has the empty key, which clients cannot see.
+      keys = Int64(store.keyCount - (store.row(of: [], at: revision) == nil ? 0 : 1))
+    }
     seats = member.proposer.releases.members.map { record in
       var seat = Seat(id: record.id, name: record.name, peerURLs: record.peerURLs.sorted())
       (seat.isLearner, seat.isWitness, seat.hasServed) = (

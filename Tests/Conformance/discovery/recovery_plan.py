@@ -5,6 +5,7 @@ usage: recovery_plan.py [CASE ...]
 import json
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import signal
@@ -89,6 +90,23 @@ def running_cluster(score):
     score.equal("a repetition changes nothing", value(a), "new")
     a.must("snapshot", "save", file)
     refuses(score, "the confirmation is not valid for another restore", a, printed(text), "the confirmation is for history")
+    system = re.search(r"--replace-history=(\w+)/", text)[1]
+    text = plan(a, "restore", "--set-aside", next(name for name in os.listdir(a.volume) if name.startswith("removed.")))
+    score.check("the plan counts only visible keys, and tells of authentication", "2 keys" not in text and "Authentication is off" in text, text)
+    score.check("a restored copy stays the same cluster", "It serves history %s/" % system in a.must(*printed(text)))
+    refuses(score, "a piped snapshot is not taken for a password", a, ["cluster", "restore", "-", "--user=root"], "ETCDCTL_PASSWORD")
+
+
+def blocked_return(score):
+    a, b, c = Fleet().form()
+    b.kill()
+    c.kill()
+    for day in "123":
+        (b.volume / ("removed.2020010%sT000000Z" % day)).mkdir()
+    a.must(*printed(plan(a, "recover")))
+    b.start()
+    score.check("the leader tells why a former member cannot join",
+                until(lambda: re.search("m1 has returned.*3 earlier copies", a.ctl("cluster", "status")[1]), PATIENCE_SECONDS))
 
 
 def impossible(score):
@@ -259,4 +277,4 @@ def killed_recovery(score):
 if __name__ == "__main__":
     enter()
     Score("recovery_plan").run([running_cluster, impossible, another_cluster, partition, killed_command, killed_only_member, killed_one_of_three,
-                                killed_recovery, earlier_release])
+                                killed_recovery, blocked_return, earlier_release])

@@ -98,8 +98,10 @@ class Pod(threading.Thread):
         variables = self.environment(container)
         mounts = [(self.volumes[mount["name"]], mount["mountPath"], mount.get("readOnly")) for mount in container["volumeMounts"]]
         if programs := self.node.programs.get(container["image"].rpartition(":")[2]):
-            mounts.append((programs, "/programs", True))
-            variables.update(PATH="/programs", LD_LIBRARY_PATH="/usr/local/lib/etcd-swift")
+            # They were built for this machine's libraries.
+            libraries = {os.path.dirname(path) for path in re.findall(r"(/\S+) \(", run(["ldd", programs + "/etcd"])[1])}
+            mounts += [(programs, "/programs", True), *((path, path, True) for path in sorted(libraries))]
+            variables.update(PATH="/programs")
         self.container = containers.Container("h%d" % self.host.number, self.name, "%(runAsUser)d:%(runAsGroup)d" % self.spec["securityContext"],
                                               mounts, variables)
         words = [expand(word, variables) for word in container["command"] + container["args"]]

@@ -40,6 +40,7 @@ package enum JoinCondition: Hashable, Sendable {
   case unreachableVoter(Outlook)
   case tooManyVoters(Int, size: Int, unfit: String?)
   case tooFewVoters(Int, size: Int)
+  case formerMemberWaits(String, reason: String)
   case dataSetAside(paths: [String])
   case writesSetAside(revisions: ClosedRange<Int64>, path: String)
 
@@ -58,7 +59,9 @@ package enum JoinCondition: Hashable, Sendable {
     case .pledged, .knownCluster, .backupsExist, .needsConsent, .wrongPeerURL, .sameName, .lostQuorum,
       .answersDiffer, .writesSetAside:
       (.problem, .join)
-    case .paused, .unknownPlan, .unsafeChange, .nameInUse, .tooFewVoters, .noPlaceForLearner: (.warning, .join)
+    case .paused, .unknownPlan, .unsafeChange, .nameInUse, .tooFewVoters, .formerMemberWaits,
+      .noPlaceForLearner:
+      (.warning, .join)
     case .standby: (.note, .standby)
     case .unconfirmedSize, .candidate, .unreachableLearner, .learner, .spareLearner, .unreachableVoter,
       .tooManyVoters, .dataSetAside:

@@ -62,6 +62,7 @@ extension Renderer {
     case .tooManyVoters(let voters, let size, let unfit):
       "the cluster size is \(size), and the number of voters is \(voters). Voters are removed one at a time"
         + (unfit.map { ". No fit voter is removed while \($0) is unfit" } ?? "")
+    case .formerMemberWaits(let name, let reason): "\(name) has returned, but cannot join yet: \(reason)"
     case .tooFewVoters(let voters, let size):
       "the cluster size is \(size), and the number of voters is \(voters)"
     case .dataSetAside(let paths): "keeps data that it has set aside in \(list(paths))"

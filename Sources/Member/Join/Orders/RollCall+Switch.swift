@@ -52,6 +52,11 @@ extension RollCall {
     survivors.first { $0.stage == .member && $0.answer != nil && successor.supersedes($0) }
   }
 
+  /// The processes that have stopped serving a replaced history, and still have its data.
+  package func waiting(behind successor: Presence) -> [Presence] {
+    survivors.filter { $0.stage != .member && successor.supersedes($0) }
+  }
+
   package var highestRevision: Int64 { all.compactMap(\.revision).max() ?? 0 }
 
   /// The revision at which a new timeline begins. A watcher that resumes above it would miss changes without an error.

@@ -46,7 +46,9 @@ struct KeptData {
   /// The name comes from a request, so it is only ever compared, and never becomes part of a path.
   func find(_ name: String) throws -> DataCopy {
     guard let copy = copies.first(where: { $0.name == name }) else {
-      throw JoinFailure("there is no copy \(goQuoted(name)). `etcdctl cluster set-aside list` shows the names")
+      throw JoinFailure(
+        "there is no copy \(goQuoted(name)). `etcdctl cluster set-aside list` shows the names, and which member has each"
+      )
     }
     return copy
   }

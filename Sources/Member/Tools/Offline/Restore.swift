@@ -24,6 +24,8 @@ struct Restore {
   var bump: Int64
   /// Set in the child process of a member's `Restorer`. If it is above the snapshot's revision, it applies instead of `bump`.
   var firstRevision: Int64? = ProcessEnvironment["MEMBER_RESTORE_REVISION"].flatMap { Int64($0) }
+  /// For a member's store, which unlike a snapshot does not contain its history.
+  var sourceHistory: History?
   let clusterID: ClusterID
   /// Sorted by ID.
   let members: [MemberRecord]
@@ -99,7 +101,8 @@ struct Restore {
     }
     let v2: V2TreeCopy? = try Failure.describing { try file.v2Tree() }
     let branch: Branch = Branch(
-      origin: .restored, parent: file.history, revision: taken, firstRevision: max(taken, bumped))
+      origin: .restored, parent: file.history ?? sourceHistory, revision: taken,
+      firstRevision: max(taken, bumped))
     try Failure.describing {
       let directory: NewDataDirectory = try NewDataDirectory(disk, target)
       try directory.install {
@@ -124,10 +127,23 @@ struct Restore {
     let keys: Int = try Failure.describing {
       let file = try SnapshotFile(path: target.snap + "/db")
       _ = try file.status()
+      if try !hasAuthentication(file.image) {
+        Output.errorLine("Authentication is off in the restored data, so every client will have full access.")
+      }
       // The row of a bump has no key.
       return try liveKeys(file.image).count { !$0.isEmpty }
     }
     Self.log("verified the restored store", [("keys", "\(keys)")])
+  }
+
+  private func hasAuthentication(_ image: any StoreImage) throws -> Bool {
+    guard let place = image.bucketNames.firstIndex(of: Bucket.auth.name.bytes) else { return false }
+    var isEnabled = false
+    try image.scan(place, after: nil) { name, value in
+      isEnabled = name.elementsEqual("authEnabled".utf8) && value.first == 1
+      return !isEnabled
+    }
+    return isEnabled
   }
 
   /// Refuses directories in use. An empty directory is accepted, because it may be a mount point.

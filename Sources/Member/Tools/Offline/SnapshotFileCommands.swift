@@ -132,5 +132,10 @@ private func restore(_ invocation: Invocation) throws(Failure) {
   try Restore(path: path, invocation.flags).refuseUsedDirectories()
   let salvaged: SalvagedStore = try Failure.describing { try SalvagedStore(copyOf: path) }
   defer { withExtendedLifetime(salvaged) {} }
-  try Restore(path: salvaged.path, invocation.flags).run()
+  var restore = try Restore(path: salvaged.path, invocation.flags)
+  // Offline, only some members of the new cluster might find this file, and all must derive the same history.
+  if restore.firstRevision != nil {
+    restore.sourceHistory = HistoryFile(SystemDisk(), member: parentPath(of: parentPath(of: path))).history
+  }
+  try restore.run()
 }

@@ -216,7 +216,7 @@ struct RecoverySession {
     if isLockedOut {
       return try invocation.printer().show(json: JSONValue(["member": former.name.json]).serialized()) {
         Output.line(
-          "\(verb) the cluster on \(former.name). It has the users of the restored data, and no longer accepts your credentials."
+          "\(verb) the cluster on \(former.name). Your user or password is not in the restored data. Check `etcdctl auth status`."
         )
       }
     }

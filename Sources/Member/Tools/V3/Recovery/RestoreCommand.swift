@@ -16,6 +16,12 @@ func restoreCluster(_ invocation: Invocation) throws(Failure) {
   let descriptor = file.map { $0 == "-" ? STDIN_FILENO : open($0, O_RDONLY | O_CLOEXEC) }
   if descriptor == -1 { throw Failure(.error, "open \(file ?? ""): \(systemText(errno))") }
   if let file, file != "-", order.options["skip-hash-check"] != "true" { try checkSnapshot(file) }
+  if file == "-", case let user = invocation.flags.text("user"), !user.isEmpty, !user.contains(":"),
+    invocation.flags.text("password").isEmpty
+  {
+    throw .badArguments(
+      "the standard input has the snapshot, so the password cannot be read from it. Set ETCDCTL_PASSWORD")
+  }
   let session = try RecoverySession(invocation)
   let roll = session.roll
   guard roll.own.answer != nil else {
@@ -57,9 +63,8 @@ private func prepareAndSwitch(
   try check(report, session)
   report.history =
     report.history ?? plan.copies.first { $0.member == roll.own.name && $0.copy == order.copy }?.history
-  if let obstacle = plan.obstacles(to: roll.survivors, storeBytes: report.storeBytes).first {
-    throw Failure(.error, obstacle)
-  }
+  let obstacles = plan.obstacles(to: roll.survivors, storeBytes: report.storeBytes)
+  guard obstacles.isEmpty else { throw Failure(.error, obstacles.joined(separator: ".\n")) }
   plan.show(restoring: report, from: order.sourceTitle)
   // Scripts rely on `--confirm` alone never replacing data.
   guard session.isConfirmed, session.confirmedHistories ?? [] == roll.histories else {
