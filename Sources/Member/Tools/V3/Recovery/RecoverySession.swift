@@ -183,6 +183,7 @@ struct RecoverySession {
     observe: (RecoveryReply) throws(Failure) -> Void = { _ in }
   ) throws(Failure) {
     var member = former
+    var restartedAt: Instant?
     var isLockedOut = false
     try wait { outcome throws(Failure) in
       if let receipt, case .refused(let status, _) = outcome, [401, 403].contains(status),
@@ -209,6 +210,17 @@ struct RecoverySession {
       }
       if let other = reply.roll?.straggler(behind: found) {
         return "\(other.name) still serves the former history"
+      }
+      // A process that has just restarted has not heard from the others yet. One that stays silent is down, or cut off.
+      let since = restartedAt ?? invocation.loop.clock
+      restartedAt = found.hasLeader ? since : nil
+      let heard = reply.roll?.all.filter { $0.answer != nil }.map(\.peerURLs) ?? []
+      if let other = roll.survivors.first(where: {
+        $0.stage == .member && $0.answer != nil && !heard.contains($0.peerURLs)
+      }),
+        invocation.loop.clock - since < Limits.Join.restartTime
+      {
+        return "\(other.name) may still serve the former history"
       }
       return found.hasLeader && found.process != 0 && found.cluster?.history != nil
         ? found.activity : "\(found.name) is starting"
