@@ -114,9 +114,10 @@ final class OrderDispatcher {
   ) {
     switch action {
     case .inspect:
-      taker.examine { [restorer] roll, _ in
+      taker.examine { [unowned self] roll, _ in
         var reply = RecoveryReply()
         reply.roll = roll
+        if recoveries > 0 { reply.roll?.doubt = "\(roll.own.name) is carrying out an earlier command" }
         do { reply.restore = try restorer?.deliverReport(for: order) } catch { reply.refusal = "\(error)" }
         done(reply)
       }
@@ -161,7 +162,7 @@ final class OrderDispatcher {
     var handover = Handover(to: .lobby)
     handover.installsData = true
     handover.receipt = order.receipt
-    judge(order) { [restorer] roll, _ in
+    judge(order) { [unowned self] roll, _ in
       guard let restorer else { return "only a process with --join can be restored" }
       if let refusal = roll.refusalToInstall(replacing: order.replaces) { return refusal }
       do { try restorer.seal(order, roll) } catch { return "\(error)" }
