@@ -158,7 +158,7 @@ let package = Package(
     module(
       "Tracing", "Common/Tracing",
       uses: ["Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Telemetry"]),
-    module("Fetch", "Common/Fetch", uses: ["Base", "CLibcurl"]),
+    module("Fetch", "Common/Fetch", uses: ["Base", "TLS", "CLibcurl"]),
     module(
       "Discovery", "Discovery",
       uses: [

@@ -1,6 +1,6 @@
 // Fetch: HTTP requests through libcurl, for discovery services and object stores.
 //
-// It may import Base, and is the only module that uses libcurl, which is loaded with the first request. It never uses the event
+// It may import Base and TLS, and is the only module that uses libcurl, which is loaded with the first request. It never uses the event
 // loop: a call blocks its thread until the reply is there.
 
 import EtcdBase
@@ -18,10 +18,9 @@ package struct WebRequest: Sendable {
   package var stallTimeout: TimeSpan?
   /// Ends a request that transfers no byte at all for so long. Nil: never.
   package var silenceTimeout: TimeSpan?
-  /// CA certificates in PEM, in place of the system's file of them. The system's directory of certificates is trusted in any case.
+  /// CA certificates in PEM, in addition to the system's.
   package var caCertificates: Bytes?
   package var followsRedirects = false
-  package var signature: AWSSignature?
   /// A longer reply is an error, unless it is received in pieces.
   package var replyBytes: Int
 
@@ -29,21 +28,6 @@ package struct WebRequest: Sendable {
     self.method = method
     self.url = url
     self.replyBytes = replyBytes
-  }
-}
-
-/// What libcurl needs to sign a request with AWS's version 4.
-package struct AWSSignature: Sendable {
-  package var region: String
-  package var service: String
-  package var accessKey: String
-  package var secretKey: String
-
-  package init(region: String, service: String, accessKey: String, secretKey: String) {
-    self.region = region
-    self.service = service
-    self.accessKey = accessKey
-    self.secretKey = secretKey
   }
 }
 

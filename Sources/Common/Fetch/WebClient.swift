@@ -1,11 +1,15 @@
 import CEtcdLibcurl
 import EtcdBase
+import EtcdTLS
 import Glibc
 
 /// Sends HTTP requests, one at a time, on one connection that is kept open. Blocks its thread. Trusts the system's certificates.
 package final class WebClient {
   private let easy: UnsafeMutableRawPointer
   private let proxy: String?
+  /// Looked up again after a failure, so that a new CA needs no restart.
+  private var system: SystemCertificates = SystemCertificates() { didSet { cachedBundle = nil } }
+  private var cachedBundle: Bytes?
   /// The last request got no reply, or a server error.
   private var hasFailed: Bool = false
 
@@ -30,8 +34,7 @@ package final class WebClient {
   ) -> Result<WebReply, WebFailure> {
     ccurl_easy_reset(easy)  // keeps the connection
     let received = ReceivedReply(limit: request.replyBytes, silence: request.silenceTimeout, sink: receive)
-    // libcurl 7.88 would sign this line, which it does not send.
-    var headers = request.signature == nil ? ccurl_list_append(nil, "Expect:") : nil
+    var headers = ccurl_list_append(nil, "Expect:")
     for line in request.headers { headers = ccurl_list_append(headers, line) }
     defer { ccurl_list_free(headers) }
     // libcurl keeps pointers to all of them until the transfer ends.
@@ -69,9 +72,9 @@ package final class WebClient {
     set(CURLOPT_NOSIGNAL, 1)
     setTimes(request)
     if hasFailed { changeAddress() }
-    sign(request)
-    trust()
-    if let certificates: Bytes = request.caCertificates { trust(certificates) }
+    // Static programs have no GSS-API, which libcurl would offer to a SOCKS proxy. This is CURLAUTH_BASIC.
+    set(CURLOPT_SOCKS5_AUTH, 1)
+    trust(adding: request.caCertificates)
     receive(received)
     if request.silenceTimeout != nil { watchProgress(received) }
   }
@@ -108,13 +111,6 @@ package final class WebClient {
     set(CURLOPT_TCP_KEEPINTVL, 30)
   }
 
-  private func sign(_ request: WebRequest) {
-    guard let signature = request.signature else { return }
-    ccurl_set_text(easy, CURLOPT_AWS_SIGV4, "aws:amz:\(signature.region):\(signature.service)")
-    ccurl_set_text(easy, CURLOPT_USERNAME, signature.accessKey)
-    ccurl_set_text(easy, CURLOPT_PASSWORD, signature.secretKey)
-  }
-
   private func receive(_ received: ReceivedReply) {
     ccurl_set_pointer(easy, CURLOPT_ERRORBUFFER, received.failure)
     let context = Unmanaged.passUnretained(received).toOpaque()
@@ -138,13 +134,15 @@ package final class WebClient {
     set(CURLOPT_NOPROGRESS, 0)
   }
 
-  /// libcurl ignores these two variables, which choose the CA certificates of Go programs. As Go: crypto/x509,
-  /// root_unix.go.
-  private func trust() {
-    if let file = getenv("SSL_CERT_FILE"), file[0] != 0 { ccurl_set_text(easy, CURLOPT_CAINFO, file) }
-    if let directory = getenv("SSL_CERT_DIR"), directory[0] != 0 {
-      ccurl_set_text(easy, CURLOPT_CAPATH, directory)
-    }
+  private func trust(adding more: Bytes?) {
+    if hasFailed { system = SystemCertificates() }
+    ccurl_set_text(easy, CURLOPT_CAINFO, system.files.count == 1 ? system.files[0] : nil)
+    ccurl_set_text(easy, CURLOPT_CAPATH, system.directories)
+    // libcurl takes only one file.
+    guard more != nil || system.files.count > 1 else { return }
+    let bundle = cachedBundle ?? system.bundle()
+    cachedBundle = bundle
+    if more != nil || !bundle.isEmpty { trust(bundle + (more ?? [])) }
   }
 
   private func trust(_ certificates: Bytes) {

@@ -50,7 +50,13 @@ enum TrustedCertificates: Sendable {
   /// them.
   func install(in context: OpaquePointer) {
     switch self {
-    case .system: SSL_CTX_set_default_verify_paths(context)
+    case .system:
+      let system = SystemCertificates()
+      // A build from source may use an OpenSSL that has its own place.
+      if system.files.isEmpty { SSL_CTX_set_default_verify_paths(context) }
+      for file in system.files { SSL_CTX_load_verify_file(context, file) }
+      SSL_CTX_load_verify_dir(context, system.directories)
+      ERR_clear_error()
     case .file(let all):
       for certificate in all.values.joined() { SSL_CTX_add_client_CA(context, certificate.pointer) }
     }

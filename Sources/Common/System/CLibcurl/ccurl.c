@@ -17,6 +17,9 @@ static pthread_once_t once = PTHREAD_ONCE_INIT;
 static const char *failure = "libcurl.so.4 lacks a function";
 
 static void load(void) {
+#ifdef CCURL_IS_LINKED
+#define LOAD(name) curl.name##_ = &name;
+#else
     void *library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
     if (!library) {
         failure = dlerror();
@@ -24,6 +27,7 @@ static void load(void) {
     }
 #define LOAD(name)                                                                                                     \
     if (!(curl.name##_ = (__typeof__(&name))dlsym(library, #name))) return;
+#endif
     FUNCTIONS(LOAD)
     failure = curl.curl_global_init_(CURL_GLOBAL_DEFAULT) == CURLE_OK ? NULL : "libcurl could not be started";
 }

@@ -179,7 +179,12 @@ int cshim_stack_take(int slot, struct cshim_stack *stack) {
 
 int cshim_find_place(uint64_t address, struct cshim_place *place) {
   Dl_info info;
-  if (dladdr((void *)address, &info) == 0) return 0;
+  if (dladdr((void *)address, &info) == 0) {
+    // A static program has no loader to ask. The linker defines these symbols.
+    extern const char __ehdr_start[], _etext[];
+    if (address < (uint64_t)__ehdr_start || address >= (uint64_t)_etext) return 0;
+    info = (Dl_info){.dli_fname = cshim_program_path(), .dli_fbase = (void *)__ehdr_start};
+  }
   place->module = info.dli_fname;
   place->offset = address - (uint64_t)info.dli_fbase;
   place->symbol = info.dli_sname;

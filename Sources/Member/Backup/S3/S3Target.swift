@@ -3,6 +3,7 @@ import EtcdFetch
 import EtcdPlatform
 import EtcdStorage
 import EtcdTLS
+import Glibc
 
 /// Backups in a bucket of an S3-compatible store. Large files are sent in parts, so only one part is in memory.
 package final class S3Target: BackupTarget {
@@ -229,16 +230,14 @@ package final class S3Target: BackupTarget {
       " (a store's certificate rarely covers a bucket with dots as a host name: address it by path, or use a bucket without dots)"
   }
 
-  /// The bundle adds to `SSL_CERT_FILE`, which was the only way to name a CA in earlier releases. Both are read for each request, so a new
-  /// CA needs no restart.
+  /// Read for each request, so a new CA needs no restart.
   private func caCertificates() throws(BackupError) -> Bytes? {
     guard let caFile else { return nil }
     let (bundle, failure): (Bytes, String?) = PipedFiles.read(caFile, limit: .max)
     if let failure {
       throw BackupError("the CA bundle of AWS_CA_BUNDLE or ca_bundle cannot be read: \(failure)")
     }
-    let system: Bytes = setting(or: "SSL_CERT_FILE").map { PipedFiles.read($0, limit: .max).bytes } ?? []
-    return ByteOrderMark.decode(bundle) + [0x0A] + ByteOrderMark.decode(system)
+    return ByteOrderMark.decode(bundle)
   }
 
   private func signed(
@@ -248,11 +247,6 @@ package final class S3Target: BackupTarget {
     var request = WebRequest(
       method, query.isEmpty ? url : "\(url)?\(query)", replyBytes: Limits.Backup.replyBytes)
     let credentials: S3Credentials = try location.keys.current(stop: stop)
-    let digest = (body ?? []).withUnsafeBytes { Digest256.of($0) }
-    request.headers = ["x-amz-content-sha256: \(hex(digest))"]
-    if !credentials.sessionToken.isEmpty {
-      request.headers.append("x-amz-security-token: \(credentials.sessionToken)")
-    }
     if body != nil { request.headers.append("Content-Type: application/octet-stream") }
     // Object Lock requires a checksum. This one is accepted everywhere; several stores refuse the newer `x-amz-checksum-` headers.
     if method == "PUT", let checksum: Bytes = md5(of: body ?? []) {
@@ -267,9 +261,8 @@ package final class S3Target: BackupTarget {
     } else {
       request.stallTimeout = Limits.Backup.stallTime
     }
-    request.signature = AWSSignature(
-      region: location.resolvedRegion, service: "s3", accessKey: credentials.accessKey,
-      secretKey: credentials.secretKey)
+    S3Signature(credentials: credentials, region: location.resolvedRegion, unixSeconds: time(nil)).sign(
+      &request)
     return request
   }
 }
