@@ -1,0 +1,26 @@
+// Linked only into the static programs. They must load none of the host's shared libraries, which were built for another C library.
+
+#include <nss.h>
+#include <openssl/crypto.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+__attribute__((constructor)) static void ignore_host_modules(void) {
+  // glibc has these two sources built in. Any other in /etc/nsswitch.conf is a shared library.
+  __nss_configure_lookup("hosts", "files dns");
+  __nss_configure_lookup("services", "files");
+  __nss_configure_lookup("passwd", "files");
+  // The host's configuration may name providers and engines.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
+}
+
+// Debian's libcurl also refers to libraries for LDAP, SSH, RTMP, Kerberos, cookies and international domain names. `WebClient` allows none
+// of these, so link.sh puts the next two functions in their place.
+
+/// For `libssh2_init`, which then succeeds, and `idn2_check_version`, which then makes libcurl refuse host names that are not ASCII.
+long omitted_probe(void) { return 0; }
+
+void omitted_function(void) {
+  fputs("libcurl has used a feature that the static programs omit\n", stderr);
+  abort();
+}
