@@ -6,6 +6,8 @@ PREFIX ?= /usr/local
 UNITS ?= $(PREFIX)/lib/systemd/system
 # `make package PROGRAMS=DIR` and `make install PROGRAMS=DIR` take programs that are there, and build none.
 PROGRAMS ?=
+# `make package ARM64=1` also cross-compiles for arm64.
+ARM64 ?=
 DATA ?= ./default.etcd
 SECONDS_PER_FUZZ ?= 600
 # Of the simulator: `make simulate SEEDS=1-1000`, or SECONDS=600 for fresh seeds until the time is over.
@@ -72,7 +74,7 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts
 .PHONY: install package clean libraries peers peer-packages proof-inputs chaos sanitize budgets release-check client client-build
-.PHONY: proof-build simulators release-status demo demo-build soak test-packages go-etcd last-release earlier-releases
+.PHONY: static arm64 proof-build simulators release-status demo demo-build soak test-packages go-etcd last-release earlier-releases
 
 run: build
 	@echo
@@ -242,12 +244,19 @@ install: $(if $(PROGRAMS),,build)
 	PROGRAMS='$(PROGRAMS)' packaging/install.sh '$(DESTDIR)' '$(PREFIX)' '$(UNITS)'
 
 # A Debian package, an archive whose programs need only the C library, an OCI image and the Helm chart, in dist/.
-package: $(if $(PROGRAMS),,build)
+package: $(if $(PROGRAMS),,build) $(if $(ARM64),arm64)
 	$(REQUIRE) package
-	PROGRAMS='$(PROGRAMS)' packaging/package.sh
+	PROGRAMS='$(PROGRAMS)' $(if $(ARM64),ARM64_PROGRAMS=.build-static/arm64) packaging/package.sh
+
+# The programs of the archives, in .build-static.
+static: build
+	packaging/static/native.sh
+
+arm64: libraries
+	packaging/static/arm64.sh
 
 clean:
-	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread .build-client .build-packages $(CLIENT)/.build bin dist
+	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread .build-client .build-packages .build-static .build-arm64 $(CLIENT)/.build bin dist
 
 libraries:
 	$(REQUIRE) build

@@ -1,15 +1,15 @@
-"""Makes an OCI image layout of the self-contained archive, without a container engine.
+"""Makes an OCI image layout of the unpacked archives, without a container engine.
 
-usage: image.py ARCHIVE.tar.gz DIRECTORY ETCD-VERSION CREDITS
+usage: image.py DIRECTORY ETCD-VERSION UNPACKED-ARCHIVE...
 
-CREDITS is a folder with the copyright file and the licences of all that is in the image.
+The name of each archive's folder ends with its architecture.
 Programs lie where the images of etcd have them, so manifests that name /usr/local/bin/etcd or `etcd` start as they are.
 `skopeo copy oci:DIRECTORY docker-daemon:etcd:3.7` or `podman pull oci:DIRECTORY` loads the image.
 """
 import glob, gzip, hashlib, io, json, os, platform, shutil, sys, tarfile
 
 PREFIX = "usr/local/"
-# What the C library needs at run time. The archive leaves it out.
+# What the C library needs at run time, unless the programs are static.
 C_LIBRARY = ["libc.so.6", "libm.so.6", "libdl.so.2", "libpthread.so.0", "librt.so.1", "libresolv.so.2", "libnss_dns.so.2", "libnss_files.so.2"]
 CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 TEXTS = {
@@ -56,19 +56,16 @@ def c_library():
         yield "/lib/%s-linux-gnu/%s" % (machine, name), 0o644
 
 
-def layer(archive, credits):
+def layer(root: str) -> bytes:
     out = Layer()
-    with tarfile.open(archive) as source:
-        for entry in sorted(source.getmembers(), key=lambda entry: entry.name):
-            name = entry.name.partition("/")[2]
-            if entry.isfile() and name.startswith(("bin/", "lib/etcd-swift/")):
-                out.file(PREFIX + name, source.extractfile(entry).read(), entry.mode)
-    for path, mode in c_library():
-        out.file(path.lstrip("/"), open(path, "rb").read(), mode)
+    wanted = ("bin/", "lib/etcd-swift/", *("share/doc/etcd-swift/" + name for name in ("copyright", "licenses/", "sbom.cdx.json")))
+    for name in sorted(glob.glob("**", root_dir=root, recursive=True)):
+        if name.startswith(wanted) and os.path.isfile(path := os.path.join(root, name)):
+            out.file(PREFIX + name, open(path, "rb").read(), 0o755 if name.startswith("bin/") else 0o644)
+    if os.path.exists(root + "/lib/etcd-swift"):
+        for path, mode in c_library():
+            out.file(path.lstrip("/"), open(path, "rb").read(), mode)
     out.file(CERTIFICATES.lstrip("/"), open(CERTIFICATES, "rb").read())
-    for name in sorted(glob.glob("**", root_dir=credits, recursive=True)):
-        if os.path.isfile(path := os.path.join(credits, name)):
-            out.file(PREFIX + "share/doc/etcd-swift/" + name, open(path, "rb").read())
     for name, text in TEXTS.items():
         out.file(name, text.encode())
     out.directory("tmp", 0o1777)
@@ -76,7 +73,7 @@ def layer(archive, credits):
     return out.bytes()
 
 
-def main(archive, directory, version, credits):
+def main(directory: str, version: str, *roots: str) -> None:
     shutil.rmtree(directory, ignore_errors=True)
     blobs = os.path.join(directory, "blobs", "sha256")
     os.makedirs(blobs)
@@ -87,24 +84,29 @@ def main(archive, directory, version, credits):
             blob.write(data)
         return {"mediaType": "application/vnd.oci.image." + kind, "digest": "sha256:" + digest, "size": len(data)}
 
-    files = layer(archive, credits)
-    packed = store(gzip.compress(files, 6, mtime=0), "layer.v1.tar+gzip")
-    architecture = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
-    config = {
-        "architecture": architecture, "os": "linux",
-        "config": {"Cmd": ["/usr/local/bin/etcd"], "Env": ["PATH=/usr/local/bin", "ETCD_DATA_DIR=/var/lib/etcd", "DEFAULT_ETCD_DATA_DIR=/var/lib/etcd"], "WorkingDir": "/",
-                   "ExposedPorts": {"2379/tcp": {}, "2380/tcp": {}}, "Volumes": {"/var/lib/etcd": {}}},
-        "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(files).hexdigest()]}}
-    manifest = {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
-                "config": store(json.dumps(config).encode(), "config.v1+json"), "layers": [packed]}
-    entry = dict(store(json.dumps(manifest).encode(), "manifest.v1+json"), annotations={"org.opencontainers.image.ref.name": version})
+    images = []
+    for root in roots:
+        files = layer(root)
+        packed = store(gzip.compress(files, 6, mtime=0), "layer.v1.tar+gzip")
+        architecture = root.rpartition("-")[2]
+        config = {
+            "architecture": architecture, "os": "linux",
+            "config": {"Cmd": ["/usr/local/bin/etcd"], "Env": ["PATH=/usr/local/bin", "ETCD_DATA_DIR=/var/lib/etcd", "DEFAULT_ETCD_DATA_DIR=/var/lib/etcd"], "WorkingDir": "/",
+                       "ExposedPorts": {"2379/tcp": {}, "2380/tcp": {}}, "Volumes": {"/var/lib/etcd": {}}},
+            "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(files).hexdigest()]}}
+        manifest = {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
+                    "config": store(json.dumps(config).encode(), "config.v1+json"), "layers": [packed]}
+        print("%s, %s: %d MiB, %d MiB unpacked" % (directory, architecture, packed["size"] >> 20, len(files) >> 20))
+        images.append(dict(store(json.dumps(manifest).encode(), "manifest.v1+json"), platform={"architecture": architecture, "os": "linux"}))
+    index = {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": images}
+    top = images[0] if len(images) == 1 else store(json.dumps(index).encode(), "index.v1+json")
+    entry = dict(top, annotations={"org.opencontainers.image.ref.name": version})
     for name, content in (("index.json", {"schemaVersion": 2, "manifests": [entry]}), ("oci-layout", {"imageLayoutVersion": "1.0.0"})):
         with open(os.path.join(directory, name), "w") as file:
             json.dump(content, file)
-    print("%s: %d MiB, %d MiB unpacked" % (directory, packed["size"] >> 20, len(files) >> 20))
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 5:
+    if len(sys.argv) < 4:
         sys.exit(__doc__)
     main(*sys.argv[1:])

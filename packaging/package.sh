@@ -2,7 +2,11 @@
 # Makes the Debian package, the self-contained archive, the OCI image and the Helm chart.
 #
 # PROGRAMS is the folder of the programs, by default bin/. DIST is where the results go, by default dist/.
+# ARM64_PROGRAMS is the folder that static/arm64.sh has made, for a second archive and a multi-architecture image.
 set -euo pipefail
+shopt -s inherit_errexit
+# An ordinary user's PATH lacks ldconfig.
+PATH=$PATH:/usr/sbin:/sbin
 cd "$(dirname "$0")/.."
 export PROGRAMS=${PROGRAMS:-bin}
 dist=${DIST:-dist}
@@ -11,7 +15,7 @@ etcd_version=$("$PROGRAMS/etcd" --version | sed -n 's/^etcd Version: //p')
 # Debian's number for another package of the same release.
 revision=1
 architecture=$(dpkg --print-architecture)
-name=etcd-swift-$version-linux-$architecture
+name=etcd-swift-$version-linux
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$dist"
@@ -64,16 +68,36 @@ deb() {
   dpkg-deb --root-owner-group --build "$root" "$dist/etcd-swift_$version-${revision}_$architecture.deb"
 }
 
-# The libraries of the programs, and libcurl, which is loaded when discovery needs it, with all that they need, except glibc's.
-libraries() {
-  local curl
-  curl=$(ldconfig -p | sed -n 's/.*libcurl\.so\.4 .*=> //p' | head -1)
-  { ldd "$work/$name"/bin/* "$curl" | sed -n 's/.* => \(\/[^ ]*\) .*/\1/p'; echo "$curl"; } | sort -u |
-    grep -vE '/(libc|libm|libdl|libpthread|librt|libresolv|ld-linux[^/]*|libnsl)\.so'
+# Static programs are linked from the object files of the build.
+has_objects() {
+  local program
+  command -v swiftc > /dev/null || return 1
+  for program in etcd etcdctl etcdutl; do
+    [ -f .build/release/$program ] && strip -o "$work/stripped" .build/release/$program && cmp -s "$work/stripped" "$PROGRAMS/$program" || return 1
+  done
 }
 
+# For programs that were built elsewhere: their libraries, and libcurl, with all that they need, except glibc's.
+add_shared_libraries() {
+  local root=$1 own=lib/etcd-swift curl needed libraries file
+  echo "$PROGRAMS is not this tree's release build, or Swift is missing. The archive gets shared libraries, and needs this machine's glibc." >&2
+  curl=$(ldconfig -p | awk '$1 == "libcurl.so.4" && !found++ { print $NF }')
+  [ -n "$curl" ] || { echo "ldconfig does not find libcurl.so.4" >&2; exit 1; }
+  needed=$(ldd "$root"/bin/* "$curl")
+  if grep 'not found' <<< "$needed" >&2; then exit 1; fi
+  libraries=$({ sed -n 's/.* => \(\/[^ ]*\) .*/\1/p' <<< "$needed"; echo "$curl"; } | sort -u |
+    grep -vE '/(libc|libm|libdl|libpthread|librt|libresolv|ld-linux[^/]*|libnsl)\.so')
+  # A folder of their own: other programs do not find them when the archive is unpacked into /usr/local.
+  for file in $libraries; do install -D -m 0644 "$file" "$root/$own/${file##*/}"; done
+  credit "$root/share/doc/etcd-swift" $libraries /lib/*-linux-gnu/libc.so.6
+  # The programs and libraries find each other wherever the archive is unpacked.
+  for file in "$root"/bin/*; do patchelf --force-rpath --set-rpath "\$ORIGIN/../$own" "$file"; done
+  for file in "$root/$own"/*; do patchelf --force-rpath --set-rpath '$ORIGIN' "$file"; done
+}
+
+# usage: archive ARCHITECTURE [FOLDER_OF_STATIC_PROGRAMS]
 archive() {
-  local root=$work/$name own=lib/etcd-swift library program service
+  local root=$work/$name-$1 static=${2:-} service
   packaging/install.sh "$work/archive" /usr/local
   mv "$work/archive/usr/local" "$root"
   documents "$root"
@@ -82,26 +106,38 @@ archive() {
   for service in etcd etcd-proxy etcd-grpc-proxy; do
     install -D -m 0644 packaging/archive/user.conf "$root/lib/systemd/system/$service.service.d/archive.conf"
   done
-  # A folder of their own: other programs do not find them when the archive is unpacked into /usr/local.
-  mkdir -p "$root/$own"
-  for library in $(libraries); do install -m 0644 "$(realpath "$library")" "$root/$own/$(basename "$library")"; done
-  credit "$root/share/doc/etcd-swift" $(libraries)
-  # The programs and libraries find each other wherever the archive is unpacked.
-  for program in "$root"/bin/*; do patchelf --force-rpath --set-rpath "\$ORIGIN/../$own" "$program"; done
-  for library in "$root/$own"/*; do patchelf --force-rpath --set-rpath '$ORIGIN' "$library"; done
-  tar --sort=name --owner=0 --group=0 --numeric-owner -C "$work" -czf "$dist/$name.tar.gz" "$name"
+  if [ -n "$static" ]; then
+    install -m 0755 "$static"/{etcd,etcdctl,etcdutl} "$root/bin"
+    cp -r "$static"/{licenses,sbom.cdx.json} "$root/share/doc/etcd-swift"
+    credit "$root/share/doc/etcd-swift"
+    cp "$static/sbom.cdx.json" "$dist/$name-$1.cdx.json"
+    artifacts+=("$name-$1.cdx.json")
+  else
+    add_shared_libraries "$root"
+  fi
+  tar --sort=name --owner=0 --group=0 --numeric-owner -C "$work" -czf "$dist/$name-$1.tar.gz" "$name-$1"
+  artifacts+=("$name-$1.tar.gz")
 }
 
-# The archive's programs and libraries, with the C library and the authorities' certificates.
+# The programs of the archives, with the CA certificates.
 image() {
-  mkdir "$work/credits"
-  cp -r "$work/$name"/share/doc/etcd-swift/{copyright,licenses} "$work/credits"
-  credit "$work/credits" /lib/*-linux-gnu/libc.so.6 /usr/sbin/update-ca-certificates
-  python3 packaging/image.py "$dist/$name.tar.gz" "$dist/etcd-swift-$version-image" "$etcd_version" "$work/credits"
+  local root
+  for root in "$work/$name"-*; do credit "$root/share/doc/etcd-swift" /usr/sbin/update-ca-certificates; done
+  python3 packaging/image.py "$dist/etcd-swift-$version-image" "$etcd_version" "$work/$name"-*
 }
 
+# The image's index has the digests of its other files. The checksums are written last, so they also mark a complete result.
+artifacts=("etcd-$version.tgz" "etcd-swift_$version-${revision}_$architecture.deb" "etcd-swift-$version-image/index.json")
+rm -f "$dist/SHA256SUMS"
 python3 packaging/chart.py "$version" "$dist/etcd-$version.tgz"
 deb
-archive
+if has_objects; then
+  packaging/static/native.sh "$work/static"
+  archive "$architecture" "$work/static"
+else
+  archive "$architecture"
+fi
+if [ -n "${ARM64_PROGRAMS:-}" ]; then archive arm64 "$ARM64_PROGRAMS"; fi
 image
+(cd "$dist" && sha256sum "${artifacts[@]}" > SHA256SUMS)
 ls -l "$dist"

@@ -160,30 +160,21 @@ def part_debian():
 
 
 def part_archive():
-    """Unpacked on a machine that has none of its libraries, and run where there is nothing but glibc."""
+    """Unpacked on a machine that has none of its libraries, and run in an empty root."""
     machine = Machine(1)
     shutil.copy(made("*.tar.gz"), machine.home)
     machine.must("tar -C /usr/local --strip-components=1 -xzf *.tar.gz && systemctl daemon-reload && systemctl start etcd")
     machine.must(FILL)
     holds(machine, "the member of the archive serves", VERSION)
     fronts(machine)
-    root = glibc(machine)
+    root = scratch("empty")
+    os.makedirs(root + "/etc")
+    pathlib.Path(root, "etc/hosts").write_text("127.0.0.1 localhost\n")
     command(["tar", "-C", root, "--strip-components=1", "-xzf", made("*.tar.gz")])
-    process = alone(root, "with glibc only", ["/bin/etcd", "--data-dir", "/data"])
+    process = alone(root, "without any library", ["/bin/etcd", "--data-dir", "/data"])
     process.kill()
-    # Discovery loads libcurl.
     process = Alone(root, ["/bin/etcd", "--data-dir", "/other", "--discovery", "http://127.0.0.1:1/token"])
     score.check("discovery too", until(lambda: "error connecting to http://127.0.0.1:1" in process.said), process.said)
-
-
-def glibc(machine):
-    """A root file system with this library only."""
-    root = scratch("glibc")
-    for path in machine.must("dpkg -L libc6").split():
-        if re.search(r"/ld-linux|/lib\w+\.so", path):
-            os.makedirs(os.path.dirname(root + path), exist_ok=True)
-            shutil.copy(machine.root + machine.must("realpath " + path).strip(), root + path)
-    return root
 
 
 class Alone:
@@ -486,12 +477,13 @@ def owner_among_namesakes():
 def part_licences():
     """Each library has its licence beside it, and lintian finds nothing."""
     largest = max(glob.glob(made("*-image") + "/blobs/sha256/*"), key=os.path.getsize)
-    triplet = command(["dpkg-architecture", "-qDEB_HOST_MULTIARCH"]).strip()
-    for title, path, more in (("archive", made("*.tar.gz"), []), ("image", largest, ["libc6", "ca-certificates"])):
+    listed = {each["name"] for each in json.loads(pathlib.Path(made("*.cdx.json")).read_text())["components"]}
+    score.equal("libraries that the list lacks", {"swift", "glibc", "openssl", "curl", "lmdb", "libevent"} - listed, set())
+    score.equal("the checksums cover all five artifacts", command(["sha256sum", "--check", "SHA256SUMS"], cwd=DIST).count(": OK"), 5)
+    for title, path, more in (("archive", made("*.tar.gz"), []), ("image", largest, ["ca-certificates"])):
         names = command(["tar", "-tzf", path]).split()
-        patterns = ["*/lib/%s/%s" % (triplet, os.path.basename(name)) for name in names if re.search(r"lib/etcd-swift/.", name)]
-        owners = [line.split(":")[0] for line in command(["dpkg-query", "-S"] + patterns).splitlines()]
-        wanted = ["copyright", "licenses/SOURCES", "licenses/common-licenses/Apache-2.0"] + ["licenses/" + owner for owner in owners + more]
+        owners = re.findall(r"(?m)^(\S+):", command(["tar", "-xzOf", path, "--wildcards", "*/licenses/SOURCES"]))
+        wanted = ["copyright", "sbom.cdx.json", "licenses/SOURCES", "licenses/common-licenses/Apache-2.0"] + ["licenses/" + owner for owner in owners + more]
         score.equal("licences that the %s lacks" % title, set(wanted) - {name.partition("share/doc/etcd-swift/")[2] for name in names}, set())
     score.equal("the owner of a library whose name another package has too", owner_among_namesakes(), "native")
     if not shutil.which("lintian"):
