@@ -101,7 +101,7 @@ private struct RecordReader {
     var text = [CChar](repeating: 0, count: Int(NS_MAXDNAME))
     let length = ns_name_uncompress(message._msg, message._eom, record.rdata + offset, &text, text.count)
     guard length == Int32(record.rdlength) - Int32(offset) else { throw .malformed("a name cannot be parsed") }
-    let name = String(utf8: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) })
+    let name = String(utf8: text.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
     // Other characters would need escapes in a URL. glibc escapes them with a backslash.
     guard name.utf8.allSatisfy({ $0.isAlphanumeric || "-_.".utf8.contains($0) }) else {
       throw .malformed("the name \(goQuoted(name)) has a character that a host name cannot have")

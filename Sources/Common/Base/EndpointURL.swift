@@ -107,7 +107,7 @@ package func addressText(_ bytes: Bytes) -> String {
   guard inet_ntop(bytes.count == 4 ? AF_INET : AF_INET6, bytes, &buffer, socklen_t(buffer.count)) != nil else {
     return "?"
   }
-  return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+  return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
 }
 
 /// The host of a URL as the system knows it: `fe80::1%25eth0` is `fe80::1%eth0`.

@@ -4,5 +4,5 @@ import Glibc
 package func hostName() -> String {
   var name = [CChar](repeating: 0, count: 256)
   guard gethostname(&name, name.count - 1) == 0 else { return "" }
-  return String(utf8: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) })
+  return String(utf8: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
 }

@@ -149,6 +149,6 @@ package final class Resolver {
   package static func name(of address: SocketAddress, flags: Int32) -> String? {
     var name = [CChar](repeating: 0, count: 1025)
     let code: Int32? = address.withC { getnameinfo($0, $1, &name, socklen_t(name.count), nil, 0, flags) }
-    return code == 0 ? String(utf8: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }) : nil
+    return code == 0 ? String(utf8: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }) : nil
   }
 }

@@ -32,7 +32,9 @@ package typealias ExecList = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
 /// Free the list with `freeExecList`, unless exec follows.
 package func execList(_ words: [Bytes]) -> ExecList {
   let list: ExecList = .allocate(capacity: words.count + 1)
-  for (place, word) in words.enumerated() { list[place] = strdup(word.map { CChar(bitPattern: $0) } + [0]) }
+  for (place, word) in words.enumerated() {
+    list[place] = strdup(word.map { CChar(truncatingIfNeeded: $0) } + [0])
+  }
   list[words.count] = nil
   return list
 }

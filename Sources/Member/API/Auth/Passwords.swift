@@ -16,7 +16,7 @@ package enum Passwords {
     if bytes.contains(0) { throw .passwordHoldsZero }
     var salt = [CChar](repeating: 0, count: Int(CRYPT_GENSALT_OUTPUT_SIZE))
     guard crypt_gensalt_rn("$2b$", UInt(cost), nil, 0, &salt, Int32(salt.count)) != nil,
-      let hash = crypt(bytes, salt.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) })
+      let hash = crypt(bytes, salt.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
     else { throw .unmapped("auth: the password cannot be hashed") }
     return "$2a$".bytes + hash.dropFirst(4)
   }
@@ -49,8 +49,8 @@ package enum Passwords {
       memory.initializeMemory(as: UInt8.self, repeating: 0, count: size)
       memory.deallocate()
     }
-    let phrase = password.map { CChar(bitPattern: $0) } + [0]
-    let text = setting.map { CChar(bitPattern: $0) } + [0]
+    let phrase = password.map { CChar(truncatingIfNeeded: $0) } + [0]
+    let text = setting.map { CChar(truncatingIfNeeded: $0) } + [0]
     guard let hash = crypt_rn(phrase, text, memory, Int32(size)) else { return nil }
     return Bytes(UnsafeRawBufferPointer(start: hash, count: 60))
   }
