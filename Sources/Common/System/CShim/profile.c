@@ -53,6 +53,10 @@ static int walk(const ucontext_t *context, uint64_t *frames, int limit) {
     uint64_t pair[2];
     struct iovec here = {pair, sizeof pair}, there = {(void *)fp, sizeof pair};
     if (process_vm_readv(getpid(), &here, 1, &there, 1, 0) != (ssize_t)sizeof pair) break;
+#if defined(__aarch64__)
+    // Debian's libraries sign return addresses in the upper bits (pointer authentication).
+    pair[1] &= (UINT64_C(1) << 48) - 1;
+#endif
     if (pair[1] < 4096) break;
     frames[count++] = pair[1];
     if (pair[0] <= fp) break;
