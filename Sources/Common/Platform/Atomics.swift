@@ -26,6 +26,8 @@ package final class AtomicInstant: Sendable {
 package final class AtomicFlag: Sendable {
   private let raised = Atomic(false)
   package init() {}
-  package var isRaised: Bool { raised.load(ordering: .relaxed) }
-  package func raise() { raised.store(true, ordering: .relaxed) }
+
+  /// A thread that sees the flag also sees everything that was done before it was raised.
+  package var isRaised: Bool { raised.load(ordering: .acquiring) }
+  package func raise() { raised.store(true, ordering: .releasing) }
 }

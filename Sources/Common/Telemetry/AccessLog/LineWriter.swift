@@ -73,7 +73,7 @@ final class LineWriter {
 
   /// The lines lost since the last call; nil if there are none.
   func takeLosses() -> (count: Int, reason: String)? {
-    let failed = progress.failedCount.exchange(0, ordering: .relaxed)
+    let failed = progress.failedCount.exchange(0, ordering: .acquiring)
     let count = lostCount + failed
     lostCount = 0
     if count == 0 { return nil }
@@ -92,7 +92,7 @@ final class LineWriter {
     flush()
     tasks.close()
     let until = loop.clock + Limits.AccessLog.closeTime
-    while progress.waitingBytes.load(ordering: .relaxed) > 0, loop.clock < until { usleep(1_000) }
+    while progress.waitingBytes.load(ordering: .acquiring) > 0, loop.clock < until { usleep(1_000) }
   }
 
   // MARK: On the thread
@@ -101,11 +101,11 @@ final class LineWriter {
     let written = output.write(lines, waitMilliseconds: -1)
     if written.count < lines.count {
       progress.error.store(written.errno, ordering: .relaxed)
-      progress.failedCount.add(lines[written.count...].count { $0 == 0x0A }, ordering: .relaxed)
+      progress.failedCount.add(lines[written.count...].count { $0 == 0x0A }, ordering: .releasing)
       // The next line must not continue one that was cut off.
       if written.count > 0, lines[written.count - 1] != 0x0A { output.write([0x0A]) }
     }
-    progress.waitingBytes.subtract(lines.count, ordering: .relaxed)
+    progress.waitingBytes.subtract(lines.count, ordering: .releasing)
   }
 
   private static func reopen(_ output: LogOutput, _ log: Log) {
