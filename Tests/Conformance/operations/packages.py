@@ -90,12 +90,66 @@ def part_services():
     holds(machine, "the member serves", VERSION)
     fronts(machine)
     proxy_with_file(machine)
+    customized_member(machine)
+    sandboxes(machine)
     score.check("there are manual pages", "member, proxy and gateway" in machine.run("zcat /usr/share/man/man1/etcd.1.gz")[1])
     score.equal("the manual includes the internals", machine.run("cd /usr/share/doc/etcd-swift && ls ARCHITECTURE.md docs/internals/modules.md")[0], 0)
     score.check("there are release notes", machine.run("zcat /usr/share/doc/etcd-swift/changelog.Debian.gz")[1].startswith("etcd-swift ("))
     machine.must("apt-get purge -y --autoremove etcd-swift")
     left = [path for path in set(machine.must(FILES).split("\n")) - set(before) if "etcd" in path]
     score.equal("a purge leaves nothing", (left, machine.run("getent passwd etcd")[1]), ([], ""))
+
+
+DROP_INS = "/usr/share/doc/etcd-swift/configs/systemd/"
+CUSTOMIZED = """[Service]
+Environment=ETCD_DATA_DIR=/home ETCD_WAL_DIR=/usr/local/own/wal ETCD_LOGGER=zap ETCD_LOG_OUTPUTS=/etc/own/log,/tmp/own/log
+Environment=ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:379 ETCD_ADVERTISE_CLIENT_URLS=http://127.0.0.1:379
+ExecStart=
+ExecStart=/usr/bin/nice -n 1 ionice -c2 -n0 /usr/bin/etcd
+"""
+
+
+def restart_with(machine, drop_in, services=("etcd",)):
+    """Restarts the services with this drop-in instead of the previous one."""
+    for name in services:
+        machine.must("mkdir -p /run/systemd/system/%s.service.d && cat > $_/test.conf" % name, input=drop_in)
+    machine.must("systemctl daemon-reload; systemctl reset-failed; systemctl restart %s || ! journalctl -n 40 --no-pager" % " ".join(services))
+
+
+def customized_member(machine):
+    """The sandbox allows unusual paths, a low port, wrappers and a volume that the unit mounts."""
+    folders = "{/usr/local,/etc,/tmp}/own"
+    for user, prefix in (("etcd", "+"), ("root", "")):
+        machine.must("install -d -o etcd " + folders)
+        restart_with(machine, CUSTOMIZED + "User=%s\nAmbientCapabilities=CAP_NET_BIND_SERVICE\nExecStartPre=%s/bin/mount -t tmpfs own /home\n" % (user, prefix))
+        code, out, err = machine.run("etcdctl --endpoints 127.0.0.1:379 put a 1 && cd /home && ls member /usr/local/own/wal/*.wal {/etc,/tmp}/own/log")
+        score.check("a customized member serves as " + user, code == 0, out + err)
+        machine.must("systemctl stop etcd && umount /home && rm -r " + folders)
+    machine.must("install -m 4755 /usr/bin/id /usr/local/bin/setuid-id")
+    restart_with(machine, machine.must("cat %sunfiltered.conf" % DROP_INS) + "ExecStartPre=/bin/sh -c 'setuid-id -un > /tmp/user'\n")
+    score.equal("unfiltered.conf allows setuid helpers", machine.must("cat /tmp/user"), "root\n")
+
+
+def sandboxes(machine):
+    """The services work with the default filter, with what systemd 238 reads of it, and with the strict drop-in."""
+    machine.must("sed -i 's/^PROXY_ARGS/#&/' /etc/default/etcd-proxy")
+    older = "[Service]\nSystemCallFilter=\n" + machine.must("sed -n 's/@system-service //; /^SystemCallFilter=/p' /lib/systemd/system/etcd.service")
+    # dmesg calls syslog(2), which the filter excludes.
+    probe = "Environment=ETCD_ENABLE_PPROF=true\nExecStartPre=/bin/sh -c 'dmesg --syslog 2>&1 | grep -q \"Function not implemented\"'\n"
+    for title, drop_in in (("default", "[Service]\n"), ("older", older), ("strict", machine.must("cat %sstrict.conf" % DROP_INS))):
+        # ProtectKernelLogs= answers with another error.
+        drop_in += probe.replace("Function not implemented", "failed") if title == "strict" else probe
+        restart_with(machine, drop_in)
+        restart_with(machine, drop_in, SERVICES[1:])
+        modes = machine.must("for pid in $(%s etcd); do grep ^Seccomp: /proc/$pid/status; done" % PROXY_PIDS)
+        score.equal(title + ": all services are filtered", modes, "Seccomp:\t2\n" * 4)
+        machine.must("etcdctl put a 2 && etcdctl defrag")
+        holds(machine, title + ": the member serves", VERSION)
+        status = machine.must(r"exec 3<> /dev/tcp/127.0.0.1/2379; printf 'GET /debug/pprof/profile?seconds=1 HTTP/1.0\r\n\r\n' >&3; head -1 <&3")
+        score.check(title + ": the profiler answers", " 200 " in status, status)
+        # `fronts` must not find the log lines of an earlier upgrade.
+        machine.must("journalctl --rotate && find /var/log /run/log -name '*@*.journal' -delete")
+        fronts(machine)
 
 
 def fronts(machine):
