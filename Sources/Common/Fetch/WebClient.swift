@@ -136,8 +136,10 @@ package final class WebClient {
 
   private func trust(adding more: Bytes?) {
     if hasFailed { system = SystemCertificates() }
-    ccurl_set_text(easy, CURLOPT_CAINFO, system.files.count == 1 ? system.files[0] : nil)
-    ccurl_set_text(easy, CURLOPT_CAPATH, system.directories)
+    for option in [CURLOPT_CAINFO, CURLOPT_PROXY_CAINFO] {
+      ccurl_set_text(easy, option, system.files.count == 1 ? system.files[0] : nil)
+    }
+    for option in [CURLOPT_CAPATH, CURLOPT_PROXY_CAPATH] { ccurl_set_text(easy, option, system.directories) }
     // libcurl takes only one file.
     guard more != nil || system.files.count > 1 else { return }
     let bundle = cachedBundle ?? system.bundle()
@@ -150,7 +152,7 @@ package final class WebClient {
       var blob: curl_blob = curl_blob(
         data: UnsafeMutableRawPointer(mutating: bytes.baseAddress), len: bytes.count,
         flags: UInt32(CURL_BLOB_COPY))
-      ccurl_set_pointer(easy, CURLOPT_CAINFO_BLOB, &blob)
+      for option in [CURLOPT_CAINFO_BLOB, CURLOPT_PROXY_CAINFO_BLOB] { ccurl_set_pointer(easy, option, &blob) }
     }
   }
 

@@ -26,12 +26,12 @@ package struct SystemCertificates: Sendable {
     "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
   ]
 
-  /// The certificates of all files in PEM, each once, and without any other blocks.
+  /// The certificates of all files in PEM, each once. Damaged ones are left out, because libcurl would reject them all.
   package func bundle() -> Bytes {
     let blocks = files.flatMap { PEMFile((try? readFile($0)) ?? []).blocks }.filter {
       $0.label == "CERTIFICATE"
     }
-    return Set(blocks.map(\.bytes)).flatMap { der in
+    return Set(blocks.map(\.bytes)).filter { (try? ParsedCertificate(der: $0)) != nil }.flatMap { der in
       let lines = stride(from: 0, to: der.count, by: 48).map {
         Base64.encode(Bytes(der[$0...].prefix(48))) + "\n"
       }
