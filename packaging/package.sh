@@ -54,6 +54,7 @@ deb() {
   done
   install -D -m 0644 packaging/debian/lintian-overrides "$root/usr/share/lintian/overrides/etcd-swift"
   install -D -m 0644 -t "$root/usr/share/etcd-swift/default" packaging/default/*
+  install -m 0644 configs/systemd/unfiltered.conf "$root/usr/share/etcd-swift"
   documents "$root/usr"
   python3 packaging/changelog.py "$version" $revision | gzip -9n > "$root/usr/share/doc/etcd-swift/changelog.Debian.gz"
   gzip -9n < CHANGELOG.md > "$root/usr/share/doc/etcd-swift/changelog.gz"
@@ -105,6 +106,10 @@ archive() {
   install -m 0644 packaging/archive/etcd-user.service "$root/lib/systemd/system"
   for service in etcd etcd-proxy etcd-grpc-proxy; do
     install -D -m 0644 packaging/archive/user.conf "$root/lib/systemd/system/$service.service.d/archive.conf"
+  done
+  # An archive cannot tell whether it replaces an installation that relies on sudo or setcap, which the filter disables.
+  for service in etcd etcd-proxy; do
+    install -m 0644 configs/systemd/unfiltered.conf "$root/lib/systemd/system/$service.service.d/00-unfiltered.conf"
   done
   if [ -n "$static" ]; then
     install -m 0755 "$static"/{etcd,etcdctl,etcdutl} "$root/bin"

@@ -36,7 +36,8 @@ def conformance(*scripts: str, targets: str = "", folders: tuple[str, ...] | lis
 
 
 def scenarios(folder: str) -> Stage:
-    targets = {"clients": "client-build", "proxies": "earlier-releases", "operations": "earlier-releases proof-inputs", "api": "", "tools": "", "costs": ""}
+    targets = {"clients": "client-build", "proxies": "earlier-releases", "operations": "earlier-releases proof-inputs static arm64",
+               "api": "", "tools": "", "costs": ""}
     return conformance(RESUME + "--soak " + folder, targets=targets.get(folder, "last-release"), folders=[folder])
 
 

@@ -220,6 +220,11 @@ def part_archive():
     machine.must("tar -C /usr/local --strip-components=1 -xzf *.tar.gz && systemctl daemon-reload && systemctl start etcd")
     machine.must(FILL)
     holds(machine, "the member of the archive serves", VERSION)
+    mode = "grep ^Seccomp: /proc/$(systemctl show --value -p MainPID etcd)/status"
+    score.equal("its filter is off", machine.must(mode), "Seccomp:\t0\n")
+    machine.must("for unit in /etc/systemd/system/etcd{,-proxy}.service.d; do mkdir -p $unit; ln -s /dev/null $unit/00-unfiltered.conf; done; "
+                 "systemctl daemon-reload; systemctl restart etcd")
+    score.equal("until the drop-in is masked", machine.must(mode), "Seccomp:\t2\n")
     fronts(machine)
     root = scratch("empty")
     os.makedirs(root + "/etc")

@@ -38,7 +38,7 @@ PROXIES = [
 
 CLUSTERS = [
     *each("membership", "changes removed"), *each("join", "bootstrap lost_volume clone"), "recovery_commands lost_majority",
-    "recovery_plan running_cluster",
+    "recovery_plan running_cluster", "system_trust",
     *each("witness", "clients changes"), "leader_priority highest", *each("histories", "restores second_cluster"), "peer_handshakes",
     "phases no_quorum", "large_stores cold_restart"]
 
