@@ -22,17 +22,17 @@ if [ "$version" != "$(swift_version "$compiler")" ]; then
   exit 1
 fi
 
-# The compiler needs a newer glibc than this machine may have, so it starts through sid's loader.
+# The compiler needs a newer glibc than this machine may have, so it starts through sid's loader. Linking is left to link.sh.
 tools=$scratch/tools-$version
 mkdir -p "$tools"
 for tool in swiftc swift-frontend; do
-  cat > "$tools/next" << END
+  cat > "$tools/$tool" << END
 #!/bin/sh
+case " \$* " in *" -emit-executable "*) exit ;; esac
 export SWIFT_DRIVER_SWIFT_FRONTEND_EXEC="$tools/swift-frontend"
 exec "$libraries/ld-linux-x86-64.so.2" --library-path "$libraries" "$compiler/usr/libexec/swift/bin/$tool" "\$@"
 END
-  # Replacing an unchanged file would rebuild everything.
-  install --compare "$tools/next" "$tools/$tool"
+  chmod +x "$tools/$tool"
 done
 
 # Unlike a release of swift.org, Debian's compiler would verify its intermediate code, which is slow.
@@ -52,8 +52,5 @@ END
 SWIFT_EXEC_MANIFEST=$(command -v swiftc)
 export SWIFT_EXEC_MANIFEST SWIFT_EXEC=$tools/swiftc WITHOUT_CLIENT=1 ONLY_TARGETS='etcd etcdctl etcdutl'
 export PKG_CONFIG_SYSROOT_DIR=$sysroot PKG_CONFIG_PATH=$sysroot/usr/lib/aarch64-linux-gnu/pkgconfig
-# Building targets instead of products skips SwiftPM's link.
-for program in $ONLY_TARGETS; do
-  swift build -c release -debug-info-format none --destination "$scratch/destination.json" --scratch-path "$scratch" --target "$program"
-done
+swift build -c release -debug-info-format none --destination "$scratch/destination.json" --scratch-path "$scratch"
 $static/link.sh arm64 "$scratch/$triple/release" "$resources/linux" "$version" .build-static/arm64
