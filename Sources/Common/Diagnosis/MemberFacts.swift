@@ -129,7 +129,7 @@ package struct AlarmFacts: Hashable, Sendable {
 
 extension MemberFacts: JSONRecord {
   package static var fields: [JSONField<Self>] {
-    MemberStatus.fields.map { JSONField($0, in: \.status) } + [
+    let own: [JSONField<Self>] = [
       JSONField("clusterVersion", \.clusterVersion), JSONField("revision", \.revision),
       JSONField("leaderChanges", \.leaderChanges), JSONField("store", \.store), JSONField("disk", \.disk),
       JSONField("alarms", \.alarms), JSONField("residentBytes", \.residentBytes),
@@ -142,6 +142,7 @@ extension MemberFacts: JSONRecord {
       JSONField("quarantine", \.quarantine), JSONField("backup", \.backup), JSONField("joinPlan", \.joinPlan),
       JSONField("deployment", \.deployment),
     ]
+    return MemberStatus.fields.map { JSONField($0, in: \.status) } + own
   }
 }
 
