@@ -79,7 +79,7 @@ extension Bootstrap {
     let start = "If no member has an intact copy, restore a backup, or "
     if settings.join.isOn {
       let advice = renderer.advice(isLogUnreadable ? .forceFromCopy : .run(.recover(settings.name)))
-      return start + advice.prefix(1).lowercased() + advice.dropFirst()
+      return start + advice.prefix(1).lowercased() + String(advice.dropFirst())
     }
     return start
       + (isLogUnreadable

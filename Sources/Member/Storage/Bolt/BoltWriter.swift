@@ -68,7 +68,7 @@ package final class BoltWriter {
   private func stamped(_ page: Bytes) -> Bytes {
     guard let snapshotChecksum, let content: CRC32C = counting.content else { return page }
     let stamp: Bytes = TransferStamp(content: content.value, snapshot: snapshotChecksum).bytes
-    return page[..<TransferStamp.offset] + stamp + page[(TransferStamp.offset + stamp.count)...]
+    return Bytes(page[..<TransferStamp.offset]) + stamp + Bytes(page[(TransferStamp.offset + stamp.count)...])
   }
 }
 
