@@ -14,6 +14,12 @@ __attribute__((constructor)) static void ignore_host_modules(void) {
   OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
 }
 
+/// The Swift runtime looks for its backtracer at startup, and aborts if a static program has no /proc. No backtracer ships with the programs.
+char *__wrap_swift_copyAuxiliaryExecutablePath(const char *name) {
+  (void)name;
+  return NULL;
+}
+
 // Debian's libcurl also refers to libraries for LDAP, SSH, RTMP, Kerberos, cookies and international domain names. `WebClient` allows none
 // of these, so link.sh puts the next two functions in their place.
 

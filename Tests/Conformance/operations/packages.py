@@ -230,6 +230,7 @@ def part_archive():
     os.makedirs(root + "/etc")
     pathlib.Path(root, "etc/hosts").write_text("127.0.0.1 localhost\n")
     command(["tar", "-C", root, "--strip-components=1", "-xzf", made("*.tar.gz")])
+    score.equal("the programs start without /proc", run(["chroot", root, "/bin/etcdctl", "version"])[::2], (0, ""))
     process = alone(root, "without any library", ["/bin/etcd", "--data-dir", "/data"])
     process.kill()
     process = Alone(root, ["/bin/etcd", "--data-dir", "/other", "--discovery", "http://127.0.0.1:1/token"])
