@@ -3,7 +3,7 @@
 The rows' cases stand in `acceptance_cases/`, a file per group, in the words of `table.py`. Lanes (a pair of servers each) run side by
 side. Ours is asked once. Go etcd has races of its own, so after a difference it may be asked again.
 
-usage: acceptance.py [--at KIND] [--at-once COUNT] [part of a case's name, or of a lane's ...]
+usage: acceptance.py [--at KIND] [--at-once COUNT] [--lanes COUNT] [part of a case's name, or of a lane's ...]
 
 --at asks the cases about keys, transactions, watches and leases at another kind of endpoint than a single member: `endpoints.py`.
 --at-once asks each question that often at once.
@@ -19,7 +19,7 @@ GROUPS = ["trio", "kv", "txn", "watch", "lease", "maintenance", "cluster", "tran
 # Both sides are Go's: no answer differs on purpose.
 SAME = os.path.realpath(OURS) == os.path.realpath(GO)
 # More lanes at once only make two cores slower.
-LANES_AT_ONCE = 6
+LANES_AT_ONCE = int(endpoints.option("--lanes") or 6)
 
 
 def answers(case, side):

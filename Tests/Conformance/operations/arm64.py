@@ -14,6 +14,7 @@ from pathlib import Path
 
 from support import bulk, damage
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, ClusterMember
+from support.faults import library
 from support.lib import OURCTL, OURS, OURUTL, ROOT, Client, Score, Server, need, run, scratch, until
 
 PROGRAMS: str = os.path.join(ROOT, ".build-static", "arm64")
@@ -22,34 +23,30 @@ need(OURS, "our etcd")
 need(PROGRAMS, "the result of `make arm64`")
 
 
+def wrapper(name: str, *command: str) -> str:
+    script = Path(scratch("wrapper"), name)
+    script.parent.mkdir()
+    script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
+    script.chmod(0o755)
+    return str(script)
+
+
 @functools.cache
-def emulated(page_bytes: int | None = None) -> tuple[str, ...]:
-    """Scripts that run etcd, etcdctl and etcdutl in the emulator."""
-    release, package, emulator, options = "trixie", "qemu-user", "qemu-aarch64", []
-    if page_bytes:
-        # Only the older QEMU can report another page size. It needs memory for each mapped page, hence the small address space.
-        release, package, emulator, options = "bookworm", "qemu-user-static", "qemu-aarch64-static", ["-p", str(page_bytes), "-R", "32G"]
-    root = subprocess.check_output([f"{ROOT}/packaging/static/unpack.sh", release, "amd64", package], text=True).strip()
-    folder = Path(scratch("arm64"))
-    folder.mkdir()
-    scripts = [folder / name for name in ("etcd", "etcdctl", "etcdutl")]
-    for script in scripts:
-        # This CPU has only ARMv8.0, as the oldest servers do.
-        command = [f"{root}/usr/bin/{emulator}", "-cpu", "cortex-a72", *options, f"{PROGRAMS}/{script.name}"]
-        script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
-        script.chmod(0o755)
-    return tuple(map(str, scripts))
+def emulated() -> list[str]:
+    """Scripts that run the three programs on an emulated CPU with only ARMv8.0, as in the oldest servers."""
+    root = subprocess.check_output([f"{ROOT}/packaging/static/unpack.sh", "trixie", "amd64", "qemu-user"], text=True).strip()
+    return [wrapper(name, f"{root}/usr/bin/qemu-aarch64", "-cpu", "cortex-a72", f"{PROGRAMS}/{name}") for name in ("etcd", "etcdctl", "etcdutl")]
 
 
 def compare(score: Score, script: str, *cases: str) -> None:
     programs = dict(zip(("SWIFT_ETCD", "SWIFT_ETCDCTL", "SWIFT_ETCDUTL"), emulated(), strict=True))
-    code, out, err = run([sys.executable, f"{ROOT}/Tests/Conformance/api/{script}.py", *cases], env=programs, timeout=850)
-    print(out + err, end="")
+    code = subprocess.call([sys.executable, f"{ROOT}/Tests/Conformance/api/{script}.py", *cases], env=os.environ | programs)
     score.equal(f"the exit code of {script}", code, 0)
 
 
 def api(score: Score) -> None:
-    compare(score, "acceptance")
+    # An emulated member needs seconds of CPU time to start.
+    compare(score, "acceptance", "--lanes", "2")
 
 
 def other_apis(score: Score) -> None:
@@ -120,9 +117,11 @@ def data_directories(score: Score) -> None:
 
 
 def page_sizes(score: Score) -> None:
+    """qemu-user has the host's page size, so this case uses the x86-64 program with a preloaded library."""
     for size in (16_384, 65_536):
-        move(score, OURS, emulated(size)[0])
-        store = Path(damage.store_path(move(score, emulated(size)[0], OURS))).read_bytes()
+        large = wrapper("etcd", "env", f"PAGE_BYTES={size}", f"LD_PRELOAD={library('large_pages')}", OURS)
+        move(score, OURS, large)
+        store = Path(damage.store_path(move(score, large, OURS))).read_bytes()
         score.equal("a new store has large pages", struct.unpack_from("<I", store, damage.PAGE_SIZE)[0], min(size, 32_768))
 
 
