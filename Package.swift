@@ -35,6 +35,8 @@ let inlinedLinking: LinkerSetting = .unsafeFlags(
 /// Exclusivity checks would cost hundreds of instructions a request, so only debug and sanitized builds have them.
 func releaseFlags(isInlined: Bool) -> [String] {
   if isSanitized { return ["-DDEBUG"] }
+  // packaging/static/arm64.sh sets this. Debian's compiler has assertions, and one of them rejects those strong symbols.
+  if Context.environment["DEFAULT_INLINING"] != nil { return ["-enforce-exclusivity=unchecked"] }
   return [
     isInlined ? "-enable-cmo-everything" : "-cross-module-optimization",
     "-enforce-exclusivity=unchecked",

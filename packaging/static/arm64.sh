@@ -50,7 +50,7 @@ cat > "$scratch/destination.json" << END
 END
 
 SWIFT_EXEC_MANIFEST=$(command -v swiftc)
-export SWIFT_EXEC_MANIFEST SWIFT_EXEC=$tools/swiftc WITHOUT_CLIENT=1 ONLY_TARGETS='etcd etcdctl etcdutl'
+export SWIFT_EXEC_MANIFEST SWIFT_EXEC=$tools/swiftc DEFAULT_INLINING=1 WITHOUT_CLIENT=1 ONLY_TARGETS='etcd etcdctl etcdutl'
 export PKG_CONFIG_SYSROOT_DIR=$sysroot PKG_CONFIG_PATH=$sysroot/usr/lib/aarch64-linux-gnu/pkgconfig
 swift build -c release -debug-info-format none --destination "$scratch/destination.json" --scratch-path "$scratch"
 $static/link.sh arm64 "$scratch/$triple/release" "$resources/linux" "$version" .build-static/arm64
