@@ -14,7 +14,7 @@ SPLIT = [
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",
-    "namespace_replies", "lost_writes", "recovery_plan", "platforms"]
+    "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -72,6 +72,8 @@ HEAVY += ["fast_failover events_grpc_secure hedging_http_secure", "fast_failover
 
 # These run one at a time, because what they count depends on how requests are batched or scheduled.
 ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth guessing", "grpc_proxy profiles", "mirror reads"]
+# Emulation is too slow to share the machine.
+ALONE += ["arm64 api", "arm64 other_apis"]
 
 # Longer runs and other settings of the scenarios above.
 EXTENDED = [
