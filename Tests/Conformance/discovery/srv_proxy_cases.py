@@ -115,6 +115,8 @@ def part_gateway(score):
     names = Names(*TTL, *hosts("g.test"), record("g.test", "n1", priority=10), record("g.test", "n2", priority=20),
                   record("g.test", "n3", priority=20))
     front = Front("gateway", "g.test", "--insecure-discovery", "--retry-delay", "500ms")
+    # A server that rejects the probe counts as healthy from its third rejection on. Until all have got there, that outranks priorities.
+    assert until(lambda: open(front.log).read().count("cannot tell whether") >= len(servers)), front.tail()
     score.equal("a priority alone, without weights", front.heard(20), {"n1": 20})
     servers[0].stop()
     score.equal("the next class when it is gone", front.heard(20), {"n2": 10, "n3": 10})
