@@ -101,7 +101,9 @@ struct ConfigReader {
       applyDependentDefaults()
       findEarlierData()
       // The other variables have been applied, or have conflicted with a flag.
-      let unread: [Restriction] = Restriction.inEnvironment(input).filter { $0.name.hasSuffix("READONLY") || !$0.name.hasPrefix("ETCD_PROXY") }
+      let unread: [Restriction] = Restriction.inEnvironment(input).filter {
+        $0.name.hasSuffix("READONLY") || !$0.name.hasPrefix("ETCD_PROXY")
+      }
       if isProxy { try require(unread, reason: "this command line does not read it") }
     } else {
       try readFile()
