@@ -58,7 +58,8 @@ package final class Invocation {
       path.command.name == "watch" ? ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : []
     try Environment.apply(
       Environment.ofThisProcess().filter { !overridden.contains($0.name) },
-      to: &flags, path.inheritedFlags,
+      to: &flags,
+      path.inheritedFlags + path.command.flags.filter { path.command.environmentFlags.contains($0.name) },
       known: Set(["ETCDCTL_YES", OutputVersion.variable] + ofWatch))
     if flags.bool("debug") {
       for flag in path.inheritedFlags.sorted(by: { $0.name < $1.name }) {

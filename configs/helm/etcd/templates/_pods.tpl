@@ -168,26 +168,24 @@ readinessProbe:
 {{- end }}
 {{- end }}
 
-{{/* The start of a job's container, which ends inside `volumeMounts`. Arguments: its name, and the arguments of etcdctl. */}}
+{{/* The start of a job's container, which ends inside `volumeMounts`. Arguments: its name, its variables, and the arguments of etcdctl. */}}
 {{- define "etcd.etcdctl" -}}
 {{- $ := first . -}}
 - name: {{ index . 1 }}
   {{- include "etcd.container" (list $ $.Values.jobs) | nindent 2 }}
   command: [etcdctl]
-  args: {{- slice . 2 | compact | toYaml | nindent 4 }}
+  args: {{- slice . 3 | compact | toYaml | nindent 4 }}
   env: {{- include "etcd.rootEnv" $ | nindent 4 }}
+    {{- range $name, $value := index . 2 }}
+    - {name: {{ $name }}, value: {{ quote $value }}}
+    {{- end }}
   volumeMounts:
     - {name: root, mountPath: /etc/etcd/root, readOnly: true}
 {{- end }}
 
-{{/* Not empty if the image's etcdctl is too old for the flags of the resize hook. */}}
-{{- define "etcd.lacksUpdateCheck" -}}
-{{ regexFind "^v?0\\.4\\b" (.Values.image.tag | default "") }}
-{{- end }}
-
-{{/* Arguments: the endpoint, and a list of further flags. */}}
+{{/* Arguments: the endpoint, and a dictionary of variables. */}}
 {{- define "etcd.resizeContainer" -}}
 {{- $ := first . }}
-{{- include "etcd.etcdctl" (concat (list $ "resize" "cluster" "resize" (toString $.Values.replicaCount) "--require-order"
-  (print "--wait=" $.Values.jobs.timeoutSeconds "s") "--command-timeout=30s" (print "--endpoints=" (index . 1))) (last .)) }}
+{{- include "etcd.etcdctl" (list $ "resize" (last .) "cluster" "resize" (toString $.Values.replicaCount) "--require-order"
+  (print "--wait=" $.Values.jobs.timeoutSeconds "s") "--command-timeout=30s" (print "--endpoints=" (index . 1))) }}
 {{- end }}

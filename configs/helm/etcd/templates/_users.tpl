@@ -49,7 +49,7 @@ A user with a password has its `secret` and `key`, and also the `suffix` of the 
 {{/* Argument: the endpoint. */}}
 {{- define "etcd.usersContainer" -}}
 {{- $ := first . }}
-{{- include "etcd.etcdctl" (list $ "users" "auth" "apply" "/etc/etcd/users/auth.yaml" ($.Values.auth.rbac.prune | ternary "--prune" "")
+{{- include "etcd.etcdctl" (list $ "users" dict "auth" "apply" "/etc/etcd/users/auth.yaml" ($.Values.auth.rbac.prune | ternary "--prune" "")
   (print "--wait=" $.Values.jobs.timeoutSeconds "s") (print "--endpoints=" (last .))) }}
     - {name: users, mountPath: /etc/etcd/users, readOnly: true}
 {{- end }}

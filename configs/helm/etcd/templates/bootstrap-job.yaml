@@ -10,12 +10,12 @@ an earlier installation may have another one.
 {{- include "etcd.pod" (list $ "bootstrap" .Values.jobs) }}
   restartPolicy: Never
   initContainers:
-    {{- include "etcd.etcdctl" (list $ "init" "cluster" "init" (print "--command-timeout=" .Values.jobs.timeoutSeconds "s")
+    {{- include "etcd.etcdctl" (list $ "init" dict "cluster" "init" (print "--command-timeout=" .Values.jobs.timeoutSeconds "s")
       (print "--endpoints=" $endpoint)) | nindent 4 }}
     {{- if .Values.auth.rbac.create }}
     {{- include "etcd.usersContainer" (list $ $endpoint) | nindent 4 }}
     {{- end }}
-  containers: {{- include "etcd.resizeContainer" (list $ $endpoint list) | nindent 4 }}
+  containers: {{- include "etcd.resizeContainer" (list $ $endpoint dict) | nindent 4 }}
   volumes:
     {{- include "etcd.tlsVolumes" (list $ "root") | trim | nindent 4 }}
     {{- if .Values.auth.rbac.create }}

@@ -12,6 +12,8 @@ package struct Command: Sendable {
   package let flags: [CommandFlag]
   /// Names of flags that must be given.
   package var requiredFlags: [String]
+  /// Names of its own flags that `ETCDCTL_` variables can set, as they can set every global flag.
+  let environmentFlags: [String]
   /// Flags that the subcommands accept too.
   let persistentFlags: [CommandFlag]
   let commands: [Command]
@@ -24,7 +26,8 @@ package struct Command: Sendable {
 
   package init(
     use: String, short: String, long: String = "", flags: [CommandFlag] = [], requiredFlags: [String] = [],
-    persistentFlags: [CommandFlag] = [], commands: [Command] = [], isHidden: Bool = false, isOurs: Bool = false,
+    environmentFlags: [String] = [], persistentFlags: [CommandFlag] = [], commands: [Command] = [],
+    isHidden: Bool = false, isOurs: Bool = false,
     run: (@Sendable (Invocation) throws(Failure) -> Void)? = nil
   ) {
     self.use = use
@@ -32,6 +35,7 @@ package struct Command: Sendable {
     self.long = long
     self.flags = flags
     self.requiredFlags = requiredFlags
+    self.environmentFlags = environmentFlags
     self.persistentFlags = persistentFlags
     self.commands = commands
     self.isHidden = isHidden

@@ -39,7 +39,7 @@ extension Command {
           .text(
             "if-exists", "Do nothing unless this file exists; for a hook that may run before the installation"),
         ],
-        run: resize),
+        environmentFlags: ["rolling-update", "atomic", "if-exists"], run: resize),
       Command(
         use: "status", short: "Shows the size, the voters and the pending changes",
         long:
