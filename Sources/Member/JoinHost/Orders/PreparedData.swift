@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdJoin
+import EtcdJoinSecret
 import EtcdStorage
 
 /// The scratch space in which a restore builds a data directory, and the switch to that directory.
@@ -36,6 +37,9 @@ struct PreparedData {
   /// Call it after `commit`.
   func install() throws {
     if try disk.exists(directory.member) {
+      guard !JoinFiles(disk, target).hasData else {
+        throw JoinFailure("the data in \(target.path) has not been set aside")
+      }
       try disk.removeTree(target.member)
       try disk.rename(directory.member, to: target.member)
       for parent in [target.path, directory.path] { try disk.syncDirectory(parent) }

@@ -230,6 +230,9 @@ struct RecoverySession {
         Output.line(
           "\(verb) the cluster on \(former.name). Your user or password is not in the restored data. Check `etcdctl auth status`."
         )
+        Output.line(
+          "The other members could not be checked. Run `etcdctl doctor` as a restored user before clients write again."
+        )
       }
     }
     guard !member.isStoreDamaged else {
