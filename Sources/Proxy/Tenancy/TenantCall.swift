@@ -225,7 +225,7 @@ final class TenantCall: Listed {
       // A call that failed or was canceled tells nothing about the next reply.
       if call.replyBytes > 0 { lane.noteReply(bytes: call.replyBytes) }
     }
-    if phase == .running, demand.lane == .writes, call.wasAbandoned {
+    if phase == .running, seat != nil, demand.lane == .writes, call.wasAbandoned {
       gate.scheduler.keepSeat(ofAbandoned: self)
     } else {
       releaseSeat()
