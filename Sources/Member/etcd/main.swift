@@ -33,10 +33,10 @@ func end(_ end: ProgramEnd) -> Never {
   _exit(code)
 }
 
-/// Opens the log and runs a server until the process ends.
+/// Opens the log and runs a server until the process ends. Unless `run` escapes, the optimizer of Swift 6.2 fails on the callers.
 func serve(
   _ settings: any ProgramSettings, as name: String, notes: [ConfigNote] = [],
-  _ run: (LiveConfiguration, Log) -> ProgramEnd
+  _ run: @escaping (LiveConfiguration, Log) -> ProgramEnd
 ) -> Never {
   Allocator.reuseBlocks(upTo: Limits.Server.reusedBlockBytes)
   let log: Log
