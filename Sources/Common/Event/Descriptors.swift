@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdPlatform
 import Glibc
 
 /// This process's soft limit of a resource, such as `RLIMIT_NOFILE`; nil if the kernel gives none.
@@ -36,17 +37,6 @@ package func probeOpenDescriptors() -> [Int32] {
   // A signal interrupts the call only if it has nothing to report, which means that all are open.
   guard poll(&probes, nfds_t(count), 0) >= 0 || errno == EINTR else { return [] }
   return probes.filter { $0.revents != Int16(POLLNVAL) }.map(\.fd)
-}
-
-/// The names in a directory, `.` and `..` among them. Empty if it cannot be read.
-package func fileNames(inDirectory path: String) -> [String] {
-  guard let directory = opendir(path) else { return [] }
-  defer { closedir(directory) }
-  var names: [String] = []
-  while let entry = readdir(directory) {
-    names.append(withUnsafeBytes(of: &entry.pointee.d_name) { String(utf8: $0.prefix { $0 != 0 }) })
-  }
-  return names
 }
 
 /// A datagram socket that is connected to a unix socket; nil if that fails. The caller closes it.

@@ -41,10 +41,7 @@ package struct SystemCertificates: Sendable {
 
   /// The regular files, because reading a pipe could block.
   private static func files(in directory: Substring) -> [String] {
-    var found = glob_t()
-    defer { globfree(&found) }
-    guard glob(String(directory) + "/*", 0, nil, &found) == 0 else { return [] }
-    return (0..<Int(found.gl_pathc)).compactMap { found.gl_pathv[$0].map { String(cString: $0) } }.filter {
+    fileNames(inDirectory: String(directory)).sorted().map { "\(directory)/\($0)" }.filter {
       var status = stat()
       return stat($0, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
     }

@@ -9,7 +9,7 @@ import EtcdWire
 /// cached until users or roles change. As etcd 3.4: auth/store.go.
 package final class AuthStore {
   package static let root = "root"
-  private static let enabledKey = "authEnabled".bytes
+  package static let enabledKey: Bytes = "authEnabled".bytes
   private static let revisionKey = "authRevision".bytes
 
   struct User {

@@ -127,23 +127,13 @@ struct Restore {
     let keys: Int = try Failure.describing {
       let file = try SnapshotFile(path: target.snap + "/db")
       _ = try file.status()
-      if try !hasAuthentication(file.image) {
+      if try file.image.value(.auth, Key(AuthStore.enabledKey)) != [1] {
         Output.errorLine("Authentication is off in the restored data, so every client will have full access.")
       }
       // The row of a bump has no key.
       return try liveKeys(file.image).count { !$0.isEmpty }
     }
     Self.log("verified the restored store", [("keys", "\(keys)")])
-  }
-
-  private func hasAuthentication(_ image: any StoreImage) throws -> Bool {
-    guard let place = image.bucketNames.firstIndex(of: Bucket.auth.name.bytes) else { return false }
-    var isEnabled = false
-    try image.scan(place, after: nil) { name, value in
-      isEnabled = name.elementsEqual("authEnabled".utf8) && value.first == 1
-      return !isEnabled
-    }
-    return isEnabled
   }
 
   /// Refuses directories in use. An empty directory is accepted, because it may be a mount point.
