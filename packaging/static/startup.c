@@ -2,8 +2,10 @@
 
 #include <nss.h>
 #include <openssl/crypto.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 __attribute__((constructor)) static void ignore_host_modules(void) {
   // glibc has these two sources built in. Any other in /etc/nsswitch.conf is a shared library.
@@ -13,6 +15,10 @@ __attribute__((constructor)) static void ignore_host_modules(void) {
   // The host's configuration may name providers and engines.
   OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
 }
+
+/// A static program takes its thread-local storage from the break. If malloc's first attempt to move the break fails and a later one
+/// succeeds, as under qemu-user, glibc never aligns it to a page, and then fails its own assertion.
+__attribute__((constructor)) static void align_break(void) { (void)!sbrk(-(intptr_t)sbrk(0) & (getpagesize() - 1)); }
 
 /// The Swift runtime looks for its backtracer at startup, and aborts if a static program has no /proc. No backtracer ships with the programs.
 char *__wrap_swift_copyAuxiliaryExecutablePath(const char *name) {

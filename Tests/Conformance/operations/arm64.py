@@ -6,6 +6,7 @@ Emulation keeps the host's memory ordering. A program cannot execute itself agai
 """
 import functools
 import os
+import re
 import shlex
 import struct
 import subprocess
@@ -53,6 +54,12 @@ def other_apis(score: Score) -> None:
     compare(score, "grpc_services")
     compare(score, "v2", "keys", "fields")
     compare(score, "auth", "management", "certificates")
+
+
+def heap(score: Score) -> None:
+    """With an unaligned break, about one in twenty emulated members aborts in malloc. See packaging/static/startup.c."""
+    calls = run([emulated()[0], "--version"], env={"QEMU_STRACE": "1"})[2]
+    score.equal("the break is aligned to a page", int(re.findall(r"brk\(\w+\) = (\w+)", calls)[-1], 16) % 4096, 0)
 
 
 def fill(member: Server) -> None:
@@ -151,4 +158,4 @@ def backups(score: Score) -> None:
     restore(score, emulated()[0], OURS, OURCTL, OURUTL)
 
 
-Score("arm64").run([api, other_apis, mixed_cluster, data_directories, page_sizes, backups])
+Score("arm64").run([api, other_apis, heap, mixed_cluster, data_directories, page_sizes, backups])
