@@ -90,7 +90,10 @@ extension ServerConnection {
     // Other replies wait for the flush, so that their last frame can also end the stream.
     if exchange.isGRPC, exchange.method != .head { h2?.sendAtOnce(&rest, of: exchange) }
     if rest.isEmpty, !body.isEmpty, !exchange.isBlocked { return wantFlush() }
-    if exchange.method != .head { exchange.pending.append(rest) }
+    if exchange.method != .head {
+      exchange.pending.expectLongBody(adding: rest.count, upTo: exchange.forwardedWindowBytes)
+      exchange.pending.append(rest)
+    }
     bodyGrew(exchange)
   }
 

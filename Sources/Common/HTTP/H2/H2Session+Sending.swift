@@ -95,6 +95,7 @@ extension H2Session {
       case let count = min(min(bytes.count, Limits.HTTP2.frameBytes), min(stream.h2.sendWindow, sendWindow)),
       count > 0
     {
+      writer.output.expectLongBody(adding: count, upTo: Limits.HTTP2.streamOutputHighWaterBytes)
       writer.data(stream.id, bytes.take(count), isEnd: false)
       dataSent(stream, count)
     }
