@@ -8,6 +8,9 @@ UNITS ?= $(PREFIX)/lib/systemd/system
 PROGRAMS ?=
 # `make package ARM64=1` also cross-compiles for arm64.
 ARM64 ?=
+# `make build OPTIMIZED=1` builds the programs as `make package` does, with a profile. That takes nearly twice as long.
+OPTIMIZED ?= $(filter package,$(MAKECMDGOALS))
+BUILT := $(if $(OPTIMIZED),.build-optimized/programs,.build/release)
 DATA ?= ./default.etcd
 SECONDS_PER_FUZZ ?= 600
 # Of the simulator: `make simulate SEEDS=1-1000`, or SECONDS=600 for fresh seeds until the time is over.
@@ -99,10 +102,15 @@ demo-build: libraries
 	@ONLY_TARGETS='etcd etcdctl' bash -o pipefail -c "$(SWIFT) build $(DEBUG) 2>&1 | $(QUIET)"
 
 build: libraries
+ifeq ($(OPTIMIZED),)
 	ONLY_TARGETS='$(RELEASE_TARGETS)' $(SWIFT) build $(RELEASE)
+else
+	$(REQUIRE) training
+	packaging/optimized/build.sh
+endif
 	@mkdir -p bin
 	@for program in etcd etcdctl etcdutl; do \
-	  strip -o bin/$$program.new .build/release/$$program && mv -f bin/$$program.new bin/$$program; done
+	  strip -o bin/$$program.new $(BUILT)/$$program && mv -f bin/$$program.new bin/$$program; done
 	@ls -l bin
 
 # The verdict on a change: lint, unit tests, the API beside Go etcd, and the main path. One debug build serves all of these tests: its
@@ -118,7 +126,7 @@ proof: proof-build
 
 # Each of these builds leaves a core idle at times.
 proof-build: libraries peers
-	+$(call beside,$(MAKE) build RELEASE_TARGETS="$(RELEASE_TARGETS) Simulator JoinSimulator",$(MAKE) client-build)
+	+$(call beside,$(MAKE) build $(if $(OPTIMIZED),simulators) RELEASE_TARGETS="$(RELEASE_TARGETS) Simulator JoinSimulator",$(MAKE) client-build)
 
 # The client library for Swift, against the programs in bin/ and Go etcd.
 client: peers build client-build
@@ -243,20 +251,21 @@ format:
 install: $(if $(PROGRAMS),,build)
 	PROGRAMS='$(PROGRAMS)' packaging/install.sh '$(DESTDIR)' '$(PREFIX)' '$(UNITS)'
 
-# A Debian package, an archive whose programs need only the C library, an OCI image and the Helm chart, in dist/.
+# A Debian package, an archive with static programs, an OCI image and the Helm chart, in dist/.
 package: $(if $(PROGRAMS),,build) $(if $(ARM64),arm64)
 	$(REQUIRE) package
 	PROGRAMS='$(PROGRAMS)' $(if $(ARM64),ARM64_PROGRAMS=.build-static/arm64) packaging/package.sh
 
 # The programs of the archives, in .build-static.
 static: build
-	packaging/static/native.sh
+	packaging/static/native.sh $(BUILT)
 
 arm64: libraries
 	packaging/static/arm64.sh
 
 clean:
-	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread .build-client .build-packages .build-static .build-arm64 $(CLIENT)/.build bin dist
+	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread .build-client .build-packages .build-static .build-arm64 \
+	  .build-optimized $(CLIENT)/.build bin dist
 
 libraries:
 	$(REQUIRE) build

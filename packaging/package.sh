@@ -69,12 +69,12 @@ deb() {
   dpkg-deb --root-owner-group --build "$root" "$dist/etcd-swift_$version-${revision}_$architecture.deb"
 }
 
-# Static programs are linked from the object files of the build.
+# usage: has_objects BUILD_FOLDER     Static programs are linked from the object files of the build that has made the programs.
 has_objects() {
   local program
   command -v swiftc > /dev/null || return 1
   for program in etcd etcdctl etcdutl; do
-    [ -f .build/release/$program ] && strip -o "$work/stripped" .build/release/$program && cmp -s "$work/stripped" "$PROGRAMS/$program" || return 1
+    [ -f "$1/$program" ] && strip -o "$work/stripped" "$1/$program" && cmp -s "$work/stripped" "$PROGRAMS/$program" || return 1
   done
 }
 
@@ -136,8 +136,10 @@ artifacts=("etcd-$version.tgz" "etcd-swift_$version-${revision}_$architecture.de
 rm -f "$dist/SHA256SUMS"
 python3 packaging/chart.py "$version" "$dist/etcd-$version.tgz"
 deb
-if has_objects; then
-  packaging/static/native.sh "$work/static"
+build=.build-optimized/programs
+has_objects $build || build=.build/release
+if has_objects $build; then
+  packaging/static/native.sh $build "$work/static"
   archive "$architecture" "$work/static"
 else
   archive "$architecture"

@@ -51,6 +51,8 @@ def run(record: Record, lock: int, deadline: float) -> None:
     earlier = record.read()
     environment = {name: value for name, value in os.environ.items() if name not in IGNORED_VARIABLES}
     environment.update(PYTHONUNBUFFERED="1", STAGE_PROGRESS=str(record.progress.resolve()), SEED=str(random.randrange(10**6, 10**9)))
+    # The stages test the programs that `make package` ships.
+    environment["OPTIMIZED"] = "1"
     record.begin()
     with record.log.open("ab") as log:
         process = subprocess.Popen(record.stage.command, shell=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment,

@@ -24,6 +24,7 @@ FROM_020: str = "export EARLIER_RELEASE=cb27cf38; "
 FROM_030: str = "export EARLIER_RELEASE=b87d74b5; "
 NEEDS_LATEST_GO: str = ('test -x "$GO_ETCD_36" -a -x "$GO_ETCD_37" || '
                         '{ echo "SKIPPED: set GO_ETCD_36 and GO_ETCD_37 to the paths of Go etcd 3.6 and 3.7"; exit; }; ')
+STATIC: str = "export SWIFT_ETCD=$PWD/.build-static/amd64/etcd SWIFT_ETCDCTL=$PWD/.build-static/amd64/etcdctl; "
 UPGRADES: list[str] = ["run.py upgrades", "storage/backup_histories.py releases"]
 # The runner sets this variable, so that an interrupted stage continues with the scenarios that have not passed.
 RESUME: str = 'run.py --resume "$STAGE_PROGRESS" '
@@ -53,6 +54,9 @@ CI: dict[str, Stage] = {"test": Stage("make test", EVERYTHING), "proof": Stage("
 
 SCENARIOS: dict[str, Stage] = {
     **{folder: scenarios(folder) for folder in FOLDERS},
+    # The other stages preload libraries, so they need the package's programs. Those of the archive have the same object files.
+    "static": conformance(RESUME + "--proof acceptance auth readonly http_proxy grpc_proxy crashes", targets="static",
+                          folders=["api", "proxies", "storage"], first=STATIC),
     "latest-go": conformance(RESUME + "--latest-go", "versions/beside_36_and_37.py features", folders=["api", "operations"], first=NEEDS_LATEST_GO),
 }
 

@@ -26,6 +26,7 @@ for program in etcd etcdctl etcdutl; do
   # Package.swift explains the multiple definitions. Swift finds its metadata through the start and stop symbols of sections.
   "${clang[@]}" -fuse-ld=lld -static-pie -s -o "$work/output/$program" "$swift/$machine/swiftrt.o" "@$work/objects" \
     "$work"/{startup.o,ccurl.o,omitted.ld} "-Wl,--defsym=main=${program}_main,--allow-multiple-definition,--why-extract=$work/$program.used" \
+    -Wl,--no-dependent-libraries,-z,keep-text-section-prefix \
     -Wl,--gc-sections,-z,nostart-stop-gc,-z,now,-z,pack-relative-relocs,--build-id,--wrap=swift_copyAuxiliaryExecutablePath -L "$swift" \
     -l{swiftCore,swift_Concurrency,swift_StringProcessing,swift_RegexParser,swiftSynchronization,swiftGlibc,dispatch,BlocksRuntime} \
     -l{curl,nghttp2,nghttp3,brotlidec,brotlicommon,ssl,crypto,zstd,z,lmdb,event_core,yaml,crypt,expat,resolv,stdc++,m}
