@@ -1,6 +1,6 @@
-"""The workload from which packaging/optimized/build.sh takes its profile. It measures nothing, and shares no client with the benchmarks.
+"""The workload from which packaging/optimized/build.sh takes its profile. It measures nothing, and differs from the benchmarks' workloads.
 
-Three members with TLS and users serve a service registry, directly and through each kind of proxy. Any failed request fails the run.
+Three members with TLS and users serve a service registry, directly and through proxies. Any failed request fails the run.
 """
 import concurrent.futures
 import contextlib
@@ -53,7 +53,7 @@ def serve(client, metadata=None):
     request = message("WatchRequest")(create_request={**SERVICES, "prev_kv": True})
     watch = client.stream("Watch/Watch", iter([request]), metadata=metadata)
     assert not next(watch).canceled
-    reader = threading.Thread(target=drain, args=[watch])
+    reader = threading.Thread(target=drain, args=[watch], daemon=True)
     reader.start()
     register(client, 0, 100, metadata)
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
