@@ -243,7 +243,7 @@ messages:
 	protoc -I $(PROTOS) --plugin=protoc-gen-wire=$(DEBUG_PROGRAMS)/wiregen --wire_out=Sources/Common/Wire/Generated $(PROTOS)/*.proto
 	$(CLIENT_BUILD) --product protoc-gen-swift
 	protoc -I $(PROTOS) --plugin="$(CLIENT_PRODUCTS)/protoc-gen-swift" --swift_opt=UseAccessLevelOnImports=true \
-	  --swift_out=Sources/Common/EtcdClient/Generated $(PROTOS)/auth.proto $(PROTOS)/kv.proto $(PROTOS)/rpc_*.proto
+	  --swift_out=Sources/Common/SwiftClient/EtcdClient/Generated $(PROTOS)/auth.proto $(PROTOS)/kv.proto $(PROTOS)/rpc_*.proto
 
 format:
 	$(SWIFT) format --in-place --recursive --parallel Package.swift Sources Tests

@@ -105,7 +105,7 @@ func tests(_ name: String, uses: [String]) -> Target {
 
 /// `pkgConfig` is nil where the headers lie in the usual place: then a program is linked with the library only if one of its
 /// modules uses it.
-func system(_ name: String, in folder: String = "Common/System", pkgConfig: String? = nil, apt: String)
+func system(_ name: String, in folder: String = "Common/Core/System", pkgConfig: String? = nil, apt: String)
   -> Target
 {
   .systemLibrary(
@@ -127,132 +127,132 @@ let package = Package(
   targets: [
     system("CLibevent", pkgConfig: "libevent_core", apt: "libevent-dev"),
     system("COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
-    system("CLMDB", in: "Member/Storage/LMDB", pkgConfig: "lmdb", apt: "liblmdb-dev"),
+    system("CLMDB", in: "Member/Storage/Storage/LMDB", pkgConfig: "lmdb", apt: "liblmdb-dev"),
     system("CLibyaml", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
     system("CCrypt", apt: "libcrypt-dev"),
     system("CZlib", apt: "zlib1g-dev"),
     system("CExpat", apt: "libexpat1-dev"),
     system("CResolver", apt: "libc6-dev"),
     // Loads libcurl at run time, when the first fetch needs it.
-    .target(name: prefixed("CLibcurl"), path: "Sources/Common/System/CLibcurl"),
-    .target(name: prefixed("CShim"), path: "Sources/Common/System/CShim", cSettings: [.define("_GNU_SOURCE")]),
+    .target(name: prefixed("CLibcurl"), path: "Sources/Common/Core/System/CLibcurl"),
+    .target(name: prefixed("CShim"), path: "Sources/Common/Core/System/CShim", cSettings: [.define("_GNU_SOURCE")]),
 
-    module("Base", "Common/Base", uses: ["CShim"]),
-    module("Platform", "Common/Platform", uses: ["Base", "CShim"]),
-    module("Wire", "Common/Wire", uses: ["Base"], exclude: ["Protos"]),
+    module("Base", "Common/Core/Base", uses: ["CShim"]),
+    module("Platform", "Common/Core/Platform", uses: ["Base", "CShim"]),
+    module("Wire", "Common/Wire", uses: ["Base"], exclude: ["Protos", "WireGenerator"]),
     module("Config", "Common/Config", uses: ["Base", "Platform", "CLibyaml"]),
     module("Diagnosis", "Common/Diagnosis", uses: ["Base"]),
-    module("Event", "Common/Event", uses: ["Base", "Platform", "CLibevent", "CShim"]),
-    module("TLS", "Common/TLS", uses: ["Base", "Platform", "COpenSSL", "CShim"]),
-    module("Compression", "Common/Compression", uses: ["Base", "CZlib"]),
-    module("HTTP", "Common/HTTP", uses: ["Base", "Compression"]),
-    module("Console", "Common/Console", uses: ["Base", "HTTP", "CShim"], exclude: ["Web"]),
-    module("Client", "Common/Client", uses: ["Base", "Wire", "Event", "TLS", "HTTP", "Transport"]),
+    module("Event", "Common/Network/Event", uses: ["Base", "Platform", "CLibevent", "CShim"]),
+    module("TLS", "Common/Network/TLS", uses: ["Base", "Platform", "COpenSSL", "CShim"]),
+    module("Compression", "Common/Network/Compression", uses: ["Base", "CZlib"]),
+    module("HTTP", "Common/Network/HTTP", uses: ["Base", "Compression"]),
+    module("Console", "Member/API/Console", uses: ["Base", "HTTP", "CShim"], exclude: ["Web"]),
+    module("Client", "Common/Network/Client", uses: ["Base", "Wire", "Event", "TLS", "HTTP", "Transport"]),
     module(
-      "Telemetry", "Common/Telemetry",
+      "Telemetry", "Common/Telemetry/Telemetry",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "Compression", "HTTP", "Transport",
         "CShim",
       ]),
-    module("Transport", "Common/Transport", uses: ["Base", "Platform", "Config", "Event", "TLS", "HTTP"]),
+    module("Transport", "Common/Network/Transport", uses: ["Base", "Platform", "Config", "Event", "TLS", "HTTP"]),
     module(
       "Lifecycle", "Common/Lifecycle", uses: ["Base", "Platform", "Config", "Event", "Telemetry", "CShim"]),
     module(
-      "Tracing", "Common/Tracing",
+      "Tracing", "Common/Telemetry/Tracing",
       uses: ["Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Telemetry"]),
-    module("Fetch", "Common/Fetch", uses: ["Base", "TLS", "CLibcurl"]),
+    module("Fetch", "Common/Network/Fetch", uses: ["Base", "TLS", "CLibcurl"]),
     module(
       "Discovery", "Discovery",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Transport", "Client", "Fetch",
         "CResolver", "CShim",
       ]),
-    module("Raft", "Member/Raft", uses: ["Base", "Wire"]),
-    module("Checksums", "Member/Checksums", uses: ["Base"]),
+    module("Raft", "Member/Consensus/Raft", uses: ["Base", "Wire"]),
+    module("Checksums", "Member/Storage/Checksums", uses: ["Base"]),
     module(
-      "Storage", "Member/Storage",
+      "Storage", "Member/Storage/Storage",
       uses: ["Base", "Platform", "Wire", "Checksums", "COpenSSL", "CLMDB", "CShim"],
       exclude: ["LMDB/CLMDB"]),
-    module("V2Tree", "Member/V2Tree", uses: ["Base", "Wire"]),
-    module("Watchers", "Member/Watchers", uses: ["Base", "Wire"]),
-    module("StateMachine", "Member/StateMachine", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers"]),
-    module("Recovery", "Member/Recovery", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
+    module("V2Tree", "Member/State/V2Tree", uses: ["Base", "Wire"]),
+    module("Watchers", "Member/State/Watchers", uses: ["Base", "Wire"]),
+    module("StateMachine", "Member/State/StateMachine", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers"]),
+    module("Recovery", "Member/Operations/Recovery", uses: ["Base", "Wire", "Storage", "V2Tree", "StateMachine"]),
     module(
-      "Replica", "Member/Replica",
+      "Replica", "Member/Consensus/Replica",
       uses: [
         "Base", "Wire", "Diagnosis", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Recovery",
         "Times",
       ]),
     module(
-      "Services", "Member/Services",
+      "Services", "Member/API/Services",
       uses: [
         "Base", "Wire", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Storage", "V2Tree", "Watchers",
         "StateMachine", "Tracing",
       ]),
     module(
-      "Backup", "Member/Backup",
+      "Backup", "Member/Operations/Backup",
       uses: [
         "Base", "Platform", "Wire", "Diagnosis", "TLS", "Fetch", "Storage", "V2Tree", "CExpat", "CShim",
         "Times",
       ]),
     module(
-      "Monitoring", "Member/Monitoring",
+      "Monitoring", "Member/Operations/Monitoring",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Raft",
         "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "CShim", "Times", "Tracing",
       ]),
     module(
-      "Interfaces", "Member/Interfaces",
+      "Interfaces", "Member/Server/Interfaces",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Storage", "V2Tree", "StateMachine", "Replica",
         "Services", "Monitoring", "Recovery", "Tracing",
       ]),
     module(
-      "API", "Member/API",
+      "API", "Member/API/MemberServices",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Discovery",
         "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Monitoring", "Interfaces",
         "Recovery", "CCrypt", "Tracing",
       ]),
     module(
-      "Transfer", "Member/Transfer",
+      "Transfer", "Member/Peers/Transfer",
       uses: [
         "Base", "Platform", "Wire", "Event", "HTTP", "Telemetry", "Transport", "Checksums", "Storage", "V2Tree",
         "StateMachine", "Replica", "Monitoring", "Interfaces", "CShim",
       ]),
     module(
-      "Peers", "Member/Peers",
+      "Peers", "Member/Peers/Peers",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Raft", "Storage", "V2Tree", "StateMachine", "Replica", "Monitoring", "Interfaces", "Recovery",
         "Transfer",
       ]),
     module(
-      "MemberPages", "Member/MemberPages",
+      "MemberPages", "Member/API/MemberPages",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "HTTP", "Console", "Telemetry", "Transport",
         "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Monitoring",
         "Interfaces", "API", "Peers", "Recovery", "CShim",
       ]),
     module(
-      "Bootstrap", "Member/Bootstrap",
+      "Bootstrap", "Member/Server/Bootstrap",
       uses: [
         "Base", "Wire", "Config", "Event", "TLS", "Discovery", "Raft", "Storage", "V2Tree", "StateMachine",
         "Replica", "Monitoring", "Peers", "Transfer", "Recovery", "Diagnosis", "CShim",
       ]),
-    module("Times", "Member/Times", uses: ["Base"]),
-    module("Join", "Member/Join", uses: ["Base", "Diagnosis"]),
-    module("JoinSecret", "Member/JoinSecret", uses: ["Base", "Platform", "Config", "TLS"]),
+    module("Times", "Member/Consensus/Times", uses: ["Base"]),
+    module("Join", "Member/Operations/Join", uses: ["Base", "Diagnosis"]),
+    module("JoinSecret", "Member/Operations/JoinSecret", uses: ["Base", "Platform", "Config", "TLS"]),
     module(
-      "JoinHost", "Member/JoinHost",
+      "JoinHost", "Member/Operations/JoinHost",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Discovery", "Raft", "Storage", "StateMachine", "Recovery", "Replica", "Backup", "Monitoring",
         "Interfaces", "Peers", "Bootstrap", "Join", "JoinSecret", "Lifecycle", "CShim", "V2Tree",
       ]),
     module(
-      "Server", "Member/Server",
+      "Server", "Member/Server/Server",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "HTTP", "Telemetry", "Transport",
         "Discovery", "Raft", "Storage", "V2Tree", "Watchers", "StateMachine", "Replica", "Services", "Backup",
@@ -260,17 +260,17 @@ let package = Package(
         "Interfaces", "API", "Peers", "Transfer", "MemberPages", "Bootstrap", "Recovery", "JoinHost",
         "JoinSecret", "Lifecycle", "CShim", "Times", "Tracing",
       ]),
-    module("Mirror", "Proxy/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
-    module("ProxyHistory", "Proxy/ProxyHistory", uses: ["Base"]),
+    module("Mirror", "Proxy/Answers/Mirror", uses: ["Base", "Wire", "Storage", "V2Tree", "Watchers", "StateMachine"]),
+    module("ProxyHistory", "Proxy/Upstream/ProxyHistory", uses: ["Base"]),
     module(
-      "Upstream", "Proxy/Upstream",
+      "Upstream", "Proxy/Upstream/Upstream",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "Discovery",
         "Telemetry", "ProxyHistory", "CShim",
       ]),
-    module("Policy", "Proxy/Policy", uses: ["Base", "Wire", "Config", "TLS", "HTTP"]),
+    module("Policy", "Proxy/Pipeline/Policy", uses: ["Base", "Wire", "Config", "TLS", "HTTP"]),
     module(
-      "Downstream", "Proxy/Downstream",
+      "Downstream", "Proxy/Server/Downstream",
       uses: ["Base", "Platform", "Config", "Event", "HTTP", "Telemetry", "Transport", "Lifecycle"]),
     module(
       "TCPGateway", "Proxy/TCPGateway",
@@ -278,53 +278,53 @@ let package = Package(
         "Base", "Platform", "Event", "HTTP", "Telemetry", "Transport", "Upstream", "ProxyHistory", "Downstream",
       ]),
     module(
-      "Forwarding", "Proxy/Forwarding",
+      "Forwarding", "Proxy/Answers/Forwarding",
       uses: [
         "Base", "Wire", "Event", "HTTP", "Client", "Telemetry", "Transport", "Services", "Upstream",
         "Downstream", "Policy", "Tracing",
       ]),
     module(
-      "Mirroring", "Proxy/Mirroring",
+      "Mirroring", "Proxy/Answers/Mirroring",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Client", "Telemetry", "Storage",
         "V2Tree", "StateMachine", "Services", "Mirror", "ProxyHistory", "Upstream", "Downstream", "Policy",
         "Forwarding",
       ]),
     module(
-      "Sharing", "Proxy/Sharing",
+      "Sharing", "Proxy/Answers/Sharing",
       uses: [
         "Base", "Wire", "Event", "HTTP", "Client", "Telemetry", "Watchers", "StateMachine", "Services",
         "Mirror", "Upstream", "Downstream", "Policy", "Forwarding", "Mirroring",
       ]),
     module(
-      "Leasing", "Proxy/Leasing",
+      "Leasing", "Proxy/Answers/Leasing",
       uses: [
         "Base", "Wire", "Event", "HTTP", "Client", "Telemetry", "Services", "Upstream", "Downstream", "Policy",
         "Forwarding", "Sharing",
       ]),
     module(
-      "Tenancy", "Proxy/Tenancy",
+      "Tenancy", "Proxy/Pipeline/Tenancy",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "HTTP", "Telemetry", "Services", "Upstream",
         "Downstream",
         "Policy", "Forwarding",
       ]),
     module(
-      "Pipeline", "Proxy/Pipeline",
+      "Pipeline", "Proxy/Pipeline/Pipeline",
       uses: [
         "Base", "Wire", "Config", "Event", "HTTP", "Console", "Client", "Telemetry", "Transport", "Services",
         "ProxyHistory", "Upstream", "Downstream", "Policy", "Forwarding", "Mirroring", "Sharing", "Leasing",
         "Tenancy", "Diagnosis", "TLS",
       ]),
     module(
-      "ProxyServer", "Proxy/ProxyServer",
+      "ProxyServer", "Proxy/Server/ProxyServer",
       uses: [
         "Base", "Platform", "Wire", "Config", "Event", "TLS", "HTTP", "Telemetry", "Transport", "Mirror",
         "Upstream", "Downstream", "Forwarding", "Pipeline", "Lifecycle", "Tracing", "Tenancy", "Discovery",
         "TCPGateway",
       ]),
     program(
-      "etcd", "Member/etcd",
+      "etcd", "Member/Server/etcd",
       uses: [
         "Base", "Platform", "Config", "Event", "Telemetry", "Transport", "Discovery", "Storage", "Server",
         "Peers", "JoinHost", "ProxyServer", "Lifecycle", "CLI", "OfflineCommands", "Tracing",
@@ -334,25 +334,25 @@ let package = Package(
       "CLI", "Member/Tools/CLI",
       uses: ["Base", "Platform", "Wire", "Config", "Event", "TLS", "Client", "Discovery"]),
     module(
-      "OfflineCommands", "Member/Tools/Offline",
+      "OfflineCommands", "Member/Tools/OfflineCommands",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "Storage", "V2Tree", "StateMachine",
         "Backup", "CLI", "Times",
       ]),
     module(
-      "V2Commands", "Member/Tools/V2",
+      "V2Commands", "Member/Tools/V2Commands",
       uses: [
         "Base", "Platform", "Config", "Event", "TLS", "HTTP", "Client", "Transport", "CLI", "OfflineCommands",
       ]),
     module(
-      "V3Commands", "Member/Tools/V3",
+      "V3Commands", "Member/Tools/V3Commands",
       uses: [
         "Base", "Platform", "Wire", "Config", "Diagnosis", "Event", "TLS", "Client", "Storage", "StateMachine",
         "CLI", "OfflineCommands", "Times", "HTTP", "Join", "JoinSecret",
       ]),
-    program("etcdctl", "Member/etcdctl", uses: ["Platform", "Config", "CLI", "V2Commands", "V3Commands"]),
-    program("etcdutl", "Member/etcdutl", uses: ["Config", "CLI", "OfflineCommands"]),
-    program("WireGenerator", "Common/wiregen", uses: ["Base", "Platform"]),
+    program("etcdctl", "Member/Tools/etcdctl", uses: ["Platform", "Config", "CLI", "V2Commands", "V3Commands"]),
+    program("etcdutl", "Member/Tools/etcdutl", uses: ["Config", "CLI", "OfflineCommands"]),
+    program("WireGenerator", "Common/Wire/WireGenerator", uses: ["Base", "Platform"]),
 
     tests("BaseTests", uses: ["Base", "CShim"]),
     tests("PlatformTests", uses: ["Base", "Platform"]),
@@ -549,7 +549,7 @@ if Context.environment["WITHOUT_CLIENT"] == nil {
     package.products.append(Product.library(name: name, targets: [name]))
     package.targets.append(
       .target(
-        name: name, dependencies: uses, path: "Sources/Common/\(name)",
+        name: name, dependencies: uses, path: "Sources/Common/SwiftClient/\(name)",
         swiftSettings: ["ExistentialAny", "MemberImportVisibility", "InternalImportsByDefault"].map {
           .enableUpcomingFeature($0)
         } + warnings))

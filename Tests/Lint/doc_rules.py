@@ -72,7 +72,7 @@ def check_alert_runbooks(tree):
 
 
 def check_versions(tree):
-    source = tree.file("Sources/Common/Base/Base.swift")
+    source = tree.file("Sources/Common/Core/Base/Base.swift")
     matches = [re.search(f'let {name} = "([^"]+)"', source.text) for name in ("projectVersion", "etcdVersion", "etcdAPIVersion")]
     if not all(matches):
         yield source.path, 1, "projectVersion, etcdVersion and etcdAPIVersion must be declared as string literals"

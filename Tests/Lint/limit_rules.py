@@ -11,7 +11,7 @@ def base_files(tree, prefix):
 
 def check_limits_are_used(tree):
     files = base_files(tree, "Limits+")
-    yield from expect_more_than(0, files, "Sources/Common/Base", "files of limits")
+    yield from expect_more_than(0, files, "Sources/Common/Core/Base", "files of limits")
     uses = "\n".join(line for _, _, line in lines_with(tree.sources, "Limits."))
     for file, number, line in lines_with(files, "static var "):
         group = file.name.removeprefix("Limits+").removesuffix(".swift")

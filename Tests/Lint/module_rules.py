@@ -7,16 +7,16 @@ from source_tree import code_with, expect_more_than, lines_with
 # A module imports only from its own layer and from earlier ones.
 LAYERS = ["Common", "Discovery", "Member", "Proxy"]
 FORBIDDEN_IMPORTS = {"Base": ["Platform"], "Services": ["Raft", "Replica"], "API": ["Raft", "Peers", "Bootstrap"], "Peers": ["API"]}
-LMDB_FOLDER = "Sources/Member/Storage/LMDB/"
+LMDB_FOLDER = "Sources/Member/Storage/Storage/LMDB/"
 C_LIBRARY_FOLDERS = {
-    "CEtcdLibevent": ["Sources/Common/Event/"],
-    "CEtcdOpenSSL": ["Sources/Common/TLS/", "Sources/Member/Storage/"],
-    "CEtcdLibcurl": ["Sources/Common/Fetch/"],
-    "CEtcdExpat": ["Sources/Member/Backup/S3/"],
+    "CEtcdLibevent": ["Sources/Common/Network/Event/"],
+    "CEtcdOpenSSL": ["Sources/Common/Network/TLS/", "Sources/Member/Storage/Storage/"],
+    "CEtcdLibcurl": ["Sources/Common/Network/Fetch/"],
+    "CEtcdExpat": ["Sources/Member/Operations/Backup/S3/"],
     "CEtcdLMDB": [LMDB_FOLDER],
     "CEtcdLibyaml": ["Sources/Common/Config/"],
-    "CEtcdCrypt": ["Sources/Member/API/Auth/"],
-    "CEtcdZlib": ["Sources/Common/Compression/"],
+    "CEtcdCrypt": ["Sources/Member/API/MemberServices/Auth/"],
+    "CEtcdZlib": ["Sources/Common/Network/Compression/"],
 }
 # Bytes and values in, values out.
 PURE_MODULES = ["Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "V2Tree", "Watchers", "StateMachine", "Replica", "Mirror", "Join", "Times"]

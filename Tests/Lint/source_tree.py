@@ -19,7 +19,7 @@ class File:
         self.text = text
         self.name = path.rpartition("/")[2]
         self.is_generated = "/Generated/" in path
-        self.is_client_library = path.startswith("Sources/Common/Etcd")
+        self.is_client_library = path.startswith("Sources/Common/SwiftClient/")
 
     @cached_property
     def lines(self):

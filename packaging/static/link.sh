@@ -14,7 +14,7 @@ mkdir "$work/output"
 
 clang=(clang --target="$machine-linux-gnu" --sysroot="$sysroot" -O2 -fPIE -Wall -Werror)
 "${clang[@]}" -c packaging/static/startup.c -o "$work/startup.o"
-"${clang[@]}" -c -DCCURL_IS_LINKED -I Sources/Common/System/CLibcurl/include Sources/Common/System/CLibcurl/ccurl.c -o "$work/ccurl.o"
+"${clang[@]}" -c -DCCURL_IS_LINKED -I Sources/Common/Core/System/CLibcurl/include Sources/Common/Core/System/CLibcurl/ccurl.c -o "$work/ccurl.o"
 
 # See startup.c.
 readelf --wide --symbols "$sysroot/usr/lib/$machine-linux-gnu/libcurl.a" |

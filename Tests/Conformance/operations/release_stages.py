@@ -142,7 +142,7 @@ def real_inputs(score):
     score.equal("a guide concerns only the stages that read the manual", users("docs/tutorial.md"),
                 {"test", "proof", "operations", "latest-go", "address-tools", "thread-tools"})
     score.check("a page that a support module reads counts too", "api" in users("docs/kubernetes.md"))
-    score.equal("the source concerns every stage", users("Sources/Common/Base/Base.swift"), set(RELEASE))
+    score.equal("the source concerns every stage", users("Sources/Common/Core/Base/Base.swift"), set(RELEASE))
     score.equal("every folder has a stage", set(FOLDERS), {link.parent.name for link in pathlib.Path(ROOT, "Tests/Conformance").glob("*/support")})
 
 

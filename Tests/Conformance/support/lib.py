@@ -15,7 +15,7 @@ OURUTL = os.environ.get("SWIFT_ETCDUTL", os.path.join(os.path.dirname(OURCTL), "
 GO, GOCTL = originals.GO_34["GO_ETCD"], originals.GO_34["GO_ETCDCTL"]
 os.environ["PATH"] = os.pathsep.join(dict.fromkeys(os.get_exec_path() + originals.PATH))
 # The release of etcd that ours are to clients and peers.
-with open(os.path.join(ROOT, "Sources", "Common", "Base", "Base.swift")) as _source:
+with open(os.path.join(ROOT, "Sources", "Common", "Core", "Base", "Base.swift")) as _source:
     VERSION = re.search(r'let etcdVersion = "(.*)"', _source.read())[1]
 # Go etcd 3.5. Call `need_newer` before the first use.
 NEWER, NEWERCTL, NEWERUTL = originals.ETCD, originals.ETCDCTL, originals.ETCDUTL

@@ -10,7 +10,7 @@ from support.fronts import proxy
 from support.lib import OURCTL, OURS, ROOT, Server, free_port, run, scratch, started, until
 from support.pki_files import certificate_files
 
-WEB = pathlib.Path(ROOT, "Sources/Common/Console/Web")
+WEB = pathlib.Path(ROOT, "Sources/Member/API/Console/Web")
 
 
 def tenant(name, **fields):

@@ -4,52 +4,52 @@
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 static const uint8_t index_html[] = {
-#embed "../../Console/Web/index.html"
+#embed "../../../../Member/API/Console/Web/index.html"
 };
 static const uint8_t console_css[] = {
-#embed "../../Console/Web/console.css"
+#embed "../../../../Member/API/Console/Web/console.css"
 };
 static const uint8_t icon_svg[] = {
-#embed "../../Console/Web/icon.svg"
+#embed "../../../../Member/API/Console/Web/icon.svg"
 };
 static const uint8_t console_js[] = {
-#embed "../../Console/Web/console.js"
+#embed "../../../../Member/API/Console/Web/console.js"
 };
 static const uint8_t api_js[] = {
-#embed "../../Console/Web/api.js"
+#embed "../../../../Member/API/Console/Web/api.js"
 };
 static const uint8_t text_js[] = {
-#embed "../../Console/Web/text.js"
+#embed "../../../../Member/API/Console/Web/text.js"
 };
 static const uint8_t overview_js[] = {
-#embed "../../Console/Web/overview.js"
+#embed "../../../../Member/API/Console/Web/overview.js"
 };
 static const uint8_t plots_js[] = {
-#embed "../../Console/Web/plots.js"
+#embed "../../../../Member/API/Console/Web/plots.js"
 };
 static const uint8_t keys_js[] = {
-#embed "../../Console/Web/keys.js"
+#embed "../../../../Member/API/Console/Web/keys.js"
 };
 static const uint8_t leases_js[] = {
-#embed "../../Console/Web/leases.js"
+#embed "../../../../Member/API/Console/Web/leases.js"
 };
 static const uint8_t entries_js[] = {
-#embed "../../Console/Web/entries.js"
+#embed "../../../../Member/API/Console/Web/entries.js"
 };
 static const uint8_t deleted_js[] = {
-#embed "../../Console/Web/deleted.js"
+#embed "../../../../Member/API/Console/Web/deleted.js"
 };
 static const uint8_t locks_js[] = {
-#embed "../../Console/Web/locks.js"
+#embed "../../../../Member/API/Console/Web/locks.js"
 };
 static const uint8_t events_js[] = {
-#embed "../../Console/Web/events.js"
+#embed "../../../../Member/API/Console/Web/events.js"
 };
 static const uint8_t tenants_js[] = {
-#embed "../../Console/Web/tenants.js"
+#embed "../../../../Member/API/Console/Web/tenants.js"
 };
 static const uint8_t proxy_js[] = {
-#embed "../../Console/Web/proxy.js"
+#embed "../../../../Member/API/Console/Web/proxy.js"
 };
 
 #define SCRIPT "text/javascript; charset=utf-8"
