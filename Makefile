@@ -42,11 +42,15 @@ CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/etcd-swift
 
 # The programs and their tests need none of the packages on which the client library depends.
 SWIFT := WITHOUT_CLIENT=1 swift
-CHECKED := --explicit-target-dependency-import-check error
+# Package.swift must not make warnings errors: in a dependency, a newer compiler's warning would fail the application's build.
+STRICT := -Xswiftc -warnings-as-errors
+CHECKED := --explicit-target-dependency-import-check error $(STRICT)
 # Without debug information, which costs a tenth of the build: the programs are stripped, and profiles need only the symbols.
 RELEASE := -c release $(CHECKED) --static-swift-stdlib -debug-info-format none
 # Debug information costs a third of the build, and a failure shows logs and values instead. SwiftPM needs the index to find the tests.
-DEBUG := $(CHECKED) -debug-info-format none
+# Compiling a module as one unit takes a third less CPU time than compiling its files in batches.
+DEBUG := $(CHECKED) -debug-info-format none $(addprefix -Xswiftc ,-whole-module-optimization -num-threads 2 -no-emit-module-separately-wmo \
+	-Xfrontend -enable-single-module-llvm-emission -index-ignore-system-modules -index-ignore-clang-modules)
 RELEASE_TARGETS := etcd etcdctl etcdutl
 DEBUG_PROGRAMS := .build/debug
 SIMULATE := Tests/Simulate/run.sh --built
@@ -55,14 +59,14 @@ UNIT_TARGETS := $(if $(ONLY),$(shell Tests/Support/targets.sh '$(ONLY)'))
 # The simulators run only in a release build.
 TEST_TARGETS := etcd etcdctl etcdutl WireGenerator Fuzzer $(notdir $(wildcard Tests/*Tests))
 DEBUG_TARGETS := ONLY_TARGETS='$(if $(ONLY),$(if $(filter-out unit,$(MAKECMDGOALS)),etcd etcdctl etcdutl,Base) $(UNIT_TARGETS),$(TEST_TARGETS))'
-# SwiftPM asks for batch mode, which Package.swift overrides, and the compiler says so twice for every module.
+# SwiftPM asks for batch mode, which DEBUG overrides, and the compiler says so twice for every module.
 QUIET := sed -u -e '/ignoring .-enable-batch-mode/d' -e '/Incremental compilation has been disabled/d'
 PROTOS := Sources/Common/Wire/Protos
 # The package that tests the client library.
 CLIENT := Tests/ClientLibrary
 CLIENT_PRODUCTS := $(CACHE)/client/debug
-# With a cached build plan, SwiftPM would miss a file that is added to the library. STRICT_ETCD_BUILD makes its warnings errors.
-CLIENT_BUILD := STRICT_ETCD_BUILD=1 swift build --package-path $(CLIENT) --scratch-path "$(CACHE)/client" -debug-info-format none \
+# With a cached build plan, SwiftPM would miss a file that is added to the library.
+CLIENT_BUILD := swift build $(STRICT) --package-path $(CLIENT) --scratch-path "$(CACHE)/client" -debug-info-format none \
 	--disable-build-manifest-caching
 
 # Debian 12 has no ruff. Unless one is on the PATH, this release is installed from PyPI.

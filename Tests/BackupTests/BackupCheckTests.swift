@@ -1,7 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 import EtcdWire
 import Testing
 

@@ -1,6 +1,7 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 import EtcdTimes
+import EtcdWAL
 import EtcdWire
 import Foundation
 import Testing

@@ -1,6 +1,7 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 import EtcdWire
 import Testing
 

@@ -1,7 +1,8 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 import EtcdTimes
+import EtcdWAL
 import EtcdWire
 import Testing
 

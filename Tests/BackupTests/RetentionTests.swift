@@ -1,6 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 import Testing
 

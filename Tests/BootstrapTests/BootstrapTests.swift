@@ -3,7 +3,6 @@ import EtcdConfig
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 import Testing
 

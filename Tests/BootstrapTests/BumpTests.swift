@@ -1,10 +1,10 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 import Testing
 

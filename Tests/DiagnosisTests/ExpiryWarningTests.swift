@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDiagnosis
 import Testing
 
+@testable import EtcdCertificateExpiry
 @testable import EtcdTelemetry
 
 @Suite struct ExpiryWarningTests {

@@ -6,11 +6,12 @@ from source_tree import code_with, expect_more_than, lines_with
 
 # A module imports only from its own layer and from earlier ones.
 LAYERS = ["Common", "Discovery", "Member", "Proxy"]
-FORBIDDEN_IMPORTS = {"Base": ["Platform"], "Services": ["Raft", "Replica"], "API": ["Raft", "Peers", "Bootstrap"], "Peers": ["API"]}
-LMDB_FOLDER = "Sources/Member/Storage/Storage/LMDB/"
+FORBIDDEN_IMPORTS = {"Base": ["Platform"], "Services": ["Raft", "Replica"], "MemberServices": ["Raft", "Peers", "Bootstrap"], "Peers": ["MemberServices"]}
+MAX_MODULE_LINES = 8000
+LMDB_FOLDER = "Sources/Member/Storage/LMDB/"
 C_LIBRARY_FOLDERS = {
     "CEtcdLibevent": ["Sources/Common/Network/Event/"],
-    "CEtcdOpenSSL": ["Sources/Common/Network/TLS/", "Sources/Member/Storage/Storage/"],
+    "CEtcdOpenSSL": ["Sources/Common/Network/TLS/", "Sources/Member/Storage/Backend/Exchange/"],
     "CEtcdLibcurl": ["Sources/Common/Network/Fetch/"],
     "CEtcdExpat": ["Sources/Member/Operations/Backup/S3/"],
     "CEtcdLMDB": [LMDB_FOLDER],
@@ -19,7 +20,8 @@ C_LIBRARY_FOLDERS = {
     "CEtcdZlib": ["Sources/Common/Network/Compression/"],
 }
 # Bytes and values in, values out.
-PURE_MODULES = ["Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "V2Tree", "Watchers", "StateMachine", "Replica", "Mirror", "Join", "Times"]
+PURE_MODULES = ["Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "V2Tree", "Watchers", "MVCC", "StateMachine", "Replica",
+                "Mirror", "Join", "Times"]
 IMPURE_CALLS = [
     "clock_gettime", "gettimeofday", "cshim_monotonic_now", "cshim_realtime_now", "ContinuousClock",
     "SystemRandomNumberGenerator", ".random(in:", ".randomElement()", ".shuffled()",
@@ -33,6 +35,13 @@ def check_modules_are_found(tree):
     for module in tree.modules:
         if not tree.files_of(module.name):
             yield module.folder, 1, f"found no files of the module {module.name}"
+
+
+def check_module_size(tree):
+    for module in tree.modules:
+        count = sum(file.text.count("\n") for file in tree.files_of(module.name) if not file.is_generated)
+        if count > MAX_MODULE_LINES:
+            yield module.folder, 1, f"{module.name} has {count} hand-written lines: split a module that exceeds {MAX_MODULE_LINES}"
 
 
 def check_imports_are_recognized(tree):
@@ -84,8 +93,8 @@ def check_lmdb_is_contained(tree):
     mentions = list(lines_with(tree.below("Sources/"), "LMDB"))
     yield from expect_more_than(0, mentions, LMDB_FOLDER, "mentions of LMDB")
     for file, number, _ in mentions:
-        if not file.path.startswith(LMDB_FOLDER):
-            yield file.path, number, f"LMDB may be named only in {LMDB_FOLDER}"
+        if not file.path.startswith(LMDB_FOLDER) and file.name != "StoreFiles.swift":
+            yield file.path, number, f"LMDB may be named only in {LMDB_FOLDER}, and where the engine is chosen"
 
 
 def check_module_comments(tree):

@@ -57,8 +57,8 @@ class Tree:
 
     @cached_property
     def modules(self):
-        declarations = re.findall(r'(module|program)\(\s*"(\w+)",\s*"([\w/]+)"', self.file("Package.swift").text)
-        return [Module(name, f"Sources/{path}", kind == "program") for kind, name, path in declarations]
+        declarations = re.findall(r'\b(module|program)\(\s*"([\w/]+)"', self.file("Package.swift").text)
+        return [Module(path.rpartition("/")[2], f"Sources/{path}", kind == "program") for kind, path in declarations]
 
     @property
     def libraries(self):

@@ -5,7 +5,7 @@ import EtcdStateMachine
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMemberServices
 @testable import EtcdMemoryMember
 
 @Suite struct ClusterReleasesTests {

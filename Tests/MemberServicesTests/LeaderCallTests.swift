@@ -6,7 +6,7 @@ import EtcdStateMachine
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMemberServices
 @testable import EtcdMemoryMember
 
 /// A follower whose leader is the test.

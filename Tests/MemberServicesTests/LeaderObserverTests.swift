@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMemberServices
 
 /// The state machine of one Observe call.
 @Suite struct ObserverTests {

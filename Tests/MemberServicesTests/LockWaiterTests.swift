@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMemberServices
 
 /// The state machine of one Lock or Campaign, without a member.
 @Suite struct LockWaiterTests {

@@ -1,7 +1,7 @@
 import EtcdBase
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMemberServices
 
 @Suite struct PasswordQueueTests {
   private typealias Queue = PasswordQueue<String>

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMemberServices
 
 @Suite struct PasswordTests {
   @Test func `a hash is the one of etcd: 2a, its cost, 60 bytes`() throws {

@@ -11,8 +11,8 @@ import EtcdWatchers
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
 @testable import EtcdInterfaces
+@testable import EtcdMemberServices
 @testable import EtcdMemoryMember
 
 /// Calls through dispatcher and services. In JSON, bytes are base64: `YQ==` is "a", `YS8=` is "a/", `YTA=` is "a0".

@@ -1,14 +1,13 @@
 import EtcdBase
 import EtcdEvent
 import EtcdMemoryStore
-import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMVCC
+@testable import EtcdMemberServices
 @testable import EtcdMemoryMember
-@testable import EtcdStateMachine
 
 @Suite struct TenantLedgerTests {
   private let backend: ColdBackend = ColdBackend()

@@ -13,7 +13,7 @@ import EtcdV2Tree
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMemberServices
 @testable import EtcdMemoryMember
 
 /// Changes of members, remembered and not made.

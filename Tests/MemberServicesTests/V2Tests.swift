@@ -3,7 +3,7 @@ import EtcdHTTP
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMemberServices
 
 @Suite struct V2Tests {
   // MARK: Bodies and headers

@@ -3,7 +3,7 @@ import EtcdStateMachine
 import EtcdWatchers
 import Testing
 
-@testable import EtcdAPI
+@testable import EtcdMemberServices
 
 /// The order of keys below a prefix, and whose turn it is.
 @Suite struct WaitQueueTests {

@@ -1,7 +1,7 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdMemoryStore
-import EtcdStateMachine
-import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 

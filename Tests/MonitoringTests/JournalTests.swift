@@ -1,8 +1,8 @@
 import EtcdBase
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdMemoryStore
 import EtcdPlatform
-import EtcdStorage
 import Glibc
 import Testing
 

@@ -1,16 +1,19 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMemoryNetwork
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdTelemetry
 import EtcdTransfer
 import EtcdTransport
+import EtcdWAL
 import EtcdWire
 
 @testable import EtcdMemoryMember

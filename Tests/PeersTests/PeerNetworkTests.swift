@@ -3,12 +3,12 @@ import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMemoryNetwork
 import EtcdMonitoring
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
-import EtcdStateMachine
 import EtcdTransport
 import EtcdWire
 import Testing

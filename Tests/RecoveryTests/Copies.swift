@@ -1,7 +1,7 @@
+import EtcdBackend
 import EtcdBase
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
 import EtcdWire
 

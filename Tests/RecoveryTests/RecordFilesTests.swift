@@ -1,7 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
 import EtcdRecovery
-import EtcdStorage
 import Testing
 
 @Suite struct RecordFilesTests {

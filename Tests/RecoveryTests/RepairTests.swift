@@ -1,8 +1,9 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 import Testing
 

@@ -1,7 +1,7 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdRaft
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 import Testing
 

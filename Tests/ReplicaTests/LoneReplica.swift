@@ -1,8 +1,9 @@
+import EtcdBackend
 import EtcdBase
 import EtcdRaft
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 @testable import EtcdReplica

@@ -1,8 +1,10 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdRaft
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 import Testing
 

@@ -23,8 +23,8 @@ if [ "$kind" = thread ]; then
   [[ $("$out/self-test" racy 2>&1) = *"data race"* ]] || { echo "FAILED: ThreadSanitizer missed a deliberate race"; exit 1; }
 fi
 # Linking the Swift runtime statically would hide the sanitizer's allocator from the C libraries.
-SANITIZED=1 WITHOUT_CLIENT=1 ONLY_TARGETS=etcd swift build -c release --scratch-path "$out" --sanitize "$kind" \
-  -debug-info-format none -Xlinker "$out/options.o" "${wrappers[@]}"
+DEFAULT_INLINING=1 WITHOUT_CLIENT=1 ONLY_TARGETS=etcd swift build -c release --scratch-path "$out" --sanitize "$kind" \
+  -Xswiftc -DDEBUG -Xswiftc -enforce-exclusivity=checked -debug-info-format none -Xlinker "$out/options.o" "${wrappers[@]}"
 [ "${1:-}" != --build ] || exit 0
 
 rm -rf "$reports"

@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdStorage
 import Testing
 
 @testable import EtcdServer

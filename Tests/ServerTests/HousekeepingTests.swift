@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMemoryNetwork
 import EtcdMonitoring
 import EtcdStateMachine
@@ -8,8 +9,8 @@ import EtcdV2Tree
 import EtcdWire
 import Testing
 
-@testable import EtcdAPI
 @testable import EtcdConfig
+@testable import EtcdMemberServices
 @testable import EtcdMemoryMember
 @testable import EtcdServer
 

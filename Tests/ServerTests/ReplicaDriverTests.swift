@@ -7,7 +7,6 @@ import EtcdMonitoring
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
 import EtcdWire
 import Testing

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdInterfaces
 import EtcdMonitoring
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 import Testing
 

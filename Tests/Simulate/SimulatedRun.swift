@@ -1,9 +1,9 @@
+import EtcdBackend
 import EtcdBase
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// One seed's run: faults, then healing, then the last look.

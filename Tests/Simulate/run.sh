@@ -7,7 +7,8 @@ cd "$(dirname "$0")/../.."
 export WITHOUT_CLIENT=1
 program=${SIMULATOR:-simulate}
 # The flags of the programs, so that what they share is built once.
-flags=(-c release --explicit-target-dependency-import-check error --static-swift-stdlib -debug-info-format none --product "$program")
+flags=(-c release --explicit-target-dependency-import-check error -Xswiftc -warnings-as-errors --static-swift-stdlib -debug-info-format none
+  --product "$program")
 if [ "${1:-}" = --built ]; then shift; else swift build "${flags[@]}"; fi
 simulate="$(swift build "${flags[@]}" --show-bin-path)/$program"
 if [ "${1:-}" = --build ]; then

@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
 import EtcdGolden
-import EtcdStorage
 import EtcdWire
 import Testing
 

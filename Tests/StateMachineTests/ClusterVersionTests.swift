@@ -1,8 +1,9 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 import Testing
 
+@testable import EtcdMVCC
 @testable import EtcdStateMachine
 @testable import EtcdV2Tree
 

@@ -1,11 +1,12 @@
+import EtcdBackend
 import EtcdBase
 import EtcdMemoryStore
-import EtcdStorage
 import EtcdV2Tree
 import EtcdWatchers
 import EtcdWire
 import Testing
 
+@testable import EtcdMVCC
 @testable import EtcdStateMachine
 
 /// Nothing reads a row that is not in memory, and every result is that of a store in memory.

@@ -1,12 +1,11 @@
 import EtcdBase
 import EtcdKeyIndexCheck
 import EtcdMemoryStore
-import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 @Test func `compactions of the past and the future are refused`() throws {
   let test = TestStore()

@@ -1,9 +1,10 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdV2Tree
 import EtcdWire
 import Testing
 
+@testable import EtcdMVCC
 @testable import EtcdStateMachine
 
 /// Two representations of one state have one digest, and two states have two.

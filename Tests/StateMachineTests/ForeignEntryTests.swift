@@ -1,5 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
+import EtcdMVCC
 import EtcdWire
 import Testing
 

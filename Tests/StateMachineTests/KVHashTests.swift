@@ -1,10 +1,9 @@
 import EtcdBase
 import EtcdMemoryStore
-import EtcdStorage
 import EtcdWire
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 /// The history whose hashes were taken from etcd 3.4.23.
 private func goldenStore() throws -> TestStore {

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdKeyIndexCheck
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 /// The form of the keys in one run. Nodes must work with shared prefixes of any length, and with none.
 private func randomKey(_ random: inout SeededRandom, shape: Int) -> Bytes {

@@ -1,6 +1,6 @@
 import EtcdBase
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 /// A simple model of the key index: a dictionary with lists of changes, read one by one.
 struct KeyIndexModel {

@@ -3,7 +3,7 @@ import EtcdKeyIndexCheck
 import Glibc
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 /// One key's history as in the table of mvcc/key_index.go: put 1, put 2, tombstone 5, put 6, put 8, tombstone 10.
 private func exampleIndex() -> KeyIndex {

@@ -1,7 +1,7 @@
 import EtcdBase
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 /// Compares ranges with a model that lists every key of a small key space.
 @Suite struct KeyIntervalTests {

@@ -1,8 +1,8 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(seconds * 1e9)) }
 

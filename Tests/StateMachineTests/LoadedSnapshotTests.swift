@@ -1,9 +1,10 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 import Testing
 
+@testable import EtcdMVCC
 @testable import EtcdStateMachine
 @testable import EtcdV2Tree
 

@@ -1,7 +1,7 @@
 import EtcdBase
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 @Suite struct LockSearchTests {
   private func locks(_ store: Store, prefix: String = "") -> [LockSearch.Lock] {

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdWire
 
+@testable import EtcdMVCC
 @testable import EtcdStateMachine
 
 // Views of the state that only tests need.

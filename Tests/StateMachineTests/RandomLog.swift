@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdWire
 
 @testable import EtcdStateMachine

@@ -1,9 +1,8 @@
 import EtcdBase
 import EtcdMemoryStore
-import EtcdStorage
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 @Suite struct SpaceEstimateTests {
   private func estimate(_ store: Store, samples: Int) -> SpaceEstimate {

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdWire
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 /// k1 = d (version 2, created 2), k2 = a, k3 = b: revisions 2 to 5. The replies below are those of etcd 3.4.23.
 private func filled() -> TestStore {

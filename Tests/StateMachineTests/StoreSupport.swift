@@ -1,10 +1,9 @@
 import EtcdBase
 import EtcdMemoryStore
-import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 /// A lessor for the store.
 final class TestLeases: KnownLeases {

@@ -1,6 +1,7 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdMemoryStore
-import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 import Testing

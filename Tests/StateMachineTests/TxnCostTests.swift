@@ -3,7 +3,7 @@ import EtcdWatchers
 import EtcdWire
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 private func filled(_ keys: Int, valueBytes: Int = 1) -> TestStore {
   let test = TestStore()

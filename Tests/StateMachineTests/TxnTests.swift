@@ -3,7 +3,7 @@ import EtcdWatchers
 import EtcdWire
 import Testing
 
-@testable import EtcdStateMachine
+@testable import EtcdMVCC
 
 private func compare(
   _ key: String, _ target: Compare.CompareTarget, _ result: Compare.CompareResult,

@@ -4,7 +4,8 @@ import EtcdPlatform
 import Foundation
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdLMDB
 
 struct BackendCommitTests {
   @Test func `a killed process finds what was committed, together with its consistent index, and nothing else`()

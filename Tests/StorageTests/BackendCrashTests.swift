@@ -1,9 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdPlatform
 import Glibc
 import Testing
-
-@testable import EtcdStorage
 
 /// Processes that are killed. Each test runs its body in a child process.
 struct BackendCrashTests {

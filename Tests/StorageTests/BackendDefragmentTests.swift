@@ -2,7 +2,7 @@ import EtcdBase
 import Foundation
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
 
 struct BackendDefragmentTests {
   @Test func `defragmenting shrinks the file while writes and commits go on, and loses none of them`() throws {

@@ -2,7 +2,7 @@ import EtcdBase
 import Foundation
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
 
 /// Compares the durable backend with the one in memory. After any order of writes, commits and reads, both must have
 /// the same content.

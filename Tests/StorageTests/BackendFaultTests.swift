@@ -3,7 +3,8 @@ import EtcdPlatform
 import Glibc
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdLMDB
 
 struct BackendFaultTests {
   @Test func `a commit to a full disk is reported, and earlier commits stay`() throws {

@@ -3,7 +3,8 @@ import EtcdMemoryStore
 import Foundation
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdLMDB
 
 struct BackendImportTests {
   private let image = Bytes(GoSnapshot.bytes.dropLast(32))

@@ -1,7 +1,6 @@
+import EtcdBackend
 import EtcdBase
 import Testing
-
-@testable import EtcdStorage
 
 /// When rows are read one after another, the cursor moves to the next one instead of searching. All results must be
 /// the same.

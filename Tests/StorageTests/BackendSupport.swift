@@ -2,7 +2,8 @@ import EtcdBase
 import Foundation
 import Glibc
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdLMDB
 
 /// A new directory, removed with its content when the value is destroyed.
 final class TemporaryFolder {

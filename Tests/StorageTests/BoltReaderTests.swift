@@ -1,7 +1,7 @@
 import EtcdBase
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
 
 struct BoltReaderTests {
   @Test func `a snapshot of the original shows its buckets and pairs`() throws {

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdMemoryStore
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
 
 struct BoltWriterTests {
   @Test(arguments: [0, 1, 9, 10, 11, 300, 5_000])

@@ -1,6 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 import Glibc
 import Synchronization

@@ -1,6 +1,6 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
-import EtcdStorage
 import Glibc
 import Testing
 

@@ -3,7 +3,9 @@ import EtcdMemoryStore
 import Foundation
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdLMDB
+@testable import EtcdStoreFiles
 
 struct ExchangeFileTests {
   @Test func `hashes and sums of the original's snapshot are the original's`() throws {

@@ -3,7 +3,9 @@ import Foundation
 import Glibc
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdLMDB
+@testable import EtcdStoreFiles
 
 @Suite(.enabled(if: Original.isInstalled, "etcd and etcdctl of the original are not installed"))
 struct ExchangeOriginalTests {

@@ -1,7 +1,9 @@
 import Glibc
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdDisk
+@testable import EtcdWAL
 
 struct FileLockTests {
   @Test func `a lock is released even if a child process has a copy of its descriptor`() throws {

@@ -1,7 +1,9 @@
 import EtcdBase
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdLMDB
+@testable import EtcdStoreFiles
 
 struct ImageBackendTests {
   @Test func `a file read as a backend has the rows and pairs of the store made from it`() throws {

@@ -2,7 +2,10 @@ import EtcdBase
 import EtcdWire
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdDisk
+@testable import EtcdLMDB
+@testable import EtcdStoreFiles
 
 /// A store of ours, read as a file without LMDB.
 struct LMDBImageTests {

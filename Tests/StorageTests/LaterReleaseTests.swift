@@ -2,7 +2,11 @@ import EtcdBase
 import EtcdWire
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdDisk
+@testable import EtcdLMDB
+@testable import EtcdStoreFiles
+@testable import EtcdWAL
 
 /// Files of a release that does not exist yet. They are not damaged, and no remedy for damage may be proposed.
 struct LaterReleaseTests {

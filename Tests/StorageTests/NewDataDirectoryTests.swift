@@ -1,6 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 import Testing
 
@@ -18,11 +19,11 @@ import Testing
   func `nothing has its name before the end`(wal: String?) throws {
     let target = DataDirectory("/data", wal: wal)
     let made = try make(target)
-    #expect(!WAL.exists(disk, in: target.wal))
+    #expect(!disk.hasWAL(in: target.wal))
     #expect(try !disk.exists(target.member))
     #expect(try target.use(disk) == .nothing)
     try made.install()
-    #expect(WAL.exists(disk, in: target.wal) && disk.bytes(of: target.snap + "/db") == [1, 2, 3])
+    #expect(disk.hasWAL(in: target.wal) && disk.bytes(of: target.snap + "/db") == [1, 2, 3])
     #expect(try disk.names(in: "/data") == ["member"])
     #expect(try disk.names(in: target.wal) == ["0000000000000000-0000000000000000.wal"])
   }

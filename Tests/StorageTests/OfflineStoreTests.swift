@@ -1,7 +1,8 @@
 import EtcdBase
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdStoreFiles
 
 struct OfflineStoreTests {
   @Test func `a store of ours is rewritten densely with the same content, and only while nobody has it open`()

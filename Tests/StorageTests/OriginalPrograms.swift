@@ -2,7 +2,7 @@ import EtcdBase
 import Foundation
 import Glibc
 
-@testable import EtcdStorage
+@testable import EtcdBackend
 
 /// The programs of Go etcd 3.4. `make unit` sets these variables.
 enum Original {

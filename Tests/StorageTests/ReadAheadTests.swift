@@ -1,8 +1,10 @@
 import EtcdBase
+import EtcdDisk
 import Glibc
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdLMDB
 
 /// `aged_stores.py` measures the scans of a whole member.
 @Suite struct ReadAheadTests {

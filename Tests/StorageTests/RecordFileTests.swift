@@ -1,6 +1,6 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
-import EtcdStorage
 import Testing
 
 @Suite struct RecordFileTests {

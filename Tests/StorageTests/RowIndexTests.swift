@@ -3,7 +3,8 @@ import EtcdWire
 import Foundation
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdLMDB
 
 /// A store that gets a row index at any size, with rows of one page each.
 private final class IndexedStore {

@@ -3,7 +3,8 @@ import EtcdMemoryStore
 import EtcdWire
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdDisk
+@testable import EtcdWAL
 
 @Suite struct SnapTests {
   let disk = MemoryDisk(directories: ["/data", "/data/snap"])

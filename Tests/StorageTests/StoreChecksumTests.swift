@@ -4,7 +4,9 @@ import EtcdWire
 import Glibc
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdDisk
+@testable import EtcdStoreFiles
 
 /// A store with the rows 1 to 300, which detects changes of its file.
 struct StoreChecksumTests {

@@ -1,9 +1,10 @@
+import EtcdBackend
 import EtcdBase
 import EtcdWire
 import Foundation
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdStoreFiles
 
 @Suite struct StoreCopyTests {
   @Test func `a defragmentation follows the appends and deletions that happen while it copies`() throws {

@@ -2,7 +2,8 @@ import EtcdBase
 import EtcdMemoryStore
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdStoreFiles
 
 /// What every engine must do. The one in memory stands in for the other in unit tests.
 @Suite struct StoreEngineTests {

@@ -1,7 +1,8 @@
 import EtcdBase
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdBackend
+@testable import EtcdStoreFiles
 
 /// The v2 keys in a snapshot file.
 struct V2TreeCopyTests {

@@ -3,7 +3,8 @@ import EtcdWire
 import Foundation
 import Testing
 
-@testable import EtcdStorage
+@testable import EtcdDisk
+@testable import EtcdWAL
 
 @Suite(.enabled(if: Original.isInstalled, "etcd is not installed"))
 struct WALExchangeTests {

@@ -1,6 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 import Glibc
 import Testing
@@ -60,7 +61,7 @@ private struct Life {
 
   /// Opens the log on `disk` and compares it with what was reported as durable.
   func reopened(on disk: MemoryDisk, _ what: String) throws -> (WAL, WALContents, WALSnapshot)? {
-    if !WAL.exists(disk, in: directory) {
+    if !disk.hasWAL(in: directory) {
       #expect(!promise.exists, "\(what): the log is gone")
       return nil
     }

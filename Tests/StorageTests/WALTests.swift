@@ -1,6 +1,6 @@
 import EtcdBase
 import EtcdMemoryStore
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 import Testing
 

@@ -2,8 +2,8 @@ import EtcdBase
 import EtcdWire
 import Testing
 
+@testable import EtcdAdminCommands
 @testable import EtcdCLI
-@testable import EtcdV3Commands
 
 @Suite struct AuthApplyTests {
   private let admin: AuthName = AuthName("admin")

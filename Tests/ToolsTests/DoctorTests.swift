@@ -3,7 +3,7 @@ import EtcdDiagnosis
 import EtcdWire
 import Testing
 
-@testable import EtcdV3Commands
+@testable import EtcdAdminCommands
 
 @Suite struct DoctorTests {
   @Test func `the report has a line for each finding, its remedy below it, and a sum`() {

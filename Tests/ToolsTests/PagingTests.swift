@@ -8,7 +8,7 @@ import Testing
 @testable import EtcdCLI
 @testable import EtcdInternalClient
 @testable import EtcdMemoryNetwork
-@testable import EtcdV3Commands
+@testable import EtcdV3Support
 
 /// Keys with their history, as slow and plain as can be.
 private struct History {

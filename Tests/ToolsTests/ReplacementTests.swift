@@ -3,8 +3,8 @@ import EtcdStateMachine
 import EtcdWire
 import Testing
 
+@testable import EtcdAdminCommands
 @testable import EtcdCLI
-@testable import EtcdV3Commands
 
 @Suite struct ReplacementTests {
   private static func member(_ number: Int, isLearner: Bool = false, id: UInt64? = nil, name: String? = nil)

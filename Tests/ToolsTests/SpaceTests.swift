@@ -4,9 +4,9 @@ import EtcdHTTP
 import EtcdWire
 import Testing
 
+@testable import EtcdAdminCommands
 @testable import EtcdCLI
 @testable import EtcdMemoryNetwork
-@testable import EtcdV3Commands
 
 @Suite struct SpaceTests {
   @Test(arguments: [

@@ -3,7 +3,7 @@ import EtcdCLI
 import EtcdDiagnosis
 import Testing
 
-@testable import EtcdV3Commands
+@testable import EtcdAdminCommands
 
 @Suite struct StatefulSetOrderTests {
   private let order: StatefulSetOrder = StatefulSetOrder(size: 1)

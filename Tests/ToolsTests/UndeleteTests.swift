@@ -4,8 +4,8 @@ import EtcdEvent
 import EtcdWire
 import Testing
 
+@testable import EtcdAdminCommands
 @testable import EtcdCLI
-@testable import EtcdV3Commands
 
 struct UndeleteTests {
   private func options(_ words: String...) throws -> UndeleteOptions {

@@ -5,10 +5,13 @@ import EtcdWire
 import Foundation
 import Testing
 
+@testable import EtcdBackend
+@testable import EtcdDisk
 @testable import EtcdStateMachine
-@testable import EtcdStorage
+@testable import EtcdStoreFiles
 @testable import EtcdTransfer
 @testable import EtcdV2Tree
+@testable import EtcdWAL
 
 private let encodings = [StoreEncoding.image, .stream]
 

@@ -102,9 +102,9 @@ def programs(score):
                 not any(name in pathlib.Path(program).read_bytes() for program in (OURS, OURCTL) for name in (b"GRPCCore", b"NIOCore", b"SwiftProtobuf")))
 
 
-def strictness(**variables):
+def strictness():
     """Whether warnings are errors, for each Swift target of the manifest."""
-    code, out, err = run(["env", "-u", "WITHOUT_CLIENT", "-u", "STRICT_ETCD_BUILD", *("%s=%s" % pair for pair in variables.items()),
+    code, out, err = run(["env", "-u", "WITHOUT_CLIENT",
                           "swift", "package", "--package-path", ROOT, "--scratch-path", scratch("build"), "dump-package"], timeout=300)
     assert code == 0, err
     return {target["name"]: bool(re.search("treatAllWarnings|treatWarning|warnings-as-errors|Werror", json.dumps(target["settings"])))
@@ -114,10 +114,9 @@ def strictness(**variables):
 def warnings(score):
     targets = strictness()
     score.check("warnings are not errors in a dependency", "EtcdClient" in targets and not any(targets.values()), targets)
-    for goal, target in (("debug", "EtcdServer"), ("client-build", "EtcdClient")):
-        commands = run(["make", "-C", ROOT, "--dry-run", goal])[1]
-        targets = strictness(**dict(re.findall(r"(\w+)=(\w+) swift build", commands)))
-        score.check("warnings are errors in `make %s`" % goal, target in targets and all(targets.values()), targets)
+    for goal in ("debug", "client-build"):
+        builds = re.findall("swift build.*", run(["make", "-C", ROOT, "--dry-run", goal])[1])
+        score.check("warnings are errors in `make %s`" % goal, builds and all("-Xswiftc -warnings-as-errors" in line for line in builds), builds)
 
 
 def long(score):

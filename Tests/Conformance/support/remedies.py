@@ -26,7 +26,7 @@ def proves(score, kind, command, is_resolved):
 
 def kinds():
     """The cases of `RemedyCommand`."""
-    source = Path(ROOT, "Sources/Common/Diagnosis/Findings/RemedyCommand.swift").read_text()
+    source = Path(ROOT, "Sources/Member/Operations/Diagnosis/Findings/RemedyCommand.swift").read_text()
     declaration = re.sub(r"\([^)]*\)", "", re.sub("//.*", "", source.split("\n}")[0]))
     return {name for names in re.findall(r"\bcase (\w+(?:,\s+\w+)*)", declaration) for name in re.findall(r"\w+", names)}
 

@@ -1,7 +1,8 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdMemoryStore
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
 import EtcdWire
 

@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
 import EtcdMemoryStore
-import EtcdStorage
 
 /// Reads and checks a bbolt image, once as it is and once with corrected checksums in its meta pages. A byte in front
 /// says which pages exist: images are mostly zeros, so inputs are packed.

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 import Glibc
 
 /// The smallest disk for reading and writing a log or a snapshot.

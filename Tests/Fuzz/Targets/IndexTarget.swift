@@ -1,6 +1,6 @@
 import EtcdBase
 import EtcdKeyIndexCheck
-import EtcdStateMachine
+import EtcdMVCC
 
 /// Compares the key index with a simple model. The input chooses the operations, and both must agree after each.
 func fuzzIndex(_ bytes: UnsafeRawBufferPointer) {

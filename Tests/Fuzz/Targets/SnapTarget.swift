@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 /// A `.snap` file. With an even first byte the input is the file, with an odd one it is the snapshot inside, and the

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 // Reads the bytes of a log file. With an even first byte the input is the file. With an odd one it is a program of

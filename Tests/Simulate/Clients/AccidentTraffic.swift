@@ -1,8 +1,8 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdMirror
 import EtcdRaft
 import EtcdReplica
-import EtcdStateMachine
 import EtcdWire
 
 /// The clients of a run with accidents: they write to any member that serves, whatever its history, and read from the mirrors.

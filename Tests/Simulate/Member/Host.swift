@@ -1,8 +1,9 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// One machine of the cluster: a disk, a clock, and at most one process of a member at a time.

@@ -1,10 +1,12 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 /// A process that carries out the steps of the real `RepairMachine` on the simulated network and disk.

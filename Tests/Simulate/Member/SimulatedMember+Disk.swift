@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdMemoryStore
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 // The threads beside the loop: the disk thread and the commit thread of the store. They work in world time: their work happens

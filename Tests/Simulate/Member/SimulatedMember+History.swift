@@ -1,10 +1,10 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 
 // Carries statements between members, and does what their `HistoryKeeper` asks for.
 

@@ -1,10 +1,11 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
 import EtcdWatchers
 import EtcdWire

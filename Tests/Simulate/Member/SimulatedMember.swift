@@ -3,7 +3,7 @@ import EtcdMemoryStore
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWatchers
 import EtcdWire
 

@@ -1,11 +1,14 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
+import EtcdMVCC
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 /// Opens what a host has on disk, as `Server/Bootstrap` does: founds, joins, or takes up where the last process ended.
@@ -25,7 +28,7 @@ struct Starter {
     if let failure = host.diskFailure { disk.fail(after: failure.after, code: failure.code) }
     host.diskFailure = nil
     do {
-      let isUsed = WAL.exists(disk, in: directory.wal)
+      let isUsed = disk.hasWAL(in: directory.wal)
       try directory.prepare(disk)
       let snapshots = SnapStore(disk, directory: directory.snap)
       try snapshots.removeLeftovers()

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStateMachine
+import EtcdMVCC
 import EtcdWatchers
 import EtcdWire
 

@@ -1,6 +1,6 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdMirror
-import EtcdStateMachine
 import EtcdWatchers
 import EtcdWire
 

@@ -3,7 +3,6 @@ import EtcdMemoryStore
 import EtcdMirror
 import EtcdProxyHistory
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 

@@ -2,8 +2,8 @@ import EtcdBase
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 /// Checks the rules for witnesses and priorities on one process. It keeps its own account of the messages, apart from the node's.

@@ -1,7 +1,7 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdMemoryStore
-import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// All histories of a run with accidents, as a tree of writes.

@@ -1,10 +1,11 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// An operator who empties volumes, rolls them back, restores snapshots and forces new clusters, on any of the machines and at any time.

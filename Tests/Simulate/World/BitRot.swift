@@ -1,6 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 /// A bit of a file flips, or a block of it reads as zeros. What a member would find is tried on a copy of its disk: it

@@ -4,7 +4,6 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 // The scenes of a member that repairs itself.

@@ -2,7 +2,6 @@ import EtcdBase
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// A row of events that chance hardly ever brings about, and that one kind of mistake needs to show.

@@ -1,8 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// Links between members, and between clients and members.

@@ -1,9 +1,11 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 /// All that a machine keeps on its disk, as a VM snapshot holds it.

@@ -1,9 +1,9 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// A cluster and everything around it, on one thread, in simulated time. All that happens follows from the seed.

@@ -1,5 +1,7 @@
 import EtcdBase
 
+@testable import EtcdMVCC
+
 // Only a debug build shows the nodes of the tree to other modules. Unit tests and fuzzers are debug builds.
 #if DEBUG
   @testable import EtcdStateMachine

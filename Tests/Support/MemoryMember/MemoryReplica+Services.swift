@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
@@ -9,7 +10,6 @@ import EtcdPlatform
 import EtcdReplica
 import EtcdServices
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 

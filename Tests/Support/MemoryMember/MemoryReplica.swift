@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
@@ -8,7 +9,6 @@ import EtcdMonitoring
 import EtcdRecovery
 import EtcdServices
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdV2Tree
 import EtcdWire

@@ -1,16 +1,15 @@
-import EtcdAPI
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMemberServices
 import EtcdMemoryNetwork
 import EtcdMonitoring
 import EtcdPlatform
 import EtcdReplica
 import EtcdServices
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 
 /// A checked bbolt file as a frozen view. `MemoryStore` loads a snapshot from it.
 package final class BoltView: FrozenView {

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 
 /// A backend whose rows can be evicted from memory. It counts the reads that would have waited for the disk.
 package final class ColdBackend: DisklessBackend {

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 import Glibc
 
 /// A disk in memory: what is written, what of it is durable, and what waits between the two.

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 import Glibc
 
 /// A disk in memory, as one process sees it. It forgets what was not synced, and fails on demand.

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import Synchronization
 
 /// An engine whose stores are `MemoryStore`s. Opening a path again gives what was durable there, as after a crash.

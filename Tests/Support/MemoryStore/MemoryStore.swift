@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 
 /// A durable store in memory. It keeps two copies of its content: what was written, and what a crash would leave.
 package final class MemoryStore: DurableStore {

@@ -1,10 +1,11 @@
+import CEtcdConsole
 import CEtcdShim
 import EtcdBase
 import EtcdHTTP
 
 // Console: the page for browsers at `/`, with its styles and scripts, as members and proxies serve it.
 //
-// The files lie in `Web` and are written by hand: no framework, no build step, nothing from elsewhere. CShim's `console.c` puts them into
+// The files lie in `Web` and are written by hand: no framework, no build step, nothing from elsewhere. CConsole's `console.c` puts them into
 // the programs. The page has no rights of its own: it calls the JSON gateway and pages of members, as any client could.
 //
 // It uses no socket, clock or thread, and knows neither members nor proxies.
@@ -17,7 +18,7 @@ package struct ConsolePage {
   package init(isOn: Bool) { self.isOn = isOn }
 
   private struct File {
-    /// As CShim counts them.
+    /// As CConsole counts them.
     let place: Int
     let etag: String
   }
@@ -25,8 +26,8 @@ package struct ConsolePage {
   /// By path. `/` is the page itself.
   private static let files: [String: File] = {
     var files: [String: File] = [:]
-    for place in 0..<cshim_console_count() {
-      let file = cshim_console_file(place)
+    for place in 0..<console_file_count() {
+      let file = console_file_at(place)
       let name = String(cString: file.name)
       files[name == "index.html" ? "/" : "/console/" + name] = File(
         place: place, etag: "\"\(String(cshim_crc32c(0, file.bytes, file.count), radix: 16))\"")
@@ -53,7 +54,7 @@ package struct ConsolePage {
     if exchange.headers["if-none-match"] == file.etag {
       exchange.respond(304, headers)
     } else {
-      let content = cshim_console_file(file.place)
+      let content = console_file_at(file.place)
       headers.add("content-type", String(cString: content.type))
       exchange.respond(
         200, headers, body: UnsafeRawBufferPointer(start: content.bytes, count: content.count))

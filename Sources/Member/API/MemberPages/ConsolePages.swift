@@ -1,13 +1,13 @@
-import EtcdAPI
 import EtcdBase
 import EtcdConsole
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 
 /// The console at `/`, and what it shows besides the replies of the API: `/console/activity`, `/console/load`, `/console/space`, and

@@ -1,7 +1,7 @@
 import CEtcdShim
-import EtcdAPI
 import EtcdBase
 import EtcdHTTP
+import EtcdMemberServices
 import EtcdPlatform
 import EtcdRaft
 import EtcdReplica

@@ -1,7 +1,7 @@
-import EtcdAPI
 import EtcdBase
 import EtcdDiagnosis
 import EtcdHTTP
+import EtcdMemberServices
 import EtcdTelemetry
 
 /// `/diagnosis`, what this member says about itself, and `/diagnosis/cluster`, what all say and what is wrong. Etcd has no such pages.

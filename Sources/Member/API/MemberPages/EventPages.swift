@@ -1,9 +1,9 @@
-import EtcdAPI
 import EtcdBase
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdStateMachine

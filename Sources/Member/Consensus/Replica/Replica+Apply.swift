@@ -1,8 +1,9 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 // Applies committed entries, and does what follows: changes of members, leases, snapshots.

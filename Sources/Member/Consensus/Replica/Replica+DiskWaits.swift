@@ -1,7 +1,7 @@
+import EtcdBackend
 import EtcdBase
 import EtcdRaft
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 // An entry that reads rows which are not in memory waits for them without blocking the event loop. Raft holds the committed entries back

@@ -1,7 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdRaft
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 // Finds out whether this member is fit (see `Impairment`), and keeps an unfit one from harming its clients.

@@ -1,9 +1,11 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 // Raft snapshots: own ones, so that older log can be removed; those for members that are too far behind; and received ones.

@@ -1,7 +1,7 @@
+import EtcdBackend
 import EtcdBase
 import EtcdRaft
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 // The witness: what a leader sends to it, and what it keeps. `Node+Witness` decides when.

@@ -1,7 +1,9 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdRaft
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 // Writes to the log, and work that waits until something is durable or applied.

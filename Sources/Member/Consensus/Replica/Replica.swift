@@ -1,8 +1,9 @@
+import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 

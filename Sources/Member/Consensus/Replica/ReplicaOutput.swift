@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 /// Waits for a result of the replica: a client's call, or a part of the member itself.

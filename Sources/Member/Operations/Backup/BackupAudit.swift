@@ -1,6 +1,8 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
+import EtcdWAL
 
 /// Checks that a member's folder still has the files of its newest state: the newest snapshot and the entries behind it. Blocks its thread.
 ///

@@ -1,5 +1,5 @@
-import EtcdStorage
 import EtcdTimes
+import EtcdWAL
 import EtcdWire
 
 /// Applied entries on their way to the backup.

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 
 // Where the revisions of a restored cluster continue. Members are restored separately, so each must compute the same result.
 

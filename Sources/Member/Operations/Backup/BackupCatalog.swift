@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 
 /// The histories in a backup location. Chooses one for a restore, or refuses if the choice would be a guess.
 ///

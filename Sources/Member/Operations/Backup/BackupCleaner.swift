@@ -1,6 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 /// Removes backups that are too old, and merges a member's files of entries that are older than a snapshot. Blocks its thread.

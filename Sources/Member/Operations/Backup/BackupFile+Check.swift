@@ -1,4 +1,5 @@
-import EtcdStorage
+import EtcdDisk
+import EtcdWAL
 import EtcdWire
 
 extension BackupFile {

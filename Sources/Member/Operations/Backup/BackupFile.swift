@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdWAL
 
 /// One file of a backup. Its name says everything that is needed to find a moment:
 ///

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 
 /// Reads backups while their members still write, merge and remove files.
 package final class BackupReader {

@@ -1,6 +1,7 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 import EtcdTimes
+import EtcdWAL
 import EtcdWire
 
 /// Writes applied entries to files on the member's own disk, from where they are copied to the target. So a target may fail for hours,

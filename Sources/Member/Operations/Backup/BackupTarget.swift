@@ -1,6 +1,7 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 
 /// Where backups are kept: a directory or a bucket. Calls block their thread. Paths are relative to the target, with `/` between
 /// their parts. The callbacks of `write` and `read` may make further calls to the same target.

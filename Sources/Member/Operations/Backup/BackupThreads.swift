@@ -1,7 +1,8 @@
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 import EtcdTimes
 import EtcdWire
 import Glibc

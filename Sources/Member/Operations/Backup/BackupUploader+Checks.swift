@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 
 // What the uploader does besides copying, so that the member reports only what the target really has.
 

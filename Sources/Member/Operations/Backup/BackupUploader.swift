@@ -1,6 +1,7 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 
 /// How the backups of a member stand after a step.
 package struct BackupProgress: Equatable, Sendable {

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 import Glibc
 
 /// Backups in a directory, for example on a mounted share.

@@ -1,5 +1,6 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
+import EtcdWAL
 import EtcdWire
 
 /// Tells from their entries whether two folders hold the same log.

@@ -1,6 +1,7 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 import EtcdTimes
+import EtcdWAL
 import EtcdWire
 
 /// Reads what one folder of backups records about the commit times in a period.

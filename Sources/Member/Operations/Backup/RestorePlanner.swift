@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdStorage
 import EtcdTimes
 
 /// Plans the restore of one moment within one timeline, and plans again when a file turns out to be unusable.

@@ -1,7 +1,7 @@
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
 import EtcdPlatform
-import EtcdStorage
 
 /// The thread that drives a `BackupUploader`.
 ///

@@ -1,5 +1,6 @@
 import EtcdDiagnosis
 import EtcdTLS
+import EtcdTelemetry
 import EtcdTransport
 
 extension CertificateFacts {

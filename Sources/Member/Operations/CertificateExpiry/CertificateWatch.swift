@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdTLS
+import EtcdTelemetry
 import EtcdTransport
 
 /// Warns before a proxy's certificates or their CAs expire, and reports the expiration times. It runs until it is released.

@@ -1,9 +1,9 @@
 import EtcdBackup
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdJoin
 import EtcdJoinSecret
-import EtcdStorage
 
 // These functions block on the backup location. They read only the names of files, and so need no encryption key.
 

@@ -5,7 +5,6 @@ import EtcdDiagnosis
 import EtcdJoinSecret
 import EtcdPeers
 import EtcdPlatform
-import EtcdStorage
 
 /// Checks whether `--backup-dir` holds a history. If it does, empty members are more likely a cluster that has lost its volumes than a new one.
 final class BackupVeto {

@@ -8,7 +8,6 @@ import EtcdJoin
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 

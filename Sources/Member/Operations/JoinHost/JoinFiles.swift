@@ -1,11 +1,13 @@
 import EtcdBase
 import EtcdBootstrap
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdJoin
 import EtcdJoinSecret
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
+import EtcdWAL
 import EtcdWire
 
 /// `member/join`, which holds the `JoinRecord`, and the directories `removed.TIME` with data that was set aside.
@@ -20,7 +22,7 @@ package struct JoinFiles {
 
   /// Remains count too: a store without its WAL means a volume that is not mounted, not an empty member.
   package var hasData: Bool {
-    WAL.exists(disk, in: directory.wal)
+    disk.hasWAL(in: directory.wal)
       || [directory.snap + "/db", directory.member + "/damage"].contains { (try? disk.exists($0)) != false }
   }
 

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdEvent
 import EtcdHTTP
 import EtcdJoin
@@ -9,10 +10,10 @@ import EtcdJoinSecret
 import EtcdMonitoring
 import EtcdPeers
 import EtcdRecovery
-import EtcdStorage
 import EtcdTLS
 import EtcdTelemetry
 import EtcdTransport
+import EtcdWAL
 import EtcdWire
 
 /// A process with `--join` that is not running as a member: it has no data, or has not checked yet that it may start with its data.
@@ -232,7 +233,7 @@ final class Lobby {
     guard !restorer.isBusy else {
       return waiting.note("this member is being restored", now: loop.now, .notice, log)
     }
-    if WAL.exists(SystemDisk(), in: settings.directory.wal),
+    if SystemDisk().hasWAL(in: settings.directory.wal),
       (try? SystemDisk().exists(settings.directory.snap + "/db")) == true
     {
       log(.notice, "data has appeared in \(settings.dataDirectory)")

@@ -1,10 +1,13 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 /// `member/lost-writes`: the committed revisions in data that was set aside which a recovery has not taken over.

@@ -1,12 +1,12 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
 import EtcdJoin
 import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
-import EtcdStorage
 
 /// Saves a running member's `JoinRecord` on the journal thread, so that a stalled disk does not block the event loop.
 final class RecordKeeper {

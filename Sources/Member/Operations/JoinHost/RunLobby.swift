@@ -1,12 +1,12 @@
 import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdJoinSecret
 import EtcdLifecycle
 import EtcdPeers
 import EtcdPlatform
-import EtcdStorage
 import EtcdTelemetry
 import EtcdTransport
 import Glibc

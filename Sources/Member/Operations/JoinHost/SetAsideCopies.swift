@@ -1,9 +1,9 @@
 import EtcdBase
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdEvent
 import EtcdMonitoring
 import EtcdPlatform
-import EtcdStorage
 
 /// Lists the data that a running member has set aside. It reads on the journal thread, so that a stalled disk does not block the event loop.
 final class SetAsideCopies {

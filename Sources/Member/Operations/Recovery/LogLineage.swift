@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 /// The index and term of one log entry.

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 
 /// Keeps the files that a repair or a leader's snapshot replaces, under dated names, with a note that says how to get the data back.
 ///

@@ -1,5 +1,6 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
+import EtcdWAL
 
 /// The two files that hold a member's `CopyRecord`: one beside the store, and a copy beside the WAL.
 ///
@@ -39,7 +40,7 @@ package struct RecordFiles {
 
   /// Nil also where nothing is known, as in a directory of Go etcd or of an earlier release.
   package func mismatch() throws(DiskError) -> Mismatch? {
-    guard WAL.exists(disk, in: directory.wal), let wal = copy.read().flatMap({ CopyRecord(json: $0) }) else {
+    guard disk.hasWAL(in: directory.wal), let wal = copy.read().flatMap({ CopyRecord(json: $0) }) else {
       return nil
     }
     if let store = original.read().flatMap({ CopyRecord(json: $0) }) {

@@ -1,6 +1,6 @@
 import EtcdBase
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 // Decides, step by step, whether and from whom a stopped member takes the state that replaces its own.

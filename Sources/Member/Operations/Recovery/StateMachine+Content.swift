@@ -1,3 +1,4 @@
+import EtcdMVCC
 import EtcdStateMachine
 
 extension StateMachine {

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
 import EtcdMonitoring
@@ -7,7 +8,6 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// Gives the replica what comes from the other members: their messages, and the events of the links to them.

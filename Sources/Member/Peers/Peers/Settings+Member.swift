@@ -1,6 +1,6 @@
 import EtcdConfig
+import EtcdDisk
 import EtcdStateMachine
-import EtcdStorage
 
 extension Settings {
   package var directory: DataDirectory { DataDirectory(dataDirectory, wal: walDirectory, isWitness: isWitness) }

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 
 /// Splits a body into messages, each of which is preceded by its length in eight bytes.
 struct Frames {

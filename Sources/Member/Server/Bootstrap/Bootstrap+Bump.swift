@@ -1,10 +1,12 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 // The revision bump of a forced start. No log entry can express it, so it is written to the store before the member runs:

@@ -1,10 +1,11 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 // Damage that a start finds in the WAL or in the store, and what `--force-new-cluster` accepts of it.

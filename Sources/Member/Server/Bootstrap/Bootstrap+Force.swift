@@ -1,10 +1,13 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
+import EtcdWAL
 import EtcdWire
 
 /// An opened log, and the member and cluster that it belongs to.

@@ -1,11 +1,12 @@
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdEvent
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 import EtcdWire
 
 // The identity of the data directory, and the checks that keep an empty one from starting a second history.

@@ -5,7 +5,6 @@ import EtcdDiscovery
 import EtcdMonitoring
 import EtcdPeers
 import EtcdStateMachine
-import EtcdStorage
 
 // The members of a first start: from the settings, from a discovery service, or from the running cluster.
 

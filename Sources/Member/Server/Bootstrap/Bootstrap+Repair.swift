@@ -1,15 +1,17 @@
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdEvent
 import EtcdMonitoring
 import EtcdPeers
 import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTransfer
+import EtcdWAL
 import EtcdWire
 import Glibc
 
@@ -41,7 +43,7 @@ extension Bootstrap {
     }
     // A log that is missing altogether may be on a disk that is not mounted. A repair notes the loss before it moves a log.
     guard let cluster: RepairFiles.Cluster = repairFiles.cluster, !isForced,
-      damage.isLogLost || WAL.exists(disk, in: directory.wal)
+      damage.isLogLost || disk.hasWAL(in: directory.wal)
     else {
       throw BootstrapError.refused(
         "\(damage.reason). \(repairAdvice())"

@@ -1,17 +1,21 @@
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDiscovery
+import EtcdDisk
 import EtcdEvent
+import EtcdMVCC
 import EtcdMonitoring
 import EtcdPeers
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdTLS
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 // Bootstrap: opens the data directory, and returns the parts that a member starts with.
@@ -97,7 +101,7 @@ package struct Bootstrap {
 
   func open() throws -> MemberStart {
     try checkUse(directory.use(disk, log: log.named("etcdmain")))
-    let isUsed = WAL.exists(disk, in: directory.wal)
+    let isUsed = disk.hasWAL(in: directory.wal)
     try checkRecovery(isUsed: isUsed)
     let membership = isUsed ? nil : try membership()
     try directory.prepare(disk, log: log.named("pkg/fileutil"))
@@ -128,7 +132,7 @@ package struct Bootstrap {
   /// would use up a place of the token.
   package func check() throws {
     if let use: DataDirectory.Use = try? directory.use(disk) { try checkUse(use) }
-    guard !WAL.exists(disk, in: directory.wal), !settings.join.isOn else { return }
+    guard !disk.hasWAL(in: directory.wal), !settings.join.isOn else { return }
     if settings.usesToken {
       _ = try checkInitialCluster()
       try checkTokenSettings(settings)

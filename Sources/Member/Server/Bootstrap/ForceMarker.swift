@@ -1,5 +1,5 @@
+import EtcdDisk
 import EtcdRecovery
-import EtcdStorage
 
 /// A file that exists from a start with `--force-new-cluster` until the next start without it. Backups and restored snapshots do not have it.
 package struct ForceMarker {

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 
 /// A file that shows that this data directory registered with a v2 discovery service, and has never had a WAL in use.
 ///

@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
 import EtcdPlatform
-import EtcdStorage
 
 /// Reads a frozen view of the store on a thread of its own, and hands the results to the event loop as fast as the loop takes them. The loop
 /// therefore never waits for the disk while it sends a snapshot.

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdEvent
+import EtcdMVCC
 import EtcdStateMachine
 import EtcdWire
 

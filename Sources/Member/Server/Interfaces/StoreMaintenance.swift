@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdReplica
-import EtcdStorage
 
 /// The store as a file: its size, its defragmentation, and views of it for snapshots and hashes.
 package protocol StoreMaintenance: AnyObject {

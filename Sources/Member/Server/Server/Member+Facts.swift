@@ -1,11 +1,12 @@
-import EtcdAPI
 import EtcdBackup
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
 import EtcdJoinHost
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdRaft
@@ -13,7 +14,6 @@ import EtcdRecovery
 import EtcdReplica
 import EtcdServices
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 

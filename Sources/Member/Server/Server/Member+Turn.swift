@@ -1,16 +1,15 @@
-import EtcdAPI
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdInterfaces
 import EtcdJoinHost
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdRecovery
 import EtcdReplica
 import EtcdServices
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTimes
 import EtcdTransport
 import EtcdV2Tree

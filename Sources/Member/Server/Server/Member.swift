@@ -1,4 +1,3 @@
-import EtcdAPI
 import EtcdBackup
 import EtcdBase
 import EtcdBootstrap
@@ -7,6 +6,7 @@ import EtcdEvent
 import EtcdInterfaces
 import EtcdJoinHost
 import EtcdMemberPages
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdRaft
@@ -14,7 +14,6 @@ import EtcdRecovery
 import EtcdReplica
 import EtcdServices
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTLS
 import EtcdTelemetry
 import EtcdTracing

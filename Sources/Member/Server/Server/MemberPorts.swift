@@ -1,9 +1,9 @@
-import EtcdAPI
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMemberServices
 import EtcdServices
 import EtcdTLS
 import EtcdTransport

@@ -1,22 +1,24 @@
 import CEtcdShim
-import EtcdAPI
 import EtcdBackup
 import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdDiscovery
+import EtcdDisk
 import EtcdEvent
 import EtcdJoinHost
 import EtcdLifecycle
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
 import EtcdRecovery
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdTelemetry
 import EtcdTracing
 import EtcdTransport
+import EtcdWAL
 import Glibc
 
 // Server: assembles a member from the other modules, drives its turns, and keeps house.
@@ -39,7 +41,7 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
   phases.enter(.starting, "this member is opening its data")
   let loop = EventLoop()
   let main = log.named("etcdmain")
-  let isUsed = WAL.exists(SystemDisk(), in: settings.directory.wal)
+  let isUsed = SystemDisk().hasWAL(in: settings.directory.wal)
   announceStart(settings, isUsed: isUsed, log.named("embed"))
   if settings.enableProfiling { log.named("embed")(.notice, "pprof is enabled under /debug/pprof") }
   if let problem = HTTPServer.tooFewDescriptors() {

@@ -1,11 +1,12 @@
-import EtcdAPI
 import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
+import EtcdDisk
 import EtcdJoinSecret
+import EtcdMemberServices
 import EtcdPeers
-import EtcdStorage
 import EtcdTransport
+import EtcdWAL
 
 /// The reasons why a member would refuse to start, one sentence each; empty if it would start. For `--check-config`: it leaves
 /// no files, opens no port and does not read the data directory.
@@ -31,7 +32,7 @@ package func obstaclesToMember(_ settings: Settings) -> [String] {
     // One DNS query, not half a minute of retries.
     var settings = settings
     settings.discoveryTimeout = .zero
-    if !WAL.exists(SystemDisk(), in: directory.wal) { settings = try settingsWithSRVMembers(settings, .silent) }
+    if !SystemDisk().hasWAL(in: directory.wal) { settings = try settingsWithSRVMembers(settings, .silent) }
     try Bootstrap(settings, peerTLS: peers.client, log: .silent).check()
   }
   return found

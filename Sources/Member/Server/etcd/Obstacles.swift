@@ -4,7 +4,6 @@ import EtcdEvent
 import EtcdPeers
 import EtcdProxyServer
 import EtcdServer
-import EtcdStorage
 import EtcdTracing
 import EtcdTransport
 

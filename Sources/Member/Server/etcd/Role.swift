@@ -1,7 +1,8 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdPeers
-import EtcdStorage
+import EtcdWAL
 
 /// Whether `etcd` runs as a member or as the HTTP proxy. As in Go etcd, the data directory decides, and `--proxy` only if it is empty.
 struct Role {
@@ -48,7 +49,7 @@ struct Role {
         "the data of this member is in \(running.dataDirectory), but the new data-dir is \(new.dataDirectory)"
     }
     let (wal, newWAL) = (running.directory.wal, new.directory.wal)
-    guard WAL.exists(SystemDisk(), in: wal), !WAL.exists(SystemDisk(), in: newWAL) else { return nil }
+    guard SystemDisk().hasWAL(in: wal), !SystemDisk().hasWAL(in: newWAL) else { return nil }
     return "the WAL of this member is in \(wal), but the new configuration expects it in \(newWAL)"
   }
 }

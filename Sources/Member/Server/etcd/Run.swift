@@ -1,10 +1,10 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdJoinHost
 import EtcdLifecycle
 import EtcdProxyServer
 import EtcdServer
-import EtcdStorage
 import EtcdTelemetry
 
 /// Runs a member or a proxy. As etcd 3.4: etcdmain/etcd.go, startEtcdOrProxyV2.

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 
 /// Compactions in progress: the current revision, those that wait, and the rows to remove.
 struct CompactionWork {

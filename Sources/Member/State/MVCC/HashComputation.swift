@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 /// The reply to HashKV.
@@ -188,4 +188,11 @@ package final class HashComputation {
     }
     return !(isTombstone && row.main == compactRevision)
   }
+}
+
+/// A hash of two numbers that is the same in every process and release.
+package func mixed(_ a: Int64, _ b: Int64) -> UInt64 {
+  let first: UInt64 = (UInt64(bitPattern: a) &+ 1) &* 0x9E37_79B9_7F4A_7C15
+  let second: UInt64 = (first ^ first >> 32 ^ UInt64(bitPattern: b)) &* 0xBF58_476D_1CE4_E5B9
+  return second ^ second >> 29
 }

@@ -5,13 +5,13 @@ import EtcdBase
 /// Ranges are written as in requests: an empty end means a single key, an end of one zero byte means no end. As etcd
 /// 3.4: pkg/adt/interval_tree.go as auth/range_perm_cache.go uses it.
 package struct KeyIntervals: Equatable, Sendable {
-  struct Interval: Equatable, Sendable {
+  package struct Interval: Equatable, Sendable {
     var begin: Bytes
     /// The first key behind the range. Nil if there is no end.
-    var end: Bytes?
+    package var end: Bytes?
 
     /// Nil for ranges without a key. 3.4.25 and later refuse to grant them, but older ones may have stored them.
-    init?(key: Bytes, rangeEnd: Bytes) {
+    package init?(key: Bytes, rangeEnd: Bytes) {
       begin = key
       switch rangeEnd {
       case []: end = key + [0]
@@ -32,7 +32,7 @@ package struct KeyIntervals: Equatable, Sendable {
   /// Separate ranges, ordered by first key.
   let ranges: [Interval]
 
-  init(_ intervals: [Interval] = []) {
+  package init(_ intervals: [Interval] = []) {
     var merged: [Interval] = []
     for interval in intervals.sorted(by: { compareBytes($0.begin, $1.begin) < 0 }) {
       guard let last = merged.last, !last.ends(before: interval.begin) else {
@@ -63,10 +63,10 @@ package struct KeyIntervals: Equatable, Sendable {
     return !interval.ends(before: end)
   }
 
-  func contains(_ key: Bytes) -> Bool { interval(of: key) != nil }
+  package func contains(_ key: Bytes) -> Bool { interval(of: key) != nil }
 
   /// The range that holds the key.
-  func interval(of key: Bytes) -> Interval? {
+  package func interval(of key: Bytes) -> Interval? {
     guard let interval = last(from: key) else { return nil }
     guard let end = interval.end else { return interval }
     return compareBytes(key, end) < 0 ? interval : nil

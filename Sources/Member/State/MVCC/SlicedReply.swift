@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 /// The encoded reply to a large read, computed in slices between other work and written as the client reads it.

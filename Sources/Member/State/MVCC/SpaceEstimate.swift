@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 
 /// Estimates what fills the store, by what the keys begin with. Reads a sample only: keys at even distances in the index, and changes
 /// at even distances in the history since the last compaction.

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 // Compaction: a log entry requests it, and it runs in slices between other work.

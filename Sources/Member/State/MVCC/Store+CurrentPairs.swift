@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 
 extension Store {
   /// A hash of the keys that exist now, with their values, revisions and leases. Nil if a row is damaged.

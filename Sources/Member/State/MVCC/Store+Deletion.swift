@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 // Large deletions take effect at once, and write their rows in slices while later transactions go on.

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWatchers
 
 // Past changes, for watchers that are behind.

@@ -16,7 +16,7 @@ extension Store {
   }
 
   /// The first key of a lease that is not below `key`.
-  func firstKey(of lease: LeaseID, from key: Bytes) -> Bytes? {
+  package func firstKey(of lease: LeaseID, from key: Bytes) -> Bytes? {
     var from: Bytes? = key
     while let start: Bytes = from,
       let record: KeyRecord = leasedKeys[lease]?.records(from: start).first(where: { _ in true })

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 // Reading ranges. The index decides which rows a reply holds, counts them, and sorts them by anything but the value.

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWatchers
 import EtcdWire
 
@@ -187,17 +187,5 @@ extension Store {
   /// Requests all missing rows at once, up to the size of the largest reply.
   private func areInMemory(_ rows: [Revision], _ wait: DiskWait) -> Bool {
     rows.count { wait.requestedBytes <= Limits.Txn.replyBytes && !isInMemory($0, wait) } == 0
-  }
-}
-
-extension StateMachine {
-  /// True if applying the entry now would not wait for the disk. Otherwise its rows are being fetched for `wait`.
-  package func hasRows(of entry: Entry, needsReply: (UInt64) -> Bool, _ wait: DiskWait) -> Bool {
-    guard entry.type == .normal, entry.index > backend.consistentIndex,
-      let request: InternalRaftRequest = try? InternalRaftRequest(decoding: entry.data ?? []),
-      let body = request.body
-    else { return true }
-    return store.hasRows(
-      of: body, needsReply: needsReply(request.id != 0 ? request.id : request.header?.id ?? 0), wait)
   }
 }

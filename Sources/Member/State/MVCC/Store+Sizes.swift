@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 
 // Reads for measuring the usage of prefixes. None of them waits for the disk.
 

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWatchers
 
 /// The key space with its history: owns the key index and uses the backend's rows.
@@ -43,7 +43,7 @@ package final class Store {
   package internal(set) var isDeleting: Bool = false
   var waitingRows: WaitingRows = WaitingRows()
   /// Has all keys of the last transaction's deferred deletions, which are not among its `changes`. The caller takes it.
-  var deferredSpan: ClosedRange<Key>?
+  package var deferredSpan: ClosedRange<Key>?
 
   /// Reads the content of the backend.
   package init(backend: any Backend, leases: any KnownLeases) {
@@ -51,6 +51,12 @@ package final class Store {
     reads = backend.reads
     self.leases = leases
     restore()
+  }
+
+  /// Drops the index. The store is unusable afterwards.
+  package func freeMemory() {
+    index.removeAll()
+    leasedKeys = LeaseTable()
   }
 
   /// Replaces the whole content with that of another store, after a leader's snapshot was installed. The other store

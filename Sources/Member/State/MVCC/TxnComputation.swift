@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 /// A read-only transaction, computed in slices. Its comparisons run at once, its ranges are `RangeComputation`s at

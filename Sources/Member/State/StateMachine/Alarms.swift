@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 /// The alarms of the cluster: which member raised which. Replicated; kept in the bucket `alarm`, whose keys are encoded

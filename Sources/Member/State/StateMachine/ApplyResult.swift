@@ -1,3 +1,4 @@
+import EtcdMVCC
 import EtcdV2Tree
 import EtcdWire
 

@@ -1,4 +1,5 @@
-import EtcdStorage
+import EtcdBackend
+import EtcdMVCC
 
 /// The keys and leases of a store that a leader sent, read into memory.
 ///
@@ -18,8 +19,7 @@ package final class LoadedSnapshot {
 
   /// Frees the memory. After an install this object holds the old content of the state machine.
   package func empty() {
-    store.index.removeAll()
-    store.leasedKeys = LeaseTable()
-    lessor.leases = LeaseTable()
+    store.freeMemory()
+    lessor.freeMemory()
   }
 }

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 // Rows of `meta` beside the consistent index: its term, and the members at that place of the log. Etcd 3.5 and 3.6 expect them. A store

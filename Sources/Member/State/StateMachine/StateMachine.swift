@@ -1,17 +1,16 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
+import EtcdMVCC
 import EtcdV2Tree
 import EtcdWatchers
 import EtcdWire
 
 // StateMachine: the replicated state, and how entries change it.
 //
-// Its main types are `StateMachine`, which applies entries, `Store` (keys and their history), `Lessor`,
-// `AuthStore` and `ClusterMembership`.
+// Its main types are `StateMachine`, which applies entries, `AuthStore` and `ClusterMembership`. The keys are in MVCC and V2Tree.
 //
-// The module is pure: the same entries in the same order give the same rows on every member. It may import Base, Wire,
-// V2Tree, Watchers and Storage, and knows disks only as a `Backend`. It never reads a clock: the caller passes the time, and no stored
-// state depends on it.
+// The module is pure: the same entries in the same order give the same rows on every member. It knows disks only as a `Backend`.
+// It never reads a clock: the caller passes the time, and no stored state depends on it.
 
 /// Everything that log entries change: keys, leases, alarms, members, users and the v2 tree. It also owns the
 /// watchers, which get each change when it is applied.

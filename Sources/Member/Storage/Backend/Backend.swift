@@ -1,6 +1,11 @@
 import EtcdBase
 import EtcdChecksums
 
+// Backend: the interface of the key-value tables, and their exchange with Go etcd.
+//
+// A `StoreEngine` opens a `DurableStore`, which is a backend on disk, whereas `MemoryBackend` has no disk. `Bolt` reads and writes bbolt
+// files, and `Exchange` turns any backend into one. This module does not depend on a particular engine.
+
 /// Receives one pair of a scan. Returns false to end the scan.
 package typealias PairVisitor = (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
 /// Receives one row of a scan. Returns false to end the scan.
@@ -29,7 +34,8 @@ package enum Bucket: UInt8, CaseIterable, Sendable {
   }
 
   /// Names of the buckets that belong to the cluster and not to its keys.
-  static let ofCluster: Set<Bytes> = Set([Bucket.members, .membersRemoved, .cluster].map { $0.name.bytes })
+  package static let ofCluster: Set<Bytes> = Set(
+    [Bucket.members, .membersRemoved, .cluster].map { $0.name.bytes })
 }
 
 /// Stores the rows of the state machine: a batch in memory above a durable table store.
@@ -206,7 +212,7 @@ extension FrozenView {
 }
 
 /// Visits pairs in order and behind `after`, until `visit` returns false.
-func visitInOrder(_ pairs: [(key: Bytes, value: Bytes)], after: Bytes?, _ visit: PairVisitor) {
+package func visitInOrder(_ pairs: [(key: Bytes, value: Bytes)], after: Bytes?, _ visit: PairVisitor) {
   for (key, value) in pairs.sorted(by: { compareBytes($0.key, $1.key) < 0 }) {
     if let after, compareBytes(key, after) <= 0 { continue }
     if !key.withUnsafeBytes({ k in value.withUnsafeBytes { v in visit(k, v) } }) { return }
@@ -229,7 +235,7 @@ extension DisklessBackend {
     return isFound
   }
 
-  var storedIndex: UInt64 {
+  package var storedIndex: UInt64 {
     self.get(.meta, MetaKey.consistentIndex.bytes)?.withUnsafeBytes(MetaKey.decode) ?? 0
   }
 

@@ -1,3 +1,4 @@
+import EtcdDisk
 import Glibc
 
 /// Why a store could not be opened, imported or written.
@@ -47,7 +48,7 @@ package enum BackendError: Error, Equatable, CustomStringConvertible {
     isOutOfSpace ? " (free some space on this file system and start again; nothing acknowledged was lost)" : ""
   }
 
-  static func text(of code: Int32) -> String {
+  package static func text(of code: Int32) -> String {
     switch code {
     case ENOSPC: "no space left on device"
     case EDQUOT: "disk quota exceeded"

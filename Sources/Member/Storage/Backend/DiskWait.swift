@@ -34,12 +34,12 @@ package final class DiskWait {
 /// What a backend has noticed about its reads. It is an object, so that every request can check it without a call.
 package final class StoreReads {
   /// See `Backend.damagedReads`.
-  package internal(set) var damagedReads: Int = 0
+  package var damagedReads: Int = 0
   /// Part of the store is not in the page cache. The event loop must then ask `Backend.isRowInMemory` before it reads a row.
   /// Any read can set this, so a task that reads many rows checks it for each one.
   package var isCold: Bool = false
   /// The reads that background threads have performed for the loop.
-  package internal(set) var diskReads: UInt64 = 0
+  package var diskReads: UInt64 = 0
   /// Shared by all watchers that are catching up.
   package let historyWait: DiskWait = DiskWait()
 

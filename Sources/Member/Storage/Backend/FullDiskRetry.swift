@@ -2,18 +2,20 @@ import EtcdBase
 import Glibc
 
 /// Repeats work on the store while the disk is full. Blocks its thread.
-struct FullDiskRetry {
+package struct FullDiskRetry {
   private var doubtfulFailures: Int = 0
+
+  package init() {}
 
   /// Pauses before the next attempt, or throws the error if it is not one of a full disk.
   ///
   /// A partial write looks like a broken disk if space was freed right after it. Repeating it is safe: a transaction writes all its pages
   /// anew.
-  mutating func pause(after error: BackendError) throws(BackendError) {
+  package mutating func pause(after error: BackendError) throws(BackendError) {
     doubtfulFailures = error.isOutOfSpace ? 0 : doubtfulFailures + 1
     guard error.mayBeOutOfSpace, doubtfulFailures <= Limits.Store.repeatedWrites else { throw error }
     Self.pause()
   }
 
-  static func pause() { usleep(UInt32(Limits.Store.fullDiskRetryInterval.milliseconds) * 1_000) }
+  package static func pause() { usleep(UInt32(Limits.Store.fullDiskRetryInterval.milliseconds) * 1_000) }
 }

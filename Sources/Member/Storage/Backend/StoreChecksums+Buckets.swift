@@ -3,10 +3,10 @@ import EtcdChecksums
 
 extension StoreChecksums {
   /// Adds a `term` to the sum of a bucket other than `Bucket.key`.
-  mutating func add(_ term: UInt64, to bucket: Bucket) { self[table: bucket.rawValue] &+= term }
+  package mutating func add(_ term: UInt64, to bucket: Bucket) { self[table: bucket.rawValue] &+= term }
 
   /// Adds a pair as `FrozenView.scan` returns it.
-  mutating func add(_ bucket: Bucket, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) {
+  package mutating func add(_ bucket: Bucket, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) {
     if bucket == .key, let (revision, isTombstone) = RevisionKey.decode(key) {
       return add(RowChecksum(value, isTombstone: isTombstone), at: revision)
     }
@@ -17,18 +17,18 @@ extension StoreChecksums {
     add(name.withUnsafeBytes { name in packed.withUnsafeBytes { Self.term(name, $0) } }, to: bucket)
   }
 
-  func agrees(with other: StoreChecksums, in bucket: Bucket) -> Bool {
+  package func agrees(with other: StoreChecksums, in bucket: Bucket) -> Bool {
     self[table: bucket.rawValue] == other[table: bucket.rawValue]
       && (bucket != .key || agreesInRows(with: other))
   }
 
   /// Names the buckets that differ. Nil if none does.
-  func difference(from other: StoreChecksums) -> String? {
+  package func difference(from other: StoreChecksums) -> String? {
     let differing: [Bucket] = Bucket.allCases.filter { !agrees(with: other, in: $0) }
     return differing.isEmpty ? nil : Self.mismatch(in: differing)
   }
 
-  static func mismatch(in buckets: [Bucket]) -> String {
+  package static func mismatch(in buckets: [Bucket]) -> String {
     "checksum mismatch in its " + buckets.map(\.contentName).joined(separator: ", ")
   }
 }

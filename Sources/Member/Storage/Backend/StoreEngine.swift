@@ -33,6 +33,8 @@ package protocol StoreEngine: Sendable {
   func verifyForStart(path: String, log: Log) throws(BackendError)
   /// Makes the next `open` verify the whole store, whatever its size.
   func requireFullScan(path: String)
+  /// Has the same effect if this process dies of a memory fault.
+  func requireFullScanAfterFault(path: String)
   /// The last entry that this program has applied to the store. The log had that entry on disk before. Index 0 if unknown, as in a
   /// store that another member has written.
   func lastApplied(path: String) -> WALSnapshot
@@ -59,6 +61,7 @@ extension StoreEngine {
   package func verify(path: String) throws(BackendError) {}
   package func verifyForStart(path: String, log: Log) throws(BackendError) { try verify(path: path) }
   package func requireFullScan(path: String) {}
+  package func requireFullScanAfterFault(path: String) {}
   package func create(at path: String, finalPath: String, unsafeNoSync: Bool) throws(BackendError)
     -> any NewStore
   { throw .foreign(path: path) }
@@ -77,5 +80,19 @@ extension StoreEngine {
         waits(error)
       }
     }
+  }
+}
+
+/// What `StoreEngine.salvage` did.
+package struct Salvage: Sendable {
+  /// The damaged file, under its new name.
+  package let original: String
+  /// Rows that may have been damaged, and are not in the new store.
+  package let droppedRows: [Revision]
+  /// Tables that were copied although their checksum is wrong or unknown.
+  package let unverifiedTables: [String]
+
+  package init(original: String, droppedRows: [Revision], unverifiedTables: [String]) {
+    (self.original, self.droppedRows, self.unverifiedTables) = (original, droppedRows, unverifiedTables)
   }
 }

@@ -1,16 +1,17 @@
 import CEtcdShim
 import EtcdBase
+import EtcdDisk
 import Glibc
 
 /// The file of a store, whatever its format.
-enum StoreFile {
-  enum Kind: Equatable {
+package enum StoreFile {
+  package enum Kind: Equatable {
     case missing, ours, bolt, foreign
   }
 
-  static let copySuffix = ".defrag"
+  package static let copySuffix = ".defrag"
 
-  static func kind(of path: String, _ engine: any StoreEngine) throws(BackendError) -> Kind {
+  package static func kind(of path: String, _ engine: any StoreEngine) throws(BackendError) -> Kind {
     if try engine.hasStore(at: path) { return .ours }
     guard let magic: UInt32 = try magic(of: path) else { return .missing }
     // bbolt accepts one damaged meta page. The other one is the second page.
@@ -18,7 +19,7 @@ enum StoreFile {
   }
 
   /// The number behind a page header of sixteen bytes. Nil if there is no store.
-  static func magic(of path: String) throws(BackendError) -> UInt32? {
+  package static func magic(of path: String) throws(BackendError) -> UInt32? {
     let descriptor = cshim_open(path, O_RDONLY, 0)
     if descriptor < 0 {
       if errno == ENOENT { return nil }
@@ -32,7 +33,7 @@ enum StoreFile {
     return count == 0 ? nil : start.withUnsafeBytes { $0.u32(16) }
   }
 
-  static func syncDirectory(of path: String) throws(BackendError) {
+  package static func syncDirectory(of path: String) throws(BackendError) {
     do throws(DiskError) { try SystemDisk().syncDirectory(parentPath(of: path)) } catch {
       throw .failed(call: error.operation == .open ? "open" : "sync", path: error.path, code: error.code)
     }
@@ -40,7 +41,7 @@ enum StoreFile {
 }
 
 /// Takes an exclusive flock until `unlockFile`. Go's etcd takes the same lock.
-func lockFile(at path: String, creating: Bool = false) throws(BackendError) -> Int32 {
+package func lockFile(at path: String, creating: Bool = false) throws(BackendError) -> Int32 {
   let descriptor = cshim_open(path, creating ? O_RDWR | O_CREAT : O_RDONLY, 0o600)
   guard descriptor >= 0 else { throw .failed(call: "open", path: path, code: errno) }
   guard cshim_flock_exclusive(descriptor) == 0 else {
@@ -50,10 +51,4 @@ func lockFile(at path: String, creating: Bool = false) throws(BackendError) -> I
     throw .failed(call: "flock", path: path, code: code)
   }
   return descriptor
-}
-
-/// Releases the flock, and closes the descriptor. Closing alone is not enough: a child process that is starting shares the lock until its exec.
-func unlockFile(_ descriptor: Int32) {
-  _ = flock(descriptor, LOCK_UN)
-  close(descriptor)
 }

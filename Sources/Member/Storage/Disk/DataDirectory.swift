@@ -60,7 +60,7 @@ package struct DataDirectory: Sendable {
   /// is open to others. Checks that they can be written. The log creates its own directory.
   package func prepare(_ disk: any Disk, log: Log = .silent) throws(DataDirectoryError) {
     for directory in [path, member, snap] { try touch(directory, disk, log: log) }
-    if WAL.exists(disk, in: wal) { return try touch(wal, disk, log: log) }
+    if disk.hasWAL(in: wal) { return try touch(wal, disk, log: log) }
     // An earlier start may have created the directories, and ended before it made them durable. The parent need not be readable.
     try? disk.syncDirectory(parentPath(of: path))
     do throws(DiskError) { for directory in [path, member] { try disk.syncDirectory(directory) } } catch {
@@ -129,5 +129,12 @@ package enum DataDirectoryError: Error, Equatable, Sendable, CustomStringConvert
     case .inUse(let path):
       "another etcd process is using \"\(path)\": stop it first, or give this member a data directory of its own"
     }
+  }
+}
+
+extension Disk {
+  /// As etcd 3.4: wal/util.go, Exist.
+  package func hasWAL(in directory: String) -> Bool {
+    (try? names(in: directory))?.contains { $0.hasSuffix(".wal") } ?? false
   }
 }

@@ -1,3 +1,8 @@
+// Disk: files, and the layout of a data directory.
+//
+// Files are used through a `Disk`, so that tests can supply one that fails or forgets. `DataDirectory` names their paths, and `DiskFormat`
+// their versions. Nothing is reported as durable before the disk has confirmed it.
+
 /// The file system as the log, the snapshots and the data directory use it.
 ///
 /// One call does one batch, so the indirection costs nothing compared with the system call. Tests and the simulator

@@ -21,12 +21,12 @@ package enum DiskFormat: Sendable {
   }
 
   /// Throws if a later release has written the file.
-  func check(_ found: UInt64, _ path: String) throws(LaterRelease) {
+  package func check(_ found: UInt64, _ path: String) throws(LaterRelease) {
     if found > version { throw LaterRelease(path: path, version: found, known: version) }
   }
 
   /// Nil if the digits are no version.
-  static func parsed(_ digits: Bytes) -> UInt64? { UInt64(String(utf8: digits)) }
+  package static func parsed(_ digits: Bytes) -> UInt64? { UInt64(String(utf8: digits)) }
 }
 
 /// A later release has written this file. Nothing is wrong with it.
@@ -44,7 +44,7 @@ package struct LaterRelease: Error, Equatable, Sendable, CustomStringConvertible
 
 extension LaterRelease {
   /// Of the next version at least: its number cannot be read.
-  init(_ path: String, _ format: DiskFormat) {
+  package init(_ path: String, _ format: DiskFormat) {
     self.init(path: path, version: format.version + 1, known: format.version)
   }
 }

@@ -4,13 +4,15 @@ import Glibc
 
 /// Slows down a background thread that reads a whole store from the disk, so that clients and the WAL keep most of the disk's bandwidth.
 /// Reads from the page cache are not slowed.
-struct ReadPace {
+package struct ReadPace {
   private var uncheckedBytes: Int = 0
   private var diskBytes: Int = Self.threadDiskBytes
   private var checkedAt: Int64 = cshim_monotonic_now()
 
+  package init() {}
+
   @inline(__always)
-  mutating func didRead(bytes: Int) {
+  package mutating func didRead(bytes: Int) {
     uncheckedBytes += bytes
     if uncheckedBytes >= Limits.Scrub.pacedBytes { pause() }
   }
@@ -27,7 +29,7 @@ struct ReadPace {
 }
 
 extension rusage {
-  static var ofCallingThread: rusage {
+  package static var ofCallingThread: rusage {
     // RUSAGE_THREAD, which Glibc does not import.
     let callingThread: Int32 = 1
     var usage: rusage = rusage()

@@ -215,3 +215,9 @@ private func untilDone<Result: SignedInteger>(_ call: () -> Result) -> Result {
     if result != -1 || errno != EINTR { return result }
   }
 }
+
+/// Releases the flock, and closes the descriptor. Closing alone is not enough: a child process that is starting shares the lock until its exec.
+package func unlockFile(_ descriptor: Int32) {
+  _ = flock(descriptor, LOCK_UN)
+  close(descriptor)
+}

@@ -1,4 +1,5 @@
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
 import EtcdPlatform
 import Glibc

@@ -1,12 +1,14 @@
 import CEtcdLMDB
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
+import EtcdDisk
 import EtcdPlatform
 import EtcdWire
 import Glibc
 
-/// The engine of members, mirrors and tools. No other place names one.
-package let defaultStoreEngine: any StoreEngine = LMDBEngine()
+/// The only declaration that this module exports.
+package let lmdbEngine: any StoreEngine = LMDBEngine()
 
 /// Keeps a store in one file of LMDB, with a lock file beside it.
 struct LMDBEngine: StoreEngine {
@@ -73,6 +75,8 @@ struct LMDBEngine: StoreEngine {
   func requireFullScan(path: String) { unlink(path + RowIndex.suffix) }
 
   func lastApplied(path: String) -> WALSnapshot { (try? reading(path, LMDBImage.lastApplied)) ?? WALSnapshot() }
+
+  func requireFullScanAfterFault(path: String) { RowIndexGuard.install(storePath: path) }
 
   func salvage(path: String) throws(BackendError) -> Salvage { try LMDBSalvage.run(path: path) }
 

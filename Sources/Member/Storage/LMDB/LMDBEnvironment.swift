@@ -1,7 +1,9 @@
 import CEtcdLMDB
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
+import EtcdDisk
 import EtcdPlatform
 import Glibc
 import Synchronization

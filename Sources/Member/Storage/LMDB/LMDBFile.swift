@@ -1,4 +1,6 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
 import Glibc
 

@@ -1,5 +1,7 @@
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
+import EtcdDisk
 import EtcdWire
 
 /// Reads a copy of a member's own store file.

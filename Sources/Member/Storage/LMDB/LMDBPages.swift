@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 
 /// The layout of LMDB's files (little-endian, 64 bits). As LMDB 0.9: mdb.c, MDB_page, MDB_node, MDB_db, MDB_meta.

@@ -1,6 +1,8 @@
 import CEtcdLMDB
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
+import EtcdDisk
 import Glibc
 import Synchronization
 

@@ -1,17 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
 import EtcdPlatform
 import Glibc
-
-/// What `StoreEngine.salvage` did.
-package struct Salvage: Sendable {
-  /// The damaged file, under its new name.
-  package let original: String
-  /// Rows that may have been damaged, and are not in the new store.
-  package let droppedRows: [Revision]
-  /// Tables that were copied although their checksum is wrong or unknown.
-  package let unverifiedTables: [String]
-}
 
 /// A damaged store without the rows that its checksums blame.
 final class LMDBSalvage: FrozenView {

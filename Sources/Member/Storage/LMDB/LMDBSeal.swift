@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 
 /// A checksum of all pairs that are no rows, which each commit stores beside its `CommitChecksums`. It is all that cb27cf38 verifies, and

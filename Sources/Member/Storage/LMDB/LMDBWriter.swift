@@ -1,5 +1,6 @@
 import CEtcdLMDB
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
 import Glibc

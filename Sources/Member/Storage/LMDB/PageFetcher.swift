@@ -1,4 +1,5 @@
 import CEtcdLMDB
+import EtcdBackend
 import EtcdBase
 import EtcdPlatform
 import Glibc

@@ -1,5 +1,6 @@
 import CEtcdLMDB
 import EtcdBase
+import EtcdDisk
 import Glibc
 
 // Asking the kernel whether a page is in memory costs a system call, so a store has two modes:

@@ -1,4 +1,5 @@
 import CEtcdLMDB
+import EtcdBackend
 import EtcdBase
 
 /// A table in one commit of a mapped store, usually that of the rows.

@@ -1,4 +1,5 @@
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
 import Glibc

@@ -2,13 +2,13 @@ import Glibc
 
 /// Deletes a store's row index if the process dies of a memory fault, which is how LMDB reacts to some damaged pages. The next start then
 /// verifies the whole store and reports the damage, instead of serving until it meets the same page.
-package enum RowIndexGuard {
+enum RowIndexGuard {
   private nonisolated(unsafe) static var path: UnsafeMutablePointer<CChar>?
   private nonisolated(unsafe) static var formerForSegments: sigaction = sigaction()
   private nonisolated(unsafe) static var formerForBus: sigaction = sigaction()
 
   /// Only the first call has an effect. The handlers that were installed before still run.
-  package static func install(storePath: String) {
+  static func install(storePath: String) {
     guard path == nil else { return }
     path = strdup(storePath + RowIndex.suffix)
     var action: sigaction = sigaction()

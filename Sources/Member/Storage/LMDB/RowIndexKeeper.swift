@@ -1,6 +1,8 @@
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
+import EtcdDisk
 import EtcdPlatform
 import Glibc
 

@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 
 /// Walks a tree ahead of a scan, and asks the kernel for the pages that the scan will read. See `ReadAhead`.

@@ -1,4 +1,6 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import Glibc
 
 /// Tools for a store that no member has open.

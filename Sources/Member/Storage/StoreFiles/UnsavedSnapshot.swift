@@ -1,4 +1,7 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
+import EtcdWAL
 import EtcdWire
 
 /// A snapshot that the WAL of a Go member records, but whose v2 tree is not in a `.snap` file.

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDisk
 import EtcdWire
 
 // The log of a backup: applied entries, with the times at which they were applied. Entries have no times of their own.

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDisk
 import EtcdWire
 
 extension AppliedLogHead {

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDisk
 import EtcdWire
 
 /// What an undamaged log holds of the committed history.

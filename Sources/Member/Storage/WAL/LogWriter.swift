@@ -1,5 +1,6 @@
 import CEtcdShim
 import EtcdBase
+import EtcdDisk
 import EtcdWire
 
 /// Work for the thread that owns the log.

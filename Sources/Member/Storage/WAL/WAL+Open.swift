@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDisk
 import EtcdWire
 
 /// The content of a log when it was opened.
@@ -13,22 +14,16 @@ package struct WALContents: Sendable {
 }
 
 extension WAL {
-  /// True if `directory` has a log. As etcd 3.4: wal/util.go, Exist.
-  package static func exists(_ disk: any Disk, in directory: String) -> Bool {
-    guard let names = try? disk.names(in: directory) else { return false }
-    return names.contains { $0.hasSuffix(".wal") }
-  }
-
   /// Creates a log. Its first file gets its name when it is complete, so that a crash leaves a whole log or none.
   /// Every file begins with `metadata`. The directory may exist already with other files in it: it may be a mount
   /// point. As etcd 3.4: wal/wal.go, Create (which replaces the whole directory).
   package static func create(
     _ disk: any Disk, in directory: String, metadata: Bytes, options: WALOptions = WALOptions()
   ) throws(WALError) -> WAL {
-    if exists(disk, in: directory) { throw .exists(directory: directory) }
+    if disk.hasWAL(in: directory) { throw .exists(directory: directory) }
     return try onDisk { () throws(DiskError) in
       // Go's etcd and earlier releases create the log here. If their rename failed, it was left behind.
-      if WAL.exists(disk, in: directory + ".tmp") { try? disk.removeTree(directory + ".tmp") }
+      if disk.hasWAL(in: directory + ".tmp") { try? disk.removeTree(directory + ".tmp") }
       try disk.makeDirectories(directory)
       try removeTemporaryFiles(disk, in: directory)
       return try build(disk, in: directory, metadata: metadata, options: options)

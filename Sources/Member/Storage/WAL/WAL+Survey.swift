@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDisk
 import EtcdWire
 
 /// Reading a log without locking it.
@@ -15,7 +16,8 @@ extension WAL {
   }
 
   /// The last of the `validSnapshots`. Its `confState` is empty unless the record has one.
-  static func newestSnapshot(_ disk: any Disk, in directory: String, from index: UInt64) throws(WALError)
+  package static func newestSnapshot(_ disk: any Disk, in directory: String, from index: UInt64)
+    throws(WALError)
     -> SnapshotMetadata?
   {
     let replay: WALReplay = try surveySnapshots(disk, in: directory, from: index, log: .silent)

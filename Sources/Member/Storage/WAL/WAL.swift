@@ -1,5 +1,11 @@
 import EtcdBase
+import EtcdDisk
 import EtcdWire
+
+// WAL: the write-ahead log and the Raft snapshot files (`SnapStore`), both in the formats of Go etcd.
+//
+// It repairs a torn write at the end of the log, but never other damage. It never continues after a failed write or sync, because the
+// content of the disk is then unknown until the next start.
 
 /// Options of a log.
 package struct WALOptions {

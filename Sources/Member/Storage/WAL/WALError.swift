@@ -1,3 +1,5 @@
+import EtcdDisk
+
 /// Why the log cannot be used. The texts begin with etcd's words, then say where and what to do.
 package enum WALError: Error, Equatable, Sendable, CustomStringConvertible {
   case disk(DiskError)

@@ -1,4 +1,6 @@
 import EtcdBase
+import EtcdDisk
+import EtcdWire
 
 /// Reads the records of several files in order, and checks lengths and checksums.
 ///
@@ -169,8 +171,7 @@ final class WALReader {
   /// True if the record's head, as far as it was written, has another length than the frame: its last field is the
   /// data, with a length of its own.
   private func contradicts(_ frame: UnsafeRawBufferPointer, _ length: Int) -> Bool {
-    var fields = FieldReader(frame)
-    guard let (head, end) = fields.endOfRecord(), end != length else { return false }
+    guard let (head, end) = endOfRecord(frame), end != length else { return false }
     // The head may lie on two sectors, of which the second was never written.
     let border = sectorBytes - (offset + 8) % sectorBytes
     return head <= border || !frame[border..<min(border + sectorBytes, frame.count)].allSatisfy { $0 == 0 }
@@ -232,52 +233,15 @@ final class WALReader {
 /// A disk writes this many bytes as a whole. As etcd 3.4: wal/decoder.go, minSectorSize.
 private let sectorBytes = 512
 
-/// The fields of a message in the order written, for the four small messages of the log.
-struct FieldReader {
-  enum Field {
-    case number(UInt64, UInt64)
-    case bytes(UInt64, UnsafeRawBufferPointer)
-    case other
-  }
-
-  private var reader: ByteReader
-  private(set) var isBroken = false
-
-  init(_ bytes: UnsafeRawBufferPointer) { reader = ByteReader(bytes) }
-
-  /// Nil at the end, or if the bytes are no message. Then `isBroken` is true.
-  mutating func next() -> Field? {
-    if reader.isAtEnd || isBroken { return nil }
-    guard let tag = reader.varint(), tag >> 3 != 0, tag >> 3 <= 0x1fff_ffff else { return broken() }
-    switch tag & 7 {
-    case 0:
-      guard let value = reader.varint() else { return broken() }
-      return .number(tag >> 3, value)
-    case 1: return skip(8)
-    case 2:
-      guard let count = reader.varint(), let data = reader.raw(Int(clamping: count)) else { return broken() }
-      return .bytes(tag >> 3, data)
-    case 5: return skip(4)
-    default: return broken()
-    }
-  }
-
-  /// The end of a log record's head (everything before the bytes of its data) and of the whole record, even if that
-  /// much is not there. Nil if this is no such head.
-  mutating func endOfRecord() -> (head: Int, end: Int)? {
-    guard reader.varint() == 1 << 3, let kind = reader.varint(), reader.varint() == 2 << 3,
-      reader.varint() != nil
-    else { return nil }
-    if kind == WALRecordKind.checksum.rawValue { return (reader.offset, reader.offset) }
-    guard reader.varint() == 3 << 3 | 2, let count = reader.varint(), count < UInt64(Limits.WAL.recordBytes)
-    else { return nil }
-    return (reader.offset, reader.offset + Int(count))
-  }
-
-  private mutating func skip(_ count: Int) -> Field? { reader.raw(count) == nil ? broken() : .other }
-
-  private mutating func broken() -> Field? {
-    isBroken = true
-    return nil
-  }
+/// The end of a log record's head (everything before the bytes of its data) and of the whole record, even if that
+/// much is not there. Nil if this is no such head.
+private func endOfRecord(_ bytes: UnsafeRawBufferPointer) -> (head: Int, end: Int)? {
+  var reader = ByteReader(bytes)
+  guard reader.varint() == 1 << 3, let kind = reader.varint(), reader.varint() == 2 << 3,
+    reader.varint() != nil
+  else { return nil }
+  if kind == WALRecordKind.checksum.rawValue { return (reader.offset, reader.offset) }
+  guard reader.varint() == 3 << 3 | 2, let count = reader.varint(), count < UInt64(Limits.WAL.recordBytes)
+  else { return nil }
+  return (reader.offset, reader.offset + Int(count))
 }

@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
-import EtcdStorage
+import EtcdDisk
 import EtcdV2Tree
 import Glibc
 

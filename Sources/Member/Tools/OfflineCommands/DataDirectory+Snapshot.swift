@@ -1,5 +1,7 @@
+import EtcdDisk
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
+import EtcdWAL
 import EtcdWire
 
 extension DataDirectory {

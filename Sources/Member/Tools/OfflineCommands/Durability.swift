@@ -1,5 +1,5 @@
 import EtcdCLI
-import EtcdStorage
+import EtcdDisk
 import Glibc
 
 /// Fsyncs a file, or a directory with the files in it, and then its parent directory. Every tool calls this before it reports that it has

@@ -1,8 +1,9 @@
+import EtcdBackend
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
+import EtcdStoreFiles
 import EtcdWire
 
 extension Command {

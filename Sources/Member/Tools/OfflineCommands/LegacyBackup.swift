@@ -1,7 +1,9 @@
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
-import EtcdStorage
+import EtcdDisk
+import EtcdStoreFiles
+import EtcdWAL
 import EtcdWire
 
 /// `backup` of `etcdutl` and of the v2 mode: copies a data directory without its cluster. Start the copy with `--force-new-cluster`.
@@ -25,7 +27,7 @@ package enum LegacyBackup {
     let source = DataDirectory(flags.text("data-dir"), wal: flags.text("wal-dir"))
     let target = DataDirectory(flags.text("backup-dir"), wal: flags.text("backup-wal-dir"))
     let disk = SystemDisk()
-    if WAL.exists(disk, in: target.wal) {
+    if disk.hasWAL(in: target.wal) {
       throw Failure(.error, "\(target.wal) holds a log already: name another directory")
     }
     try Failure.describing {

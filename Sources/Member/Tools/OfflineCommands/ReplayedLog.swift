@@ -1,7 +1,9 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 /// What the log of a stopped member says about its cluster: members, version and v2 keys, as of the last entry in its store.

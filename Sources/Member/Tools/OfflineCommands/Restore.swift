@@ -1,11 +1,14 @@
+import EtcdBackend
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdPlatform
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 import Glibc
 

@@ -1,6 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdCLI
-import EtcdStorage
+import EtcdDisk
+import EtcdStoreFiles
 
 /// A temporary copy of a member's store without the rows that fail their checksums. The original is only read.
 struct SalvagedStore {

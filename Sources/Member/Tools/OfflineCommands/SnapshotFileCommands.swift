@@ -1,7 +1,9 @@
+import EtcdBackend
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
-import EtcdStorage
+import EtcdDisk
+import EtcdStoreFiles
 import EtcdWire
 import Glibc
 

@@ -1,9 +1,12 @@
+import EtcdBackend
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdDisk
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 extension Command {

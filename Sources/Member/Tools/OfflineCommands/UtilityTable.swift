@@ -1,8 +1,9 @@
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
-import EtcdStorage
+import EtcdStoreFiles
 import Glibc
 
 /// Every command of `etcdutl`. **Add a command here.** As etcd 3.5 and 3.6: etcdutl/ctl.go.

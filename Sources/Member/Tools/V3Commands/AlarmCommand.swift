@@ -1,5 +1,6 @@
 import EtcdCLI
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // alarm. As etcd 3.4: etcdctl/ctlv3/command/alarm_command.go.

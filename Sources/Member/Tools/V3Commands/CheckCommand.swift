@@ -1,8 +1,10 @@
+import EtcdAdminCommands
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // check. As etcd 3.4: etcdctl/ctlv3/command/check.go.

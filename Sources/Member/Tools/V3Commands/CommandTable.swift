@@ -1,3 +1,4 @@
+import EtcdAdminCommands
 import EtcdCLI
 import EtcdConfig
 import EtcdOfflineCommands

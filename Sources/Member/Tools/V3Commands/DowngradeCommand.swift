@@ -1,6 +1,8 @@
+import EtcdAdminCommands
 import EtcdCLI
 import EtcdConfig
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // downgrade. As etcd 3.6: etcdctl/ctlv3/command/downgrade_command.go.

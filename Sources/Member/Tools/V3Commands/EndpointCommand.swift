@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
 import EtcdOfflineCommands
+import EtcdV3Support
 import EtcdWire
 
 // endpoint, defrag, move-leader. As etcd 3.4: etcdctl/ctlv3/command/{ep,defrag,move_leader}_command.go.
@@ -114,16 +115,6 @@ private func runDefrag(_ invocation: Invocation) throws(Failure) {
       Output.line("Finished defragmenting etcd member[\(endpoint)]\(duration)")
     })
   if failure != nil { throw .reported }
-}
-
-extension RPCFailure {
-  /// A further line for a defragmentation that timed out on a connected endpoint; otherwise empty.
-  var defragmentAdvice: String {
-    guard isPastDeadline || status.code == .deadlineExceeded, unusable.isEmpty else { return "" }
-    return
-      "\n  If the member received the request, the defragmentation continues, and the member logs its result. "
-      + "To wait longer, raise --command-timeout"
-  }
 }
 
 private func runMoveLeader(_ invocation: Invocation) throws(Failure) {

@@ -1,9 +1,11 @@
+import EtcdAdminCommands
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 /// `etcdctl endpoint health`. As etcd 3.5: etcdctl/ctlv3/command/ep_command.go, which checks neither disks nor voters without a client URL.

@@ -2,6 +2,7 @@ import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // get. As etcd 3.4: etcdctl/ctlv3/command/get_command.go; with the later versions' filters and count, and large ranges

@@ -1,7 +1,9 @@
+import EtcdAdminCommands
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // put, del, compaction, and the requests of get. As etcd 3.4: etcdctl/ctlv3/command/{get,put,del,compaction}_command.go.

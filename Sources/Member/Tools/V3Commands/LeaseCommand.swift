@@ -3,6 +3,7 @@ import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // lease. As etcd 3.4: etcdctl/ctlv3/command/lease_command.go.

@@ -1,7 +1,9 @@
+import EtcdAdminCommands
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // member. As etcd 3.4: etcdctl/ctlv3/command/member_command.go.

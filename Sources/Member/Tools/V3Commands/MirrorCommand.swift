@@ -3,6 +3,7 @@ import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // make-mirror. As etcd 3.4: etcdctl/ctlv3/command/make_mirror_command.go and clientv3/mirror/syncer.go; the flags for the

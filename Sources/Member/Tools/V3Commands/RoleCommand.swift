@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // role. As etcd 3.4: etcdctl/ctlv3/command/role_command.go.

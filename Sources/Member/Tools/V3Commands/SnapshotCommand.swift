@@ -1,10 +1,11 @@
+import EtcdBackend
 import EtcdBase
 import EtcdCLI
 import EtcdEvent
 import EtcdInternalClient
 import EtcdOfflineCommands
 import EtcdPlatform
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdWire
 import Glibc
 

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // txn. As etcd 3.4: etcdctl/ctlv3/command/txn_command.go.

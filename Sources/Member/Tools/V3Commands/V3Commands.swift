@@ -1,6 +1,4 @@
-// V3Commands: the commands of `etcdctl` that call members over the v3 API.
+// V3Commands: the v3 commands that Go's `etcdctl` also has, and the table of all v3 commands.
 //
-// To add a command: write it as a `static let` in an extension of `Command`, in a file of `Commands/`, and add it to `CommandTable`.
-// It sends its requests through `Invocation+Calls`. `Printers/` has one function for each kind of reply, with all of its formats.
-//
-// Commands that work on files belong to `OfflineCommands`.
+// To add a command, write it as a `static let` in an extension of `Command`, and add it to `CommandTable`. V3Support sends its requests and
+// prints the replies. Commands that only etcd-swift has belong to AdminCommands, and those that work on files to OfflineCommands.

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdCLI
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 /// An entry in the wait queue of a lock or an election: a key of the session, which waits until all older keys are

@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
 import EtcdPlatform
+import EtcdV3Support
 import EtcdWire
 
 // watch. As etcd 3.4: etcdctl/ctlv3/command/watch_command.go.

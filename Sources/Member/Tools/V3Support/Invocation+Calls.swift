@@ -8,7 +8,9 @@ import EtcdWire
 // Calls of the v3 API. Each waits for its reply.
 extension Invocation {
   /// Starts a task for each item, all at once, and waits for all results. They are in the order of the items.
-  func gather<Item, Result>(_ items: [Item], _ start: (Item, @escaping (Result) -> Void) -> Void) -> [Result] {
+  package func gather<Item, Result>(_ items: [Item], _ start: (Item, @escaping (Result) -> Void) -> Void)
+    -> [Result]
+  {
     var results: [Result?] = items.map { _ in nil }
     var pending = items.count
     for (index, item) in items.enumerated() {
@@ -23,7 +25,7 @@ extension Invocation {
 
   /// Sends a request and waits for the reply. Without a deadline it may wait forever, as some commands of etcd 3.4 do.
   /// `deadline` is computed after the sign-in, which may take long.
-  func call<Query, Reply>(
+  package func call<Query, Reply>(
     _ unary: Unary<Query, Reply>, _ query: Query, on client: Client? = nil,
     deadline: @autoclosure () -> Instant?
   ) throws(Failure) -> Result<Reply, RPCFailure> {
@@ -34,7 +36,7 @@ extension Invocation {
 
   /// Adds a reason that the failure itself does not tell: a user without a password; or after a timeout, by the member's status, that
   /// it has no leader.
-  func explaining(_ failure: RPCFailure, _ client: Client) -> RPCFailure {
+  package func explaining(_ failure: RPCFailure, _ client: Client) -> RPCFailure {
     let settings = client.settings
     if failure.means(.userEmpty), !settings.user.isEmpty, settings.password.isEmpty {
       let cause: EndpointFailure = EndpointFailure(
@@ -53,7 +55,7 @@ extension Invocation {
 
   /// Sends a request and returns the reply. Throws `Error: …` with `code` if it fails. `text` describes the failure.
   @discardableResult
-  func reply<Query, Reply>(
+  package func reply<Query, Reply>(
     _ unary: Unary<Query, Reply>, _ query: Query, code: ExitCode = .error, isTimed: Bool = true,
     text: (RPCFailure) -> String = \.explained
   ) throws(Failure) -> Reply {
@@ -61,7 +63,7 @@ extension Invocation {
   }
 
   /// Changes a user or a role, without a deadline, and prints the reply. The simple format prints `line`.
-  func changeAuth<Query, Reply: AuthReply & JSONMessage>(
+  package func changeAuth<Query, Reply: AuthReply & JSONMessage>(
     _ unary: Unary<Query, Reply>, _ query: Query, _ line: String
   ) throws(Failure) {
     let changed: Reply = try reply(unary, query, isTimed: false)
@@ -70,7 +72,7 @@ extension Invocation {
   }
 
   /// Sends a request without a deadline. A signal ends it.
-  func reply<Query, Reply>(
+  package func reply<Query, Reply>(
     _ unary: Unary<Query, Reply>, _ query: Query, _ interruption: Interruption
   ) throws(Failure) -> Reply {
     var result: Result<Reply, RPCFailure>?
@@ -84,9 +86,19 @@ extension Invocation {
 extension Result where Failure == RPCFailure {
   /// The reply. Throws the failure with its causes.
   @discardableResult
-  func reply(_ code: ExitCode = .error, text: (Failure) -> String = \.explained) throws(EtcdCLI.Failure)
+  package func reply(_ code: ExitCode = .error, text: (Failure) -> String = \.explained) throws(EtcdCLI.Failure)
     -> Success
   {
     do throws(RPCFailure) { return try get() } catch { throw EtcdCLI.Failure(code, text(error)) }
+  }
+}
+
+extension RPCFailure {
+  /// A further line for a defragmentation that timed out on a connected endpoint; otherwise empty.
+  var defragmentAdvice: String {
+    guard isPastDeadline || status.code == .deadlineExceeded, unusable.isEmpty else { return "" }
+    return
+      "\n  If the member received the request, the defragmentation continues, and the member logs its result. "
+      + "To wait longer, raise --command-timeout"
   }
 }

@@ -5,12 +5,12 @@ import EtcdInternalClient
 import EtcdTLS
 
 /// The response of one HTTP endpoint.
-struct FetchedPage {
-  var body: CallOutcome<Bytes>
+package struct FetchedPage {
+  package var body: CallOutcome<Bytes>
   /// The server's certificate; nil without TLS.
-  var certificate: CertificateValidity?
+  package var certificate: CertificateValidity?
 
-  var json: CallOutcome<JSONValue> { body.read { try? JSONValue(parsing: $0) } }
+  package var json: CallOutcome<JSONValue> { body.read { try? JSONValue(parsing: $0) } }
 }
 
 extension Invocation {
@@ -19,7 +19,7 @@ extension Invocation {
   /// - Parameters:
   ///   - token: the `Authorization` header for an endpoint; empty for none.
   ///   - received: called with an endpoint as soon as its request has ended.
-  func fetch(
+  package func fetch(
     _ path: String, method: String = "GET", from endpoints: [String], timeout: TimeSpan,
     token: (String) -> String = { _ in "" },
     received: @escaping (String) -> Void = { _ in }

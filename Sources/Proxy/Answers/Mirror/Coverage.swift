@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStateMachine
+import EtcdMVCC
 
 /// The keys that a mirror holds.
 package struct Coverage: Equatable, Sendable {

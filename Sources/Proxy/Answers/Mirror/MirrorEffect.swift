@@ -1,5 +1,5 @@
-import EtcdStateMachine
-import EtcdStorage
+import EtcdBackend
+import EtcdMVCC
 import EtcdWire
 
 /// What the owner of a `Mirror` has to do.

@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 /// What a stored mirror says about itself, in one row of the meta table. A later process uses the store only if it mirrors the

@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 import EtcdWire
 
 /// A copy that a proxy with a namespace stored before 0.4.0. Its keys lack the prefix.

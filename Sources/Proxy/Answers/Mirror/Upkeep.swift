@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 import EtcdWatchers
 import EtcdWire
 

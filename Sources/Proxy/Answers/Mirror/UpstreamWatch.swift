@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 /// The watch stream toward a member: gathers its replies into whole revisions.

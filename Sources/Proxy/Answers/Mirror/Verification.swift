@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 import EtcdWire
 
 /// The keys that changed last in a mirror's copy.

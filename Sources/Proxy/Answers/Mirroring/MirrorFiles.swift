@@ -1,9 +1,11 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdEvent
+import EtcdMVCC
 import EtcdMirror
 import EtcdPlatform
-import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
 
 /// The files of a mirror's stores. There are two while a new copy is loaded beside the one in use.
 final class MirrorFiles {

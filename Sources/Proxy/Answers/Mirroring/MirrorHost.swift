@@ -1,5 +1,7 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
@@ -8,7 +10,6 @@ import EtcdMirror
 import EtcdPolicy
 import EtcdProxyHistory
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdUpstream
 import EtcdWire

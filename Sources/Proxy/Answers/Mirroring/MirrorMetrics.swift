@@ -1,7 +1,6 @@
 import EtcdDownstream
 import EtcdMirror
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 
 extension MirrorHost {

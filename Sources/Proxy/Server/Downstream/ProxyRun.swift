@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCertificateExpiry
 import EtcdConfig
 import EtcdEvent
 import EtcdLifecycle

@@ -1,59 +1,59 @@
-#include "cshim.h"
+#include "console.h"
 
 // `#embed` makes the files part of the program when it is compiled: no step of the build writes them into code.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 static const uint8_t index_html[] = {
-#embed "../../../../Member/API/Console/Web/index.html"
+#embed "../Web/index.html"
 };
 static const uint8_t console_css[] = {
-#embed "../../../../Member/API/Console/Web/console.css"
+#embed "../Web/console.css"
 };
 static const uint8_t icon_svg[] = {
-#embed "../../../../Member/API/Console/Web/icon.svg"
+#embed "../Web/icon.svg"
 };
 static const uint8_t console_js[] = {
-#embed "../../../../Member/API/Console/Web/console.js"
+#embed "../Web/console.js"
 };
 static const uint8_t api_js[] = {
-#embed "../../../../Member/API/Console/Web/api.js"
+#embed "../Web/api.js"
 };
 static const uint8_t text_js[] = {
-#embed "../../../../Member/API/Console/Web/text.js"
+#embed "../Web/text.js"
 };
 static const uint8_t overview_js[] = {
-#embed "../../../../Member/API/Console/Web/overview.js"
+#embed "../Web/overview.js"
 };
 static const uint8_t plots_js[] = {
-#embed "../../../../Member/API/Console/Web/plots.js"
+#embed "../Web/plots.js"
 };
 static const uint8_t keys_js[] = {
-#embed "../../../../Member/API/Console/Web/keys.js"
+#embed "../Web/keys.js"
 };
 static const uint8_t leases_js[] = {
-#embed "../../../../Member/API/Console/Web/leases.js"
+#embed "../Web/leases.js"
 };
 static const uint8_t entries_js[] = {
-#embed "../../../../Member/API/Console/Web/entries.js"
+#embed "../Web/entries.js"
 };
 static const uint8_t deleted_js[] = {
-#embed "../../../../Member/API/Console/Web/deleted.js"
+#embed "../Web/deleted.js"
 };
 static const uint8_t locks_js[] = {
-#embed "../../../../Member/API/Console/Web/locks.js"
+#embed "../Web/locks.js"
 };
 static const uint8_t events_js[] = {
-#embed "../../../../Member/API/Console/Web/events.js"
+#embed "../Web/events.js"
 };
 static const uint8_t tenants_js[] = {
-#embed "../../../../Member/API/Console/Web/tenants.js"
+#embed "../Web/tenants.js"
 };
 static const uint8_t proxy_js[] = {
-#embed "../../../../Member/API/Console/Web/proxy.js"
+#embed "../Web/proxy.js"
 };
 
 #define SCRIPT "text/javascript; charset=utf-8"
-static const struct cshim_file files[] = {
+static const struct console_file files[] = {
   {"index.html", "text/html; charset=utf-8", index_html, sizeof index_html},
   {"console.css", "text/css; charset=utf-8", console_css, sizeof console_css},
   {"icon.svg", "image/svg+xml", icon_svg, sizeof icon_svg},
@@ -72,5 +72,5 @@ static const struct cshim_file files[] = {
   {"proxy.js", SCRIPT, proxy_js, sizeof proxy_js},
 };
 
-size_t cshim_console_count(void) { return sizeof files / sizeof files[0]; }
-struct cshim_file cshim_console_file(size_t place) { return files[place]; }
+size_t console_file_count(void) { return sizeof files / sizeof files[0]; }
+struct console_file console_file_at(size_t place) { return files[place]; }

@@ -1,8 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdInterfaces
 import EtcdPlatform
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTLS
 import EtcdWire
 import Glibc

@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 import EtcdWire
 
 /// Finds the oldest key below a prefix in slices, while the store changes.

@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdEvent
+import EtcdMVCC
 import EtcdServices
-import EtcdStateMachine
 
 /// The wait queues of all contested prefixes, kept in step with the store. The first call that has to wait below a prefix opens
 /// its queue, the last one closes it.

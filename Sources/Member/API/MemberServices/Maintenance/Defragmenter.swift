@@ -1,8 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
 import EtcdMonitoring
-import EtcdStorage
 import EtcdTelemetry
 
 /// Defragments the store for clients and for `--auto-defrag-threshold-megabytes`: writes a compact copy beside the running store. Writes go

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMonitoring
 import EtcdStateMachine
 import EtcdTelemetry

@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
@@ -7,7 +8,6 @@ import EtcdPlatform
 import EtcdRecovery
 import EtcdServices
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 

@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
@@ -5,7 +6,6 @@ import EtcdInterfaces
 import EtcdMonitoring
 import EtcdReplica
 import EtcdServices
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStateMachine
+import EtcdMVCC
 import EtcdWire
 
 /// The revision at which a tenant has compacted, or 0 for a tenant that has not.

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStateMachine
+import EtcdMVCC
 
 /// Decides how much history the tenants still need. It describes the store at the time of its creation.
 ///

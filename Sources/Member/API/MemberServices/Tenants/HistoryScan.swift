@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 
 /// Finds out how many bytes a compaction at each revision would free, oldest revisions first, in slices that never wait for the disk.
 ///

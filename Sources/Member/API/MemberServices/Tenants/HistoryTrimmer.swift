@@ -1,8 +1,8 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// Compacts the oldest revisions of a store with tenants before they fill it, regardless of `HistoryClaims`.

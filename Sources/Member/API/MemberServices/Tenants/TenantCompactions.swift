@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
-import EtcdStateMachine
+import EtcdMVCC
 import EtcdWire
 
 /// Writes the tenants' compaction records, and compacts the store as far as `HistoryClaims` allows.

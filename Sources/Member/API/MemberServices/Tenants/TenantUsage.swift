@@ -1,8 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTransport
 import EtcdWire
 

@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 
 /// Counts the keys and bytes under prefixes, in slices that never wait for the disk.
 ///

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStateMachine
+import EtcdMVCC
 import EtcdWire
 
 /// KV RPCs. As etcd 3.4: etcdserver/api/v3rpc/key.go and etcdserver/v3_server.go.

@@ -1,8 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 import EtcdWire
 
 /// Sends a large range, or the reply to a large read-only transaction. First it computes the length of the message, then it

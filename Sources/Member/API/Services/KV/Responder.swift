@@ -1,8 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 import EtcdWatchers
 import EtcdWire
 

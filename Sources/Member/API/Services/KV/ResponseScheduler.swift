@@ -1,7 +1,7 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 import EtcdWire
 
 /// Makes and sends one large reply in small steps.

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
+import EtcdMVCC
 import EtcdStateMachine
 import EtcdTelemetry
 import EtcdWatchers

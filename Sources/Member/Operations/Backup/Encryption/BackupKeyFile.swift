@@ -1,6 +1,6 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 import EtcdTLS
 import Synchronization
 

@@ -1,5 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 import EtcdTLS
 
 /// The format of an encrypted backup file, and the cipher for one such file.

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
 
 /// Encrypts what is written to a target, and decrypts what is read. Readers get only bytes that have been authenticated.
 ///

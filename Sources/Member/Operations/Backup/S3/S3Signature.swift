@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
 import EtcdFetch
-import EtcdStorage
 import EtcdTLS
 
 /// AWS Signature Version 4. libcurl can sign too, but some of its releases get a plus sign in the query wrong.

@@ -1,7 +1,7 @@
+import EtcdBackend
 import EtcdBase
 import EtcdFetch
 import EtcdPlatform
-import EtcdStorage
 import EtcdTLS
 import Glibc
 

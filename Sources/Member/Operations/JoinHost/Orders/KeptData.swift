@@ -1,8 +1,8 @@
 import EtcdBase
+import EtcdDisk
 import EtcdJoin
 import EtcdJoinSecret
 import EtcdRecovery
-import EtcdStorage
 import EtcdWire
 import Glibc
 

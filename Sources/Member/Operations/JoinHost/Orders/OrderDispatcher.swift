@@ -1,13 +1,13 @@
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdEvent
 import EtcdHTTP
 import EtcdJoin
 import EtcdJoinSecret
 import EtcdPeers
 import EtcdPlatform
-import EtcdStorage
 import EtcdTelemetry
 import EtcdTransport
 

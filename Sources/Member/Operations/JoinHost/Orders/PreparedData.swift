@@ -1,7 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdJoin
 import EtcdJoinSecret
-import EtcdStorage
 
 /// The scratch space in which a restore builds a data directory, and the switch to that directory.
 ///

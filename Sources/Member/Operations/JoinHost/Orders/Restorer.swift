@@ -2,13 +2,13 @@ import CEtcdShim
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdEvent
 import EtcdJoin
 import EtcdJoinSecret
 import EtcdLifecycle
 import EtcdPeers
 import EtcdPlatform
-import EtcdStorage
 import Glibc
 
 /// Builds the `PreparedData` for `etcdctl cluster restore`, without touching the data of this process.

@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdDiagnosis
 import EtcdEvent
-import EtcdStateMachine
+import EtcdMVCC
 
 /// Keeps the events of the cluster and the times of its revisions, in memory and in the journal.
 ///

@@ -4,7 +4,6 @@ import EtcdEvent
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
 import EtcdWire
 

@@ -1,6 +1,6 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 
 /// The files `member/snap/journal.*`, whose lines tell what happened. A member works without them, so no failure here stops it.
 ///

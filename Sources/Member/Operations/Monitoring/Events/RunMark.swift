@@ -1,6 +1,6 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 
 /// Tells a member's next run how this one ended. The file `running` holds the release and the kernel's ID of its boot. An orderly end renames
 /// it to `stopped`, which works on a full disk too.

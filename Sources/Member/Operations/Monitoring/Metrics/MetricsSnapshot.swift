@@ -3,6 +3,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdHTTP
+import EtcdMVCC
 import EtcdReplica
 import EtcdServices
 import EtcdStateMachine

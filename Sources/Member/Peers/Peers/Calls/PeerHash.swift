@@ -1,6 +1,6 @@
 import EtcdBase
 import EtcdHTTP
-import EtcdStateMachine
+import EtcdMVCC
 
 /// A hash from another member's reply.
 package struct PeerHash {

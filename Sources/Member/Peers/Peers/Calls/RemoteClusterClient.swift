@@ -3,7 +3,6 @@ import EtcdEvent
 import EtcdHTTP
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTLS
 import EtcdTransfer
 import EtcdTransport

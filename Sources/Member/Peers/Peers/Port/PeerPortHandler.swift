@@ -2,10 +2,10 @@ import EtcdBase
 import EtcdDiagnosis
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTransfer
 import EtcdWire
 

@@ -1,8 +1,8 @@
 import EtcdBase
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 
 /// What a repair needs when neither log nor store can be read: three small files of JSON in `member`.
 package struct RepairFiles {

@@ -7,7 +7,6 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdTransfer
 import EtcdWire

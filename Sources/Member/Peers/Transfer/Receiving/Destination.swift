@@ -1,6 +1,8 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdMonitoring
-import EtcdStorage
+import EtcdWAL
 
 /// Where a member writes the stores that it receives, and whether there is space for them.
 package struct Destination {

@@ -1,7 +1,8 @@
+import EtcdBackend
 import EtcdBase
+import EtcdDisk
 import EtcdMonitoring
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 /// Collects a bbolt image in a temporary file, since its pages come in no useful order, and then converts it to a new store.

@@ -1,8 +1,8 @@
 import CEtcdShim
+import EtcdBackend
 import EtcdBase
 import EtcdMonitoring
 import EtcdStateMachine
-import EtcdStorage
 import EtcdV2Tree
 import EtcdWire
 

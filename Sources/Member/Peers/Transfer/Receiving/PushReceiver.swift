@@ -3,7 +3,6 @@ import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
 import EtcdMonitoring
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 

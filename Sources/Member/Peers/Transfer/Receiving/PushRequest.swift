@@ -2,7 +2,6 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
-import EtcdStorage
 import EtcdWire
 
 /// Reads the body of one request of a `StorePush` or of Go etcd, and passes it to its `Reception`.

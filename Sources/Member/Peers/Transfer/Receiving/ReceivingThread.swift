@@ -1,6 +1,5 @@
 import EtcdBase
 import EtcdPlatform
-import EtcdStorage
 import EtcdWire
 
 /// Runs an `IncomingStore` beside the event loop of a follower, and gives the complete store its final name.

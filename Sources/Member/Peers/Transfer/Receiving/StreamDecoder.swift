@@ -1,6 +1,7 @@
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
-import EtcdStorage
+import EtcdDisk
 import EtcdWire
 
 /// Writes the parts of a store stream directly into a new store. `StoreStreamWriter` describes the format.

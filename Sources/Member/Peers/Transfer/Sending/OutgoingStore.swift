@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
@@ -5,7 +6,6 @@ import EtcdMonitoring
 import EtcdPlatform
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 

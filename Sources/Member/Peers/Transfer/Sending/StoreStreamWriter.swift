@@ -1,6 +1,6 @@
+import EtcdBackend
 import EtcdBase
 import EtcdChecksums
-import EtcdStorage
 import EtcdWire
 
 // The form in which one member sends its store to another of protocol level 4 or later. Unlike a bbolt image, it needs no counting pass at

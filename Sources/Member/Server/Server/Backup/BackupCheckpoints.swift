@@ -1,7 +1,7 @@
-import EtcdAPI
 import EtcdBackup
 import EtcdBase
-import EtcdStateMachine
+import EtcdMVCC
+import EtcdMemberServices
 
 /// Decides when the backups get a checkpoint, and keeps the hash of the live store that goes into it.
 final class BackupCheckpoints {

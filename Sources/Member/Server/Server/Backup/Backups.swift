@@ -1,16 +1,18 @@
-import EtcdAPI
+import EtcdBackend
 import EtcdBackup
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPlatform
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTimes
+import EtcdWAL
 import EtcdWire
 
 /// The backups that this member makes by itself, with `--backup-dir`. Gathers applied entries on the loop, requests snapshots when

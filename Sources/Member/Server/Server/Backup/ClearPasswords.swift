@@ -1,6 +1,6 @@
-import EtcdAPI
 import EtcdBackup
 import EtcdBase
+import EtcdMemberServices
 import EtcdWire
 
 /// Members of Go's etcd 3.4 write passwords into the log as clear text. Backups get their hashes instead: nobody shall find a password

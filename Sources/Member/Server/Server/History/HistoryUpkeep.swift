@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
 import EtcdMonitoring
@@ -10,7 +11,6 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 
 /// Carries out what the `HistoryKeeper` decides: proposes the identity, saves the record, reports conflicts, and ends the member.
 final class HistoryUpkeep {

@@ -1,10 +1,10 @@
-import EtcdAPI
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdStateMachine

@@ -1,8 +1,9 @@
-import EtcdAPI
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdServices
 import EtcdStateMachine

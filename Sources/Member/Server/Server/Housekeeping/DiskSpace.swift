@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdStorage
+import EtcdWAL
 
 /// Decides whether the disks have space for clients' writes. Pure: it gets the measured values.
 ///

@@ -1,15 +1,15 @@
-import EtcdAPI
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWatchers
 

@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdInterfaces
 import EtcdStateMachine
-import EtcdStorage
+import EtcdWAL
 
 /// The disks of the member's log and store.
 protocol StorageSpace: AnyObject {

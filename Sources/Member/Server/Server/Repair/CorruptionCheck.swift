@@ -1,8 +1,9 @@
-import EtcdAPI
 import EtcdBase
 import EtcdConfig
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
+import EtcdMemberServices
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine

@@ -5,7 +5,7 @@ import EtcdInterfaces
 import EtcdMonitoring
 import EtcdPeers
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdTelemetry
 import EtcdWire
 import Glibc
@@ -36,7 +36,7 @@ final class DamageAlarm {
       .inspectDisk(directory: storePath), .restoreBackup,
       .when(.othersHaveQuorum, .replaceLater(member.settings.name, nil)))
     // A member that restarts itself after a crash verifies the whole store anyway.
-    if onDamage == nil { RowIndexGuard.install(storePath: storePath) }
+    if onDamage == nil { defaultStoreEngine.requireFullScanAfterFault(path: storePath) }
     onFatalDamage = { [subject, advice, log] rule in
       defaultStoreEngine.requireFullScan(path: storePath)
       log(

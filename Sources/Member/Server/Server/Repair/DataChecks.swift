@@ -1,13 +1,12 @@
-import EtcdAPI
 import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
 import EtcdInterfaces
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdWire
 

@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
@@ -5,7 +6,6 @@ import EtcdInterfaces
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdTransport
 import EtcdV2Tree

@@ -1,5 +1,7 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
 import EtcdMonitoring
@@ -9,7 +11,6 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import Synchronization
 
 /// Scrubs this member's files in the background, and acts on damage that a scrub, a read or a copy has found.

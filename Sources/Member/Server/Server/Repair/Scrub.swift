@@ -1,5 +1,7 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
+import EtcdDisk
+import EtcdWAL
 import Glibc
 
 /// One pass over the files that the next start needs: the store, the WAL and the raft snapshot. It runs on a thread of its own.

@@ -1,11 +1,11 @@
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdInterfaces
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
-import EtcdStorage
 
 /// Keeps this member ready to repair itself, and holds the damage that makes it do so. The repair is `Bootstrap`'s, after a `Restart`.
 final class SelfRepair {

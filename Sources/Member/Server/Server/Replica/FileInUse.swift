@@ -1,4 +1,4 @@
-import EtcdStorage
+import EtcdDisk
 import Glibc
 
 /// A file that the member has open, and that the next start must find at its path.

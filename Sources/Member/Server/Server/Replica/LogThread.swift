@@ -1,6 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
+import EtcdWAL
 import Glibc
 
 /// The thread that owns the write-ahead log and the raft snapshots. While it syncs, the loop gathers the next writes.

@@ -1,6 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
+import EtcdWAL
 
 /// Makes the test writes of health checks. On the WAL's thread, they would delay entries and votes by an fsync.
 final class ProbeThread {

@@ -1,10 +1,10 @@
+import EtcdBackend
 import EtcdBase
 import EtcdBootstrap
 import EtcdInterfaces
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdWire
 
 // What the services and the housekeeping see of the replica and its store.

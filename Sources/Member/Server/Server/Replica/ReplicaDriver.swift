@@ -1,8 +1,11 @@
+import EtcdBackend
 import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
@@ -10,9 +13,9 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTelemetry
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 /// Runs the replica with real threads: carries out its output, and reports what the disk has done.

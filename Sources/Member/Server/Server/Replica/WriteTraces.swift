@@ -1,8 +1,8 @@
 import EtcdBase
 import EtcdEvent
 import EtcdReplica
-import EtcdStorage
 import EtcdTracing
+import EtcdWAL
 import EtcdWire
 
 /// Follows sampled writes through the replica's output, and records a span for each step:

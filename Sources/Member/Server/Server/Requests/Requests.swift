@@ -1,7 +1,7 @@
-import EtcdAPI
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMemberServices
 import EtcdMonitoring
 import EtcdReplica
 import EtcdServices

@@ -1,6 +1,6 @@
-import EtcdAPI
 import EtcdBase
 import EtcdInterfaces
+import EtcdMemberServices
 import EtcdStateMachine
 import EtcdWire
 

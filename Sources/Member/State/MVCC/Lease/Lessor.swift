@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 /// All leases at one time. Any thread may sort them.
@@ -83,8 +83,11 @@ package final class Lessor {
 
   package var count: Int { leases.count }
 
+  /// Drops all leases from memory. The lessor is unusable afterwards.
+  package func freeMemory() { leases = LeaseTable() }
+
   /// Replaces all leases with those that another lessor read from a received store. The lessor is not primary then.
-  func install(_ other: Lessor) {
+  package func install(_ other: Lessor) {
     demote()
     backend = other.backend
     swap(&leases, &other.leases)

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdWire
 
 // Checks whether a request is allowed. As etcd 3.4: auth/store.go, isOpPermitted and IsAdminPermitted.

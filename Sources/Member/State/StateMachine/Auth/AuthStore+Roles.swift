@@ -1,5 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
+import EtcdMVCC
 import EtcdWire
 
 // Changes of roles. As etcd 3.4: auth/store.go.

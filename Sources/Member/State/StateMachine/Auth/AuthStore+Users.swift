@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 // Changes of users. As etcd 3.4: auth/store.go.

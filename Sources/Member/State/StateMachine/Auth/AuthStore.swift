@@ -1,5 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
+import EtcdMVCC
 import EtcdWire
 
 /// Users, roles, and whether authentication is enabled. Replicated, and stored in the buckets `auth`, `authUsers` and

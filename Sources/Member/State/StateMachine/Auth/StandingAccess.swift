@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdWire
 
 /// What the caller of a long-running call, such as a watch, may do now.

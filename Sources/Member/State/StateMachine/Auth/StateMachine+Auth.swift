@@ -1,5 +1,5 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
 import EtcdWire
 
 // Entries under authentication: checks whether the proposer is allowed, and applies changes of users and roles. As

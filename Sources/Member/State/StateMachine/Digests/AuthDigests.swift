@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdV2Tree
 import EtcdWire
 

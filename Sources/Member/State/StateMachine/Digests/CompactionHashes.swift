@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdWire
 
 /// Hashes the keys at the revision of each compaction, before its rows go. As etcd 3.5: mvcc/hash.go, hashStorage.

@@ -1,5 +1,6 @@
+import EtcdBackend
 import EtcdBase
-import EtcdStorage
+import EtcdMVCC
 import EtcdV2Tree
 import EtcdWire
 
@@ -122,11 +123,4 @@ extension StateDigest {
 extension Entry {
   /// Proposers write the fields of a request in their order, and this one is the seventh.
   package var isCompaction: Bool { data?.first == 7 << 3 | 2 && type == .normal }
-}
-
-/// A hash of two numbers that is the same in every process and release.
-func mixed(_ a: Int64, _ b: Int64) -> UInt64 {
-  let first: UInt64 = (UInt64(bitPattern: a) &+ 1) &* 0x9E37_79B9_7F4A_7C15
-  let second: UInt64 = (first ^ first >> 32 ^ UInt64(bitPattern: b)) &* 0xBF58_476D_1CE4_E5B9
-  return second ^ second >> 29
 }

@@ -1,6 +1,7 @@
 import EtcdBase
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 // Rebuilds the Raft snapshot of a data directory that Go etcd 3.8 has written.

@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdStorage
 import EtcdV2Tree
 import EtcdWire
 

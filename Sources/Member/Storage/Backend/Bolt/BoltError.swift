@@ -7,7 +7,7 @@ package struct BoltError: Error, Equatable, CustomStringConvertible {
     self.rule = rule
   }
   /// For a checksum that covers many pages.
-  init(content rule: String) { self.init(page: .max, rule) }
-  var isOfContent: Bool { page == .max }
+  package init(content rule: String) { self.init(page: .max, rule) }
+  package var isOfContent: Bool { page == .max }
   package var description: String { isOfContent ? rule : "page \(page): \(rule)" }
 }

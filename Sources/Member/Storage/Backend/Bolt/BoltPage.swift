@@ -20,18 +20,6 @@ enum BoltPage {
   static let freeList: UInt16 = 16
 }
 
-extension UnsafeRawBufferPointer {
-  func u16(_ offset: Int) -> UInt16 {
-    UInt16(littleEndian: loadUnaligned(fromByteOffset: offset, as: UInt16.self))
-  }
-  func u32(_ offset: Int) -> UInt32 {
-    UInt32(littleEndian: loadUnaligned(fromByteOffset: offset, as: UInt32.self))
-  }
-  func u64(_ offset: Int) -> UInt64 {
-    UInt64(littleEndian: loadUnaligned(fromByteOffset: offset, as: UInt64.self))
-  }
-}
-
 extension Bytes {
   mutating func append(u16 value: UInt16) {
     Swift.withUnsafeBytes(of: value.littleEndian) { append(contentsOf: $0) }

@@ -1,3 +1,5 @@
+import EtcdBase
+
 extension BoltReader {
   /// Checks the whole file against bbolt's rules, as `etcdctl snapshot status` does first: each page below the
   /// high-water mark is reached once or free, and only branches and leaves are reached. As bbolt 1.3.6: tx.go, check.

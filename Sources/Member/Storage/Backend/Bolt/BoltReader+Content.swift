@@ -21,14 +21,14 @@ extension StoreImage {
 }
 
 /// The rules for the pairs of one bucket, which come in order.
-struct BucketContent {
+package struct BucketContent {
   private let bucket: Bucket
   private var last = Revision(main: 0)
 
-  init(_ bucket: Bucket) { self.bucket = bucket }
+  package init(_ bucket: Bucket) { self.bucket = bucket }
 
   /// False if a member could not read the pair.
-  mutating func isReadable(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
+  package mutating func isReadable(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
     switch bucket {
     case .key: isReadableRow(key, value)
     case .lease: (try? LeaseRecord(decoding: value)) != nil

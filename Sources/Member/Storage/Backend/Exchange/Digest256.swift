@@ -3,7 +3,7 @@ import EtcdBase
 
 /// An incremental SHA-256.
 package struct Digest256: ~Copyable {
-  static let length = 32
+  package static let length = 32
   private let context: OpaquePointer
 
   package init() {

@@ -7,7 +7,7 @@ import EtcdBase
 /// cannot carry a stale one. The SHA-256 of the file covers the stamp.
 ///
 /// Layout: the magic text, the CRC-32C of the JSON as eight bytes, then the JSON. Zeros follow.
-enum HistoryStamp {
+package enum HistoryStamp {
   private static let magic: Bytes = "etcd-history".bytes
   /// Within the page, well behind bbolt's own fields.
   private static let offset: Int = 512
@@ -20,7 +20,7 @@ enum HistoryStamp {
   }
 
   /// Nil if there is no stamp, if it is damaged, or if the image was changed after it was written.
-  static func read(in image: BoltReader) -> History? {
+  package static func read(in image: BoltReader) -> History? {
     let pageBytes: Int = BoltWriter.pageBytes
     guard image.meta.transaction == BoltWriter.transaction, image.meta.pageBytes == pageBytes else {
       return nil

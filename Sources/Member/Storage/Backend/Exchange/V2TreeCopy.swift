@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDisk
 
 /// The v2 data of a snapshot file, in a bucket of its own. Go's tools copy it without reading it.
 ///
@@ -15,14 +16,14 @@ package struct V2TreeCopy: Sendable, Equatable {
     self.tree = tree
   }
 
-  static let bucket = "v2".bytes
+  package static let bucket = "v2".bytes
   private static let countKey = "keys".bytes
   private static let partPrefix = "tree/".bytes
   /// Written from version 2 on.
   private static let versionKey = "version".bytes
 
   /// The version of the bucket. Nil if it has none.
-  static func version(in image: BoltReader) throws(BoltError) -> UInt64? {
+  package static func version(in image: BoltReader) throws(BoltError) -> UInt64? {
     guard let place = image.bucketNames.firstIndex(of: bucket) else { return nil }
     var version: UInt64?
     // Not through the tree: a key without its last byte sorts right before the whole one.
@@ -35,7 +36,7 @@ package struct V2TreeCopy: Sendable, Equatable {
 
   /// Nil if there is no such bucket, or if the file was changed since: Go's etcd, restored from such a file, keeps
   /// the bucket forever, whatever happens to its v2 keys.
-  init?(in image: BoltReader) throws(BoltError) {
+  package init?(in image: BoltReader) throws(BoltError) {
     guard let place = image.bucketNames.firstIndex(of: Self.bucket),
       image.meta.transaction == BoltWriter.transaction
     else { return nil }

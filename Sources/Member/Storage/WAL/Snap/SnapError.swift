@@ -1,3 +1,5 @@
+import EtcdDisk
+
 /// Why a snapshot file cannot be saved or used. The texts begin with etcd's words.
 package enum SnapError: Error, Equatable, Sendable, CustomStringConvertible {
   case disk(DiskError)

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDisk
 import EtcdWire
 
 /// The directory of snapshot files: etcd's `.snap` files (the raft snapshot with a checksum), and whole stores
@@ -65,7 +66,7 @@ package struct SnapStore {
   package func newest(
     where isKnown: (SnapName) throws(WALError) -> Bool
   ) throws(WALError) -> RaftSnapshot? {
-    for name in try EtcdStorage.onDisk({ () throws(DiskError) in try names() }) where try isKnown(name) {
+    for name in try EtcdWAL.onDisk({ () throws(DiskError) in try names() }) where try isKnown(name) {
       do throws(SnapError) { return try load(name) } catch {
         if case .disk(let error) = error { throw .disk(error) }
         log(.error, "\(error)")

@@ -7,7 +7,7 @@ import EtcdPlatform
 import EtcdWire
 
 extension Command {
-  static let authApply: Command = Command(
+  package static let authApply: Command = Command(
     use: "apply <FILE>", short: "Makes users and roles match a YAML file",
     long: """
       Creates the users and roles in the file, and gives them exactly the listed passwords, roles and permissions.

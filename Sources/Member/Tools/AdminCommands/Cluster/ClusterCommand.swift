@@ -4,12 +4,13 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import Glibc
 
 // cluster: the commands for a cluster that runs with `--join`. Go etcd has none of them.
 
 extension Command {
-  static let cluster: Command = Command(
+  package static let cluster: Command = Command(
     use: "cluster <subcommand>", short: "Commands for automatic membership (--join) and for recovery",
     commands: [
       Command(

@@ -3,6 +3,7 @@ import EtcdCLI
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
+import EtcdV3Support
 
 /// Waits until a cluster with `--join` has shrunk and works without the removed members. Progress goes to the standard error.
 final class ShrinkWait {

@@ -4,12 +4,13 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // member can-stop: tells a script whether the cluster survives the stop of a member. Etcd has no such command.
 
 extension Command {
-  static let canStopMember: Command = Command(
+  package static let canStopMember: Command = Command(
     use: "can-stop [name or ID] [options]", short: "Checks whether a member can be stopped without an outage",
     long: """
       Checks that the other voters, including a witness, are fit, reach each other and can elect a leader without this

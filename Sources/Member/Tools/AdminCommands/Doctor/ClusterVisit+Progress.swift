@@ -3,6 +3,7 @@ import EtcdCLI
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // The checks that compare members with each other: their progress, their data, and the clusters that they belong to.

@@ -5,10 +5,11 @@ import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
 import EtcdTLS
+import EtcdV3Support
 import EtcdWire
 
 /// Asks every member over each of its client URLs, all at once, and puts together what they say.
-final class ClusterVisit {
+package final class ClusterVisit {
   let invocation: Invocation
   private let comparesData: Bool
   private let signer: Client
@@ -30,7 +31,7 @@ final class ClusterVisit {
   /// The cluster ID that most endpoints have named.
   private var clusterID: UInt64?
 
-  init(_ invocation: Invocation, comparesData: Bool) throws(Failure) {
+  package init(_ invocation: Invocation, comparesData: Bool) throws(Failure) {
     self.comparesData = comparesData
     self.invocation = invocation
     // A member that is down is a finding, and no reason for a line each.
@@ -103,7 +104,7 @@ final class ClusterVisit {
   }
 
   /// With a long election timeout, a test write may need more than one visit to succeed or to count as hanging.
-  func facts() throws(Failure) -> ClusterFacts {
+  package func facts() throws(Failure) -> ClusterFacts {
     let deadline: Instant = invocation.deadline
     var cluster: ClusterFacts
     repeat {

@@ -8,7 +8,7 @@ import Glibc
 // doctor: says what is wrong with the cluster. Etcd has no such command.
 
 extension Command {
-  static let doctor: Command = Command(
+  package static let doctor: Command = Command(
     use: "doctor", short: "Diagnoses cluster problems and suggests remedies",
     long: """
       Checks every member at each URL that it advertises. Reports unreachable members and URLs, a lost quorum, alarms,

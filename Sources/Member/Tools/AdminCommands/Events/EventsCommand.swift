@@ -7,7 +7,7 @@ import EtcdEvent
 // events: what has happened to the cluster. Etcd has no such command.
 
 extension Command {
-  static let events: Command = Command(
+  package static let events: Command = Command(
     use: "events", short: "Lists recent cluster events",
     long: """
       Lists the last 1,000 events, oldest first: leader, membership, alarm and user changes, quota warnings,

@@ -3,6 +3,7 @@ import EtcdCLI
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 
 // What the members' journals tell.
 

@@ -6,7 +6,7 @@ import EtcdEvent
 import EtcdJoin
 import EtcdOfflineCommands
 import EtcdPlatform
-import EtcdStorage
+import EtcdStoreFiles
 import Glibc
 
 /// `etcdctl cluster restore`.

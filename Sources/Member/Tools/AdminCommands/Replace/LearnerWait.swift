@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 /// Waits until a learner has started and has caught up, and promotes it. A witness only has to start.

@@ -5,11 +5,12 @@ import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
 import EtcdStateMachine
+import EtcdV3Support
 import EtcdWire
 import Glibc
 
 extension Command {
-  static let replaceMember = Command(
+  package static let replaceMember = Command(
     use: "replace <name or ID> [-- flags of etcd]", short: "Replaces a member whose machine or data is lost",
     long:
       "Removes the member, adds it again as a learner, prints the command that starts it, waits until it has caught up, and "
@@ -264,5 +265,5 @@ private final class MemberReplacement {
 
 extension Invocation {
   /// If this command shows a certificate, the members probably want one of every client. See `StartCommand`.
-  var clientAuthority: String? { flags.text("cert").isEmpty ? nil : flags.text("cacert") }
+  package var clientAuthority: String? { flags.text("cert").isEmpty ? nil : flags.text("cacert") }
 }

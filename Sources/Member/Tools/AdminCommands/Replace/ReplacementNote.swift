@@ -1,7 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
 import EtcdStateMachine
-import EtcdStorage
 
 /// The member that is being replaced, in a file of the user. Once it is removed, the cluster knows neither its name nor its URLs, and
 /// an interrupted command needs both to go on.

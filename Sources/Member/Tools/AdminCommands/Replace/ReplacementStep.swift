@@ -90,5 +90,5 @@ enum ReplacementStep: Equatable {
 
 extension ClusterMember {
   /// The name, or the ID of a member that has not started.
-  var title: String { name.isEmpty ? hex16(id) : name }
+  package var title: String { name.isEmpty ? hex16(id) : name }
 }

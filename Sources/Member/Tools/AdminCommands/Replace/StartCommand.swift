@@ -3,7 +3,7 @@ import EtcdDiagnosis
 import EtcdWire
 
 /// The command line that starts a new member of a running cluster, and what a reader must fill in.
-struct StartCommand {
+package struct StartCommand {
   var name: String
   var peerURLs: [String]
   /// Those of the member that it replaces; empty if they are not known.

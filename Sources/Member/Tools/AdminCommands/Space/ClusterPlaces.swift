@@ -4,11 +4,12 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdInternalClient
 import EtcdStateMachine
+import EtcdV3Support
 import EtcdWire
 
 /// Finds an endpoint for each member of the cluster: one of `--endpoints`, or one that the member advertises.
-enum ClusterPlaces {
-  struct Place {
+package enum ClusterPlaces {
+  package struct Place {
     var member: ClusterMember
     /// Nil: no reply, for the reason in `problem`.
     var response: (endpoint: String, status: StatusResponse)?
@@ -23,7 +24,7 @@ enum ClusterPlaces {
   /// Returns the members sorted by ID.
   ///
   /// - Parameter waitsForStopped: a member that refuses connections has until `--command-timeout` to come back.
-  static func find(_ invocation: Invocation, waitsForStopped: Bool = true) throws(Failure) -> [Place] {
+  package static func find(_ invocation: Invocation, waitsForStopped: Bool = true) throws(Failure) -> [Place] {
     let wait =
       waitsForStopped
       ? nil
@@ -64,7 +65,7 @@ enum ClusterPlaces {
   }
 
   /// Members of Go etcd and of earlier releases do not know the rule, and would add it.
-  static func refuseSecondWitness(among places: [Place]) throws(Failure) {
+  package static func refuseSecondWitness(among places: [Place]) throws(Failure) {
     guard let other: ClusterMember = places.first(where: \.member.isWitness)?.member else { return }
     throw Failure(.error, secondWitnessRefusal(beside: other.title))
   }
@@ -104,7 +105,9 @@ enum ClusterPlaces {
   }
 
   /// Reads a metric without labels from a member's `/metrics`.
-  static func metric(_ name: String, of endpoint: String, _ invocation: Invocation) throws(Failure) -> Int64? {
+  package static func metric(_ name: String, of endpoint: String, _ invocation: Invocation) throws(Failure)
+    -> Int64?
+  {
     let settings = try invocation.settings(for: [endpoint])
     let timeout: TimeSpan = invocation.flags.duration("command-timeout")
     do throws(ClientError) {
@@ -131,7 +134,7 @@ enum ClusterPlaces {
 
 extension ClusterMember {
   /// Members of Go etcd list a witness as a voter with a name and without client URLs, as they do a founder that has never started.
-  var mayBeWitness: Bool { !name.isEmpty && clientURLs.isEmpty && !isLearner }
+  package var mayBeWitness: Bool { !name.isEmpty && clientURLs.isEmpty && !isLearner }
 }
 
 extension StatusResponse {

@@ -3,13 +3,14 @@ import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // space: shows what uses the space of the store, and frees it. etcd has no such command; its operations guide describes
 // the same steps.
 
 extension Command {
-  static let space: Command = Command(
+  package static let space: Command = Command(
     use: "space", short: "Shows storage usage by member and key prefix",
     long: """
       Shows each member's database size, space in use, quota and alarms. Also shows the space used by each

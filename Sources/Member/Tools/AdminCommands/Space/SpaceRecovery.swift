@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 /// Frees space in a cluster, and prints each step.

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdCLI
+import EtcdV3Support
 import EtcdWire
 
 /// The result of `space`.

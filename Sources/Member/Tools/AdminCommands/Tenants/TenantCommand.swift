@@ -2,11 +2,12 @@ import EtcdBase
 import EtcdCLI
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 
 // tenant: the tenants of a proxy. Go etcd has no such command.
 
 extension Command {
-  static let tenant: Command = Command(
+  package static let tenant: Command = Command(
     use: "tenant <subcommand>", short: "Tenant related commands",
     commands: [
       Command(

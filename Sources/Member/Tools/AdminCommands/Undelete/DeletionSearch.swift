@@ -3,6 +3,7 @@ import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 /// Finds the newest deletion in a range, in the store's history. Only a watch shows deletions, and it reads forwards. So the search

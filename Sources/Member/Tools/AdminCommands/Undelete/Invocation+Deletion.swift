@@ -3,13 +3,14 @@ import EtcdCLI
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 // What `del` does for a person at a terminal.
 extension Invocation {
   /// Says how many keys a range has, and asks. Throws unless the reply is yes. If the keys cannot be counted, it asks too: a user may
   /// have the right to delete them without the right to read them.
-  func confirm(_ query: DeleteRangeRequest) throws(Failure) {
+  package func confirm(_ query: DeleteRangeRequest) throws(Failure) {
     func count(_ key: Bytes, _ end: Bytes, at revision: Int64) throws(Failure) -> Result<
       RangeResponse, RPCFailure
     > {
@@ -36,7 +37,7 @@ extension Invocation {
   }
 
   /// Prints the command that undoes a deletion, on standard error.
-  func showUndo(of query: DeleteRangeRequest, _ reply: DeleteRangeResponse) throws(Failure) {
+  package func showUndo(of query: DeleteRangeRequest, _ reply: DeleteRangeResponse) throws(Failure) {
     guard reply.deleted > 0, let revision: Int64 = reply.header?.revision else { return }
     let isSingle: Bool = query.rangeEnd.isEmpty
     var deletion: ClusterEvent.Deletion = ClusterEvent.Deletion()

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdCLI
 import EtcdOfflineCommands
+import EtcdV3Support
 import EtcdWire
 
 /// The pairs of a range at one revision, one by one. Each page may come from the cluster or from a backup.

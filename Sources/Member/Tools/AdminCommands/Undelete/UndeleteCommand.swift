@@ -9,7 +9,7 @@ import EtcdOfflineCommands
 // `UndeletePlanner` compares the old state with the present one and makes an `UndeletePlan`. `UndeleteWriter` carries it out.
 
 extension Command {
-  static let undelete: Command = Command(
+  package static let undelete: Command = Command(
     use: "undelete [options] <prefix>", short: "Restores deleted or overwritten keys",
     long: """
       Shows the keys with this prefix that are gone or were overwritten since --at or --rev, and writes their old values back.

@@ -1,6 +1,6 @@
 import EtcdBase
+import EtcdDisk
 import EtcdOfflineCommands
-import EtcdStorage
 import EtcdWire
 
 /// What `undelete` found out about a key, or did with it. The raw values are those of `-w json`.

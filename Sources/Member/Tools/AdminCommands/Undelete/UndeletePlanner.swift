@@ -3,9 +3,10 @@ import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdMVCC
 import EtcdOfflineCommands
-import EtcdStateMachine
 import EtcdTimes
+import EtcdV3Support
 import EtcdWire
 
 /// Chooses the old state, and compares it with the present one. Writes nothing.

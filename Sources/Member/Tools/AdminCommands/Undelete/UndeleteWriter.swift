@@ -3,6 +3,7 @@ import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
 
 /// Carries out a plan. Every put is guarded by the revision that its key had in the plan, so a transaction may be repeated, and never

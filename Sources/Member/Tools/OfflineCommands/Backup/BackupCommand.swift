@@ -2,8 +2,8 @@ import EtcdBackup
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
-import EtcdStorage
 
 // backup: what members have written to `--backup-dir`. etcd has no such command.
 

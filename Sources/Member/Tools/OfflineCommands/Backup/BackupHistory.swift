@@ -1,10 +1,12 @@
+import EtcdBackend
 import EtcdBackup
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
+import EtcdStoreFiles
 import EtcdTimes
 import EtcdWire
 

@@ -1,8 +1,10 @@
+import EtcdBackend
 import EtcdBackup
 import EtcdBase
 import EtcdCLI
-import EtcdStateMachine
-import EtcdStorage
+import EtcdDisk
+import EtcdMVCC
+import EtcdStoreFiles
 
 extension BackupReplay {
   /// A file that cannot be fetched, or is not what its name says.

@@ -1,8 +1,12 @@
+import EtcdBackend
 import EtcdBackup
 import EtcdBase
+import EtcdDisk
+import EtcdMVCC
 import EtcdStateMachine
-import EtcdStorage
+import EtcdStoreFiles
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 /// Applies the entries of a backup to its snapshot, through the state machine of the members.

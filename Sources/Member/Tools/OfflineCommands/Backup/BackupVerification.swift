@@ -2,9 +2,11 @@ import EtcdBackup
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
+import EtcdStoreFiles
+import EtcdWAL
 
 /// `backup verify`: reads every file, restores the newest state, and compares it with what the member has recorded.
 final class BackupVerification {

@@ -1,6 +1,5 @@
 import EtcdBase
-import EtcdStateMachine
-import EtcdStorage
+import EtcdMVCC
 import EtcdWire
 
 /// Reports the puts and deletions in a range of keys, from the rows of a store.

@@ -2,9 +2,9 @@ import EtcdBackup
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdStateMachine
-import EtcdStorage
 import EtcdTimes
 import EtcdV2Tree
 

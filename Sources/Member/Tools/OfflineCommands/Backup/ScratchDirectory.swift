@@ -1,6 +1,6 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
-import EtcdStorage
 import Glibc
 
 /// A private directory below `$TMPDIR` that goes away with this object. That of a killed command is removed by the next one.

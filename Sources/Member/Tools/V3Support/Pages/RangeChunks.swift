@@ -5,12 +5,12 @@ import EtcdInternalClient
 import EtcdWire
 
 /// One call of `RangeStream`. It receives only while `next` waits, so that a slow reader of the output slows the member.
-final class RangeChunks {
+package final class RangeChunks {
   private let loop: EventLoop
   private var rpc: RPC?
   private var received: ArraySlice<Result<RangeResponse?, RPCFailure>> = []
 
-  init(_ request: RangeRequest, _ client: Client, deadline: Instant? = nil) {
+  package init(_ request: RangeRequest, _ client: Client, deadline: Instant? = nil) {
     loop = client.loop
     rpc = client.open(
       EtcdRPC.rangeStream, RPCOptions(deadline: deadline),
@@ -36,7 +36,7 @@ final class RangeChunks {
   }
 
   /// All chunks as one reply.
-  func merged() throws(Failure) -> RangeResponse {
+  package func merged() throws(Failure) -> RangeResponse {
     var pairs: [KeyValue] = []
     var last: RangeResponse = RangeResponse()
     while let chunk: RangeResponse = try next().reply() {

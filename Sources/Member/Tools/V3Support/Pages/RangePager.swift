@@ -3,7 +3,7 @@ import EtcdWire
 
 /// Splits a range request into pages that together give the result of one request. All pages are read at the revision
 /// of the first. Their size adapts to a target in bytes. Sends nothing itself.
-struct RangePager {
+package struct RangePager {
   private let query: RangeRequest
   /// Nil: no limit.
   private let limit: Int64?
@@ -13,14 +13,14 @@ struct RangePager {
   private let pageBytes: Int
   private var isDone = false
   /// Number of keys in the range, from the first page.
-  private(set) var count: Int64 = 0
-  private(set) var received: Int64 = 0
+  package private(set) var count: Int64 = 0
+  package private(set) var received: Int64 = 0
   /// The first page is there, so the revision of all pages is known.
   private(set) var hasFirst = false
 
   /// Returns nil if the request cannot be split: it names one key, wants only a count, or has an order or a filter that
   /// a member must apply to the whole range.
-  init?(
+  package init?(
     _ query: RangeRequest, firstKeys: Int64 = Limits.Etcdctl.firstPageKeys,
     pageBytes: Int = Limits.Etcdctl.pageBytes
   ) {
@@ -37,12 +37,12 @@ struct RangePager {
   }
 
   /// Number of keys that all pages return together.
-  var total: Int64 { limit.map { min($0, count) } ?? count }
+  package var total: Int64 { limit.map { min($0, count) } ?? count }
   /// True if the limit left keys out, as `more` in a single reply.
-  var hasMore: Bool { limit.map { count > $0 } ?? false }
+  package var hasMore: Bool { limit.map { count > $0 } ?? false }
 
   /// The request for all keys that are left. Nil after the last page.
-  var rest: RangeRequest? {
+  package var rest: RangeRequest? {
     if isDone { return nil }
     var rest: RangeRequest = query
     rest.key = nextKey
@@ -52,23 +52,25 @@ struct RangePager {
   }
 
   /// The request for the next page. Nil after the last one.
-  var request: RangeRequest? {
+  package var request: RangeRequest? {
     guard var page: RangeRequest = rest else { return nil }
     page.limit = limit == nil ? pageKeys : min(pageKeys, page.limit)
     return page
   }
 
   /// Largest reply to accept, in bytes. A single key cannot be split, so it gets the client's full limit.
-  var receiveBytes: Int { pageKeys == 1 ? Limits.Client.receiveBytes : Limits.Etcdctl.receivedPageBytes }
+  package var receiveBytes: Int {
+    pageKeys == 1 ? Limits.Client.receiveBytes : Limits.Etcdctl.receivedPageBytes
+  }
 
   /// Call this if the reply was too large. Returns true if the next request is smaller, false if it cannot be.
-  mutating func wasTooLarge() -> Bool {
+  package mutating func wasTooLarge() -> Bool {
     guard pageKeys > 1 else { return false }
     pageKeys = max(1, pageKeys / 8)
     return true
   }
 
-  mutating func took(_ reply: RangeResponse) {
+  package mutating func took(_ reply: RangeResponse) {
     if !hasFirst {
       hasFirst = true
       count = reply.count

@@ -4,13 +4,13 @@ import EtcdWire
 
 /// Prints a range page by page. The bytes are the same as for a single reply. A protobuf message may be split into parts: a parser
 /// merges them.
-struct RangePages {
+package struct RangePages {
   private let printer: Printer
   private let hasHeader: Bool
   private var hasPairs: Bool = false
 
   /// Prints the header.
-  init(_ printer: Printer, header: ResponseHeader?) throws(Failure) {
+  package init(_ printer: Printer, header: ResponseHeader?) throws(Failure) {
     self.printer = printer
     hasHeader = header != nil
     switch printer.format {
@@ -22,7 +22,7 @@ struct RangePages {
     }
   }
 
-  mutating func add(_ pairs: [KeyValue]) {
+  package mutating func add(_ pairs: [KeyValue]) {
     switch printer.format {
     case .simple, .table: printer.lines(pairs)
     case .fields: for pair in pairs { Output.write(printer.pairFields([pair])) }
@@ -36,7 +36,7 @@ struct RangePages {
     }
   }
 
-  func end(more: Bool, count: Int64) {
+  package func end(more: Bool, count: Int64) {
     let rest: RangeResponse = RangeResponse(more: more, count: count)
     switch printer.format {
     case .simple, .table: break

@@ -5,22 +5,22 @@ import EtcdInternalClient
 import EtcdWire
 
 /// Reads a range page by page.
-struct RangeReader {
+package struct RangeReader {
   private let invocation: Invocation
-  private(set) var pager: RangePager
+  package private(set) var pager: RangePager
   private var mayStream: Bool
   private var chunks: RangeChunks?
 
   /// - Parameter streams: after the first page, the rest comes by `RangeStream`. Pages go on where the member lacks it, or the stream
   ///   breaks.
-  init(_ invocation: Invocation, _ pager: RangePager, streams: Bool = false) {
+  package init(_ invocation: Invocation, _ pager: RangePager, streams: Bool = false) {
     self.invocation = invocation
     self.pager = pager
     mayStream = streams
   }
 
   /// Returns the next page, or nil after the last. Each page has the full `--command-timeout`.
-  mutating func next(keysOnly: Bool = false) throws(Failure) -> RangeResponse? {
+  package mutating func next(keysOnly: Bool = false) throws(Failure) -> RangeResponse? {
     let client = try invocation.client()
     if let chunk: RangeResponse = nextChunk(client) { return chunk }
     let deadline = invocation.deadline

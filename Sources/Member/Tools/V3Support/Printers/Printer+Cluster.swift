@@ -3,17 +3,23 @@ import EtcdCLI
 import EtcdWire
 
 /// The health of an endpoint.
-struct EndpointHealth {
-  var endpoint: String
+package struct EndpointHealth {
+  package var endpoint: String
   var took: String
   /// Empty if it is healthy.
-  var error: String = ""
-  var isHealthy: Bool { error.isEmpty }
+  package var error: String
+  package var isHealthy: Bool { error.isEmpty }
+
+  package init(endpoint: String, took: String, error: String = "") {
+    (self.endpoint, self.took, self.error) = (endpoint, took, error)
+  }
 }
 
 extension Printer {
   /// `Member ID added to cluster ID`.
-  func memberChange(_ id: UInt64, _ change: String, _ reply: some JSONMessage, _ header: ResponseHeader?)
+  package func memberChange(
+    _ id: UInt64, _ change: String, _ reply: some JSONMessage, _ header: ResponseHeader?
+  )
     throws(Failure)
   {
     // Padded with blanks to 16 characters, as Go's %16x.
@@ -25,7 +31,7 @@ extension Printer {
       json: hasHexIDs ? withHexIDs(reply) : nil)
   }
 
-  func memberList(_ reply: MemberListResponse) throws(Failure) {
+  package func memberList(_ reply: MemberListResponse) throws(Failure) {
     // Only with a witness, and last, so that scripts find their columns.
     let hasWitness: Bool = reply.members.contains(where: \.isWitness)
     let rows: [[String]] = reply.members.map { member in
@@ -81,7 +87,7 @@ extension Printer {
     return JSONValue(["header": ids, "members": .array(members)])
   }
 
-  func health(_ list: [EndpointHealth]) throws(Failure) {
+  package func health(_ list: [EndpointHealth]) throws(Failure) {
     let rows: [[String]] = list.map { [$0.endpoint, "\($0.isHealthy)", $0.took, $0.error] }
     let fields: [String] = list.map {
       fieldLines([
@@ -107,7 +113,7 @@ extension Printer {
     }
   }
 
-  func status(_ list: [(endpoint: String, reply: StatusResponse)]) throws(Failure) {
+  package func status(_ list: [(endpoint: String, reply: StatusResponse)]) throws(Failure) {
     if version == .v37 { return try statusOf37(list) }
     // What etcd 3.6 added comes last, and not in the simple format, so that scripts find their columns.
     let showsAll: Bool = format != .simple && list.contains { $0.reply.downgradeInfo != nil }
@@ -179,7 +185,7 @@ extension Printer {
     try show(header, rows, fields: fields.joined(), json: json(list, as: "Status"))
   }
 
-  func hashKV(_ list: [(endpoint: String, reply: HashKVResponse)]) throws(Failure) {
+  package func hashKV(_ list: [(endpoint: String, reply: HashKVResponse)]) throws(Failure) {
     let showsRevision: Bool = version == .v37
     let fields: [String] = list.map { endpoint, reply in
       let own: String = fieldLines(["Endpoint": goQuoted(endpoint), "Hash": reply.hash])
@@ -198,7 +204,7 @@ extension Printer {
       .serialized()
   }
 
-  func alarm(_ reply: AlarmResponse) throws(Failure) {
+  package func alarm(_ reply: AlarmResponse) throws(Failure) {
     let fields: [String] = reply.alarms.map {
       fieldLines(["MemberID": idField($0.memberID), "AlarmType": $0.alarm.text]) + "\n"
     }
@@ -213,5 +219,5 @@ extension Printer {
 }
 
 extension AlarmType {
-  var text: String { name ?? "\(rawValue)" }
+  package var text: String { name ?? "\(rawValue)" }
 }

@@ -3,20 +3,20 @@ import EtcdCLI
 import EtcdWire
 
 extension Printer {
-  func get(_ reply: RangeResponse) throws(Failure) {
+  package func get(_ reply: RangeResponse) throws(Failure) {
     try show(reply, fields: headerFields(reply.header) + pairFields(reply.kvs) + reply.lastFields) {
       lines(reply.kvs)
     }
   }
 
-  func put(_ reply: PutResponse) throws(Failure) {
+  package func put(_ reply: PutResponse) throws(Failure) {
     try show(reply, fields: headerFields(reply.header) + previousFields(reply.prevKv)) {
       Output.line("OK")
       if let pair = reply.prevKv { lines([pair]) }
     }
   }
 
-  func delete(_ reply: DeleteRangeResponse) throws(Failure) {
+  package func delete(_ reply: DeleteRangeResponse) throws(Failure) {
     let count: String = fieldLines(["Deleted": reply.deleted])
     try show(reply, fields: headerFields(reply.header) + count + pairFields(reply.prevKvs, prefix: "Prev")) {
       Output.line("\(reply.deleted)")
@@ -25,7 +25,7 @@ extension Printer {
   }
 
   /// The formats in lines print the replies of the operations one after another.
-  func txn(_ reply: TxnResponse) throws(Failure) {
+  package func txn(_ reply: TxnResponse) throws(Failure) {
     let fields: String = headerFields(reply.header) + fieldLines(["Succeeded": reply.succeeded])
     let namesOf34: Set<String> = ["ResponseRange", "ResponsePut", "ResponseDeleteRange"]
     let json: JSONValue? =
@@ -45,7 +45,7 @@ extension Printer {
     }
   }
 
-  func watch(_ reply: WatchResponse) throws(Failure) {
+  package func watch(_ reply: WatchResponse) throws(Failure) {
     // As clientv3: without the watch ID and the reason of a cancellation.
     var message: WatchResponse = reply
     (message.watchID, message.cancelReason, message.fragment) = (0, "", false)
@@ -98,7 +98,7 @@ extension RangeResponse {
 }
 
 extension KVEvent {
-  var typeName: String { type == .delete ? "DELETE" : "PUT" }
+  package var typeName: String { type == .delete ? "DELETE" : "PUT" }
 }
 
 extension WatchResponse {

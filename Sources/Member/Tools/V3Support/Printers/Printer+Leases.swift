@@ -3,7 +3,7 @@ import EtcdCLI
 import EtcdWire
 
 extension Printer {
-  func grant(_ reply: LeaseGrantResponse) throws(Failure) {
+  package func grant(_ reply: LeaseGrantResponse) throws(Failure) {
     try show(
       reply, "lease \(leaseText(reply.id)) granted with TTL(\(reply.ttl)s)",
       fields: headerFields(reply.header) + fieldLines(["ID": leaseField(reply.id), "TTL": reply.ttl]),
@@ -11,14 +11,14 @@ extension Printer {
         reply.header, ["ID": .integer(reply.id), "TTL": .integer(reply.ttl), "Error": .string(reply.error)]))
   }
 
-  func keepAlive(_ reply: LeaseKeepAliveResponse) throws(Failure) {
+  package func keepAlive(_ reply: LeaseKeepAliveResponse) throws(Failure) {
     try show(
       reply, "lease \(leaseText(reply.id)) keepalived with TTL(\(reply.ttl))",
       fields: headerFields(reply.header) + fieldLines(["ID": leaseField(reply.id), "TTL": reply.ttl]),
       json: inline(reply.header, ["ID": .integer(reply.id), "TTL": .integer(reply.ttl)]))
   }
 
-  func timeToLive(_ reply: LeaseTimeToLiveResponse, keys: Bool) throws(Failure) {
+  package func timeToLive(_ reply: LeaseTimeToLiveResponse, keys: Bool) throws(Failure) {
     let (id, ttl, granted): (Int64, Int64, Int64) = (reply.id, reply.ttl, reply.grantedTTL)
     let fields: String =
       headerFields(reply.header) + fieldLines(["ID": leaseField(id), "TTL": ttl, "GrantedTTL": granted])
@@ -34,7 +34,7 @@ extension Printer {
     }
   }
 
-  func leases(_ reply: LeaseLeasesResponse) throws(Failure) {
+  package func leases(_ reply: LeaseLeasesResponse) throws(Failure) {
     let ids: [Int64] = reply.leases.map(\.id)
     let json: JSONValue = inline(reply.header, ["leases": .array(ids.map { JSONValue(["id": .integer($0)]) })])
     try show(
@@ -52,7 +52,7 @@ extension Printer {
   }
 }
 
-func leaseText(_ id: Int64) -> String {
+package func leaseText(_ id: Int64) -> String {
   // Go's %016x counts the sign of a negative number as one of the 16 characters.
   id < 0 ? "-" + hex16(id.magnitude).dropFirst() : hex16(UInt64(id))
 }

@@ -5,7 +5,7 @@ import EtcdWire
 // As etcd 3.4 and 3.7: etcdctl/ctlv3/command/printer_{simple,fields,json,protobuf,table}.go.
 extension Printer {
   /// Prints a reply. In protobuf it is the message itself, and so it is in JSON unless `json` is given.
-  func show(
+  package func show(
     _ reply: some JSONMessage, fields: @autoclosure () -> String? = nil, json: JSONValue? = nil,
     simple: () -> Void
   ) throws(Failure) {
@@ -14,14 +14,14 @@ extension Printer {
   }
 
   /// Prints a reply whose simple form is one line.
-  func show(_ reply: some JSONMessage, _ line: String, fields: String? = nil, json: JSONValue? = nil)
+  package func show(_ reply: some JSONMessage, _ line: String, fields: String? = nil, json: JSONValue? = nil)
     throws(Failure)
   {
     try show(reply, fields: fields, json: json, simple: { Output.line(line) })
   }
 
   /// The header in the format `fields`.
-  func headerFields(_ header: ResponseHeader?) -> String {
+  package func headerFields(_ header: ResponseHeader?) -> String {
     let header: ResponseHeader = header ?? ResponseHeader()
     return fieldLines(["ClusterID": idField(header.clusterID), "MemberID": idField(header.memberID)])
       + (version == .v37 && header.revision <= 0 ? "" : fieldLines(["Revision": header.revision]))
@@ -61,4 +61,4 @@ extension JSONEnum {
 }
 
 /// An ID in hex, without leading zeros.
-func hexText(_ value: UInt64) -> String { String(value, radix: 16) }
+package func hexText(_ value: UInt64) -> String { String(value, radix: 16) }

@@ -3,7 +3,7 @@ import EtcdCLI
 import EtcdWire
 
 extension Printer {
-  func role(_ role: String, _ reply: AuthRoleGetResponse) throws(Failure) {
+  package func role(_ role: String, _ reply: AuthRoleGetResponse) throws(Failure) {
     let fields: [String] = reply.perm.map {
       // As etcd 3.4: two blanks before the type.
       fieldLines([
@@ -22,7 +22,7 @@ extension Printer {
     }
   }
 
-  func revocation(_ role: String, _ key: Bytes, _ end: Bytes, _ reply: AuthRoleRevokePermissionResponse)
+  package func revocation(_ role: String, _ key: Bytes, _ end: Bytes, _ reply: AuthRoleRevokePermissionResponse)
     throws(Failure)
   {
     try show(reply, fields: headerFields(reply.header)) {

@@ -120,8 +120,4 @@ int cshim_send_descriptors(int socket, const void *bytes, size_t length, const i
 /// Receives such a message without blocking, and returns its length as recv(2) does. The descriptors are close-on-exec.
 ssize_t cshim_receive_descriptors(int socket, void *bytes, size_t capacity, int *descriptors, int *count);
 
-/// The files of the console, which are part of the program: their names, media types and bytes.
-struct cshim_file { const char *name; const char *type; const uint8_t *bytes; size_t count; };
-size_t cshim_console_count(void);
-struct cshim_file cshim_console_file(size_t place);
 #endif

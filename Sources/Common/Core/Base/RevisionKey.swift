@@ -1,7 +1,7 @@
-import EtcdBase
-
 /// The key of a revision in the key bucket: main and sub as eight big-endian bytes each with `_` between them, and a
 /// `t` at the end for a tombstone. As etcd 3.4: mvcc/revision.go.
+///
+/// Storage uses it for every row, so it is in this module, from which it can be inlined.
 package enum RevisionKey {
   package static let plainLength = 17
   package static let tombstoneLength = 18

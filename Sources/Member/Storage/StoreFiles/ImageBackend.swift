@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 
 /// A file with a store as a backend that is only read: tools compute from it what members compute from theirs.

@@ -1,8 +1,8 @@
 import EtcdCLI
 import EtcdEvent
 import EtcdInternalClient
+import EtcdV3Support
 import EtcdWire
-import Glibc
 
 /// A lease that is kept alive while the command runs, for the keys of `lock` and `elect`. It is not revoked at the end,
 /// but expires. As etcd 3.4: clientv3/concurrency/session.go.
@@ -20,21 +20,6 @@ final class Session {
     keeper = LeaseKeeper(
       try invocation.client(), lease, onReply: { _ in }, onEnd: { [unowned self] in isExpired = true })
   }
-}
-
-/// Catches SIGINT and SIGTERM. They end the current wait, so that the command can clean up.
-final class Interruption {
-  private(set) var isRaised = false
-  private var watches: [SignalWatch] = []
-
-  init(_ loop: EventLoop) {
-    for signal in [SIGINT, SIGTERM] {
-      watches.append(SignalWatch(loop, signal) { [unowned self] in isRaised = true })
-    }
-  }
-
-  /// The error of a call that a signal ended.
-  static let failure = Failure(.error, "context canceled")
 }
 
 /// Reads the responses of one watch, one at a time.
