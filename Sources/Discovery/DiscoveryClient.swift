@@ -41,13 +41,17 @@ struct DiscoveryClient {
     }
   }
 
-  /// As etcd 3.4: v2discovery/discovery.go, newProxyFunc.
+  /// As etcd 3.4: v2discovery/discovery.go, newProxyFunc, which takes any scheme but HTTP for a host name.
   static func proxyURL(_ text: String) throws(DiscoveryFailure) -> String {
     if text.isEmpty { return "" }
-    let url = text.lowercased().hasPrefix("http") && text.contains("://") ? text : "http://" + text
+    let url = text.contains("://") ? text : "http://" + text
     let host = url.drop { $0 != "/" }.dropFirst(2).prefix { $0 != "/" }
     guard !host.isEmpty, url.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
       throw .refused("invalid proxy address \(goQuoted(text)): a URL or host:port is expected")
+    }
+    guard ["http://", "https://", "socks5://", "socks5h://"].contains(where: url.lowercased().hasPrefix) else {
+      throw .refused(
+        "invalid proxy address \(goQuoted(text)): the scheme must be http, https, socks5 or socks5h")
     }
     return url
   }

@@ -440,6 +440,15 @@ def part_proxy():
     bad = Seeker(OURS, service.token(1), "p3", ["--discovery-proxy", "http://"])
     code, _ = bad.ending()
     score.check("a proxy that is none", code == 1 and 'invalid proxy address "http://"' in bad.text(), bad.tail())
+    with socket.create_server(("127.0.0.1", 0)) as socks:
+        socks.settimeout(60)
+        address = "127.0.0.1:%d" % socks.getsockname()[1]
+        seeker = Seeker(OURS, service.token(1), "p4", ["--discovery-proxy", "socks5://" + address])
+        with socks.accept()[0] as connection:
+            score.equal("a SOCKS proxy is greeted in its protocol", connection.recv(1), b"\x05")
+        seeker.kill()
+        bad = Seeker(OURS, service.token(1), "p5", ["--discovery-proxy", "ftp://" + address])
+        score.check("another scheme is refused", bad.ending()[0] == 1 and "the scheme must be" in bad.text(), bad.tail())
     service.close()
 
 
