@@ -16,6 +16,8 @@ package enum DiscoveryFailure: Error, Hashable, Sendable, CustomStringConvertibl
   case full
   /// The URL does not lead to a discovery service.
   case badEndpoint(String)
+  /// HTTP status 401 from the service, or 407 from the proxy. The token can still be used.
+  case unauthorized(status: Int)
   /// The service reported an error, or the registration failed.
   case refused(String)
 
@@ -31,6 +33,8 @@ package enum DiscoveryFailure: Error, Hashable, Sendable, CustomStringConvertibl
     case .duplicateName: "discovery: found duplicate name"
     case .full: "discovery: cluster is full"
     case .badEndpoint(let detail): "discovery: bad discovery endpoint (\(detail))"
+    case .unauthorized(let status):
+      "discovery: not authorized (status \(status); check the user and password in \(status == 407 ? "--discovery-proxy" : "--discovery"))"
     case .refused(let text): text
     }
   }

@@ -61,6 +61,9 @@ package struct DiscoveryProtocol {
   // MARK: Replies
 
   package mutating func received(_ response: FetchResponse) -> Step {
+    if case .answered(let status, _, _) = response, status == 401 || status == 407 {
+      return .failed(.unauthorized(status: status))
+    }
     switch (state, response.reply(of: url.service)) {
     case (_, .unavailable(let reason)): return handleNoReply(reason)
     case (.size, .node(let node, _, _)): return handleSize(node.value)

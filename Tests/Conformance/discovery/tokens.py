@@ -2,7 +2,7 @@
 
 usage: tokens.py [part ...]
 """
-import http.client, http.server, re, socketserver, threading, urllib.error, urllib.parse
+import base64, http.client, http.server, re, socketserver, threading, urllib.error, urllib.parse
 from support.clusters import STEADY
 from support.lib import *
 from support.lib import _running
@@ -370,9 +370,9 @@ class Recorder(socketserver.ThreadingMixIn, http.server.HTTPServer):
     """A plain HTTP proxy that keeps the lines it passed on."""
     daemon_threads = True
 
-    def __init__(self):
+    def __init__(self, handler=None):
         self.lines, self.connections = [], set()
-        super().__init__(("127.0.0.1", 0), Passing)
+        super().__init__(("127.0.0.1", 0), handler or Passing)
         self.url = "127.0.0.1:%d" % self.server_address[1]
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -478,6 +478,30 @@ def part_bad():
         seeker = Seeker(OURS, url, "b1")
         code, _ = seeker.ending()
         score.check("URL %s" % url, code == 1 and words in seeker.text() and not seeker.has_member_directory, seeker.tail())
+    service.close()
+
+
+class Guarded(Passing):
+    """A front of the discovery service that requires the user `u` with the password `right-secret`."""
+
+    def forward(self):
+        if self.headers["Authorization"] == "Basic " + base64.b64encode(b"u:right-secret").decode():
+            super().forward()
+        else:
+            self.send_error(401)
+
+    do_GET = do_PUT = forward
+
+
+def part_password():
+    service, front = OwnService(), Recorder(Guarded)
+    for logger in ("capnslog", "zap"):
+        url = service.token(1)
+        flags = ["--logger", logger, "--discovery-proxy", "p:proxy-secret@" + front.url]
+        wrong = Seeker(OURS, url.replace("//", "//u:wrong-secret@"), "a", flags)
+        score.check(logger + ": status 401 does not blame the token",
+                    wrong.ending()[0] == 1 and "check the user and password" in wrong.text() and "generate a new" not in wrong.text(), wrong.tail())
+    front.shutdown()
     service.close()
 
 
@@ -646,7 +670,7 @@ def part_flags():
 
 
 PARTS = {"bootstrap": part_bootstrap, "own": part_own, "mixed": part_mixed, "proxy": part_proxy, "bad": part_bad, "name": part_name,
-         "dead": part_dead, "zap": part_zap, "flags": part_flags, "restart": part_restart}
+         "dead": part_dead, "zap": part_zap, "flags": part_flags, "restart": part_restart, "password": part_password}
 
 if __name__ == "__main__":
     need(SERVICE, "Debian's etcd-discovery")

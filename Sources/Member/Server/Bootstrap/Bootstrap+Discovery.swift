@@ -113,6 +113,7 @@ private func explainInLines(_ failure: DiscoveryFailure, _ error: String, _ sett
     log(.error, "please check (cURL) the discovery token for more information.")
     log(
       .error, "please do not reuse the discovery token and generate a new one to bootstrap the cluster.")
+  case .unauthorized: log(.error, error)
   default:
     log(.error, error)
     log(.info, "discovery token \(token) was used, but failed to bootstrap the cluster.")
@@ -140,6 +141,7 @@ private func explainInFields(_ failure: DiscoveryFailure, _ error: String, _ set
       LogField("error", "\(failure)"))
     log(.warning, "cURL the discovery token URL for details")
     log(.warning, "do not reuse discovery token; generate a new one to bootstrap a cluster")
+  case .unauthorized: break
   default:
     log(
       .warning, "failed to bootstrap; discovery token was already used", token, LogField("error", error))
