@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import EtcdFetch
 
 /// Sends requests to a discovery service, one at a time. Blocks its thread.
@@ -7,9 +8,11 @@ import EtcdFetch
 /// variables are ignored.
 final class CurlFetch {
   private let client: WebClient
+  private let proxy: String
 
   /// - Parameter proxy: a URL, or empty for none. Throws if libcurl is not installed.
   init(proxy: String) throws(DiscoveryFailure) {
+    self.proxy = proxy
     do throws(WebClient.Missing) { client = try WebClient(proxy: proxy) } catch {
       throw .refused("discovery needs libcurl (Debian's libcurl4): \(error.reason)")
     }
@@ -24,7 +27,9 @@ final class CurlFetch {
     case .success(let reply):
       return .answered(
         status: reply.status, index: reply.headers["x-etcd-index"].flatMap { UInt64($0) }, body: reply.body)
-    case .failure(.unreachable(let reason)): return .unreachable(reason)
+    case .failure(.unreachable(let reason)):
+      let urls = [request.url, proxy].filter { $0.contains("@") }
+      return .unreachable(urls.reduce(reason) { $0.replacing($1, with: SecretFlags.redacted(url: $1)) })
     case .failure(.cancelled): broken("a request to a discovery service was cancelled")
     }
   }

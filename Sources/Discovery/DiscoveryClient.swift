@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 
 /// Finds the members of a cluster through a token. Blocks its thread, possibly for days. A signal ends the process.
 struct DiscoveryClient {
@@ -13,9 +14,10 @@ struct DiscoveryClient {
     let proxyURL = try Self.proxyURL(proxy)
     fetch = try CurlFetch(proxy: proxyURL)
     if !proxyURL.isEmpty {
+      let shown = SecretFlags.redacted(url: proxyURL)
       log(
-        .info, "using proxy \(goQuoted(proxyURL))",
-        zap: ZapLine(.info, "running proxy with discovery", LogField("proxy-url", proxyURL)))
+        .info, "using proxy \(goQuoted(shown))",
+        zap: ZapLine(.info, "running proxy with discovery", LogField("proxy-url", shown)))
     }
   }
 
@@ -46,12 +48,13 @@ struct DiscoveryClient {
     if text.isEmpty { return "" }
     let url = text.contains("://") ? text : "http://" + text
     let host = url.drop { $0 != "/" }.dropFirst(2).prefix { $0 != "/" }
+    let shown = goQuoted(SecretFlags.redacted(url: text))
     guard !host.isEmpty, url.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
-      throw .refused("invalid proxy address \(goQuoted(text)): a URL or host:port is expected")
+      throw .refused("invalid proxy address \(shown): a URL or host:port is expected")
     }
     guard ["http://", "https://", "socks5://", "socks5h://"].contains(where: url.lowercased().hasPrefix) else {
       throw .refused(
-        "invalid proxy address \(goQuoted(text)): the scheme must be http, https, socks5 or socks5h")
+        "invalid proxy address \(shown): the scheme must be http, https, socks5 or socks5h")
     }
     return url
   }

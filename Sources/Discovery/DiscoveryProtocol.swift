@@ -64,7 +64,7 @@ package struct DiscoveryProtocol {
     if case .answered(let status, _, _) = response, status == 401 || status == 407 {
       return .failed(.unauthorized(status: status))
     }
-    switch (state, response.reply(of: url.service)) {
+    switch (state, response.reply(of: url.shownService)) {
     case (_, .unavailable(let reason)): return handleNoReply(reason)
     case (.size, .node(let node, _, _)): return handleSize(node.value)
     case (.directory(let size), .node(let node, _, let index)):
@@ -162,7 +162,7 @@ package struct DiscoveryProtocol {
         LogField(isOwn ? "self" : "peer", node.name)))
   }
 
-  private var service: LogField { LogField("discovery-url", url.service) }
+  private var service: LogField { LogField("discovery-url", url.shownService) }
 
   // MARK: No reply
 
@@ -196,9 +196,10 @@ package struct DiscoveryProtocol {
         LogField("error", "client: etcd cluster is unavailable or misconfigured; " + detail),
         LogField("err-detail", detail)))
     log(
-      .info, "\(step): error connecting to \(url.service), retrying in \(GoDuration.text(pause))",
+      .info, "\(step): error connecting to \(url.shownService), retrying in \(GoDuration.text(pause))",
       zap: ZapLine(
-        .info, "retry connecting to discovery service", LogField("url", url.service), LogField("reason", step),
+        .info, "retry connecting to discovery service", LogField("url", url.shownService),
+        LogField("reason", step),
         LogField("backoff", pause)))
     return .rest(pause)
   }

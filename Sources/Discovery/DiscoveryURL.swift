@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 
 /// The URL of a token at a discovery service: `https://discovery.example/TOKEN`. Also a directory of any v2 API:
 /// `http://10.0.0.1:2379/v2/keys/some/dir`.
@@ -9,7 +10,9 @@ package struct DiscoveryURL: Hashable, Sendable {
   let path: String
 
   package init(parsing text: String) throws(DiscoveryFailure) {
-    func refusal(_ reason: String) -> DiscoveryFailure { .invalidURL("\(goQuoted(text)) \(reason)") }
+    func refusal(_ reason: String) -> DiscoveryFailure {
+      .invalidURL("\(goQuoted(SecretFlags.redacted(url: text))) \(reason)")
+    }
     guard let scheme = ["http://", "https://"].first(where: { text.lowercased().hasPrefix($0) }) else {
       throw refusal("does not begin with http:// or https://")
     }
@@ -27,6 +30,9 @@ package struct DiscoveryURL: Hashable, Sendable {
     service = scheme + authority
     path = parts.map { "/" + $0 }.joined()
   }
+
+  /// `service` without its password, for logs and errors.
+  var shownService: String { SecretFlags.redacted(url: service) }
 
   /// The last part of the path, decoded as in keys.
   var token: String {

@@ -73,7 +73,7 @@ package struct JoinLookup: Sendable {
       let request = FetchRequest(
         method: form == nil ? "GET" : "PUT", url: token.service + token.path + key, body: form,
         timeout: Limits.Discovery.requestTimeout)
-      switch fetch.send(request).reply(of: token.service) {
+      switch fetch.send(request).reply(of: token.shownService) {
       case .node(let node, _, _): return node
       case .error(_, let text), .unavailable(let text), .foreign(let text): throw .refused(text)
       case .empty: throw .refused("the discovery service sent an empty reply")

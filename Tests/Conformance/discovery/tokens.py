@@ -501,6 +501,15 @@ def part_password():
         wrong = Seeker(OURS, url.replace("//", "//u:wrong-secret@"), "a", flags)
         score.check(logger + ": status 401 does not blame the token",
                     wrong.ending()[0] == 1 and "check the user and password" in wrong.text() and "generate a new" not in wrong.text(), wrong.tail())
+        url = url.replace("//", "//u:right-secret@")
+        right = Seeker(OURS, url, "a", flags, wait=True)
+        late = Seeker(OURS, url, "b", flags + ["--discovery-fallback", "exit"])
+        score.equal(logger + ": the token is full", late.ending()[0], 1)
+        lost = Seeker(OURS, url, "c", flags[:2], env=dict(os.environ, ETCD_DISCOVERY_PROXY="p:proxy-secret@127.0.0.1:%d" % free_port()))
+        score.check(logger + ": an unreachable proxy is retried", lost.wait_text("retry"), lost.tail())
+        for title, seeker in (("rejected", wrong), ("accepted", right), ("late", late), ("unreachable", lost)):
+            seeker.kill()
+            score.equal("%s, %s: no password is logged" % (logger, title), re.findall(".*(?:right|wrong|proxy)-secret.*", seeker.text()), [])
     front.shutdown()
     service.close()
 

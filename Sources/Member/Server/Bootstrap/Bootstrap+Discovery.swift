@@ -97,7 +97,7 @@ package func explain(_ failure: DiscoveryFailure, _ settings: Settings, _ log: L
 }
 
 private func explainInLines(_ failure: DiscoveryFailure, _ error: String, _ settings: Settings, _ log: Log) {
-  let token = settings.tokenText
+  let token = SecretFlags.redacted(url: settings.tokenText)
   switch failure {
   case .duplicateID:
     log(
@@ -122,7 +122,7 @@ private func explainInLines(_ failure: DiscoveryFailure, _ error: String, _ sett
 }
 
 private func explainInFields(_ failure: DiscoveryFailure, _ error: String, _ settings: Settings, _ log: Log) {
-  let token = LogField("discovery-token", settings.tokenText)
+  let token = LogField("discovery-token", SecretFlags.redacted(url: settings.tokenText))
   // Etcd leaves this line out if the process may become a proxy.
   if failure != .full { log(.warning, "failed to start etcd", LogField("error", error)) }
   switch failure {

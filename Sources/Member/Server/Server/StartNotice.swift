@@ -58,8 +58,10 @@ private func announceInLines(_ settings: Settings, isUsed: Bool, _ log: Log) {
   log(.info, "election = \(Int(settings.tickedElectionTimeout.milliseconds))ms")
   log(.info, "snapshot count = \(settings.snapshotCount)")
   if !settings.discoveryURL.isEmpty {
-    log(.info, "discovery URL= \(settings.discoveryURL)")
-    if !settings.discoveryProxy.isEmpty { log(.info, "discovery proxy = \(settings.discoveryProxy)") }
+    log(.info, "discovery URL= \(SecretFlags.redacted(url: settings.discoveryURL))")
+    if !settings.discoveryProxy.isEmpty {
+      log(.info, "discovery proxy = \(SecretFlags.redacted(url: settings.discoveryProxy))")
+    }
   }
   log(.info, "advertise client URLs = \(settings.advertiseClientURLs.map(\.text).joined(separator: ","))")
   guard isUsed else { return }
@@ -101,7 +103,8 @@ private func announceInFields(_ settings: Settings, isUsed: Bool, _ log: Log) {
     LogField("compact-check-time-interval", settings.compactHashCheckTime),
     LogField("auto-compaction-mode", settings.autoCompactionMode),
     LogField("auto-compaction-retention", retention), LogField("auto-compaction-interval", retention),
-    LogField("discovery-url", settings.discoveryURL), LogField("discovery-proxy", settings.discoveryProxy),
+    LogField("discovery-url", SecretFlags.redacted(url: settings.discoveryURL)),
+    LogField("discovery-proxy", SecretFlags.redacted(url: settings.discoveryProxy)),
     LogField("discovery-token", settings.registry.token),
     LogField("discovery-endpoints", settings.registry.endpoints.joined(separator: ",")),
     LogField("downgrade-check-interval", settings.downgradeCheckTime))
