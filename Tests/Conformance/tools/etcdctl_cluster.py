@@ -2,7 +2,7 @@
 ends, a store that is full, TLS, and directories that nobody serves. Debian's etcdctl is the truth; our own commands
 (`space`, `--bump-revision`) are held to what they promise.
 
-usage: etcdctl_cluster.py [cluster|restart|full|tls|causes|offline|slow_defrag] ...
+usage: etcdctl_cluster.py [cluster|restart|full|tls|causes|offline|slow_defrag|waiting] ...
 """
 import concurrent.futures, re
 from etcdctl import CLEAN, NO_FSYNC, V3, Place, Terminal, perform, without_second_term
@@ -432,5 +432,15 @@ def slow_defrag(score):
     score.check("but not without a connection", code == 1 and "continues" not in err, err)
 
 
+def waiting(score):
+    peer, other = ("http://127.0.0.1:%d" % free_port() for _ in range(2))
+    alone = Server(OURS, flags=["--initial-cluster", "default=%s,other=%s" % (peer, other), "--initial-advertise-peer-urls", peer], wait=False)
+    wait_for_line(alone, "is starting a new election")
+    for verb in ("status", "init"):
+        code, _, err = ctl(OURCTL, "--endpoints", alone.url, "--command-timeout=20s", "cluster", verb)
+        score.check("cluster %s says that it needs --join" % verb, code == 1 and "a member without --join" in err, err)
+    alone.kill()
+
+
 if __name__ == "__main__":
-    Score("etcdctl_cluster").run([cluster, restart, full, tls, causes, offline, slow_defrag])
+    Score("etcdctl_cluster").run([cluster, restart, full, tls, causes, offline, slow_defrag, waiting])

@@ -52,6 +52,8 @@ package struct WaitingPages {
       if head.path == MemberStatus.path || head.path == "/livez" || recoveryPages[head.path] != nil {
         return .answer
       }
+      // These would not be found after the wait either.
+      if !usesJoin, ["/cluster", "/cluster/init"].contains(head.path) { return .answer }
       if loop.clock < deadline { return .hold }
       // A proxy uses a member that responds as unhealthy when no other one is healthy.
       return table[head.path] != nil && !head.isProxyCheck ? .answer : others
