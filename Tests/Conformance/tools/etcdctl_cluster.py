@@ -439,6 +439,9 @@ def waiting(score):
     for verb in ("status", "init"):
         code, _, err = ctl(OURCTL, "--endpoints", alone.url, "--command-timeout=20s", "cluster", verb)
         score.check("cluster %s says that it needs --join" % verb, code == 1 and "a member without --join" in err, err)
+    for words in ("user add u:p", "role list", "lease list"):
+        code, _, err = ctl(OURCTL, "--endpoints", alone.url, "--command-timeout=300ms", *words.split())
+        score.check(words + " obeys a given timeout", code != 0 and "context deadline exceeded" in err, err)
     alone.kill()
 
 

@@ -100,7 +100,7 @@ private final class Mirror {
     var page = RangeRequest(limit: 1_000)
     (page.key, page.rangeEnd) = RangeEnd.range(ofPrefix: names.prefix)
     while true {
-      let found = try invocation.reply(EtcdRPC.range, page, isTimed: false)
+      let found = try invocation.call(EtcdRPC.range, page, deadline: nil).reply()
       // Read all pages at the revision of the first. etcd 3.4 reads another key first to get the revision, which needs
       // a permission for that key too.
       if page.revision == 0 { page.revision = found.header?.revision ?? 0 }

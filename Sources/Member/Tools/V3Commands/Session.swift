@@ -16,7 +16,7 @@ final class Session {
 
   init(_ invocation: Invocation, ttl: Int64 = standardTTL) throws(Failure) {
     let query = LeaseGrantRequest(ttl: ttl > 0 ? ttl : Self.standardTTL)
-    lease = try invocation.reply(EtcdRPC.leaseGrant, query, isTimed: false).id
+    lease = try invocation.call(EtcdRPC.leaseGrant, query, deadline: nil).reply().id
     keeper = LeaseKeeper(
       try invocation.client(), lease, onReply: { _ in }, onEnd: { [unowned self] in isExpired = true })
   }

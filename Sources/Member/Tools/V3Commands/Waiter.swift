@@ -108,7 +108,7 @@ struct Waiter {
     let query = TxnRequest(
       compare: [Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(revision))],
       success: [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: key)))])
-    try invocation.reply(EtcdRPC.txn, query, isTimed: false)
+    try invocation.call(EtcdRPC.txn, query, deadline: nil).reply()
   }
 
   /// Deletes the key after a failure. Ignores errors, so that the first failure is reported.

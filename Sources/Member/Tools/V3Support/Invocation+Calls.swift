@@ -54,15 +54,16 @@ extension Invocation {
   }
 
   /// Sends a request and returns the reply. Throws `Error: …` with `code` if it fails. `text` describes the failure.
+  /// Without `isTimed`, the request has a deadline only if `--command-timeout` is given.
   @discardableResult
   package func reply<Query, Reply>(
     _ unary: Unary<Query, Reply>, _ query: Query, code: ExitCode = .error, isTimed: Bool = true,
     text: (RPCFailure) -> String = \.explained
   ) throws(Failure) -> Reply {
-    try call(unary, query, deadline: isTimed ? deadline : nil).reply(code, text: text)
+    try call(unary, query, deadline: isTimed ? deadline : longDeadline).reply(code, text: text)
   }
 
-  /// Changes a user or a role, without a deadline, and prints the reply. The simple format prints `line`.
+  /// Changes a user or a role, by default without a deadline, and prints the reply. The simple format prints `line`.
   package func changeAuth<Query, Reply: AuthReply & JSONMessage>(
     _ unary: Unary<Query, Reply>, _ query: Query, _ line: String
   ) throws(Failure) {
