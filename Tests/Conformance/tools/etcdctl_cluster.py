@@ -2,12 +2,13 @@
 ends, a store that is full, TLS, and directories that nobody serves. Debian's etcdctl is the truth; our own commands
 (`space`, `--bump-revision`) are held to what they promise.
 
-usage: etcdctl_cluster.py [cluster|restart|full|tls|causes|offline|slow_defrag|waiting] ...
+usage: etcdctl_cluster.py [cluster|restart|full|tls|causes|offline|slow_defrag|waiting|outage] ...
 """
-import concurrent.futures, re
+import concurrent.futures, datetime, re
 from etcdctl import CLEAN, NO_FSYNC, V3, Place, Terminal, perform, without_second_term
 from support.clusters import STEADY
 from support.faults import Faults
+from support.fronts import FrontProcess
 from support.lib import *
 
 need(GO, "Debian's etcd-server")
@@ -445,5 +446,25 @@ def waiting(score):
     alone.kill()
 
 
+def outage(score):
+    server = Server(OURS, flags=NO_FSYNC + ["--bcrypt-cost=4"])
+    root = ["--user=root:p", "--dial-timeout=30s", "--command-timeout=30s"]
+    for words in ("user add root:p", "auth enable", "put k before"):
+        assert ctl(OURCTL, "--endpoints", server.url, *root, *words.split())[0] == 0
+    port = free_port()
+    front = FrontProcess([OURS, "proxy", "--endpoints", server.endpoint, "--listen-addr", "127.0.0.1:%d" % port, "--data-dir", scratch("proxy")], port)
+    watch = FrontProcess([OURCTL, "--endpoints", front.endpoint, *root, "watch", "k", "--rev=1"], 0, wait=False)
+    wait_for_line(watch, "before")
+    server.kill()
+    assert until(lambda: watch.tail().count('"attempt"') > 15, 90), watch.tail()
+    times = [datetime.datetime.fromisoformat(text) for text in re.findall(r'"ts":"(.{23})', watch.tail(1000))]
+    score.check("a watch behind a proxy backs off", (times[15] - times[10]).total_seconds() > 2, watch.tail())
+    server.start()
+    ctl(OURCTL, "--endpoints", server.url, *root, "put", "k", "resumed")
+    score.check("and resumes", until(lambda: "resumed" in watch.tail(), 90), watch.tail())
+    for process in (watch, front, server):
+        process.kill()
+
+
 if __name__ == "__main__":
-    Score("etcdctl_cluster").run([cluster, restart, full, tls, causes, offline, slow_defrag, waiting])
+    Score("etcdctl_cluster").run([cluster, restart, full, tls, causes, offline, slow_defrag, waiting, outage])

@@ -28,6 +28,9 @@ package final class WatchStream {
   private var lastNumber = 0
   /// The number of consecutive refusals because of the token.
   private var refusals = 0
+  /// During an outage, a proxy stays connected and fails each call at once, so the backoff between connection attempts does not apply.
+  private var backoff: Backoff = Backoff(
+    from: Limits.Client.retryInterval, upTo: Limits.Client.streamRetryInterval)
   private var stream: RPC?
   private var timer: Timer?
 
@@ -86,6 +89,7 @@ package final class WatchStream {
 
   private func created(_ reply: WatchResponse) {
     guard !unconfirmed.isEmpty else { return }
+    backoff.reset()
     if wantsToken(reply) { return reopenWithNewToken() }
     let number = unconfirmed.removeFirst()
     if reply.watchID == -1 || reply.canceled && !reply.cancelReason.isEmpty {
@@ -134,6 +138,6 @@ package final class WatchStream {
       for number in watches.keys.sorted() { end(number, failure.description) }
       return
     }
-    timer = Timer(client.loop, after: Limits.Client.retryInterval) { [weak self] in self?.reopen() }
+    timer = Timer(client.loop, after: backoff.next()) { [weak self] in self?.reopen() }
   }
 }
