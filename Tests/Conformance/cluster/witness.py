@@ -21,7 +21,8 @@ import time
 
 from support import bulk, fronts, pki, sizes
 from support.clusters import PATIENT_ETCDCTL, SLOWNESS, STEADY, STEADY_UNLESS_TIMED, ClusterMember, put_many
-from support.lib import GO, NEWER, NEWERCTL, OURCTL, OURS, OURUTL, Client, Score, grpc_options, message, need, need_newer, pb, resident, run, scratch, until
+from support.lib import (GO, NEWER, NEWERCTL, OURCTL, OURS, OURUTL, Client, Score, free_port, grpc_options, message, need, need_newer, pb,
+                         resident, run, scratch, until)
 from support.proxies import Proxy, ask
 from support.witnesses import REFUSAL, WitnessCluster, facts, files_of, log_of, post
 
@@ -308,6 +309,19 @@ def changes(score):
     score.equal("the witness can", cluster.change("remove", {"ID": cluster.witness.member_id})[0], 200)
     score.check("and ends", until(lambda: not cluster.witness.is_up()))
     score.check("the member goes on alone", put(last))
+
+
+def added_together(score):
+    """Of several witnesses that are added concurrently at one member, one is accepted."""
+    cluster = WitnessCluster([OURS] * 3, [*STEADY, "--strict-reconfig-check=false"], witness=False)
+    leader = cluster.settle()
+    for title in ("at first", "after a removal"):
+        bodies = [{"peerURLs": ["http://127.0.0.1:%d" % free_port()], "isWitness": True} for _ in range(8)]
+        with concurrent.futures.ThreadPoolExecutor(len(bodies)) as pool:
+            replies = list(pool.map(lambda body: post(leader, "/v3/cluster/member/add", body)[1], bodies))
+        added = [reply["member"]["ID"] for reply in replies if "member" in reply]
+        score.equal(title + ": added and refused", (len(added), sum("a cluster has only one" in str(reply) for reply in replies)), (1, 7))
+        cluster.change("remove", {"ID": added[0]})
 
 
 def two_witnesses(score):
@@ -605,7 +619,7 @@ def main():
     pb()
     measuring = {case.__name__: case for case in (losses, costs, costs_relied_on, costs_beside_go, takeovers)}
     names = [name for name in sys.argv[1:] if name != "long"]
-    Score("witness").run([changes, beside_go, beside_34, quiet, two_places, joining, restored, starts, secured, clients, two_witnesses, no_keys,
+    Score("witness").run([changes, beside_go, beside_34, quiet, two_places, joining, restored, starts, secured, clients, added_together, two_witnesses, no_keys,
                           mistaken],
                          names or list(measuring) * LONG, measuring)
 

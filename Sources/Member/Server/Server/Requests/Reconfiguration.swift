@@ -18,6 +18,8 @@ final class Reconfiguration: ClusterChanges {
   /// `--strict-reconfig-check`.
   private let isStrict: Bool
   let log: Log
+  /// The membership shows a new witness only once its addition has been applied.
+  private var isAddingWitness: Bool = false
 
   init(_ member: MemberContext, _ requests: OwnRequests, _ transport: PeerTransport) {
     self.requests = requests
@@ -40,11 +42,16 @@ final class Reconfiguration: ClusterChanges {
     }
     if let refusal { return done(.failure(refusal)) }
     let context: Bytes = record.additionContext(maxLearners: membership.maxLearners)
-    configure(record.isLearner ? .addLearnerNode : .addNode, record.id, context, done)
+    if record.isWitness { isAddingWitness = true }
+    configure(record.isLearner ? .addLearnerNode : .addNode, record.id, context) { [unowned self] result in
+      if record.isWitness { isAddingWitness = false }
+      done(result)
+    }
   }
 
   private func reasonAgainst(witness: MemberRecord) -> String? {
     if witness.isLearner { return "a witness votes, so it cannot be a learner" }
+    if isAddingWitness { return "a witness is being added, and a cluster has only one" }
     return replica.releases.members.first(where: \.isWitness).map {
       secondWitnessRefusal(beside: $0.shownName)
     }
