@@ -569,6 +569,9 @@ def told(seeker, *blank):
         # A machine without a default route: the original says so.
         if said["msg"] == "failed to detect default host":
             continue
+        # The original has no such summary.
+        if said["msg"].startswith("ready: member "):
+            continue
         said.pop("ts")
         text = json.dumps(said, sort_keys=True)
         for place, value in enumerate(blank):
