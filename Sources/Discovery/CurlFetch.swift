@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdConfig
 import EtcdFetch
 
 /// Sends requests to a discovery service, one at a time. Blocks its thread.

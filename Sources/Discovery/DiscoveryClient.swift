@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdConfig
 
 /// Finds the members of a cluster through a token. Blocks its thread, possibly for days. A signal ends the process.
 struct DiscoveryClient {

@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdConfig
 
 /// The URL of a token at a discovery service: `https://discovery.example/TOKEN`. Also a directory of any v2 API:
 /// `http://10.0.0.1:2379/v2/keys/some/dir`.

@@ -172,7 +172,7 @@ struct ConfigReader {
     try flag.flag.set(text, on: &settings)
     settings.origins[flag.name] = .environment(variable)
     if let warning = flag.warning(text) { notes.append(warning) }
-    let shown = SecretFlags.redacted(url: SecretFlags.redacted(text, of: flag.name))
+    let shown = SecretFlags.redacted(text, of: flag.name)
     note(.info, "pkg/flags", "recognized and used environment variable \(variable)=\(shown)")
   }
 

@@ -289,14 +289,3 @@ extension Settings {
     usesToken || !discoveryDomain.isEmpty || !discoveryServiceName.isEmpty
   }
 }
-
-extension SecretFlags {
-  /// A URL, with or without a scheme, with its password replaced by asterisks.
-  package static func redacted(url: String) -> String {
-    let authority = url[(url.firstRange(of: "://")?.upperBound ?? url.startIndex)...].prefix { $0 != "/" }
-    guard let end = authority.lastIndex(of: "@"), let colon = authority[..<end].firstIndex(of: ":") else {
-      return url
-    }
-    return "\(url[...colon])***\(url[end...])"
-  }
-}

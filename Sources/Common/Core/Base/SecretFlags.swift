@@ -6,6 +6,7 @@ package enum SecretFlags {
     case "discovery-password": "***"
     case "discovery-user", "mirror-user", "proxy-mirror-user":
       value.contains(":") ? value.prefix { $0 != ":" } + ":***" : value
+    case "discovery", "discovery-proxy", "join": redacted(url: value)
     default: value
     }
   }
@@ -18,5 +19,14 @@ package enum SecretFlags {
       guard let sign = shown.firstIndex(of: "=") else { return shown }
       return shown[...sign] + redacted(String(shown[sign...].dropFirst()), of: name(shown[..<sign]))
     }
+  }
+
+  /// A URL, with or without a scheme, with its password replaced by asterisks.
+  package static func redacted(url: String) -> String {
+    let authority = url[(url.firstRange(of: "://")?.upperBound ?? url.startIndex)...].prefix { $0 != "/" }
+    guard let end = authority.lastIndex(of: "@"), let colon = authority[..<end].firstIndex(of: ":") else {
+      return url
+    }
+    return "\(url[...colon])***\(url[end...])"
   }
 }
