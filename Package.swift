@@ -60,7 +60,7 @@ let member: [Target] = [
 
   module("Member/Operations/Diagnosis", uses: "Base"),
   module("Member/Operations/CertificateExpiry", uses: "Telemetry", "Diagnosis"),
-  module("Member/Operations/Monitoring", uses: "Replica", "Services"),
+  module("Member/Operations/Monitoring", uses: "Replica", "CertificateExpiry", "Services"),
   module("Member/Operations/Recovery", uses: "StateMachine"),
   module("Member/Operations/Backup", uses: "Fetch", "WAL", "Backend", "V2Tree", "Times", "Diagnosis", "CExpat"),
   module("Member/Operations/Join", uses: "Diagnosis"),
@@ -78,7 +78,7 @@ let member: [Target] = [
 
   module("Member/Server/Interfaces", uses: "Monitoring"),
   module("Member/Server/Bootstrap", uses: "Discovery", "Peers"),
-  module("Member/Server/Server", uses: "CertificateExpiry", "JoinHost", "MemberPages"),
+  module("Member/Server/Server", uses: "JoinHost", "MemberPages"),
   program("Member/Server/etcd", uses: "Server", "OfflineCommands", "ProxyServer"),
 
   module("Member/Tools/CLI", uses: "Discovery"),

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import EtcdFetch
 
 /// Sends requests to a discovery service, one at a time. Blocks its thread.

@@ -1,5 +1,6 @@
 import CEtcdShim
 import EtcdBase
+import EtcdConfig
 import EtcdEvent
 import Glibc
 

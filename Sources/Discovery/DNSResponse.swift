@@ -1,5 +1,6 @@
 import CEtcdResolver
 import EtcdBase
+import EtcdConfig
 
 /// One service record (RFC 2782).
 package struct SRVRecord: Hashable, Sendable {

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 
 /// Endpoints of a cluster, from the service records of a domain: `_etcd-client-ssl._tcp.DOMAIN` and
 /// `_etcd-client._tcp.DOMAIN`, or the same with `etcd-server` for peer ports.

@@ -1,5 +1,6 @@
 import CEtcdShim
 import EtcdBase
+import EtcdConfig
 
 /// Finds the first members by service records. Blocks its thread.
 package struct SRVMembers {

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import EtcdPlatform
 
 /// Looks service records up on its own thread, again each time that they expire. After failures it tries again with

@@ -1,5 +1,6 @@
 import CEtcdShim
 import EtcdBase
+import EtcdConfig
 import EtcdPlatform
 import Glibc
 import Testing

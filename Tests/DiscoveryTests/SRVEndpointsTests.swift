@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import Testing
 
 @testable import EtcdDiscovery

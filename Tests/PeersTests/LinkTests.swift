@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdStateMachine
 import EtcdV2Tree
 import Testing

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdForwarding
 import EtcdStateMachine
 import Testing
 

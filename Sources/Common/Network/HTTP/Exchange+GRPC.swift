@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCompression
 
 // gRPC replies.
 extension Exchange {

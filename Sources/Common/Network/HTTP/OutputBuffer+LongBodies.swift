@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCompression
 
 extension OutputBuffer {
   /// Call it before appending `more` bytes of a body. A long one arrives frame by frame, and a buffer that doubled for it step by step

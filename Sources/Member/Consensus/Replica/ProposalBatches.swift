@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdRaft
 import EtcdWire
 
 /// Combines the proposals that a follower forwards at one time, so that the leader handles one message instead of many.

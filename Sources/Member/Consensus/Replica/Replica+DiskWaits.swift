@@ -1,7 +1,9 @@
 import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdRaft
 import EtcdStateMachine
+import EtcdWatchers
 import EtcdWire
 
 // An entry that reads rows which are not in memory waits for them without blocking the event loop. Raft holds the committed entries back

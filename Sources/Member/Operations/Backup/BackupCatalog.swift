@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdDisk
+import EtcdTimes
 
 /// The histories in a backup location. Chooses one for a restore, or refuses if the choice would be a guess.
 ///

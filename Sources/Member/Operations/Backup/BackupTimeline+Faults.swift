@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdTimes
 
 // What `backup verify` checks between folders. Folders without an identity may be of different histories, so they are not compared.
 

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdTimes
 
 /// Decides what has expired in the other folders of a member's timeline: those of its earlier data directories, keys and names, and those
 /// of other members.

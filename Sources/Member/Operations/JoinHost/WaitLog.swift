@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdJoin
 
 /// Logs what a process is waiting for: when a reason has held for a moment, and then as a reminder.
 struct WaitLog {

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDisk
 import EtcdPlatform
 import EtcdStateMachine
+import EtcdTransport
 
 /// `member/releases`: what each peer told last, so that a restarted member knows it of peers that are down.
 ///

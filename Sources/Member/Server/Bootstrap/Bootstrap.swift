@@ -2,6 +2,7 @@ import CEtcdShim
 import EtcdBackend
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdDiscovery
 import EtcdDisk
 import EtcdEvent

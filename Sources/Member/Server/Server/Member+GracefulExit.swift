@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
+import EtcdHTTP
 import EtcdReplica
 import EtcdTransport
 import EtcdWire

@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdWatchers
 import EtcdWire
 
 /// A large range, read in slices at a fixed revision while the store goes on. It is never held as a whole.

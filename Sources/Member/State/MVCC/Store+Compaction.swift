@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdWatchers
 import EtcdWire
 
 // Compaction: a log entry requests it, and it runs in slices between other work.

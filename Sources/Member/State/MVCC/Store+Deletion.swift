@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdWatchers
 import EtcdWire
 
 // Large deletions take effect at once, and write their rows in slices while later transactions go on.

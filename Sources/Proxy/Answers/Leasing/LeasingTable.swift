@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdPolicy
+import EtcdSharing
 import EtcdWire
 
 /// Decides which keys the proxy owns and what they hold. It does no I/O.

@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdWatchers
 import EtcdWire
 
 /// The watch stream toward a member: gathers its replies into whole revisions.

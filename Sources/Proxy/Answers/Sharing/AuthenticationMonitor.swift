@@ -3,6 +3,7 @@ import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
 import EtcdMirror
+import EtcdUpstream
 import EtcdWire
 
 /// Notices when the cluster enables authentication.

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdForwarding
 import EtcdTelemetry
+import EtcdUpstream
 
 /// The part of a `ProxyConfiguration` that concerns the requests of clients.
 package struct PipelineSettings: Sendable {

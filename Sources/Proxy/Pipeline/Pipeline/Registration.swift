@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInternalClient
+import EtcdUpstream
 import EtcdWire
 
 /// Registers the proxy under `--resolver-prefix` with a lease, and knows all proxies that are registered there.

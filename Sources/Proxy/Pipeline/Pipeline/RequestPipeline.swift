@@ -6,6 +6,7 @@ import EtcdHTTP
 import EtcdMirroring
 import EtcdPolicy
 import EtcdServices
+import EtcdSharing
 import EtcdTelemetry
 import EtcdTenancy
 import EtcdTransport

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
+import EtcdTelemetry
 import EtcdWire
 
 /// A request of the proxy itself, and its reply. It keeps itself alive until it ends or is canceled.

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCompression
 
 private typealias Kind = H2FrameHead.Kind
 private typealias Flag = H2FrameHead.Flag

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCompression
 
 // A server takes a long read in pieces, and checks after each whether the connection has had its share of the turn. A gRPC message that
 // spans two pieces has to be copied, so the pieces follow the frames.

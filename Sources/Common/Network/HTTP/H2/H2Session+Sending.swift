@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCompression
 
 // Heads, bodies and trailers.
 extension H2Session {

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdEvent
+import EtcdHTTP
 import EtcdPlatform
 import Glibc
 import Synchronization

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdMonitoring
 import EtcdServices
 import EtcdWire

@@ -1,7 +1,9 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdStateMachine
+import EtcdTransport
 import EtcdWire
 
 /// Renews leases at the leader, which may be this member. Only the leader ends leases, so only a renewal there counts.

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import EtcdDiscovery
 import EtcdHTTP
 import EtcdServices

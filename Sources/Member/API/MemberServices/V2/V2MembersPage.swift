@@ -4,6 +4,7 @@ import EtcdHTTP
 import EtcdInterfaces
 import EtcdServices
 import EtcdStateMachine
+import EtcdTelemetry
 import EtcdWire
 
 /// `/v2/members` and `/v2/machines`: lists and changes the members. As etcd 3.4: v2http/client.go.

@@ -6,6 +6,7 @@ import EtcdEvent
 import EtcdHTTP
 import EtcdJoin
 import EtcdJoinSecret
+import EtcdLifecycle
 import EtcdPeers
 import EtcdPlatform
 import EtcdTelemetry

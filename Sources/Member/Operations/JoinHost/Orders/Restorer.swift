@@ -1,4 +1,5 @@
 import CEtcdShim
+import EtcdBackup
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdMVCC
 import EtcdServices

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdV2Tree
 
 /// Recent appends, for their rate. As etcd 3.4: api/v2stats/queue.go.
 package struct RateQueue {

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdTelemetry
 
 /// How long the syncs of the log took in the last one to two windows of time, or since the start of the member.

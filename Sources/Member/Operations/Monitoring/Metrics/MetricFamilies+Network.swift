@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCertificateExpiry
 import EtcdDiagnosis
 import EtcdServices
 import EtcdTelemetry

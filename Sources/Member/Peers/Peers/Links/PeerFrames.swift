@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdRaft
 import EtcdWire
 
 // The two formats of streams between members. As etcd 3.4: etcdserver/api/rafthttp/{message,msgappv2_codec}.go.

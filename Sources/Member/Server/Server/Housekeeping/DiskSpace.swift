@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdWAL
 
 /// Decides whether the disks have space for clients' writes. Pure: it gets the measured values.

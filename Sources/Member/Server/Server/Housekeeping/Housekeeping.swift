@@ -11,6 +11,7 @@ import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
 import EtcdTelemetry
+import EtcdV2Tree
 import EtcdWatchers
 
 /// What a member does from time to time: ticks of Raft, expiry of leases and calls, commits of the store, compactions, alarms,

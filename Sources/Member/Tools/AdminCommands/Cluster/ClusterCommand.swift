@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInternalClient
+import EtcdJoin
 import EtcdV3Support
 import Glibc
 

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdCLI
 import EtcdDiagnosis
+import EtcdJoin
 import EtcdV3Support
 
 // The statuses that need no user, and that a process also reports while it cannot serve.

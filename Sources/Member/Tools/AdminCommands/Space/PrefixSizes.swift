@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCLI
 
 /// Adds up the sizes of keys by prefix: `/registry/pods/` for `/registry/pods/a/b` at a depth of two.
 struct PrefixSizes {

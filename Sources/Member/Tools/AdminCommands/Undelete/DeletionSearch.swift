@@ -3,6 +3,7 @@ import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdOfflineCommands
 import EtcdV3Support
 import EtcdWire
 

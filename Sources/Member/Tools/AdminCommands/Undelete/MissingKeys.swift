@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdOfflineCommands
 import EtcdWire
 
 /// The keys that a stretch of the history deletes and does not write again.

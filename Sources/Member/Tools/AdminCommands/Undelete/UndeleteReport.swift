@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdCLI
+import EtcdOfflineCommands
 import EtcdWire
 
 /// Prints the plan and the results of `undelete`, key by key, and counts them.

@@ -6,6 +6,7 @@ import EtcdDisk
 import EtcdEvent
 import EtcdMVCC
 import EtcdStoreFiles
+import EtcdTimes
 import EtcdWAL
 
 /// `backup verify`: reads every file, restores the newest state, and compares it with what the member has recorded.

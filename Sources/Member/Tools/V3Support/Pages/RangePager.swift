@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCLI
 import EtcdWire
 
 /// Splits a range request into pages that together give the result of one request. All pages are read at the revision

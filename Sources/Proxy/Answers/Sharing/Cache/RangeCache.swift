@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdForwarding
 import EtcdPolicy
 
 /// Replies to serializable ranges. Each is valid until something in its range changes.

@@ -3,6 +3,7 @@ import EtcdForwarding
 import EtcdHTTP
 import EtcdPolicy
 import EtcdServices
+import EtcdUpstream
 import EtcdWire
 
 /// One client's stream of keep-alives. The hub sends its renewals to a member together with those of other clients.

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient

@@ -1,9 +1,0 @@
-extension Limits {
-  /// Requests through libcurl, to discovery services and object stores.
-  package enum Fetch {
-    /// Time to connect. As etcd 3.4: v2discovery/discovery.go, newDiscovery.
-    package static var connectTimeout: TimeSpan { .seconds(30) }
-    /// Redirects that one request follows. As etcd 3.4: client/client.go, DefaultCheckRedirect.
-    package static var redirects: Int { 10 }
-  }
-}

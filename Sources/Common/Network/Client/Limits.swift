@@ -1,0 +1,30 @@
+import EtcdBase
+
+extension Limits.Client {
+  /// Checking a password is expensive, so calls that time out cause at most one check in this time.
+  static var tokenReplacementTime: TimeSpan { .seconds(5) }
+  /// Longest wait between attempts to connect. As grpc-go: backoff.DefaultConfig.
+  static var backoffSeconds: Double { 120.0 }
+  /// Attempts of one unary call. As etcd 3.4: clientv3/options.go, defaultUnaryMaxRetries.
+  static var attempts: Int { 100 }
+  /// Wait after each round over a quorum of the endpoints, give or take a tenth.
+  package static var retryInterval: TimeSpan { .milliseconds(25) }
+  /// Calls that wait for a connection. More fail at once.
+  package static var waitingCalls: Int { 16 * 1024 }
+  /// Wait before a broken stream of watches or lease renewals is opened again.
+  static var streamRetryInterval: TimeSpan { .milliseconds(500) }
+  /// Endpoints that failed are connected to once more for this long, to learn why.
+  static var endpointCheckTime: TimeSpan { .seconds(1) }
+  /// Largest page fetched from a member, such as its metrics.
+  static var pageBytes: Int { 4 * 1024 * 1024 }
+}
+
+extension Limits.Mirror {
+  /// After this long without a confirmation, a connection no longer proves that the leader is the same process.
+  static var contactGap: TimeSpan { .seconds(3) }
+}
+
+extension Limits.Retry {
+  /// During a pause, a client checks this often whether its TLS files have changed.
+  static var fileCheckInterval: TimeSpan { .seconds(1) }
+}

@@ -1,0 +1,7 @@
+import EtcdBase
+
+extension Limits.Input {
+  /// Protobuf messages inside each other. A nested transaction takes two levels, so this allows 500. Go has no bound
+  /// but its stack.
+  package static var messageNesting: Int { 1_000 }
+}

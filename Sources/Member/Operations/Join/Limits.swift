@@ -1,0 +1,32 @@
+import EtcdBase
+
+extension Limits.Join {
+  /// Every process polls every address, so the traffic grows with the square of this number.
+  package static var addresses: Int { 128 }
+  /// The polling interval of a process that has just started or seen a change. A bootstrap takes about five rounds.
+  package static var busyInterval: TimeSpan { .milliseconds(100) }
+  /// The polling interval otherwise. It determines the CPU time that `--join` costs in an idle cluster.
+  package static var idleInterval: TimeSpan { .seconds(1) }
+  /// How long a process keeps the short interval: enough for an election and the addition of a learner.
+  package static var busyTime: TimeSpan { .seconds(5) }
+  /// Covers a TLS handshake across continents.
+  package static var replyTimeout: TimeSpan { .seconds(2) }
+  /// An older reply is ignored. It is longer than one interval and one timeout, so it matters only after the process was paused.
+  package static var replyLifetime: TimeSpan { .seconds(4) }
+  /// An address that nothing mentions any more is polled for this long, which bridges a restart or a gap in DNS.
+  package static var addressLifetime: TimeSpan { .seconds(10) }
+  /// A member with data waits this long for replies before it starts. An unreachable peer must not delay a restart by more.
+  package static var startCheckTime: TimeSpan { .seconds(1) }
+  /// A member with `--force-new-cluster` waits this long for others that were started with it, and for their DNS records.
+  static var forceCheckTime: TimeSpan { .seconds(3) }
+  /// The same while the name does not list the member itself. Kubernetes caches a negative answer for 30 seconds.
+  static var forceCheckTimeWithoutName: TimeSpan { .seconds(35) }
+  /// A member whose start has failed tries again after this time. It takes no commands during an attempt, so the pause is much longer than one.
+  package static var retryTime: TimeSpan { .seconds(60) }
+  /// `etcdctl cluster init` repeats its request, so its consent ends shortly after the command does.
+  package static var consentTime: TimeSpan { .seconds(3) }
+  /// A learner must be fit for this long before it is promoted: two election timeouts with the default settings.
+  package static var stableTime: TimeSpan { .seconds(2) }
+  /// An absence up to this long is treated as a restart: no standby is called in, and no lost quorum is reported.
+  package static var restartTime: TimeSpan { .seconds(10) }
+}

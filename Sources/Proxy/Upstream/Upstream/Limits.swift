@@ -1,0 +1,127 @@
+import EtcdBase
+import EtcdConfig
+
+extension Limits {
+  /// The HTTP proxy (`--proxy on` or `readonly`), and the forwarding that both proxies share.
+  package enum HTTPProxy {
+    /// Attempts of one request, over all endpoints and dead connections.
+    package static var attempts: Int { 16 }
+    /// An endpoint that serves only gRPC is probed over HTTP this rarely, because Go etcd logs each attempt.
+    static var httpRetryInterval: TimeSpan { .seconds(30) }
+    /// A token that a client has used reaches the other members this much later, well within any useful `--auth-token-ttl`.
+    static var tokenRefreshInterval: TimeSpan { .seconds(1) }
+    /// Tokens that each member receives in one such interval. This bounds the load that the proxy adds.
+    static var refreshedTokens: Int { 128 }
+    /// Tokens that wait for their turn. The last one gets it after less than half of the default TTL.
+    static var waitingTokens: Int { 16 * 1024 }
+    /// The share of one client address, so that invented tokens cannot displace those of other clients.
+    static var waitingTokensPerClient: Int { 1024 }
+    /// A simple token has 16 letters and a Raft index. Longer tokens are signed, and using them does not extend them.
+    static var simpleTokenBytes: Int { 64 }
+    /// Time for the TLS handshake with a member. `--proxy-dial-timeout` bounds connecting.
+    static var handshakeTime: TimeSpan { .seconds(5) }
+    /// Idle connections kept for one endpoint. As etcd 3.4: proxy/httpproxy, DefaultMaxIdleConnsPerHost.
+    static var idleConnections: Int { 128 }
+    /// An idle connection is kept for this long: shorter than a member keeps it, so that the proxy closes it.
+    static var idleTime: TimeSpan { .seconds(90) }
+    /// Calls on one HTTP/2 connection to an endpoint before another one is opened. Many idle watches cost little there.
+    static var streamsPerConnection: Int { 2_000 }
+    /// Uploads on one such connection. A member accepts as many of the largest requests from a connection and lets the
+    /// others wait.
+    static var uploadsPerConnection: Int { 8 }
+    /// Large or stalled replies on one such connection before another one is opened. A member writes in small pieces to
+    /// a crowded connection.
+    static var largeRepliesPerConnection: Int { 4 }
+    /// An endpoint is tried with HTTP/2 again this long after such a connection could not be made.
+    static var http2FailureInterval: TimeSpan { .seconds(1) }
+    /// A silent HTTP/2 connection with open calls is pinged after this time. Members accept a ping every five seconds.
+    static var pingInterval: TimeSpan { .seconds(30) }
+    /// Time for the reply to a ping.
+    static var pingTimeout: TimeSpan { .seconds(10) }
+    /// Time for the reply to a health probe, and then for a connection.
+    package static var probeTimeout: TimeSpan { .seconds(2) }
+    /// Time to read the list of members from one peer URL. As etcd 3.4: etcdserver/cluster_util.go.
+    static var memberListTimeout: TimeSpan { .seconds(10) }
+    /// Wait before the list of members is read again while none is known or none answered. Otherwise
+    /// `--proxy-refresh-interval`.
+    static var memberListRetryInterval: TimeSpan { .seconds(1) }
+    /// Largest `proxy/cluster` file that is read.
+    static var clusterFileBytes: Int { 1024 * 1024 }
+  }
+
+  /// How a proxy avoids a member that is late.
+  package enum Lateness {
+    /// A response is never overdue before the usual time plus this. A busy machine delays a process by several milliseconds.
+    static var margin: TimeSpan { .milliseconds(20) }
+    /// The time that is allowed before there is a measurement. It is enough for a round trip between continents.
+    static var firstEstimate: TimeSpan { .milliseconds(250) }
+    /// Overdue requests are examined this often.
+    static var reviewInterval: TimeSpan { .milliseconds(10) }
+    /// Overdue requests cause at most one challenge of an endpoint in this time, and one question about it to the others.
+    static var challengeInterval: TimeSpan { .milliseconds(100) }
+    /// Watches move, and large lists are hedged, after a stall this long. Both cost the next member much work.
+    static var lastingStall: TimeSpan { .milliseconds(250) }
+    /// A request, a stall or a pause in a watch's events is followed closely for this long. Then the checks of every second suffice.
+    static var attentionTime: TimeSpan { .seconds(3) }
+    /// The hedges of reads at a late member: 1% of the reads. They are saved up, because all readers need one at the same moment.
+    package static var lateHedges: (readsEach: Int, initial: Int, saved: Int) { (100, 64, 4_096) }
+    /// The hedges that test whether a member is slower than the others: 0.5% of the reads. The lower half of this budget is kept for reads
+    /// that have waited for `lastingStall`.
+    package static var trialHedges: (readsEach: Int, initial: Int, saved: Int) { (200, 4, 8) }
+  }
+
+  /// A proxy's requests to the members on behalf of its tenants.
+  enum LedgerCall {
+    /// For all attempts together. It is longer than a member waits for the first scan of a prefix.
+    static var time: TimeSpan { .seconds(5) }
+    /// The usage of 10,000 tenants takes less than half of this.
+    static var replyBytes: Int { 1 << 20 }
+  }
+}
+
+extension Limits.GRPCProxy {
+  /// A call waits this long for a connection.
+  package static var connectWaitTime: TimeSpan { .seconds(5) }
+  /// The same while every endpoint has failed.
+  static var outageWaitTime: TimeSpan { .seconds(1) }
+  /// Proxies in front of this one that are named in these checks. A loop over further ones does not show.
+  static var downstreamProxies: Int { 100 }
+  /// They are forgotten after this time. Releases up to 0.4.0 may check only every 30 seconds.
+  static var downstreamProxyTime: TimeSpan { .seconds(100) }
+}
+
+extension Limits.ProxyHistory {
+  /// Interval between checks of an endpoint whose answer can change on an open connection: a proxy, or a member without an identity.
+  static var recheckInterval: TimeSpan { .seconds(1) }
+  /// The same while the endpoint has no requests.
+  static var idleRecheckInterval: TimeSpan { .seconds(4) }
+  /// Wait before a verification that got no answer is repeated.
+  static var retryInterval: TimeSpan { .milliseconds(100) }
+}
+
+extension Limits.Upstream {
+  /// The pause between probes of an endpoint that gets few requests. With the member list and the other checks, an idle proxy stays
+  /// below one request a second for each member.
+  package static var idleProbeInterval: TimeSpan { .seconds(2) }
+  /// The same for an endpoint that is busy, late or has just become unhealthy.
+  static var shortestProbeInterval: TimeSpan { .milliseconds(250) }
+  /// The same where each probe costs the member a proposal, or a rejected TLS handshake.
+  static var costlyProbeInterval: TimeSpan { .seconds(10) }
+  /// An endpoint is busy with this many requests between two probes, so that frequent probes stay a fraction of its load.
+  static var busyRequests: Int { 8 }
+  /// Wait before a failed endpoint is probed again. It doubles up to the failure wait.
+  static var firstRetryInterval: TimeSpan { .milliseconds(100) }
+  /// A connection is silent if nothing arrives for this long after a request that needs no disk and no quorum.
+  static var silentTime: TimeSpan { .seconds(1) }
+  /// An HTTP/2 connection with open calls gets such a request after this long without input.
+  static var quietTime: TimeSpan { .seconds(10) }
+  /// The same without open calls. It keeps the flow alive in firewalls.
+  static var unusedTime: TimeSpan { .seconds(60) }
+  /// Connections are given up when they have been silent or leaderless for this long while an endpoint did better. Members learn of a
+  /// new leader, and resume after a pause, within much less.
+  static var abandonTime: TimeSpan { .milliseconds(1_500) }
+  /// The host names of endpoints are looked up this often, unless an endpoint has failed.
+  static var lookupInterval: TimeSpan { .seconds(10) }
+  /// The addresses of one name that are used. A cluster has far fewer members.
+  static var addressesPerName: Int { 32 }
+}
