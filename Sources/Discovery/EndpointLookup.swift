@@ -33,9 +33,8 @@ package final class EndpointLookup {
     if case .clientRecords(_, _, let settings?) = query { tls = try TLSContext(.client, settings) }
     tls?.logTrustChanges(to: log)
     state = DiscoveredEndpoints(acceptsInsecure: tls == nil)
-    let wake = Wake()
-    let replies = Mailbox<SRVWatcher.LookupResult> { wake.signal() }
-    watch = wake.watch(on: loop) { [unowned self] in replies.takeAll().forEach(received) }
+    let replies = Inbox<SRVWatcher.LookupResult>()
+    watch = replies.watch(on: loop) { [unowned self] in received($0) }
     watcher = SRVWatcher(look: { query.lookUp() }) { replies.post($0) }
   }
 

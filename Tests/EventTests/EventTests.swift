@@ -95,7 +95,7 @@ final class TemporaryDirectory {
   @Test func `a letter from another thread wakes the loop`() {
     let loop = EventLoop()
     let wake = Wake()
-    let box = Mailbox<Int>(onFirst: { wake.signal() })
+    let box = Inbox<Int>(wake: wake)
     var got: [Int] = []
     let watch = wake.watch(on: loop) {
       got += box.takeAll()

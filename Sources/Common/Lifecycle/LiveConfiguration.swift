@@ -79,13 +79,10 @@ package final class LiveConfiguration {
   private static func runOffLoop<Finding: Sendable>(
     _ work: @escaping @Sendable () -> Finding, _ loop: EventLoop, _ done: @escaping (Finding) -> Void
   ) {
-    let wake = Wake()
-    let findings = Mailbox<Finding> { wake.signal() }
+    let findings = Inbox<Finding>()
     // The closure keeps the watch until the finding arrives.
     var watch: WakeWatch?
-    watch = wake.watch(on: loop) {
-      for finding in findings.takeAll() { withExtendedLifetime(watch.take()) { done(finding) } }
-    }
+    watch = findings.watch(on: loop) { finding in withExtendedLifetime(watch.take()) { done(finding) } }
     _ = Thread(name: "check-config") { findings.post(work()) }
   }
 

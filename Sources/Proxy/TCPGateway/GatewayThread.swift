@@ -21,13 +21,10 @@ final class GatewayThread {
   private var onEnd: [Int: () -> Void] = [:]
 
   init(_ loop: EventLoop) {
-    let loopWake = Wake()
-    let mailboxes = Mailboxes(loopWake: loopWake)
+    let mailboxes = Mailboxes()
     self.mailboxes = mailboxes
     thread = Thread(name: "etcd-gateway") { [totals] in Copier(totals, mailboxes).run() }
-    watch = loopWake.watch(on: loop) { [unowned self] in
-      for number in mailboxes.toLoop.takeAll() { onEnd.removeValue(forKey: number)?() }
-    }
+    watch = mailboxes.toLoop.watch(on: loop) { [unowned self] in onEnd.removeValue(forKey: $0)?() }
   }
 
   var connectionCount: Int { onEnd.count }
@@ -68,9 +65,7 @@ final class GatewayThread {
     }
 
     func run() {
-      let watch = mailboxes.wake.watch(on: loop) { [unowned self] in
-        for task in mailboxes.toThread.takeAll() { perform(task) }
-      }
+      let watch = mailboxes.toThread.watch(on: loop) { [unowned self] in perform($0) }
       loop.onTurnEnd = { [unowned self] in endedPairs = [] }
       withExtendedLifetime(watch) { loop.run() }
     }

@@ -80,7 +80,7 @@ package final class EventLoop {
     turns &+= 1
   }
 
-  /// Ends `run` after the current turn. From another thread: post a message and signal a `Wake`.
+  /// Ends `run` after the current turn. From another thread: post a message to an `Inbox`.
   package func stop() {
     thread.assertIsCurrent()
     isStopping = true

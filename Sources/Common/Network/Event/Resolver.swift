@@ -40,7 +40,7 @@ package final class Resolver {
 
   private unowned let loop: EventLoop
   private let service: NameService
-  private let replies: Mailbox<Reply>
+  private let replies: Inbox<Reply> = Inbox()
   private var watch: WakeWatch?
   private var lookups: [String: Lookup] = [:]
   private var reverseLookups: [SocketAddress: [([String]) -> Void]] = [:]
@@ -48,11 +48,9 @@ package final class Resolver {
   package convenience init(_ loop: EventLoop) { self.init(loop, .shared) }
 
   init(_ loop: EventLoop, _ service: NameService) {
-    let wake = Wake()
     self.loop = loop
     self.service = service
-    replies = Mailbox { wake.signal() }
-    watch = wake.watch(on: loop) { [unowned self] in deliver() }
+    watch = replies.wake.watch(on: loop) { [unowned self] in deliver() }
   }
 
   /// All addresses of a host, in the resolver's order. A literal address needs no look-up. `done` runs on the loop, after this

@@ -1,16 +1,7 @@
-import EtcdPlatform
-
-/// Messages between a loop and a thread with a loop of its own. The first message for a side wakes it.
+/// Messages between a loop and a thread with a loop of its own.
 package struct ThreadMailboxes<Task: Sendable, Report: Sendable>: Sendable {
-  package let toThread: Mailbox<Task>
-  package let toLoop: Mailbox<Report>
-  /// Wakes the thread.
-  package let wake: Wake
+  package let toThread: Inbox<Task> = Inbox()
+  package let toLoop: Inbox<Report>
 
-  package init(loopWake: Wake) {
-    let wake = Wake()
-    self.wake = wake
-    toThread = Mailbox { wake.signal() }
-    toLoop = Mailbox { loopWake.signal() }
-  }
+  package init(loopWake: Wake = Wake()) { toLoop = Inbox(wake: loopWake) }
 }

@@ -3,7 +3,7 @@ import CEtcdShim
 import EtcdBase
 import Glibc
 
-/// Wakes a loop from any thread: `Mailbox(onFirst: { wake.signal() })`.
+/// Wakes a loop from any thread. To send a message with it, use an `Inbox`.
 package final class Wake: Sendable {
   fileprivate let descriptor: Int32
 

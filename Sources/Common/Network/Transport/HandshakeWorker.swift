@@ -33,7 +33,7 @@ final class HandshakeWorker {
 
   /// Returns when the thread is to end.
   func run() {
-    watch = mailboxes.wake.watch(on: loop) { [unowned self] in receive() }
+    watch = mailboxes.toThread.wake.watch(on: loop) { [unowned self] in receive() }
     ticker = Timer(loop) {}
     loop.onTurnEnd = { [unowned self] in endTurn() }
     loop.run()

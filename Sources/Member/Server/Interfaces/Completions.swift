@@ -1,12 +1,11 @@
 import EtcdEvent
-import EtcdPlatform
 
 /// Brings the results of other threads to the loop. A thread gets a sender, which reaches one receiver and nothing else.
 package final class Completions: Sendable {
-  let waiting: Mailbox<@Sendable () -> Void>
+  let waiting: Inbox<@Sendable () -> Void>
 
   /// Whoever watches `wake` must call `deliver`.
-  package init(_ wake: Wake) { waiting = Mailbox(onFirst: { wake.signal() }) }
+  package init(_ wake: Wake) { waiting = Inbox(wake: wake) }
 
   /// Call it on the loop. Any thread may call the sender; `receiver` then runs on the loop.
   package func sender<Value: Sendable>(to receiver: @escaping (Value) -> Void) -> @Sendable (Value) -> Void {
@@ -26,9 +25,9 @@ private final class Sender<Value: Sendable>: Sendable {
   }
 
   private let slot: Slot = Slot()
-  private let waiting: Mailbox<@Sendable () -> Void>
+  private let waiting: Inbox<@Sendable () -> Void>
 
-  init(to receiver: @escaping (Value) -> Void, through waiting: Mailbox<@Sendable () -> Void>) {
+  init(to receiver: @escaping (Value) -> Void, through waiting: Inbox<@Sendable () -> Void>) {
     slot.receiver = receiver
     self.waiting = waiting
   }

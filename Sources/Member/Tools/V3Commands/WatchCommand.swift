@@ -191,20 +191,15 @@ private final class Watcher {
 /// Reads lines from standard input on its own thread. Nil means the end of the input. As in etcd, the command ends there, so a
 /// last line without its end has no effect.
 private final class LineReader {
-  private let lines = Mailbox<String?>()
+  private let lines: Inbox<String?> = Inbox()
   private let watch: WakeWatch
   private let thread: Thread
 
   init(_ loop: EventLoop) {
-    let wake = Wake()
-    watch = wake.watch(on: loop) {}
+    watch = lines.wake.watch(on: loop) {}
     thread = Thread(name: "lines") { [lines] in
-      while case .line(let line) = Terminal.line() {
-        lines.post(line)
-        wake.signal()
-      }
+      while case .line(let line) = Terminal.line() { lines.post(line) }
       lines.post(nil)
-      wake.signal()
     }
   }
 

@@ -31,14 +31,13 @@ final class ProxyThread {
 
   /// Clients that the thread has, and those on their way to it.
   private let clients = AtomicCount()
-  private let tasks: Mailbox<Task>
+  private let tasks: Inbox<Task>
   private let thread: Thread
 
   init(_ start: Start) {
-    let wake = Wake()
-    let tasks = Mailbox<Task> { wake.signal() }
+    let tasks = Inbox<Task>()
     self.tasks = tasks
-    thread = Thread(name: "etcd-proxy") { [clients] in ProxyThread.run(start, clients, tasks, wake) }
+    thread = Thread(name: "etcd-proxy") { [clients] in ProxyThread.run(start, clients, tasks) }
   }
 
   var clientCount: Int { clients.value }
@@ -59,7 +58,7 @@ final class ProxyThread {
   }
 
   /// The part that runs on the thread.
-  private static func run(_ start: Start, _ clients: AtomicCount, _ tasks: Mailbox<Task>, _ wake: Wake) {
+  private static func run(_ start: Start, _ clients: AtomicCount, _ tasks: Inbox<Task>) {
     let loop: EventLoop = .forRestOfProcess()
     var proxy: ProxyEngine?
     // The main thread has read the same settings and files before.
@@ -76,7 +75,7 @@ final class ProxyThread {
       let done = TransferBox(done)
       start.collectMetrics { page in tasks.post { _, _ in done.value(page) } }
     }
-    let watch: WakeWatch = wake.watch(on: loop) { for task in tasks.takeAll() { task(loop, proxy) } }
+    let watch: WakeWatch = tasks.watch(on: loop) { $0(loop, proxy) }
     withExtendedLifetime(watch) { loop.run() }
     proxy?.close()
   }
@@ -87,15 +86,14 @@ final class ProxyThreads {
   private let threads: [ProxyThread]
   private unowned let members: UpstreamMembers
   /// Tasks of the threads for the main loop.
-  private let tasks: Mailbox<@Sendable (ProxyThreads) -> Void>
+  private let tasks: Inbox<@Sendable (ProxyThreads) -> Void>
   private var watch: WakeWatch?
   private var turn = 0
 
   init(_ engine: ProxyEngine, count: Int, seed: UInt64, log: Log) {
     let (loop, http, metrics) = (engine.members.loop, engine.server.http, engine.pipeline.pages.metrics)
     members = engine.members
-    let wake = Wake()
-    let tasks = Mailbox<@Sendable (ProxyThreads) -> Void> { wake.signal() }
+    let tasks = Inbox<@Sendable (ProxyThreads) -> Void>()
     self.tasks = tasks
     threads = (1..<count).map { index in
       ProxyThread(
@@ -107,7 +105,7 @@ final class ProxyThreads {
           collectMetrics: { done in tasks.post { $0.page?.collect(done) } }))
     }
     page = metrics
-    watch = wake.watch(on: loop) { [unowned self] in for task in tasks.takeAll() { task(self) } }
+    watch = tasks.watch(on: loop) { [unowned self] in $0(self) }
     members.onProbe = { [unowned self] endpoint, health in post { $0?.members.learned(health, of: endpoint) } }
     members.onChange = { [unowned self] endpoints in post { $0?.members.install(endpoints) } }
     members.history.onDecision = { [unowned self] decision in post { $0?.members.history.adopt(decision) } }

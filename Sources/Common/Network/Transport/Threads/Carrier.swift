@@ -20,7 +20,7 @@ final class Carrier {
 
   /// Returns when the thread is to end.
   func run() {
-    watch = shared.mailboxes.wake.watch(on: loop) { [unowned self] in receive() }
+    watch = shared.mailboxes.toThread.wake.watch(on: loop) { [unowned self] in receive() }
     ticker = Timer(loop, every: .seconds(1)) { [unowned self] in
       for socket in Array(sockets.values) { socket.tick(at: loop.now) }
     }

@@ -73,7 +73,7 @@ final class IOThread {
   func stop() {
     flush()
     shared.isEnding.add(1)
-    shared.mailboxes.wake.signal()
+    shared.mailboxes.toThread.wake.signal()
     thread.join()
   }
 }

@@ -42,8 +42,8 @@ final class ReplicaDriver {
   private var storeFile: (inUse: FileInUse?, fault: String?, commits: UInt64)
   private let quarantine: Quarantine
   private let logThread: LogThread
-  private let reports: Mailbox<DiskReport>
-  private let installs: Mailbox<InstallReport>
+  private let reports: Inbox<DiskReport>
+  private let installs: Inbox<InstallReport>
   private let wake: Wake
   private let skipsSync: Bool
   private let longWork: LongWork
@@ -84,8 +84,8 @@ final class ReplicaDriver {
     store.reviewMemory()
     files = start.files
     storeFile = (FileInUse(start.files.snapshots.directory + "/db"), nil, 0)
-    reports = Mailbox(onFirst: { wake.signal() })
-    installs = Mailbox(onFirst: { wake.signal() })
+    reports = Inbox(wake: wake)
+    installs = Inbox(wake: wake)
     self.wake = wake
     skipsSync = settings.skipsSync
     self.longWork = longWork
