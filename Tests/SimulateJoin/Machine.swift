@@ -116,7 +116,7 @@ final class Machine {
   var roll: RollCall? {
     guard var own = presence else { return nil }
     // The model has no log, and a member without one is not recovered.
-    own.lastIndex = max(1, own.lastIndex)
+    own.lastIndex = max(1, own.endOfLog.index)
     return RollCall(own, process?.survey, now: world.now)
   }
 

@@ -42,7 +42,7 @@ package struct JSONField<Record> {
   }
 
   /// A field of a nested record that appears at the top level of the JSON.
-  init<Part>(_ field: JSONField<Part>, in path: WritableKeyPath<Record, Part>) {
+  package init<Part>(_ field: JSONField<Part>, in path: WritableKeyPath<Record, Part>) {
     name = field.name
     read = { json, record in field.read(json, &record[keyPath: path]) }
     write = { field.write($0[keyPath: path]) }

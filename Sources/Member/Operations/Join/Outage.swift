@@ -20,7 +20,7 @@ package struct Outage {
     guard view.unmetQuorum != nil else { return nil }
     let names = missing.map(\.title).sorted()
     // A member that cannot start may still have the best data, and a new learner has none.
-    let best = withData.filter { $0.belongs(with: newest) && $0.lastIndex > 0 }.max { $0.isBehind($1) }
+    let best = withData.filter { $0.belongs(with: newest) && $0.endOfLog.index > 0 }.max { $0.isBehind($1) }
     return own.finding(
       .lostQuorum(missing: names), .bringBack(names),
       .when(.othersAreLost, best.map { .run(.recover($0.name)) } ?? .restoreBackup))

@@ -1,7 +1,9 @@
 import EtcdBase
 import EtcdDiagnosis
 
-/// What a process with `--join` reports about itself on its peer port.
+/// What a process with `--join` reports about itself on its peer port: its status, and what the decisions of `--join` need
+/// beyond that. Before 0.5.0, the status had only the name, the ID, the activity, the end of the log and `isStoreDamaged`.
+@dynamicMemberLookup
 package struct Presence: Equatable, Sendable {
   package enum Stage: String, Sendable, JSONConvertible {
     /// It has no data.
@@ -17,20 +19,17 @@ package struct Presence: Equatable, Sendable {
   /// What an operator has allowed with `etcdctl cluster init`.
   package enum Consent: String, Sendable, JSONConvertible { case given, forced }
 
+  /// The ID of a candidate is the one that it will have as a member.
+  package var status: MemberStatus = MemberStatus()
   package var stage: Stage = .sidelined
-  package var name: String = ""
   package var peerURLs: [String] = []
   /// A random number for each start. It tells two holders of a cloned volume apart.
   package var process: UInt64 = 0
-  /// Of a candidate: the ID that it will have as a member.
-  package var id: MemberID = .none
   /// The addresses that this process has found under the name or has reached.
   package var addresses: [String] = []
   /// Nil from 0.3.0, and without `--join`.
   package var answer: NameAnswer?
   package var clientURLs: [String] = []
-  /// Why it does not serve clients.
-  package var activity: String?
   /// How the advice of this process calls `etcdctl`. It is not sent to others.
   package var etcdctl: EtcdctlCall = EtcdctlCall()
   /// Of a candidate: the cluster that it asks to join.
@@ -58,13 +57,9 @@ package struct Presence: Equatable, Sendable {
   package var leads: Bool = false
   /// The ID of the process that asked, if that member was removed.
   package var removed: MemberID?
-  package var lastTerm: UInt64 = 0
-  package var lastIndex: UInt64 = 0
   /// Nil while the store is not open.
   package var revision: Int64?
   package var keys: Int64?
-  /// It serves a store with damaged values, which it cannot send to a new member.
-  package var isStoreDamaged: Bool = false
   /// It was started with `--force-new-cluster`, and has not decided yet whether to obey.
   package var isForcing: Bool = false
   /// See `JoinRecord.superseded`.
@@ -81,10 +76,23 @@ package struct Presence: Equatable, Sendable {
   package init() {}
 
   package init(name: String, peerURLs: [String], process: UInt64) {
-    (self.name, self.peerURLs, self.process) = (name, peerURLs, process)
+    (status.name, self.peerURLs, self.process) = (name, peerURLs, process)
   }
 
-  package var title: String { "\(name) (\(peerURLs.joined(separator: ",")))" }
+  package subscript<Value>(dynamicMember path: WritableKeyPath<MemberStatus, Value>) -> Value {
+    get { status[keyPath: path] }
+    set { status[keyPath: path] = newValue }
+  }
+
+  /// Makes this the presence of a member that takes part in Raft.
+  package mutating func adopt(_ status: MemberStatus, clusterID: UInt64?) {
+    (self.status, stage, hasLeader) = (status, .member, status.leader != .none)
+    cluster = clusterID.map { ClusterKey(id: $0, history: status.history) }
+  }
+
+  /// Zeros if it has no log, or has not read it.
+  package var endOfLog: (term: UInt64, index: UInt64) { (status.lastTerm ?? 0, status.lastIndex ?? 0) }
+  package var title: String { "\(status.name) (\(peerURLs.joined(separator: ",")))" }
   package func seat(_ id: MemberID) -> Seat? { seats.first { $0.id == id } }
 
   /// Whether this member has the other process in its membership, at its current address.
@@ -107,11 +115,12 @@ package struct Presence: Equatable, Sendable {
   }
 
   /// It leads, or follows a leader. A learner never campaigns, so it may name a leader that is long gone.
-  package var provesQuorum: Bool { leads || hasLeader && seat(id)?.isLearner != true }
+  package var provesQuorum: Bool { leads || hasLeader && seat(status.id)?.isLearner != true }
 
   /// As a voter compares logs. The name and the process break a tie.
   func isBehind(_ other: Presence) -> Bool {
-    (lastTerm, lastIndex, name, process) < (other.lastTerm, other.lastIndex, other.name, other.process)
+    endOfLog == other.endOfLog
+      ? (status.name, process) < (other.name, other.process) : endOfLog < other.endOfLog
   }
 
   /// A reason for waiting, with commands that reach this process.
@@ -138,18 +147,22 @@ package struct Presence: Equatable, Sendable {
 
 extension Presence: JSONRecord {
   package static var fields: [JSONField<Self>] {
+    MemberStatus.fields.map { JSONField($0, in: \.status) } + ownFields
+  }
+
+  private static var ownFields: [JSONField<Self>] {
     [
-      JSONField("stage", \.stage), JSONField("name", \.name), JSONField("peerURLs", \.peerURLs),
-      JSONField("process", \.process), JSONField("id", \.id), JSONField("addresses", \.addresses),
+      JSONField("stage", \.stage), JSONField("peerURLs", \.peerURLs),
+      JSONField("process", \.process), JSONField("addresses", \.addresses),
       JSONField("cluster", \.cluster), JSONField("size", \.size), JSONField("pledge", \.pledge),
       JSONField("needsConsent", \.needsConsent), JSONField("consent", \.consent),
       JSONField("knownCluster", \.knownCluster), JSONField("veto", \.veto), JSONField("members", \.seats),
       JSONField("hasMoved", \.hasMoved), JSONField("hasLeader", \.hasLeader), JSONField("leads", \.leads),
-      JSONField("removed", \.removed), JSONField("lastTerm", \.lastTerm), JSONField("lastIndex", \.lastIndex),
+      JSONField("removed", \.removed),
       JSONField("plan", \.plan), JSONField("lineage", \.lineage), JSONField("answer", \.answer),
-      JSONField("clientURLs", \.clientURLs), JSONField("activity", \.activity),
+      JSONField("clientURLs", \.clientURLs),
       JSONField("isRestoring", \.isRestoring),
-      JSONField("revision", \.revision), JSONField("isStoreDamaged", \.isStoreDamaged),
+      JSONField("revision", \.revision),
       JSONField("isForcing", \.isForcing),
       JSONField("superseded", \.superseded), JSONField("givenUp", \.givenUp), JSONField("receipt", \.receipt),
       JSONField("keys", \.keys),

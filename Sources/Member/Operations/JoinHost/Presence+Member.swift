@@ -20,10 +20,8 @@ extension Presence {
 
   /// Adds the state of a running member.
   mutating func describe(_ member: MemberContext, _ status: MemberStatus) {
-    (stage, id, activity) = (.member, status.id, status.activity)
-    cluster = ClusterKey(id: member.status.clusterID.rawValue, history: status.history)
-    (hasLeader, leads) = (status.leader != .none, status.leader == id)
-    (lastIndex, lastTerm) = (status.lastIndex ?? 0, status.lastTerm ?? 0)
+    adopt(status, clusterID: member.status.clusterID.rawValue)
+    leads = status.leader == status.id
     revision = status.isWitness ? nil : member.stateMachine.store.currentRevision
     if let revision {
       let store = member.stateMachine.store
@@ -37,7 +35,6 @@ extension Presence {
       )
       return seat
     }
-    isStoreDamaged = status.isStoreDamaged
-    hasMoved = seat(id)?.peerURLs != peerURLs
+    hasMoved = seat(status.id)?.peerURLs != peerURLs
   }
 }

@@ -28,8 +28,8 @@ package struct RecoverySource: Equatable, Sendable, JSONRecord {
     guard history == theirs else {
       return copy == nil && !survivor.superseded.contains(history) && revision > survivor.revision ?? .max
     }
-    if copy != nil { return (lastTerm, lastIndex) > (survivor.lastTerm, survivor.lastIndex) }
-    return lastIndex > survivor.lastIndex && revision > survivor.revision ?? 0
+    if copy != nil { return (lastTerm, lastIndex) > survivor.endOfLog }
+    return lastIndex > survivor.endOfLog.index && revision > survivor.revision ?? 0
   }
 
   package static var fields: [JSONField<Self>] {

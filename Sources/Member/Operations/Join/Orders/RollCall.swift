@@ -41,12 +41,11 @@ package struct RollCall: Sendable, JSONRecord {
       if own.answer == nil, member.process != nil { doubt = "\(member.title) is opening or repairing its data" }
       guard let facts = member.facts else { continue }
       var other = Presence(name: member.title, peerURLs: member.peerURLs, process: 0)
-      (other.stage, other.id, other.clientURLs, other.seats) = (
-        .member, member.id, member.clientURLs, own.seats
-      )
-      other.cluster = own.cluster.map { ClusterKey(id: $0.id, history: facts.history) }
-      (other.lastTerm, other.lastIndex) = (facts.lastTerm ?? 0, facts.lastIndex ?? 0)
-      (other.hasLeader, other.revision) = (facts.leader != .none, facts.revision > 0 ? facts.revision : nil)
+      other.adopt(facts.status, clusterID: own.cluster?.id)
+      // Go etcd may have reported neither of these.
+      (other.status.name, other.status.id) = (member.title, member.id)
+      (other.clientURLs, other.seats) = (member.clientURLs, own.seats)
+      other.revision = facts.revision > 0 ? facts.revision : nil
       others.append(other)
     }
   }
@@ -85,9 +84,9 @@ package struct RollCall: Sendable, JSONRecord {
         all.contains { $0.id == seat.id && $0.stage == .member && $0.belongs(with: member) }
       }
       // A witness does not vote for a member that lacks its entries, so the two may never elect a leader.
-      let newest = all.filter(member.belongs).map { ($0.lastTerm, $0.lastIndex) }.max(by: <) ?? (0, 0)
+      let newest = all.filter(member.belongs).map { $0.endOfLog }.max(by: <) ?? (0, 0)
       let isElectable = survivors.contains {
-        $0.belongs(with: member) && (($0.lastTerm, $0.lastIndex) == newest || $0.lastIndex == 0)
+        $0.belongs(with: member) && ($0.endOfLog == newest || $0.endOfLog.index == 0)
       }
       if !voters.isEmpty, isElectable, ClusterView(reachingVoters: running).unmetQuorum == nil {
         return "\(running.count(where: \.self)) of \(voters.count) voters are running"
@@ -103,7 +102,7 @@ package struct RollCall: Sendable, JSONRecord {
     }
     if let quorum { return "the cluster has a quorum: \(quorum). `etcdctl doctor` shows what is wrong with it" }
     guard survivors.contains(own) else { return "\(own.name) has no keys" }
-    if own.lastIndex == 0 {
+    if own.endOfLog.index == 0 {
       return own.stage == .member
         ? "\(own.name) has not received any data yet"
         : "\(own.name) has no readable WAL. " + Renderer(usesJoin: true).advice(.forceFromCopy)

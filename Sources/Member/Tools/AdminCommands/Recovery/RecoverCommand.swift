@@ -71,7 +71,7 @@ private func choose(_ name: String?, _ session: RecoverySession) throws(Failure)
   }
   let chosen = try session.process(named: name)
   if let best = roll.best, chosen.stage != .empty,
-    (chosen.lastTerm, chosen.lastIndex) < (best.lastTerm, best.lastIndex)
+    chosen.endOfLog < best.endOfLog
   {
     Output.errorLine("Warning: \(best.name) has a more recent log than \(chosen.name).")
   }
@@ -83,13 +83,13 @@ private func showSurvivors(_ roll: RollCall, _ invocation: Invocation) throws(Fa
     JSONValue([
       "name": process.name.json, "peerURLs": process.peerURLs.json, "state": state(of: process).json,
       "history": history(of: process)?.json, "revision": process.revision?.json,
-      "term": process.lastIndex > 0 ? process.lastTerm.json : nil,
-      "index": process.lastIndex > 0 ? process.lastIndex.json : nil,
+      "term": process.endOfLog.index > 0 ? process.endOfLog.term.json : nil,
+      "index": process.endOfLog.index > 0 ? process.endOfLog.index.json : nil,
     ])
   }
   let rows = roll.all.map { process in
     [process.name, state(of: process), history(of: process) ?? "", process.revision.map { "\($0)" } ?? ""]
-      + (process.lastIndex > 0 ? ["\(process.lastTerm)", "\(process.lastIndex)"] : ["", ""])
+      + (process.endOfLog.index > 0 ? ["\(process.endOfLog.term)", "\(process.endOfLog.index)"] : ["", ""])
   }
   try invocation.printer().show(
     json: JSONValue(["members": .array(members), "missing": roll.missing.json]).serialized()

@@ -150,7 +150,7 @@ struct RecoveryPlan {
   }
 
   func show(recovering member: Presence) {
-    let state = member.revision.map { "revision \($0)" } ?? "log index \(member.lastIndex)"
+    let state = member.revision.map { "revision \($0)" } ?? "log index \(member.endOfLog.index)"
     Output.errorLine("Result:   the data of \(member.name) at \(state)\(Self.count(member.keys))")
     Output.errorLine("Given up: all writes that have not reached \(member.name)")
     if let source = bestSource(aheadOf: member) { warn("there is more recent data in \(source.title)") }
