@@ -13,18 +13,11 @@ import EtcdWire
 package final class ClusterVisit {
   let invocation: Invocation
   private let comparesData: Bool
-  private let signer: Client
-  /// Empty without a user, or if none can sign in now: without a quorum nobody can.
-  private var token: String { signer.token }
-  /// The last sign-in has failed, or a member has refused the token since.
-  private var needsToken: Bool = false
-  /// Why the last sign-in has failed.
-  private(set) var signInFailure: RPCFailure?
-  private var signInBackoff: Backoff = Backoff()
+  let session: VisitSession
   /// What each endpoint said about its member.
   private var statuses: [String: Result<StatusResponse, RPCFailure>] = [:]
   /// A member has told how it reaches the others. That counts for more than how this program reaches their peer ports.
-  private var hasSurvey: Bool = false
+  private(set) var hasSurvey: Bool = false
   /// The members of the last visit. They are asked too, so that a watch outlives its endpoints.
   private var known: [ClusterMember] = []
   /// The endpoints are proxies with a namespace. Nil until that matters and is known.
@@ -37,57 +30,20 @@ package final class ClusterVisit {
     self.invocation = invocation
     // A member that is down is a finding, and no reason for a line each.
     invocation.logsFailedAttempts = false
-    signer = try invocation.unsignedClient(for: invocation.endpoints())
-    // A member that has just been cut off keeps the first attempt for ever.
-    signIn(until: min(invocation.deadline, invocation.loop.clock + Limits.Diagnosis.replyTimeout))
-    if signInFailure?.isPastDeadline == true { signIn(until: invocation.deadline) }
-  }
-
-  private func signIn(until deadline: Instant) {
-    // A member that is cut off then refuses at once, and the next one is asked.
-    signInFailure = invocation.loop.wait { signer.signIn(deadline: deadline, requiresLeader: true, $0) }
-    needsToken = signInFailure != nil
-    guard let signInFailure else { return signInBackoff.reset() }
-    signInBackoff.failed(at: invocation.loop.clock, isRefusal: signInFailure.status.needsOperator)
+    session = try VisitSession(invocation)
   }
 
   /// A member without a leader cannot judge a user that it does not know, so it leaves calls unanswered. But it can check root's
-  /// password for its pages. Nil if the endpoint is not in that state, or would carry the password without the TLS that was asked for.
+  /// password for its pages. Nil if the endpoint is not in that state.
   private func passwordField(for endpoint: String) -> String? {
-    guard !signer.settings.password.isEmpty, case .failure(let failure) = statuses[endpoint],
-      failure.isPastDeadline,
-      failure.unusable.isEmpty, maySendPassword(to: endpoint)
+    guard case .failure(let failure) = statuses[endpoint], failure.isPastDeadline, failure.unusable.isEmpty
     else { return nil }
-    return signer.settings.basicAuthorization
-  }
-
-  private func maySendPassword(to endpoint: String) -> Bool {
-    signer.settings.endpoints.contains(endpoint) || endpoint.hasPrefix("https:")
-      || signer.settings.tls == nil && !signer.settings.endpoints.contains(where: { $0.hasPrefix("https:") })
-  }
-
-  /// A witness, or a member that is cut off or hangs, issues no tokens. Returns true if another member has issued one.
-  private func signInElsewhere(_ cluster: ClusterFacts) throws(Failure) -> Bool {
-    let others = cluster.members.filter {
-      $0.unchecked[Self.machine] != nil && cluster.standing(of: $0).cause == nil
-    }
-    .flatMap(\.reachableURLs).filter { maySendPassword(to: $0) && !signer.settings.endpoints.contains($0) }
-    guard needsToken, token.isEmpty, !signer.settings.user.isEmpty, signInFailure?.means(.authFailed) != true,
-      !others.isEmpty
-    else { return false }
-    let (client, deadline) = (
-      try invocation.unsignedClient(for: others), invocation.loop.clock + Limits.Etcdctl.doctorTime
-    )
-    let failure: RPCFailure? = invocation.loop.wait {
-      client.signIn(deadline: deadline, requiresLeader: true, $0)
-    }
-    if failure == nil { (signer.token, signInFailure, needsToken) = (client.token, nil, false) }
-    return failure == nil
+    return session.passwordField(for: endpoint)
   }
 
   /// Why the members say less than they could.
   var notices: [String] {
-    (signInFailure.map { ["member details, because authentication failed: \($0)"] } ?? [])
+    (session.failure.map { ["member details, because authentication failed: \($0)"] } ?? [])
       + (statuses.values.contains(where: \.isRefusal)
         ? ["member details, because authentication is on: use --user root"] : [])
   }
@@ -97,11 +53,7 @@ package final class ClusterVisit {
     let result: Result<ClusterFacts, Failure> = Result { () throws(Failure) in try facts() }
     // Nobody can sign in without a leader, and the attempt would lose the old token.
     let isLeaderless: Bool = (try? result.get()).map { $0.leader == nil } ?? false
-    guard needsToken, !signer.settings.user.isEmpty, !isLeaderless,
-      !signInBackoff.isPausing(at: invocation.loop.clock)
-    else { return try result.get() }
-    signIn(until: invocation.loop.clock + Limits.Etcdctl.doctorTime)
-    return try needsToken ? result.get() : facts()
+    return try !isLeaderless && session.renew() ? facts() : result.get()
   }
 
   /// With a long election timeout, a test write may need more than one visit to succeed or to count as hanging.
@@ -110,7 +62,10 @@ package final class ClusterVisit {
     var cluster: ClusterFacts
     repeat {
       cluster = try visitOnce()
-      if try signInElsewhere(cluster) { cluster = try visitOnce() }
+      let healthy = cluster.members.filter {
+        $0.unchecked[Self.machine] != nil && cluster.standing(of: $0).cause == nil
+      }
+      if try session.signIn(at: healthy.flatMap(\.reachableURLs)) { cluster = try visitOnce() }
     } while cluster.members.contains(where: { $0.facts?.isDiskUnverified == true })
       && invocation.loop.clock < deadline
     for index in cluster.members.indices where cluster.members[index].facts?.isDiskUnverified == true {
@@ -247,7 +202,7 @@ package final class ClusterVisit {
       return list.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     }
     if replies.contains(where: \.isRefusal) {
-      if signInFailure?.isPastDeadline == true {
+      if session.failure?.isPastDeadline == true {
         throw Failure(
           .error, "authentication timed out, so the cluster may just have lost its quorum: run the doctor again"
         )
@@ -298,7 +253,7 @@ package final class ClusterVisit {
     return status.header?.memberID == record.id
   }
 
-  private func row(of record: ClusterMember) -> ClusterFacts.Member {
+  func row(of record: ClusterMember) -> ClusterFacts.Member {
     var row = ClusterFacts.Member()
     row.name = record.name
     row.id = MemberID(record.id)
@@ -463,7 +418,7 @@ package final class ClusterVisit {
   }
 
   /// The members and events as each endpoint sees them, and why the last one without an answer gave none.
-  private func survey(at endpoints: [String]) throws(Failure) -> (answers: [ClusterFacts], failure: String) {
+  func survey(at endpoints: [String]) throws(Failure) -> (answers: [ClusterFacts], failure: String) {
     let pages: [String: FetchedPage] = try fetch("/diagnosis/cluster", endpoints)
     var (answers, failure): ([ClusterFacts], String) = ([], "no endpoint replies")
     for page in endpoints.compactMap({ pages[$0] }) {
@@ -474,38 +429,6 @@ package final class ClusterVisit {
     }
     hasSurvey = hasSurvey || !answers.isEmpty
     return (answers, failure)
-  }
-
-  // MARK: The witness
-
-  /// What can be learned about a member without client URLs, from the members at `endpoints` or from itself.
-  func visit(_ record: ClusterMember, through endpoints: [String]) throws(Failure) -> ClusterFacts.Member {
-    var member: ClusterFacts.Member = row(of: record)
-    if let row: ClusterFacts.Member = try survey(at: endpoints).answers.first?.members.first(where: {
-      $0.id == member.id
-    }) {
-      (member.facts, member.isWitness) = (row.facts, member.isWitness || row.isWitness)
-      return member
-    }
-    try askPeerPort(of: &member)
-    return member
-  }
-
-  /// The only way to a witness if the other members are Go's or tell this user nothing, and likewise from a witness to them.
-  private func askPeerPort(of member: inout ClusterFacts.Member) throws(Failure) {
-    for url in member.peerURLs where member.facts == nil && !hasSurvey {
-      switch try fetch("/diagnosis", [url])[url]?.json.read({ MemberFacts(json: $0) }) {
-      case .answered(let facts) where facts.status.isOutsideCluster: member.process = facts.status
-      case .answered(let facts) where facts.id == member.id: (member.facts, member.error) = (facts, "")
-      // It runs, and wants the certificate of a peer.
-      case .noAnswer(let reason)
-      where member.clientURLs.isEmpty && LinkObstacle(reason: reason) == .certificate:
-        (member.facts, member.error) = (MemberFacts(), "")
-      case .noAnswer(let reason) where member.isWitness: member.error = reason
-      default: break
-      }
-    }
-    if member.facts?.isWitness == true { member.isWitness = true }
   }
 
   /// The commands in remedies must not go to an endpoint that is down, has no leader, or refuses them as witnesses and learners do.
@@ -524,9 +447,10 @@ package final class ClusterVisit {
     _ path: String, _ endpoints: [String], received: @escaping (String) -> Void = { _ in }
   ) throws(Failure) -> [String: FetchedPage] {
     let pages = try invocation.fetch(
-      path, from: endpoints, timeout: Limits.Etcdctl.doctorTime, token: { passwordField(for: $0) ?? token },
+      path, from: endpoints, timeout: Limits.Etcdctl.doctorTime,
+      token: { passwordField(for: $0) ?? session.token },
       received: received)
-    for case .refused(401, _) in pages.map(\.body) { needsToken = true }
+    for case .refused(401, _) in pages.map(\.body) { session.tokenWasRefused() }
     return Dictionary(zip(endpoints, pages)) { first, _ in first }
   }
 
@@ -544,13 +468,13 @@ package final class ClusterVisit {
       // A member that is down is reported, not waited for.
       settings.connectWait = ClientSettings.ConnectWait(longest: timeout, duringOutage: .zero)
       clients.append(try Failure.describing(code: .badArguments) { try Client(invocation.loop, settings) })
-      clients.last?.token = token
+      clients.last?.token = session.token
     }
     let deadline = invocation.loop.clock + timeout
     return invocation.gather(clients) { client, done in
       client.attempt(unary.method, query.encoded(), RPCOptions(deadline: deadline)) { result in
         if case .failure(let failure) = result, failure.means(.invalidAuthToken) || failure.means(.userEmpty) {
-          self.needsToken = true
+          self.session.tokenWasRefused()
         }
         done(result.flatMap(Client.decode))
       }
@@ -610,9 +534,4 @@ extension Result where Failure == RPCFailure {
     }
     return failure.unusable.first?.explanation ?? failure.description
   }
-}
-
-extension ClientSettings {
-  /// The value of an Authorization header. Unlike a token, it works at a member without a leader.
-  var basicAuthorization: String { "Basic " + Base64.encode((user + ":" + password).bytes) }
 }

@@ -46,7 +46,7 @@ final class DoctorWatch {
 
   private func nextReport() throws(Failure) -> DoctorReport {
     // Waiting does not mend a password.
-    if let failure: RPCFailure = visit.signInFailure, failure.means(.authFailed) {
+    if let failure: RPCFailure = visit.session.failure, failure.means(.authFailed) {
       throw Failure(.error, failure.description)
     }
     do throws(Failure) {

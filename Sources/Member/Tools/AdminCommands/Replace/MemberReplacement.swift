@@ -87,7 +87,8 @@ private final class MemberReplacement {
 
   /// Authentication needs a quorum, and merely times out without one. The doctor's checks can still find the cause.
   private func explained(_ failure: Failure) -> Failure {
-    guard let cause: RPCFailure = visit.signInFailure, cause.isPastDeadline || cause.status.code == .unavailable
+    guard let cause: RPCFailure = visit.session.failure,
+      cause.isPastDeadline || cause.status.code == .unavailable
     else { return failure }
     if let view = try? visit.facts().view {
       let id = view.members.first { $0.name == wanted }?.id ?? MemberID.none
