@@ -38,9 +38,9 @@ def check_list_of_internals(tree):
 
 
 def check_list_of_modules(tree):
-    page = tree.file("docs/internals/modules.md")
+    page = tree.file("ARCHITECTURE.md")
     for module in tree.libraries:
-        link = f"[{module.name}](../../{module.folder})"
+        link = f"[{module.name}]({module.folder})"
         if link not in page.text:
             yield page.path, 1, f"the list of modules lacks {link}"
 
