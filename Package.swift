@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// This file lists the modules by their folders, from the lowest layer upward. ARCHITECTURE.md gives the responsibility of each one.
+// This file lists the modules by their folders. ARCHITECTURE.md gives the responsibility of each one.
 // A module may import those that it `uses`, and whatever they use in turn. `make` rejects any other import.
 
 // MARK: Modules

@@ -1,8 +1,11 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdStateMachine
+import EtcdWAL
 import EtcdWire
 import Testing
 

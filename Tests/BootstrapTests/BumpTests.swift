@@ -1,10 +1,13 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDisk
+import EtcdMVCC
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
+import EtcdWAL
 import EtcdWire
 import Testing
 

@@ -1,6 +1,6 @@
 import EtcdBase
-import EtcdEvent
 import EtcdHTTP
+import EtcdMVCC
 import EtcdMemoryNetwork
 import EtcdMonitoring
 import EtcdPlatform
@@ -11,6 +11,7 @@ import EtcdWatchers
 import EtcdWire
 import Testing
 
+@testable import EtcdEvent
 @testable import EtcdInterfaces
 @testable import EtcdMemberServices
 @testable import EtcdMemoryMember
@@ -237,6 +238,6 @@ import Testing
 extension ServiceBench {
   /// Waits for a thread that checks a password.
   fileprivate func finishPasswords() {
-    for completion in context.completions.waiting.waitForAll() ?? [] { completion() }
+    for completion in context.completions.waiting.mailbox.waitForAll() ?? [] { completion() }
   }
 }

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdMemoryStore
+import EtcdStateMachine
 import EtcdWatchers
 import EtcdWire
 import Testing

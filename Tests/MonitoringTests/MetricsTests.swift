@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdServices
 import EtcdStateMachine
 import EtcdWire

@@ -9,6 +9,7 @@ import EtcdMonitoring
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
+import EtcdStateMachine
 import EtcdTransport
 import EtcdWire
 import Testing

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdWAL
 import Testing
 
 @testable import EtcdServer

@@ -1,13 +1,16 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMemoryStore
 import EtcdMonitoring
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 import Testing
 

@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdMVCC
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery

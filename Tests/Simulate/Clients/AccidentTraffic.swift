@@ -3,6 +3,7 @@ import EtcdMVCC
 import EtcdMirror
 import EtcdRaft
 import EtcdReplica
+import EtcdStateMachine
 import EtcdWire
 
 /// The clients of a run with accidents: they write to any member that serves, whatever its history, and read from the mirrors.

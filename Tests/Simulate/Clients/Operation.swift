@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdRaft
 import EtcdStateMachine
 import EtcdWire

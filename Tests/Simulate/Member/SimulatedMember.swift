@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdReplica

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdMemoryStore
 import EtcdMirror
 import EtcdProxyHistory

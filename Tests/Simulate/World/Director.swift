@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
+import EtcdWAL
 import EtcdWire
 
 /// A row of events that chance hardly ever brings about, and that one kind of mistake needs to show.

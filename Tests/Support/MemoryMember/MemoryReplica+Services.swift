@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMemoryNetwork
 import EtcdMonitoring
 import EtcdPlatform

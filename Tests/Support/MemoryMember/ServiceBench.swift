@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMemberServices
 import EtcdMemoryNetwork
 import EtcdMonitoring

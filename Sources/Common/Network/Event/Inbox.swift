@@ -3,7 +3,7 @@ import EtcdPlatform
 /// Messages from any thread to an event loop. The first one wakes the loop. As with a `Mailbox`, senders must limit what they post.
 package struct Inbox<Message: Sendable>: Sendable {
   package let wake: Wake
-  private let mailbox: Mailbox<Message>
+  let mailbox: Mailbox<Message>
 
   /// Several inboxes may share a `wake`. Its owner then watches it, and calls `takeAll` on each of them.
   package init(wake: Wake = Wake()) {

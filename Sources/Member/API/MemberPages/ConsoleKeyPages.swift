@@ -5,6 +5,7 @@ import EtcdInterfaces
 import EtcdMVCC
 import EtcdMemberServices
 import EtcdMonitoring
+import EtcdStateMachine
 import EtcdTelemetry
 
 /// What the console asks about keys and leases, and no call of the API tells. Keys are written in Base64, and leases as decimal strings.

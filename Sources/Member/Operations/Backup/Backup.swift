@@ -11,8 +11,7 @@
 // `BackupAudit` checks that the target still has what was written, and `BackupStatus` is what the member reports of that. A
 // `BackupCheckpoint` lets `backup verify` compare a restore with the live store. `EncryptingTarget` encrypts all files.
 //
-// It may import Base, Platform, Wire, Diagnosis, TLS, Storage, V2Tree, Times and Fetch. It never uses the event loop: a member runs it on the three
-// threads of `BackupThreads`, and the tools call it directly.
+// It never uses the event loop: a member runs it on the three threads of `BackupThreads`, and the tools call it directly.
 
 import EtcdBase
 import EtcdPlatform

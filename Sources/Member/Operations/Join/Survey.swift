@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 
 /// Tracks the addresses that a process polls, and the last reply from each.
 ///

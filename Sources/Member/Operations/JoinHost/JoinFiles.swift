@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdBootstrap
 import EtcdDiagnosis

@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdInterfaces
 import EtcdJoin
+import EtcdMVCC
 import EtcdPeers
 import EtcdPlatform
 import EtcdReplica

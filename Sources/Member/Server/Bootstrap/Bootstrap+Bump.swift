@@ -3,6 +3,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdDisk
 import EtcdEvent
+import EtcdMVCC
 import EtcdRecovery
 import EtcdStateMachine
 import EtcdV2Tree

@@ -2,6 +2,7 @@ import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine

@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdDisk
 import EtcdEvent
+import EtcdMVCC
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdDiscovery
+import EtcdDisk
 import EtcdMonitoring
 import EtcdPeers
 import EtcdStateMachine

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
+import EtcdMVCC
 import EtcdMonitoring
 import EtcdRecovery
 import EtcdStateMachine

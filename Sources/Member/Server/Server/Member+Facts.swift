@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBackup
 import EtcdBase
 import EtcdConfig
@@ -6,6 +7,7 @@ import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
 import EtcdJoinHost
+import EtcdMVCC
 import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers

@@ -1,8 +1,10 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdInterfaces
 import EtcdJoinHost
+import EtcdMVCC
 import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers

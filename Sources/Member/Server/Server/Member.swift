@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBackup
 import EtcdBase
 import EtcdBootstrap

@@ -1,4 +1,5 @@
 import CEtcdShim
+import EtcdBackend
 import EtcdBackup
 import EtcdBase
 import EtcdBootstrap
@@ -23,7 +24,7 @@ import Glibc
 
 // Server: assembles a member from the other modules, drives its turns, and keeps house.
 //
-// It decides as little as possible: `Replica` decides what is replicated, `StateMachine` what an entry does, `API` what a client gets.
+// It decides as little as possible: `Replica` decides what is replicated, `StateMachine` what an entry does, `MemberServices` what a client gets.
 // No other module knows `Member`: each part gets the interfaces that it needs when it is made.
 
 /// Runs a member until it ends.

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDisk
 import EtcdEvent
 import EtcdPeers
 import EtcdProxyServer

@@ -1,6 +1,6 @@
 import EtcdBase
 
-/// Pairs of small buckets whose key is too long for LMDB. In etcd, names of users and roles have no limit.
+/// Pairs of small buckets whose key is too long for the engine. In etcd, names of users and roles have no limit.
 ///
 /// They are in a table of their own. The key is the bucket's number and the SHA-256 of the long key. The value is the
 /// length of the long key, the long key and its value.

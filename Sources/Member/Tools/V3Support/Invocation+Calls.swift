@@ -96,7 +96,7 @@ extension Result where Failure == RPCFailure {
 
 extension RPCFailure {
   /// A further line for a defragmentation that timed out on a connected endpoint; otherwise empty.
-  var defragmentAdvice: String {
+  package var defragmentAdvice: String {
     guard isPastDeadline || status.code == .deadlineExceeded, unusable.isEmpty else { return "" }
     return
       "\n  If the member received the request, the defragmentation continues, and the member logs its result. "

@@ -8,7 +8,7 @@ import EtcdWire
 //
 // `Mirror` loads the keys in pages at one revision and follows with one watch stream. It keeps them in a `Store` and a
 // `WatchHub`, so that the services of a member can answer from it. The module is pure: it takes events and the time, and its
-// owner carries out its `effects`. It may import Base, Wire, Storage and StateMachine.
+// owner carries out its `effects`.
 
 /// A copy of the mirrored keys, and what it needs of the cluster to stay true.
 ///

@@ -6,6 +6,7 @@ import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
 import EtcdInternalClient
+import EtcdMVCC
 import EtcdMirror
 import EtcdPolicy
 import EtcdProxyHistory

@@ -1,4 +1,6 @@
+import EtcdBackend
 import EtcdDownstream
+import EtcdMVCC
 import EtcdMirror
 import EtcdStateMachine
 import EtcdTelemetry

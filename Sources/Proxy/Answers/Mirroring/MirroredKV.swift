@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdForwarding
 import EtcdHTTP
+import EtcdMVCC
 import EtcdMirror
 import EtcdPolicy
 import EtcdServices

@@ -3,6 +3,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMonitoring
 import EtcdPlatform
 import EtcdRecovery

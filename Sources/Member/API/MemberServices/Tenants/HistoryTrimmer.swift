@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdServices
 import EtcdStateMachine
 import EtcdTelemetry

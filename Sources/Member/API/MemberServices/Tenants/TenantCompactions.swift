@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
 import EtcdMVCC
+import EtcdStateMachine
 import EtcdWire
 
 /// Writes the tenants' compaction records, and compacts the store as far as `HistoryClaims` allows.

@@ -2,6 +2,7 @@ import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdStateMachine
 import EtcdTransport
 import EtcdWire

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdStateMachine
 import EtcdTracing
 import EtcdWire

@@ -3,6 +3,7 @@ import EtcdDisk
 import EtcdJoin
 import EtcdJoinSecret
 import EtcdRecovery
+import EtcdWAL
 import EtcdWire
 import Glibc
 

@@ -1,6 +1,8 @@
+import EtcdBackend
 import EtcdBase
 import EtcdDiagnosis
 import EtcdEvent
+import EtcdMVCC
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdReplica
 import EtcdStateMachine
 import EtcdWire

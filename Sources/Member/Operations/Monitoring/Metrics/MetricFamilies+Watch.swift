@@ -1,3 +1,4 @@
+import EtcdMVCC
 import EtcdServices
 import EtcdStateMachine
 import EtcdWatchers

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdStateMachine
 import EtcdWire
 

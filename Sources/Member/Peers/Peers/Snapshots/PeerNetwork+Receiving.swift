@@ -7,6 +7,7 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
+import EtcdStoreFiles
 import EtcdTelemetry
 import EtcdTransfer
 import EtcdWire

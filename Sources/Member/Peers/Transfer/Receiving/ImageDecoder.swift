@@ -3,6 +3,7 @@ import EtcdBase
 import EtcdDisk
 import EtcdMonitoring
 import EtcdStateMachine
+import EtcdStoreFiles
 import EtcdWire
 
 /// Collects a bbolt image in a temporary file, since its pages come in no useful order, and then converts it to a new store.

@@ -4,6 +4,7 @@ import EtcdBase
 import EtcdMonitoring
 import EtcdStateMachine
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWire
 
 /// Turns one encoding into the pairs of a new store.

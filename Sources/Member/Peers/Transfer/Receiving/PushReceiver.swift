@@ -3,6 +3,7 @@ import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
 import EtcdMonitoring
+import EtcdStoreFiles
 import EtcdTelemetry
 import EtcdWire
 

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdStoreFiles
 import EtcdWire
 
 /// Reads the body of one request of a `StorePush` or of Go etcd, and passes it to its `Reception`.

@@ -1,5 +1,7 @@
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
+import EtcdWAL
 import EtcdWire
 
 /// Runs an `IncomingStore` beside the event loop of a follower, and gives the complete store its final name.

@@ -5,6 +5,7 @@ import EtcdConfig
 import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPlatform

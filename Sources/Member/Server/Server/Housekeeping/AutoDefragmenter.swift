@@ -4,6 +4,7 @@ import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers

@@ -12,6 +12,7 @@ import EtcdReplica
 import EtcdStateMachine
 import EtcdTelemetry
 import EtcdV2Tree
+import EtcdWAL
 import EtcdWatchers
 
 /// What a member does from time to time: ticks of Raft, expiry of leases and calls, commits of the store, compactions, alarms,

@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform

@@ -1,4 +1,5 @@
 import EtcdDisk
+import EtcdWAL
 import Glibc
 
 /// A file that the member has open, and that the next start must find at its path.

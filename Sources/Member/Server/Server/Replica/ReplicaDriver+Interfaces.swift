@@ -1,10 +1,13 @@
 import EtcdBackend
 import EtcdBase
 import EtcdBootstrap
+import EtcdDisk
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdRaft
 import EtcdReplica
 import EtcdStateMachine
+import EtcdWAL
 import EtcdWire
 
 // What the services and the housekeeping see of the replica and its store.

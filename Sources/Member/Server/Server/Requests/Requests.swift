@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdMemberServices
 import EtcdMonitoring
 import EtcdReplica

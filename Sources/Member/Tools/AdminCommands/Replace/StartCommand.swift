@@ -13,23 +13,33 @@ package struct StartCommand {
   /// The new member's id.
   var id: UInt64
   /// Flags that the caller has given. They replace ours.
-  var given: [String] = []
+  var given: [String]
   /// The file of the authority for clients' certificates, mostly that of the servers too. Nil: clients need no certificate.
   var clientAuthority: String?
-  var isWitness: Bool = false
+  var isWitness: Bool
+
+  package init(
+    name: String, peerURLs: [String], clientURLs: [String], members: [ClusterMember], id: UInt64,
+    given: [String] = [], clientAuthority: String? = nil, isWitness: Bool = false
+  ) {
+    (self.name, self.peerURLs, self.clientURLs, self.members, self.id) = (
+      name, peerURLs, clientURLs, members, id
+    )
+    (self.given, self.clientAuthority, self.isWitness) = (given, clientAuthority, isWitness)
+  }
 
   /// A flag with its value; nil for a switch.
   private typealias Setting = (flag: String, value: String?)
 
   /// The command, a line for each setting.
-  var text: String {
+  package var text: String {
     let settings = settings.filter { !known.contains($0.flag) }
     let own = settings.map { "--\($0.flag)" + ($0.value.map { " " + EtcdctlCall.quoted($0) } ?? "") }
     return (["etcd"] + own + lines(given)).joined(separator: " \\\n  ")
   }
 
   /// What the command cannot know, one sentence each.
-  var advice: [String] {
+  package var advice: [String] {
     var advice: [String] = []
     if !known.contains("data-dir") {
       advice.append(

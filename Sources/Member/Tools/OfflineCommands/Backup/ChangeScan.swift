@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdMVCC
 import EtcdWire

@@ -4,6 +4,7 @@ import EtcdCLI
 import EtcdConfig
 import EtcdDisk
 import EtcdEvent
+import EtcdMVCC
 import EtcdStateMachine
 import EtcdTimes
 import EtcdV2Tree

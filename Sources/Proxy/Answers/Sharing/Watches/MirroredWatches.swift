@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdMirror
 import EtcdMirroring
 import EtcdPolicy
