@@ -4,6 +4,7 @@ usage: readonly.py [part ...]
 """
 import base64
 import json
+import re
 
 from support.clusters import STEADY
 from support.fronts import proxy
@@ -125,6 +126,10 @@ def tools():
                 return run([program, "--endpoints", front.endpoint, "--user", "root:secret", "--dial-timeout=20s", "--command-timeout=20s", *words], timeout=60)
             for words in commands:
                 code, out, err = ctl(*words)
+                if words == ["doctor"]:
+                    # Any other mention of the mode is a refusal.
+                    out, count = re.subn(r"(?m)^(proxy %s): readonly\b" % re.escape(front.endpoint), r"\1", out)
+                    score.check("%s: the doctor shows the mode" % name, count == 1, out + err)
                 # The doctor has advice for such a cluster.
                 score.check("%s: %s %s" % (name, program, words), (code == 0 or words == ["doctor"] and out) and "readonly" not in out + err, out + err)
             if program == OURCTL and "HTTP" not in name:
