@@ -1,6 +1,6 @@
 """Our members beside Go etcd 3.5 and its clients: what only shows with both at once.
 
-usage: beside_35.py [hashes|client_hashes|learners] ...
+usage: beside_35.py [hashes|client_hashes|emptied_store|learners] ...
 """
 from support.clusters import *
 
@@ -57,6 +57,22 @@ def client_hashes(score):
     cluster.kill()
 
 
+def emptied_store(score):
+    """A compaction that leaves no key raises no alarm, whoever leads, and clients get the same hash from both kinds of members."""
+    for binaries in ([OURS, NEWER], [NEWER, OURS]):
+        cluster = Cluster(binaries, flags=STEADY + ["--experimental-compact-hash-check-enabled", "--experimental-compact-hash-check-time", "200ms"])
+        leader = cluster.members[0]
+        cluster.lead(leader)
+        for count, method in enumerate(("KV/Put", "KV/DeleteRange"), 1):
+            revision = leader.call(method, key=b"key").header.revision
+            leader.call("KV/Compact", revision=revision, physical=True)
+            assert until(lambda: all(open(member.log).read().count("storing new hash") == count for member in cluster.members), 60), cluster.tails()
+        score.equal("clients get one hash", len({member.call("Maintenance/HashKV", revision=revision).hash for member in cluster.members}), 1)
+        # A skipped check leaves no event to wait for.
+        score.check("no alarm while %s leads" % leader.binary, not until(lambda: list(leader.call("Maintenance/Alarm").alarms), 3), leader.tail(8))
+        cluster.kill()
+
+
 def learners(score):
     """A client whose endpoints include a learner goes on to another member: by code 14 until 3.5, by code 9 since 3.6."""
     cluster = Cluster([OURS])
@@ -78,4 +94,4 @@ def learners(score):
 
 if __name__ == "__main__":
     pb()
-    Score("beside_35").run([hashes, client_hashes, learners], sys.argv[1:])
+    Score("beside_35").run([hashes, client_hashes, emptied_store, learners], sys.argv[1:])

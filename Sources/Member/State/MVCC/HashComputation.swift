@@ -13,6 +13,9 @@ package struct KVHash: Equatable, Sendable {
   /// The hash without rows that carry no meaning: the marker of `--bump-revision`, and old rows that HashKV includes only because no key
   /// exists at the revision. Nil if there are no such rows.
   package var contentHash: UInt32?
+  /// True if `hash` includes old rows only because no key exists at the revision. Releases disagree on the hash of such a compaction:
+  /// etcd-swift 0.4 has `hash`, while current Go etcd counts the last tombstone as a kept row and arrives at `contentHash`.
+  package var includesDeletedRows: Bool = false
 }
 
 /// The hash of the key space at one revision, computed in slices while the store goes on.
@@ -86,7 +89,8 @@ package final class HashComputation {
     guard findReplaced(budget: budgetRows), feed(budgetRows, keepsAny: keepsAny) else { return nil }
     return KVHash(
       hash: crc.value, hashRevision: revision, currentRevision: store.currentRevision,
-      compactRevision: compactRevision, contentHash: contentCRC?.value)
+      compactRevision: compactRevision, contentHash: contentCRC?.value,
+      includesDeletedRows: !keepsAny && contentCRC != nil)
   }
 
   /// Hashes everything at once. For tests and tools.

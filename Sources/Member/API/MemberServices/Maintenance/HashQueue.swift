@@ -42,7 +42,7 @@ package final class HashQueue {
 
   package var count: Int { tasks.count }
 
-  /// Whether clients get the hashes of compactions, as from etcd 3.5 on. Peers always do, so corruption checks do not depend on it.
+  /// Whether clients get the hashes of compactions, as from etcd 3.5 on. Replies to peers do not depend on it.
   private var tellsCompactions: Bool { checksCompactions || membership.isAtLeast(.v35) }
 
   /// The hash at a revision, 0 for the newest; that of a compaction is known if all of them are hashed. `done` may run at once,
@@ -52,7 +52,12 @@ package final class HashQueue {
     _ done: @escaping (Result<KVHash, RPCStatus>) -> Void
   ) {
     // A compaction at revision 0 is valid, but a client that asks for 0 means the newest revision.
-    if !forClient || (tellsCompactions && revision > 0), let known = ofCompactions.hash(at: revision) {
+    if !forClient || (tellsCompactions && revision > 0), var known = ofCompactions.hash(at: revision) {
+      if known.includesDeletedRows {
+        // Either value would make a peer of some release raise a false alarm. Clients get the value of Go etcd.
+        guard forClient else { return done(.failure(.compacted)) }
+        known.hash = known.contentHash ?? known.hash
+      }
       return done(.success(known))
     }
     do throws(RPCStatus) {

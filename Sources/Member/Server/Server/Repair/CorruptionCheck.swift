@@ -66,7 +66,8 @@ final class CorruptionCheck {
   func step(now: Instant) {
     if fullRounds.isDue(now: now), status.isLeader { compareAllKeys() }
     if compactionRounds.isDue(now: now), status.isLeader {
-      compareCompactions(hashes.ofCompactions.all.filter { $0.hashRevision > checkedRevision })
+      compareCompactions(
+        hashes.ofCompactions.all.filter { $0.hashRevision > checkedRevision && !$0.includesDeletedRows })
     }
   }
 
