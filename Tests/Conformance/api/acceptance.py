@@ -41,12 +41,17 @@ def answers(case, side):
     return out
 
 
+def hash_steps(case):
+    """The steps that a single member refuses as 3.4 does, but that this kind of endpoint answers as 3.5 does."""
+    return releases.LIKE_34[releases.HASHES].get(case.name, ()) if endpoints.has_compaction_hashes() else ()
+
+
 def fault(case, number, mine, theirs):
     """What is wrong with the answers to a step; nothing if both are as they should be."""
     both = "\n   ours:   %s\n   theirs: %s" % (pprint.pformat(mine, width=150), pprint.pformat(theirs, width=150))
     if str(mine).startswith("raised") or str(theirs).startswith("raised"):
         return both
-    agrees = releases.agrees(case.name, number, release(GO))
+    agrees = number in hash_steps(case) or releases.agrees(case.name, number, release(GO))
     if SAME or agrees or agrees is None and number not in case.ours:
         return "" if mine == theirs else both
     if mine != case.ours.get(number, mine):
@@ -59,12 +64,22 @@ def agree(case, mine, theirs):
     return len(mine) == len(theirs) and not any(fault(case, n, a, b) for n, (a, b) in enumerate(zip(mine, theirs)))
 
 
-def replayed(lane, cases):
+def replayed(lane, cases, binary=GO):
     """A new Go side that has run these cases. Repeating a case on the old side would change its revisions, and with them all later hashes."""
-    side = lane.side(GO)
+    side = lane.side(binary)
     for case in cases if lane.serves else []:
         answers(case, side)
     return side
+
+
+def with_hashes(lane, earlier, case, theirs):
+    """Go's answers, in which Go etcd 3.5 supplies the hashes that 3.4 lacks."""
+    if not hash_steps(case) or release(GO) != "3.4":
+        return theirs
+    side = replayed(lane, earlier, NEWER)
+    newer = answers(case, side)
+    side.server.kill()
+    return [newer[number] if number in hash_steps(case) else answer for number, answer in enumerate(theirs)]
 
 
 class Run:
@@ -90,13 +105,14 @@ class Run:
             repetitions = 0
             for number, case in enumerate(chosen):
                 mine, theirs = pool.map(lambda side: answers(case, side), sides)
+                theirs = with_hashes(lane, chosen[:number], case, theirs)
                 while not agree(case, mine, theirs) and repetitions < endpoints.GO_REPETITIONS:
                     repetitions += 1
                     odd = [(n, b) for n, (a, b) in enumerate(zip(mine, theirs)) if fault(case, n, a, b)]
                     print("REPEATED: %s at Go etcd alone, which answered %.300r" % (case.name, odd or theirs), flush=True)
                     sides[1].server.kill()
                     sides[1] = replayed(lane, chosen[:number])
-                    theirs = answers(case, sides[1])
+                    theirs = with_hashes(lane, chosen[:number], case, answers(case, sides[1]))
                 self.judge(lane, case, mine, theirs)
             for side in sides:
                 side.server.kill()
@@ -131,6 +147,8 @@ def main():
         Lane.ours = endpoints.KINDS[at]
         global SAME
         SAME = SAME or at == "go-follower"
+    if endpoints.has_compaction_hashes():
+        need_newer()
     if at_once:
         Lane.at_once = int(at_once)
     if at or at_once:

@@ -107,10 +107,13 @@ def _(c):
         c.call("KV/Put", put(b"c", b"%d" % i))
     c.call("KV/DeleteRange", key=b"c")
     last = c.call("KV/Put", put(b"other", b"1")).header.revision
+    before = ask(c, "Maintenance/HashKV", revision=start + 2)
     out = [ask(c, "KV/Compact", revision=start + 2, physical=True), ask(c, "KV/Compact", revision=start + 2),
            ask(c, "KV/Compact", revision=last + 10), ask(c, "KV/Compact", revision=0), ask(c, "KV/Compact", revision=-3)]
     out += [ask(c, "KV/Range", key=b"c", revision=start + d) for d in range(0, 8)]
-    out += [ask(c, "Maintenance/HashKV", revision=0), ask(c, "Maintenance/HashKV", revision=start + 2),
+    # Our clusters return the hash from before the compaction, which Go etcd 3.4 provides only until it compacts.
+    lacks_hash = endpoints.has_compaction_hashes() and c.call("Maintenance/Status").version.startswith("3.4.")
+    out += [ask(c, "Maintenance/HashKV", revision=0), before if lacks_hash else ask(c, "Maintenance/HashKV", revision=start + 2),
             ask(c, "Maintenance/HashKV", revision=start + 4), ask(c, "Maintenance/HashKV", revision=last + 100)]
     return out
 

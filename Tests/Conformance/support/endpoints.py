@@ -11,7 +11,7 @@ import urllib.request
 
 from support.clusters import STEADY, Cluster
 from support.fronts import FrontProcess, proxy
-from support.lib import GO, OURS, Server, free_port, scratch, until
+from support.lib import GO, OURS, Server, free_port, release, scratch, until
 from support.proxies import Proxy
 from support.readonly_fronts import BehindReadOnlyGRPCProxy, BehindReadOnlyProxy, BehindReadOnlyProxyWithUsers
 from support.table import PATIENCE, Twin, with_version
@@ -140,6 +140,12 @@ AT = option("--at")
 if AT and not issubclass(KINDS[AT], Twin):
     # These kinds are clusters. The variable also reaches the Go member that they are compared with, which needs the same minimum TTL.
     os.environ["ETCD_ELECTION_TIMEOUT"] = STEADY[1]
+
+
+def has_compaction_hashes():
+    """Whether HashKV at the revision of a compaction returns the earlier hash without a flag: with several members, from cluster version 3.5 on."""
+    kind = KINDS[AT or "member"]
+    return release(GO) != "3.4" if kind in (FollowerOfGo, GoFollower) else not issubclass(kind, Twin)
 
 
 class Endpoint:

@@ -430,7 +430,7 @@ def note(name, step, pick):
 
 def unasked(step):
     """A step that ends Go's member: it is asked of ours alone."""
-    return lambda side: "not asked" if side.server.binary == GO else step(side)
+    return lambda side: "not asked" if side.server.binary in (GO, NEWER) else step(side)
 
 
 def wait(seconds):
