@@ -187,6 +187,26 @@ import Testing
     withExtendedLifetime(watch) {}
   }
 
+  @Test func `a socket can be used and closed after its thread has stopped`() throws {
+    let loop = EventLoop()
+    var pair: [Int32] = [0, 0]
+    try #require(socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue), 0, &pair) == 0)
+    defer { Glibc.close(pair[1]) }
+    weak var stopped: IOThread?
+    do {
+      let socket = Socket(loop, pair[0], peer: .ip([127, 0, 0, 1], port: 1))
+      var thread: IOThread? = IOThread(loopWake: Wake())
+      let link: ThreadLink? = thread?.carry(socket, tls: nil) { _ in }
+      stopped = thread
+      thread.take()?.stop()
+      link?.isReading.toggle()
+      link?.finishSending()
+      socket.close()
+    }
+    #expect(stopped == nil, "the thread and its link retain each other")
+    withExtendedLifetime(loop) {}
+  }
+
   @Test func `threads are used for many clients, and left alone where processors are short`() {
     var now = Instant(nanoseconds: 1_000_000_000)
     var waited = TimeSpan.milliseconds(500)

@@ -75,6 +75,7 @@ final class IOThread {
     shared.isEnding.add(1)
     shared.mailboxes.toThread.wake.signal()
     thread.join()
+    links = [:]
   }
 }
 
@@ -82,7 +83,8 @@ final class IOThread {
 final class ThreadLink: VirtualLink {
   weak var socket: Socket?
   let local: SocketAddress
-  private unowned let thread: IOThread
+  /// Strong reference: a proxy closes its upstream sockets after the threads have stopped. `IOThread.stop` breaks the cycle.
+  private let thread: IOThread
   private let number: Int
   private let returned: (TLSSession?) -> Void
   /// What arrived while the socket was not read.
