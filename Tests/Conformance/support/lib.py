@@ -29,6 +29,7 @@ _scratch = tempfile.mkdtemp(prefix="etcd-conformance-")
 _running = []
 # Every process with a log, in the order of their starts: a failure shows the ends of the logs that grew last.
 _logged = []
+_CRASH = re.compile(r"Fatal error|invariant broken|\*\*\* Signal|Sanitizer:|^panic:")
 
 
 @atexit.register
@@ -101,8 +102,19 @@ def started(server):
         _logged.append(server)
 
 
+def tail_of_log(path, lines):
+    """The last lines of a log. After a crash they begin with the fatal message, which a backtrace would otherwise push out."""
+    with open(path, "rb") as f:
+        f.seek(max(0, os.path.getsize(path) - (1 << 20)))
+        recent = f.read().decode("utf-8", "replace").splitlines()
+    start = max(0, len(recent) - lines)
+    crash = next((number for number in range(start) if _CRASH.search(recent[number])), start)
+    end = min(start, crash + 40)
+    return recent[crash:end] + (["..."] if end < start else []) + recent[start:]
+
+
 def ends_of_logs(seen, logs=3, lines=8):
-    """The last lines of the logs written to last. `seen` keeps their sizes: an unchanged log is not shown again."""
+    """The last lines of the logs written to last, and of those with a crash. `seen` keeps their sizes: an unchanged log is not shown again."""
     grown = []
     for server in _logged:
         try:
@@ -113,14 +125,12 @@ def ends_of_logs(seen, logs=3, lines=8):
             grown.append((state.st_mtime, state.st_size, server))
     grown.sort(key=lambda each: each[0])
     out = []
-    for _, size, server in grown[-logs:]:
+    crashed = [each for each in grown[:-logs] if any(map(_CRASH.search, tail_of_log(each[2].log, lines)))]
+    for _, size, server in crashed + grown[-logs:]:
         seen[server.log] = size
-        with open(server.log, "rb") as f:
-            f.seek(max(0, size - 8000))
-            last = f.read().decode("utf-8", "replace").splitlines()[-lines:]
         command = " ".join(map(str, server.process.args)) if server.process else "not started"
         out.append("   --- end of the log of: %s" % command[:160])
-        out += ["   | " + line[:300] for line in last]
+        out += ["   | " + line[:300] for line in tail_of_log(server.log, lines)]
     return "\n".join(out)
 
 
