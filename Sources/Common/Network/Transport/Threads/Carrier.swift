@@ -29,13 +29,15 @@ final class Carrier {
   }
 
   private func receive() {
+    // Read first, so that output which was posted before the stop is still sent.
+    let isEnding = shared.isEnding.value > 0
     for box in shared.mailboxes.toThread.takeAll() {
       let events = box.value
       for moved in events.moved { sockets[moved.connection] = CarriedSocket(moved, self) }
       events.forEach { event, bytes in sockets[event.connection]?.handle(event, bytes) }
       spare.keep(events)
     }
-    if shared.isEnding.value > 0 { loop.stop() }
+    if isEnding { loop.stop() }
   }
 
   func remove(_ connection: Int) {
