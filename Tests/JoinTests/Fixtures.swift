@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 
 @testable import EtcdJoin
 

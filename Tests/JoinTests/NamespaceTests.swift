@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import Testing
 
 @testable import EtcdJoin

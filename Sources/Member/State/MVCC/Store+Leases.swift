@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdWire
 
 // Which keys belong to which lease. The lessor has the leases themselves.
 
@@ -13,6 +14,13 @@ extension Store {
   /// Visits the keys of a lease in bytewise order.
   package func forEachKey(of lease: LeaseID, _ visit: (UnsafeRawBufferPointer) -> Void) {
     for record in (leasedKeys[lease] ?? LeasedKeys()).all where exists(record) { visit(record.key) }
+  }
+
+  /// Visits the leases in this range that have keys.
+  package func forEachLease(in ids: ClosedRange<Int64>, _ visit: (LeaseID) throws(RPCStatus) -> Void)
+    throws(RPCStatus)
+  {
+    for (id, _) in leasedKeys.parts.joined() where ids.contains(id.rawValue) { try visit(id) }
   }
 
   /// The first key of a lease that is not below `key`.

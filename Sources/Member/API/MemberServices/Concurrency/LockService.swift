@@ -1,6 +1,7 @@
 import EtcdInterfaces
 import EtcdMVCC
 import EtcdServices
+import EtcdStateMachine
 import EtcdWire
 
 /// The Lock RPCs. As etcd 3.4: etcdserver/api/v3lock/lock.go.

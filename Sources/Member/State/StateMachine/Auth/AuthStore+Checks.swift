@@ -73,7 +73,7 @@ extension AuthStore {
     throws(RPCStatus)
   {
     if isAdmin(caller) { return }
-    for (id, _) in store.leasedKeys.parts.joined() where ids.contains(id.rawValue) {
+    try store.forEachLease(in: ids) { id throws(RPCStatus) in
       try checkKeys(of: id, caller, .read, store)
     }
   }
