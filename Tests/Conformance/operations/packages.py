@@ -93,7 +93,7 @@ def part_services():
     customized_member(machine)
     sandboxes(machine)
     score.check("there are manual pages", "member, proxy and gateway" in machine.run("zcat /usr/share/man/man1/etcd.1.gz")[1])
-    score.equal("the manual includes the internals", machine.run("cd /usr/share/doc/etcd-swift && ls ARCHITECTURE.md docs/internals/modules.md")[0], 0)
+    score.equal("the manual includes the internals", machine.run("cd /usr/share/doc/etcd-swift && ls ARCHITECTURE.md docs/internals/threads.md")[0], 0)
     score.check("there are release notes", machine.run("zcat /usr/share/doc/etcd-swift/changelog.Debian.gz")[1].startswith("etcd-swift ("))
     machine.must("apt-get purge -y --autoremove etcd-swift")
     left = [path for path in set(machine.must(FILES).split("\n")) - set(before) if "etcd" in path]
