@@ -54,6 +54,7 @@ def check_cluster(score, members, flags, env=None):
     assert until(lambda: ask(port, "GET", "/readyz").status == 200), proxy.tail()
     watch = Watch(proxy.endpoint)
     watch.create(b"greeting")
+    assert watch.next().created
     Client(members[0].endpoint).call("KV/Put", key=b"greeting", value=b"hello")
     score.equal("a watch through the proxy sees a write", [event[3] for event in watch.events(1)], [b"hello"])
     watch.close()
