@@ -50,7 +50,7 @@ package final class Resolver {
   init(_ loop: EventLoop, _ service: NameService) {
     self.loop = loop
     self.service = service
-    watch = replies.wake.watch(on: loop) { [unowned self] in deliver() }
+    watch = replies.watch(on: loop) { [unowned self] in deliver($0) }
   }
 
   /// All addresses of a host, in the resolver's order. A literal address needs no look-up. `done` runs on the loop, after this
@@ -102,14 +102,12 @@ package final class Resolver {
     service.reverse.start(address) { [replies] in replies.post(.name(of: address, $0)) }
   }
 
-  private func deliver() {
-    for reply in replies.takeAll() {
-      switch reply {
-      case .addresses(let name, let result):
-        for done in lookups.removeValue(forKey: name)?.callers ?? [] { done(result) }
-      case .name(let address, let name):
-        for done in reverseLookups.removeValue(forKey: address) ?? [] { done(name.map { [$0] } ?? []) }
-      }
+  private func deliver(_ reply: Reply) {
+    switch reply {
+    case .addresses(let name, let result):
+      for done in lookups.removeValue(forKey: name)?.callers ?? [] { done(result) }
+    case .name(let address, let name):
+      for done in reverseLookups.removeValue(forKey: address) ?? [] { done(name.map { [$0] } ?? []) }
     }
   }
 

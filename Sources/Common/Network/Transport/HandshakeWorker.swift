@@ -33,7 +33,7 @@ final class HandshakeWorker {
 
   /// Returns when the thread is to end.
   func run() {
-    watch = mailboxes.toThread.wake.watch(on: loop) { [unowned self] in receive() }
+    watch = mailboxes.toThread.watch(on: loop) { [unowned self] in receive($0) }
     ticker = Timer(loop) {}
     loop.onTurnEnd = { [unowned self] in endTurn() }
     loop.run()
@@ -41,17 +41,15 @@ final class HandshakeWorker {
     (watch, ticker, clients) = (nil, nil, [:])
   }
 
-  private func receive() {
-    for task in mailboxes.toThread.takeAll() {
-      switch task {
-      case .shakeHands(let number, let client, let silentSince):
-        let socket = HandshakeSocket(number, client.value, silentSince, self)
-        clients[number] = socket
-        socket.begin(with: client.value.first)
-      // If it is not there, its result is under way.
-      case .cancel(let number): clients[number]?.end()
-      case .end: loop.stop()
-      }
+  private func receive(_ task: Task) {
+    switch task {
+    case .shakeHands(let number, let client, let silentSince):
+      let socket = HandshakeSocket(number, client.value, silentSince, self)
+      clients[number] = socket
+      socket.begin(with: client.value.first)
+    // If it is not there, its result is under way.
+    case .cancel(let number): clients[number]?.end()
+    case .end: loop.stop()
     }
   }
 
