@@ -11,3 +11,13 @@ extension Limits {
     static var outputBytes: Int { 64 * 1024 }
   }
 }
+
+extension Limits {
+  enum Reload {
+    /// How long `etcd reload` waits. systemd would kill it after 90 seconds.
+    static var timeout: TimeSpan { .seconds(60) }
+    static var pollMicroseconds: UInt32 { 20_000 }
+    /// A longer report is truncated. The log has all of it.
+    static var recordBytes: Int { 64 * 1024 }
+  }
+}

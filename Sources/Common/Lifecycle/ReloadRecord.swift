@@ -46,13 +46,3 @@ struct ReloadRecord {
       hasFailed: numbers[4] != 0, report: String(text.dropFirst(header.count + 1)))
   }
 }
-
-extension Limits {
-  enum Reload {
-    /// How long `etcd reload` waits. systemd would kill it after 90 seconds.
-    static var timeout: TimeSpan { .seconds(60) }
-    static var pollMicroseconds: UInt32 { 20_000 }
-    /// A longer report is truncated. The log has all of it.
-    static var recordBytes: Int { 64 * 1024 }
-  }
-}

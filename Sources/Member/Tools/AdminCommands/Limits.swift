@@ -9,6 +9,8 @@ extension Limits.Diagnosis {
 }
 
 extension Limits.Etcdctl {
+  /// Covers an election, or the reconnection of a member that has just restarted.
+  static var resizeRetryTime: TimeSpan { .seconds(10) }
   /// Time for a member's reply to `doctor`. One that needs longer counts as unreachable.
   package static var doctorTime: TimeSpan { .seconds(3) }
   /// Time to hash the keys of a member: some GB.

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdHTTP
 import EtcdUpstream
 
 extension Limits.GRPCProxy {
@@ -24,4 +25,22 @@ extension Limits.HTTPProxy {
 extension Limits.Lateness {
   /// After a large reply, any list counts as large for this long.
   static var largeReplyMemory: TimeSpan { .seconds(30) }
+}
+
+extension Limits {
+  enum ReplyBuffers {
+    /// A shorter reply needs no admission, because a streamed one may hold as much.
+    static var smallestBytes: Int { 2 * Limits.HTTP2.streamOutputHighWaterBytes }
+    /// Leaves the other half of the connections' memory to everything else.
+    static var totalBytes: Int { Limits.Server.heldBytes / 2 }
+    /// A client that holds this much waits, before its connection reaches the limit at which calls are aborted.
+    static var clientBytes: Int { Limits.Connection.droppedCallBytes / 4 * 3 }
+    /// A client has this long to read a complete reply, if another client needs the space.
+    static var readTime: TimeSpan { .seconds(3) }
+    /// A Go member holds a waiting reply in its own memory.
+    static var waitTime: TimeSpan { .seconds(30) }
+    /// Closed exchanges are found by polling, which spares all other requests a callback.
+    static var reviewTime: TimeSpan { .milliseconds(10) }
+    static var idleReviewTime: TimeSpan { .milliseconds(250) }
+  }
 }

@@ -79,18 +79,3 @@ extension Presence {
     cluster != other.cluster && superseded.contains(other.historyLabel)
   }
 }
-
-extension Limits.Join {
-  /// The start of 2025. Neither this value nor the next may ever grow, because later timelines would begin below earlier ones.
-  static var revisionEpoch: TimeSpan { .seconds(1_735_689_600) }
-  /// Allows for an average of 100,000 revisions per second. For 30 years, revisions stay within the 14 digits that Lua prints exactly.
-  static var revisionTime: TimeSpan { TimeSpan(nanoseconds: 10_000) }
-  /// A member with a leader adds a file or a checkpoint to its backups within this time.
-  package static var backupSilence: TimeSpan {
-    Limits.Backup.checkpointTime + Limits.Backup.checkTime + .seconds(5)
-  }
-  /// The preparation of a restore leaves a running member this much disk space: one segment of the WAL.
-  package static var restoreReserveBytes: Int64 { 64_000_000 }
-  /// Short enough that a fast disk does not fill that reserve between two checks.
-  package static var restoreSpaceInterval: TimeSpan { .milliseconds(10) }
-}

@@ -118,13 +118,8 @@ private func revert(to size: Int, _ invocation: Invocation) -> String {
   }
 }
 
-extension Limits {
-  /// Covers an election, or the reconnection of a member that has just restarted.
-  fileprivate static let resizeRetryTime: TimeSpan = .seconds(10)
-}
-
 private func retry(_ invocation: Invocation, _ step: () throws(Failure) -> Void) throws(Failure) {
-  let deadline = invocation.loop.clock + Limits.resizeRetryTime
+  let deadline = invocation.loop.clock + Limits.Etcdctl.resizeRetryTime
   while true {
     do throws(Failure) { return try step() } catch {
       if invocation.loop.clock >= deadline { throw error }
