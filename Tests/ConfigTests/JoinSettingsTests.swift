@@ -63,6 +63,9 @@ import Testing
     ("--join e --peer-auto-tls", "--join needs --join-secret-file"),
     ("--cluster-size 3", "needs --join"), ("--join e --cluster-size 0", "from 1 to 9"),
     ("--join a,b", "invalid --join"),
+    (
+      "--join ht://u:secret@a", #""ht://u:***@a": URL scheme must be http, https, unix, or unixs: ht://u:***@a"#
+    ),
     ("--join http://a", "invalid --join"), ("--join e --witness", "cannot be used with --witness"),
     ("--join e --initial-cluster a=http://a:1", "cannot be used with --initial-cluster"),
     ("--join e --join-replace-after 1s", "at least 3s"), ("gateway start --join e:x", "invalid --join"),

@@ -25,7 +25,12 @@ package enum JoinTarget: Equatable, Sendable {
   /// `port` and `isSecure` apply to a DNS name.
   package init(parsing text: String, port: UInt16 = 2380, isSecure: Bool) throws(ConfigFailure) {
     func refusal(_ reason: String) -> ConfigFailure {
-      .verifying("invalid --join \(goQuoted(text)): \(reason)")
+      func masked(_ message: String) -> String {
+        text.split(separator: ",").reduce(message) {
+          $0.replacing($1, with: SecretFlags.redacted(url: String($1)))
+        }
+      }
+      return .verifying("invalid --join \(goQuoted(masked(text))): \(masked(reason))")
     }
     guard let scheme = text.firstRange(of: "://") else {
       let (host, given) = splitHostPort(text) ?? (text, "")
