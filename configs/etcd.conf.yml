@@ -183,7 +183,7 @@ discovery:
 # serves as a proxy only if 'proxy' is set explicitly.
 discovery-fallback: 'proxy'
 
-# HTTP proxy for requests to the discovery service.
+# HTTP or SOCKS5 proxy for requests to the discovery service.
 discovery-proxy:
 
 # DNS domain whose SRV records list the initial members.

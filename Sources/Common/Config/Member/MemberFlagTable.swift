@@ -214,7 +214,7 @@ extension MemberFlag {
     ),
     MemberFlag(
       "discovery-proxy", .text(\.discoveryProxy), "", .clustering,
-      "HTTP proxy for requests to the discovery service."),
+      "HTTP or SOCKS5 proxy for requests to the discovery service."),
     MemberFlag(
       "discovery-srv", .text(\.discoveryDomain), "", .clustering,
       "DNS domain whose SRV records list the initial members."),
