@@ -20,7 +20,7 @@ prepare() {
   local fresh=$scratch/fresh source=$scratch/source file
   rm -rf "$fresh"
   mkdir -p "$fresh" "$source"
-  tar -c --exclude=Tests/ClientLibrary Package.swift Sources Tests | tar -x -C "$fresh"
+  tar -c --exclude=Tests/ClientLibrary Makefile Package.swift Sources Tests | tar -x -C "$fresh"
   cp "$mutations/Mutant.swift.txt" "$fresh/Sources/Common/Core/Base/Mutant.swift"
   for file in "$mutations"/*.patch; do
     patch -d "$fresh" -p1 -s --no-backup-if-mismatch < "$file" || { echo "$file does not apply"; exit 1; }

@@ -4,13 +4,8 @@
 # SIMULATOR=simulate-join selects the simulator of Tests/SimulateJoin.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-export WITHOUT_CLIENT=1
-program=${SIMULATOR:-simulate}
-# The flags of the programs, so that what they share is built once.
-flags=(-c release --explicit-target-dependency-import-check error -Xswiftc -warnings-as-errors --static-swift-stdlib -debug-info-format none
-  --product "$program")
-if [ "${1:-}" = --built ]; then shift; else swift build "${flags[@]}"; fi
-simulate="$(swift build "${flags[@]}" --show-bin-path)/$program"
+if [ "${1:-}" = --built ]; then shift; else make --assume-old=libraries simulators; fi
+simulate=$PWD/.build/release/${SIMULATOR:-simulate}
 if [ "${1:-}" = --build ]; then
   echo "$simulate"
   exit
