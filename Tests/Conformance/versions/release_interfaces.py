@@ -56,8 +56,11 @@ CHANGED = CHANGED_IN_050 + (CHANGED_IN_040 if EARLIER_RELEASE == RELEASE_030 els
 VARYING = [
     # They depend on whether a proxy happens to ask the leader. The members' own ports show them all.
     r"^(?!member|witness).* GET /(debug/vars|diagnosis|v2/stats/self): \.",
+    r"^(?!member|witness).* GET /status: \.followers",
     r"^(?!member|witness).* GET /v2/stats/leader: (?!exists)",
     r"^(?!member|witness|standby).* /metrics: etcd_server_(failure_tolerance|voter_is_fit)\{",
+    # It has samples only after a failed request, such as one that arrives before a proxy knows the members. `declarations` compares it.
+    r"/metrics: etcd_proxy_dropped_total\{",
     # A mirror forwards a v2 read whenever it cannot confirm that its copy is current.
     r"^\S*mirror client port.* /v2/keys\S*: header x-etcd-member",
     # It is present only for a few seconds after a write, and the case `witness` makes none. The other cases show it.
