@@ -4,12 +4,11 @@ usage: tenant_history.py [case ...]
 """
 import concurrent.futures
 import json
-import os
 
 import grpc
 
 from support.callers import failure_of
-from support.lib import OURS, Score, run, until
+from support.lib import OURCTL, OURS, Score, run, until
 from support.tenancy import GRPC, Site, TenantProxy, tenant, under
 
 score = Score("tenant_history")
@@ -29,7 +28,7 @@ def hosting(members=1):
 
 
 def etcdctl(site, *words, **options):
-    return run([os.path.join(os.path.dirname(OURS), "etcdctl"), "--endpoints", site.endpoints, *words], **options)
+    return run([OURCTL, "--endpoints", site.endpoints, *words], **options)
 
 
 def events(site, kind):
