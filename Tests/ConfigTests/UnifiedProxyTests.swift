@@ -70,10 +70,25 @@ import Testing
     ("--config-file=f", "", "namespace: n"),
     ("--config-file=f", "", "proxy_tenant_file: t"), ("--proxy=on", "ETCD_PROXY_READONLY=true", ""),
     ("grpc-proxy start", "ETCD_PROXY=readonly", ""), ("--proxy=on", "ETCD_TENANTS_FILE=t", ""),
+    ("grpc-proxy start", "ETCD_PROXY_NAMESPACE=n ETCD_DISCOVERY_SRV=example.com", ""),
+    ("gateway start", "ETCD_PROXY=on ETCD_DISCOVERY_SRV=example.com ETCD_READONLY=true", ""),
   ])
   func `an older command line never drops a restriction`(line: String, variables: String, key: String) throws {
     let end = try ending(words(line), environment: words(variables), file: "proxy: on\n" + key)
     #expect(end.code == 1 && end.errors.contains("would be ignored"))
+  }
+
+  @Test(arguments: ["gateway", "grpc-proxy"])
+  func `a command without variables may share the environment of a readonly HTTP proxy`(command: String) throws
+  {
+    let shared = words("ETCD_PROXY=readonly ETCD_INITIAL_CLUSTER=a=http://a:2380")
+    let warnings: [String] =
+      switch outcome([command, "start"], environment: shared) {
+      case .gateway(let settings): settings.warnings
+      case .grpcProxy(let settings): settings.warnings
+      default: []
+      }
+    #expect(warnings.contains { $0.hasPrefix("ETCD_PROXY=readonly restricts only the HTTP proxy") })
   }
 
   @Test func `the variable of a member's file is not silently ignored`() throws {

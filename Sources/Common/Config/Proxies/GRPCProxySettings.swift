@@ -74,8 +74,8 @@ extension GRPCProxySettings {
   package var warnings: [String] {
     guard advertiseClientURL == Self.defaultAdvertisedURL, !features.hidesMembers || !resolverPrefix.isEmpty,
       listenAddress.replacing("localhost", with: "127.0.0.1") != advertiseClientURL
-    else { return [] }
-    return [
+    else { return process.warnings }
+    return process.warnings + [
       "the proxy listens on \(listenAddress) but advertises \(advertiseClientURL), so clients that follow the member list may not reach it. "
         + "Set --advertise-client-url to the address that clients use"
     ]

@@ -28,6 +28,8 @@ extension GatewaySettings {
   package static var commandName: String { command.name }
   package static var allFlags: [Flag<Self>] { command.flags }
 
+  package var warnings: [String] { process.warnings }
+
   static let command = ProxyCommand(
     name: "gateway", purpose: "Forward TCP connections to the members of a cluster.", empty: GatewaySettings(),
     flags: addressFlags + [

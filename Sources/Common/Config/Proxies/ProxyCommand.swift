@@ -46,8 +46,8 @@ struct ProxyCommand<Target: ProxySettings>: Sendable {
       }
       if let conflict = verify(target) ?? target.drain.fault(flagPrefix: "") { throw .bare(conflict) }
       let features: ProxyFeatures = (target as? GRPCProxySettings)?.features ?? ProxyFeatures()
-      try Restriction.require(
-        Restriction.inEnvironment(input), of: features, reason: "`etcd \(name)` reads no variables")
+      target.process.warnings = try Restriction.checkEnvironment(
+        input, of: features, reason: "`etcd \(name)` reads no variables")
     } catch { return .exit(code: 1, standardOutput: "", standardError: error.text + "\n") }
     target.process.origins = origins.sorted { $0.key < $1.key }.map { ($0, $1) }
     if target.process.printsConfig { return ProxyMigration(target).outcome }

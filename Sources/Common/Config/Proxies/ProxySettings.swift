@@ -23,6 +23,8 @@ package struct ProxyProcessSettings: Sendable {
   var drain: DrainSettings = DrainSettings()
   /// For each flag that was set, in the order of the names.
   var origins: [(flag: String, origin: SettingOrigin)] = []
+  /// About variables that have no effect.
+  var warnings: [String] = []
 }
 
 extension ProxySettings {

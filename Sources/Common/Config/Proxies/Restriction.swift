@@ -32,17 +32,44 @@ struct Restriction {
     }
   }
 
+  /// Checks the environment of a command that reads no variables. Services often share one environment file, so variables that
+  /// configure an HTTP proxy, including its cluster, are taken to be meant for that proxy.
+  /// - Returns: a warning for each restriction of that proxy that is not in effect here.
+  static func checkEnvironment(_ input: ConfigInput, of features: ProxyFeatures, reason: String)
+    throws(ConfigFailure) -> [String]
+  {
+    let configuresHTTPProxy: Bool =
+      ["on", "readonly"].contains(input.variable("ETCD_PROXY"))
+      && ["ETCD_INITIAL_CLUSTER", "ETCD_DISCOVERY", "ETCD_DISCOVERY_SRV", "ETCD_JOIN"].contains {
+        input.variable($0)?.isEmpty == false
+      }
+    var warnings: [String] = []
+    for restriction in inEnvironment(input) where !restriction.holds(in: features) {
+      guard configuresHTTPProxy, restriction.name.hasPrefix("ETCD_PROXY") else {
+        throw restriction.refusal(reason: reason, isHTTPProxy: false)
+      }
+      warnings.append(
+        "\(restriction.name)=\(restriction.value) restricts only the HTTP proxy that this environment configures, because \(reason)"
+      )
+    }
+    return warnings
+  }
+
   /// - Parameter reason: why the restrictions were not applied.
   static func require(
     _ all: [Restriction], of features: ProxyFeatures, reason: String, isHTTPProxy: Bool = false
   ) throws(ConfigFailure) {
     guard let lost = all.first(where: { !$0.holds(in: features) }) else { return }
+    throw lost.refusal(reason: reason, isHTTPProxy: isHTTPProxy)
+  }
+
+  private func refusal(reason: String, isHTTPProxy: Bool) -> ConfigFailure {
     let setting: String =
       !isHTTPProxy
-      ? "`etcd proxy --\(lost.kind.rawValue)`"
-      : lost.kind == .readonly ? "\"proxy: readonly\"" : "proxy-" + lost.kind.rawValue
-    throw .bare(
-      "the restriction \(lost.name)=\(lost.value) would be ignored, because \(reason). Set it with \(setting), or remove it"
+      ? "`etcd proxy --\(kind.rawValue)`"
+      : kind == .readonly ? "\"proxy: readonly\"" : "proxy-" + kind.rawValue
+    return .bare(
+      "the restriction \(name)=\(value) would be ignored, because \(reason). Set it with \(setting), or remove it"
     )
   }
 
