@@ -152,6 +152,14 @@ import Testing
     #expect(cluster.findings()[0].remedy[0].text == "restart m1 with --heartbeat-interval=100")
   }
 
+  @Test func `a flag that most members lack is not removed from the others`() {
+    var cluster = healthyCluster()
+    for (index, value) in ["", "edge", ""].enumerated() {
+      cluster.members[index].facts?.settings["identity-proxies"] = value
+    }
+    #expect(cluster.findings()[0].remedy[0].text == "restart m1 and m3 with --identity-proxies=edge")
+  }
+
   @Test func `different patch versions are a note, different minor versions a warning`() {
     var cluster = healthyCluster()
     cluster.members[0].facts?.version = "3.4.46"

@@ -9,7 +9,7 @@ import pathlib
 from support import own_releases
 from support.certified import EDGE, ENCODINGS, METHODS, User, files, grpc_proxy, http_proxy, presenting, ready, shown, start_members
 from support.clusters import PATIENT_ETCDCTL
-from support.lib import GO, OURS, Score, free_port, message, need, run, scratch, until, value
+from support.lib import GO, OURCTL, OURS, Score, free_port, message, need, run, scratch, until, value
 
 os.environ.update(PATIENT_ETCDCTL)
 LISTING = [OURS, f"--identity-proxies=other,{EDGE}"]
@@ -236,6 +236,8 @@ def mixed(score):
         score.equal(f"the {title} chooses the member that lists it", found, {ALLOWED})
     pages = json.loads(User(members[1], "root").page("/console/load")[1])["members"]
     score.equal("root's certificate opens the console data of other members", sorted(each["name"] for each in pages if "page" in each), ["m1", "m2"])
+    report = run([OURCTL, "doctor", f"--endpoints=https://{members[1].endpoint}", *shown("root")], timeout=120)[1]
+    score.check("the doctor names the member that does not list the proxy", f"restart m2 with --identity-proxies={EDGE},other" in report, report)
 
 
 def grpc_only_port(score):

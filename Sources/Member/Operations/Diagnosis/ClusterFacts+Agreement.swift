@@ -74,8 +74,9 @@ extension ClusterFacts {
         facts.settings[name].map { (name: member.title, value: $0) }
       }
       let groups = Self.groups(known)
-      guard groups.count > 1, let usual = groups.first else { return nil }
-      let odd = groups.dropFirst().flatMap(\.names)
+      // An empty value usually means a forgotten flag, and removing it from the other members could lock clients out.
+      guard groups.count > 1, let usual = groups.first(where: { !$0.value.isEmpty }) else { return nil }
+      let odd = groups.filter { $0.value != usual.value }.flatMap(\.names)
       return Symptom(
         .differentSetting(flag: name, groups), remedies: [.setFlag(name, value: usual.value, on: odd)])
     }

@@ -133,10 +133,13 @@ extension Member {
     let flags: [String] = [
       "pre-vote", "strict-reconfig-check", "max-request-bytes", "max-txn-ops", "auto-compaction-mode",
       "auto-compaction-retention", "enable-v2", "experimental-enable-lease-checkpoint",
+      "identity-proxies-allow-root",
     ]
     for flag in flags { values[flag] = settings.text(ofFlag: flag) }
     // 0 means the default, which another member may have written out.
     values["quota-backend-bytes"] = "\(settings.quotaBytes ?? -1)"
+    // A proxy can forward identities only to the members that list it, so its clients tolerate fewer failures than the cluster.
+    values["identity-proxies"] = Set(settings.identityProxies).sorted().joined(separator: ",")
     // The other words name files, which may differ.
     values["auth-token"] = settings.authToken.split(separator: ",").first.map(String.init) ?? ""
     return values
