@@ -78,10 +78,9 @@ import Testing
     #expect(end.code == 1 && end.errors.contains("would be ignored"))
   }
 
-  @Test(arguments: ["gateway", "grpc-proxy"])
-  func `a command without variables may share the environment of a readonly HTTP proxy`(command: String) throws
-  {
-    let shared = words("ETCD_PROXY=readonly ETCD_INITIAL_CLUSTER=a=http://a:2380")
+  @Test(arguments: ["gateway", "grpc-proxy"], ["ETCD_INITIAL_CLUSTER=a=http://a:2380", "ETCD_CONFIG_FILE=f"])
+  func `an older command may share a readonly HTTP proxy's environment`(command: String, cluster: String) {
+    let shared = ["ETCD_PROXY=readonly", cluster]
     let warnings: [String] =
       switch outcome([command, "start"], environment: shared) {
       case .gateway(let settings): settings.warnings

@@ -33,16 +33,17 @@ struct Restriction {
   }
 
   /// Checks the environment of a command that reads no variables. Services often share one environment file, so variables that
-  /// configure an HTTP proxy, including its cluster, are taken to be meant for that proxy.
+  /// configure an HTTP proxy, including its cluster or its file, are taken to be meant for that proxy.
   /// - Returns: a warning for each restriction of that proxy that is not in effect here.
   static func checkEnvironment(_ input: ConfigInput, of features: ProxyFeatures, reason: String)
     throws(ConfigFailure) -> [String]
   {
     let configuresHTTPProxy: Bool =
       ["on", "readonly"].contains(input.variable("ETCD_PROXY"))
-      && ["ETCD_INITIAL_CLUSTER", "ETCD_DISCOVERY", "ETCD_DISCOVERY_SRV", "ETCD_JOIN"].contains {
-        input.variable($0)?.isEmpty == false
-      }
+      && ["ETCD_INITIAL_CLUSTER", "ETCD_DISCOVERY", "ETCD_DISCOVERY_SRV", "ETCD_JOIN", "ETCD_CONFIG_FILE"]
+        .contains {
+          input.variable($0)?.isEmpty == false
+        }
     var warnings: [String] = []
     for restriction in inEnvironment(input) where !restriction.holds(in: features) {
       guard configuresHTTPProxy, restriction.name.hasPrefix("ETCD_PROXY") else {
