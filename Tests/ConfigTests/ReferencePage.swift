@@ -10,8 +10,8 @@ enum ReferencePage {
       in `Sources/Common/Config`; run `ETCD_REWRITE_GOLDENS=1 make unit ONLY=ShippedFile` to update it.
 
       Each member flag has an environment variable, and most have a key in the configuration file. Setting both a
-      flag and its variable is an error. With `--config-file`, other flags and variables are ignored, and a warning
-      is logged for each. A proxy refuses to start if that would drop readonly mode, a namespace or tenants.
+      flag and its variable is an error. With `--config-file`, a member or HTTP proxy ignores other flags and variables,
+      and logs a warning for each. A proxy refuses to start if that would drop readonly mode, a namespace or tenants.
       `--check-config` prints the effective settings and their sources.
 
       "Since" gives the Go etcd release that introduced a flag.

@@ -212,7 +212,7 @@ struct UnifiedProxyFlag: Sendable {
     [
       Self(
         "metrics-addr", .list(\.metricsTexts), "",
-        "Additional addresses or URLs that serve only /metrics, /health, /livez and /readyz.",
+        "Additional addresses or URLs that serve only /metrics, /livez and /readyz, and with a mirror or --tcp also /health.",
         http: "listen-metrics-urls"),
       Self(
         "enable-pprof", .bool(\.base.enableProfiling), "false",
