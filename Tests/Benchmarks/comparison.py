@@ -1,4 +1,4 @@
-"""What deployment.py and headline.py share: alternating rounds, their medians, and the tables of docs/performance.md."""
+"""What deployment.py and headline.py share: alternating rounds, their medians, and Markdown tables."""
 import collections
 import statistics
 import sys

@@ -1,4 +1,4 @@
-"""Throughput, CPU time and p99 latency of one member without TLS, beside Go etcd: a table of docs/performance.md.
+"""Throughput, CPU time and p99 latency of one member without TLS, beside Go etcd.
 
 GO_ETCD names the Go program. Each round starts fresh members, and the two implementations alternate in going first.
 Needs h2load (nghttp2-client), python3-grpcio and an otherwise idle machine.

@@ -1,4 +1,4 @@
-"""The Swift client library beside bare grpc-swift calls and Python's grpcio: the table in docs/performance.md.
+"""The Swift client library beside bare grpc-swift calls and Python's grpcio.
 
 usage: swift_client.py
 
