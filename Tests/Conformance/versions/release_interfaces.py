@@ -281,7 +281,8 @@ def witness(release):
             for form in ("json", "fields", "table"):
                 yield "%s, %s -w %s" % (state, command, form), output_items(run([release.etcdctl, "--endpoints", leader.url, *command.split(), "-w", form]))
         next(member for member in cluster.members if member is not leader).kill()
-        assert until(lambda: leader.active_peers() == 1)
+        # The leader judges a member by its last probe, which can be a second older than the loss of the streams.
+        assert until(lambda: leader.active_peers() == 1 and json.loads(leader.get("/diagnosis")).get("unfitVoters"))
     cluster.kill()
 
 
