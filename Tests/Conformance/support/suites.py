@@ -128,6 +128,6 @@ UNSANITIZED += ["main_path"]
 UNSANITIZED += ["repair_restarts"]
 # This one sends SIGSEGV, which the member passes on to the sanitizer's handler.
 UNSANITIZED += ["aged_stores memory_fault"]
-# ThreadSanitizer stalls a member for seconds under these large writes, so the proxy rightly fails over and reports them as lost.
-# `one_member` and `bursts_after_restarts` cover the same compaction.
+# Under ThreadSanitizer, these large writes can stall a member for seconds, probably in the sanitizer's allocator. The proxy then fails over,
+# and the writes in flight fail. `one_member` and `bursts_after_restarts` cover the same compaction.
 UNSANITIZED += ["tenant_history three_members"]
