@@ -246,6 +246,8 @@ def again_and_again(score, rounds=20):
             # Files of the log are removed only twice a minute.
             resize(place, shutil.disk_usage(place).used // MIB + 200)
             if number % 2:
+                # A transfer counts as failed unless its target leads for five election timeouts, and repeated failures raise NOSPACE.
+                time.sleep(5)
                 cluster.lead(small)
             if number % 3 == 0:
                 threading.Thread(target=direct.attempt, args=["Maintenance/Defragment"]).start()
