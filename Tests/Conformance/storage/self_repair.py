@@ -320,7 +320,8 @@ def together(score):
     for member in cluster.members[1:]:
         member.start(wait=False)
     score.check("both are repaired", until(lambda: all(is_healthy(member) for member in cluster.members), 60), cluster.tails())
-    score.equal("each transfer is sent once", log_of(cluster.members[0]).count("sending the state"), 2)
+    # The member that is repaired first can be the source for the other.
+    score.equal("each transfer is sent once", sum(log_of(member).count("sending the state") for member in cluster.members), 2)
 
 
 def witness(score):
