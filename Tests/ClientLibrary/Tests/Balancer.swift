@@ -8,8 +8,10 @@ final class Balancer: Sendable {
   let endpoint: String
   /// For new connections.
   let backends: Locked<[String]>
-  /// The delay of each piece of data from a backend.
+  /// The delay of data from a backend, regardless of how many pieces it arrives in.
   let latency = Locked(Duration.zero)
+  /// A pause before each piece of data from a backend. The pauses add up, which limits the bandwidth.
+  let pause = Locked(Duration.zero)
   private let clients = Locked<[any Channel]>([])
 
   private init(port: Int, backends: [String]) {
@@ -47,15 +49,26 @@ final class Balancer: Sendable {
       try await server.executeThenClose { fromServer, toServer in
         try await withThrowingTaskGroup(of: Void.self) { group in
           group.addTask { for try await data in fromClient { try await toServer.write(data) } }
-          group.addTask {
-            for try await data in fromServer {
-              try await Task.sleep(for: self.latency.value)
-              try await toClient.write(data)
-            }
-          }
+          group.addTask { try await self.relay(fromServer, to: toClient) }
           try await group.next()
           group.cancelAll()
         }
+      }
+    }
+  }
+
+  private func relay(
+    _ input: NIOAsyncChannelInboundStream<ByteBuffer>, to output: NIOAsyncChannelOutboundWriter<ByteBuffer>
+  ) async throws {
+    let (pieces, queue) = AsyncStream.makeStream(of: (ByteBuffer, ContinuousClock.Instant).self)
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      group.addTask {
+        defer { queue.finish() }
+        for try await data in input { queue.yield((data, .now + self.latency.value)) }
+      }
+      for await (data, due) in pieces {
+        try await Task.sleep(until: max(due, .now + pause.value))
+        try await output.write(data)
       }
     }
   }

@@ -112,7 +112,7 @@ extension Faults {
           _ = try await etcd.get("other")
           let connections = balancer.connectionCount
           // The balancer passes on at most 64 KiB at a time.
-          balancer.latency.update { $0 = .milliseconds(150) }
+          balancer.pause.update { $0 = .milliseconds(150) }
           #expect(try await etcd.get("key") != nil)
           #expect(balancer.connectionCount == connections)
         }
