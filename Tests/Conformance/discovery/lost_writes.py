@@ -4,6 +4,7 @@ usage: lost_writes.py [CASE ...]
 """
 import hashlib
 import re
+import shlex
 import signal
 import subprocess
 
@@ -58,6 +59,8 @@ def lost(score):
     c.must("put", "key", "given up")
     c.must("cluster", "rejoin", "m0", "m1", "m2", "--force", "--confirm", KEY)
     command = re.search("etcdctl .*%s cluster restore --set-aside.*" % re.escape(a.endpoint), text)[0]
+    # Until m0 has polled the others again, its plan names their former history, and the confirmation would be refused.
+    assert until(lambda: "--replace-history=none" in a.ctl(*shlex.split(command)[1:])[1], PATIENCE_SECONDS), a.status()
     a.follow(command)
     proves(score, "restoreCopy", command, lambda: value(await_voters(hosts)[2]) == "lost")
     score.equal("data that was given up is not reported", [reports(host) for host in hosts], [True, False, False])

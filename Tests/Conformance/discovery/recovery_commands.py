@@ -243,6 +243,8 @@ def backups(score):
     seen = revision(a)
     refuses(score, "a running cluster is not restored", a, ["cluster", "restore", "--confirm", KEY], "there is data on m0 and m1")
     a.must("cluster", "rejoin", "m0", "m1", "--force", "--confirm", KEY)
+    # m1 finds m0 empty only when it polls again.
+    assert until(lambda: "--replace-history=none" in b.ctl("cluster", "restore", KEY)[1], PATIENCE_SECONDS), b.status()
     refuses(score, "a failed restore gives its reason", b, ["cluster", "restore", "--at=2001-01-01T00:00:00Z", "--confirm", KEY], "has failed")
     text = run_last_line(b, refuses(score, "a restore needs the flag", b, ["cluster", "restore", "--revision=2", KEY], "nothing was changed"))
     score.check("it names the restored state", "that of revision 2" in text, text)
