@@ -55,6 +55,10 @@ def copies_set_aside(host):
     return [{field: copy[field] for field in ("member", "name", "reason")} for copy in listed]
 
 
+def reports_lost_writes(host):
+    return "\netcd_server_copies_with_lost_writes 1\n" in host.get("/metrics")[1]
+
+
 def write_volumes(fleet):
     place = scratch("release")
     *voters, standby = hosts = start(hosts_in(place, fleet))
@@ -73,12 +77,15 @@ def write_recovered(fleet):
     survivor.must("put", "k", "kept")
     survivor.kill(signal.SIGTERM)
     rejoined.must("put", "k", "lost")
+    # The next entry records the commit index in the WAL.
+    rejoined.must("lease", "grant", "1000")
     stop([rejoined, absent])
     survivor.start()
     survivor.run_printed_command("cluster recover")
     rejoined.start()
     await_voters([rejoined, survivor])
-    describe({"content": content(survivor), "copies": copies_set_aside(survivor)}, "-recovered")
+    assert until(lambda: reports_lost_writes(rejoined), PATIENCE_SECONDS), rejoined.status()
+    describe({"content": content(survivor), "copies": copies_set_aside(survivor), "lostWrites": True}, "-recovered")
     stop([survivor, rejoined], signal.SIGTERM)
     pack(place, "-recovered")
 
@@ -146,13 +153,15 @@ def volumes(score):
 
 
 def recovered(score):
-    """Covers `superseded` in `member/join`, the data that was set aside, and its `set-aside.txt`."""
+    """Covers `superseded` in `member/join`, the data that was set aside, and its `set-aside.txt` and `lost-writes`."""
     fleet = Fleet()
     for name, place, expected in unpacked(score, "-recovered"):
         rejoined, absent, survivor = hosts = hosts_in(place, fleet, 3)
         await_voters(start([rejoined, survivor]))
         score.equal(name + ": the cluster, members and keys", content(survivor), expected["content"])
         score.equal(name + ": the copy is listed with its reason", copies_set_aside(survivor), expected["copies"])
+        if expected.get("lostWrites"):
+            score.check(name + ": its lost write is reported", until(lambda host=rejoined: reports_lost_writes(host), PATIENCE_SECONDS))
         absent.start()
         score.check(name + ": a member of the superseded history sets its data aside", until(absent.copies, PATIENCE_SECONDS), absent.status())
         await_voters(hosts)
