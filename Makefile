@@ -150,8 +150,9 @@ proof-inputs: peers last-release
 last-release: test-packages
 	$(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 
-# Some of the soak's scenarios also need 0.3.0.
+# Some of the soak's scenarios also need 0.4.0 and 0.3.0.
 earlier-releases: last-release
+	EARLIER_RELEASE=47e15770 $(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 	EARLIER_RELEASE=b87d74b5 $(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 
 # Three members on this machine, from configs/cluster, and a readonly proxy in front; Ctrl-C stops them.

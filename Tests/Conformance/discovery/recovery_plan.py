@@ -14,7 +14,7 @@ import subprocess
 from support import faults, machines
 from support.fleet import PATIENCE_SECONDS, SECRET, Fleet, await_voters, enter
 from support.lib import Score, need, run, scratch, until
-from support.own_releases import EARLIER, EARLIER_CTL
+from support.own_releases import ETCD_040, ETCDCTL_040
 
 KEY = "--join-secret-file=" + SECRET
 # Each step of a restore, by a rename that happens in it.
@@ -189,19 +189,20 @@ def partition(score):
     score.equal("data that the operator has not seen gets a warning", a.must("cluster", "set-aside", "list", KEY).count("acknowledged writes"), 2)
 
 
-def earlier_release(score):
-    need(EARLIER_CTL, "etcdctl of the last release")
+def release_040(score):
+    """That release restores in one step, and only while all members are empty."""
+    need(ETCDCTL_040, "etcdctl of release 0.4.0")
     new, old = hosts = Fleet("--cluster-size", "2").add("m0", "m1", starts=False)
-    old.command[0] = EARLIER
+    old.command[0] = ETCD_040
     for host in hosts:
         host.start()
     file = save(await_voters(hosts)[0])
     released, confirmed = ["cluster", "restore", file, "--confirm", KEY], printed(plan(new, "restore", file))
-    score.check("the earlier etcdctl replaces no data", "there is data on" in run(new.inside([EARLIER_CTL, *released]))[2])
+    score.check("the earlier etcdctl replaces no data", "there is data on" in run(new.inside([ETCDCTL_040, *released]))[2])
     refuses(score, "nor does an earlier member", old, confirmed, "upgrade m1")
     new.must(*confirmed)
     score.equal("but it joins a restored one", value(await_voters(hosts)[1]), "saved")
-    for host, program in ((new, EARLIER_CTL), (old, "etcdctl")):
+    for host, program in ((new, ETCDCTL_040), (old, "etcdctl")):
         host.must("cluster", "rejoin", "m0", "m1", "--force", "--confirm", KEY)
         code, _, err = run(host.inside([program, *released]))
         score.check("%s is restored by the other release" % host, code == 0 and {value(host) for host in await_voters(hosts)} == {"saved"}, err)
@@ -277,4 +278,4 @@ def killed_recovery(score):
 if __name__ == "__main__":
     enter()
     Score("recovery_plan").run([running_cluster, impossible, another_cluster, partition, killed_command, killed_only_member, killed_one_of_three,
-                                killed_recovery, blocked_return, earlier_release])
+                                killed_recovery, blocked_return, release_040])

@@ -15,6 +15,7 @@ from cryptography import x509
 from support import alerts, charts
 from support.charts import Release, helm, packed, render
 from support.lib import ROOT, Score, run, scratch, until
+from support.own_releases import RELEASE_040
 
 EVERYTHING = yaml.safe_load("""
 image: {registry: registry.example.com, pullSecrets: [pull]}
@@ -258,7 +259,7 @@ def bootstrap_job(score, release):
 def update_strategy(score, release):
     """The chart of 0.4.0 left the strategy to the API server's defaults, which server-side apply cannot remove before it owns them."""
     for side, kinds in (("true", ["RollingUpdate", "OnDelete", "RollingUpdate"]), ("false", ["OnDelete", "RollingUpdate"])):
-        release.must("install", "etcd", charts.of_commit("47e15770"), "--no-hooks")
+        release.must("install", "etcd", charts.of_commit(RELEASE_040), "--no-hooks")
         for kind in kinds:
             release.apply("upgrade", "--set=updateStrategy.type=" + kind, "--server-side=" + side)
             score.equal("the strategy changes", release.objects("statefulsets", "apps/v1")["etcd"]["spec"]["updateStrategy"]["type"], kind)

@@ -232,11 +232,11 @@ def member_down(score):
 
 
 def earlier_release(score):
-    """Both the chart and the programs are those of the last release."""
+    """Both the chart and the programs are those of an earlier release."""
     if not all(map(own_releases.starts, (own_releases.EARLIER, own_releases.EARLIER_CTL))):
         return print("SKIPPED: the earlier release is not built")
     release = Installation(*start(), "shop")
-    release.chart = charts.of_commit(own_releases.LAST_RELEASE)
+    release.chart = charts.of_commit(own_releases.EARLIER_RELEASE)
     release.node.programs["earlier"] = os.path.dirname(own_releases.EARLIER)
     release.apply("install", "--set=image.tag=earlier")
     release.check(score, "installed", 3)

@@ -122,10 +122,12 @@ def chains():
 
 
 def earlier_release():
-    need(own_releases.EARLIER, "the last release")
-    check_chains(site_of(OURS), own_releases.EARLIER)
-    site = Site(binaries=[own_releases.EARLIER])
-    check_keys("an earlier member", site, b"n/", GRPC(proxy(site.members[0], "--namespace=n/")))
+    """Release 0.4.0 cannot omit a prefix from its replies."""
+    for binary in (own_releases.EARLIER, own_releases.ETCD_040):
+        need(binary, "an earlier release")
+        check_chains(site_of(OURS), binary)
+        site = Site(binaries=[binary])
+        check_keys("a member that runs " + binary, site, b"n/", GRPC(proxy(site.members[0], "--namespace=n/")))
 
 
 def forty_lists():

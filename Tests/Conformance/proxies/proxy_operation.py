@@ -17,7 +17,7 @@ import subprocess
 import grpc
 from support.fronts import FrontProcess, fetch
 from support.lib import GO, OURS, Client, Score, Server, free_port, message, need, run, scratch, until, value
-from support.own_releases import EARLIER, ETCD_030
+from support.own_releases import EARLIER, ETCD_030, ETCD_040
 from support.proxies import ask
 
 COMMANDS = {"http": [], "grpc": ["grpc-proxy", "start"], "gateway": ["gateway", "start"]}
@@ -454,11 +454,11 @@ def reload_other_processes(score):
     member = Server(GO)
     reports(score, "Go etcd, which SIGHUP would kill", reload(member.process.pid), 1, "not an etcd-swift")
     member.wait_ready()
-    need(EARLIER, "an earlier release")
-    member = Server(EARLIER)
-    has_command = run([EARLIER, "reload", "--help"])[0] == 0
-    reports(score, "an earlier release", reload(member.process.pid), *((0, "unchanged") if has_command else (3, "cannot read the result")))
-    score.check("gets the signal", until(lambda: "received SIGHUP" in member.tail()), member.tail())
+    for name, program, result in (("the last release", EARLIER, (0, "unchanged")), ("release 0.4.0", ETCD_040, (3, "cannot read the result"))):
+        need(program, name)
+        member = Server(program)
+        reports(score, name, reload(member.process.pid), *result)
+        score.check("gets the signal", until(lambda member=member: "received SIGHUP" in member.tail()), member.tail())
 
 
 Score("proxy_operation").run([check_config, reload_mode, reload_limits, reload_endpoints, refused_upgrades, listen_address, during_upgrade, supervised,

@@ -10,7 +10,7 @@ import subprocess
 from support import originals
 from support.lib import ROOT, run, scratch
 
-LAST_RELEASE = "47e15770"
+LAST_RELEASE = "fd6171af"
 CACHE = os.path.join(originals.CACHE, "releases")
 TOOLS = ("etcdctl", "etcdutl")
 
@@ -22,9 +22,12 @@ def program(commit, name="etcd"):
 EARLIER_RELEASE = os.environ.get("EARLIER_RELEASE", LAST_RELEASE)
 EARLIER = os.environ.get("EARLIER_ETCD", program(EARLIER_RELEASE))
 EARLIER_CTL = os.path.join(os.path.dirname(EARLIER), "etcdctl")
-# For the cases about a release that lacks a feature of 0.4.0. Only the soak builds it.
+# For the cases about a release that lacks a later feature. Only the soak builds these.
 RELEASE_030 = "b87d74b5"
+RELEASE_040 = "47e15770"
 ETCD_030 = program(RELEASE_030)
+ETCD_040 = program(RELEASE_040)
+ETCDCTL_040 = program(RELEASE_040, "etcdctl")
 
 
 def starts(path):

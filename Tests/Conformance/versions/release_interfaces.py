@@ -23,7 +23,7 @@ from support.clusters import PATIENT_ETCDCTL, STEADY
 from support.full_deployment import LAST, ORIGIN, THIS, Deployment, connect, http_connection, need_last_release
 from support.interfaces import commands_in, fields_in, flags_in
 from support.lib import GOCTL, NEWERCTL, ROOT, Score, Server, free_port, message, need_newer, run, scratch, until
-from support.own_releases import EARLIER_RELEASE, RELEASE_030
+from support.own_releases import EARLIER_RELEASE, RELEASE_030, RELEASE_040
 from support.release_data import signed_in, succeed
 from support.witnesses import WitnessCluster
 
@@ -51,7 +51,7 @@ CHANGED_IN_040 = [
     r"^(?!member|m0|gateway).* without a user, .*((?i:lease/\w+|maintenance/status|member.?list)|endpoint status): (?!exists)",
     r"^(?!member|gateway).* without a user, (POST /v3/kv/\w+: status 403|\S+/Downgrade: code)",
 ]
-CHANGED = CHANGED_IN_050 + (CHANGED_IN_040 if EARLIER_RELEASE == RELEASE_030 else [])
+CHANGED = {RELEASE_030: CHANGED_IN_040 + CHANGED_IN_050, RELEASE_040: CHANGED_IN_050}.get(EARLIER_RELEASE, [])
 # These differ between two runs of one release, and are compared elsewhere.
 VARYING = [
     # They depend on whether a proxy happens to ask the leader. The members' own ports show them all.

@@ -80,7 +80,7 @@ def restore_command(cluster, revision, source=None):
 
 
 def identity(cluster):
-    """The system and timeline of the cluster. The last release has none."""
+    """The system and timeline of the cluster. Release 0.2.0 has none."""
     return cluster.binary == OURS and json.loads(cluster.wait("the history", lambda: fetch(cluster.members[0], "/history")))["history"]
 
 

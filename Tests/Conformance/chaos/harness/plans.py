@@ -141,7 +141,7 @@ def from_seed(seed):
                 backups=dice.random() < 0.4, short_log=dice.random() < 0.6, fronts=dice.sample(list(FRONTS), dice.randint(2, 3)))
     if members > 1 and dice.random() < 0.4:
         plan.priorities = [dice.randint(1, 3), *dice.choices([0, 0, 1, 2], k=members - 1)]
-    # The last release lacks some features.
+    # An earlier release may lack some features.
     upgrades = dice.random() < 0.15
     if not upgrades:
         plan.bucket = dice.choice(["", "", "", "plain", "apostrophe", "old-listing"]) if plan.backups else ""
