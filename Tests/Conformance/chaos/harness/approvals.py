@@ -45,7 +45,7 @@ def check_writes(cluster):
 
 
 def approved_stops(cluster, random):
-    with cluster.outage(), contextlib.ExitStack() as stopped, steady_fault(cluster, random) as members:
+    with contextlib.ExitStack() as stopped, steady_fault(cluster, random) as members:
         for member in members:
             if approval(cluster, "member", "can-stop", member.name):
                 stopped.enter_context(faults.kill(cluster, random, [member]))
@@ -53,35 +53,33 @@ def approved_stops(cluster, random):
 
 
 def approved_replacement(cluster, random):
-    with cluster.outage():
-        with steady_fault(cluster, random) as members:
-            member = random.choice([members[0], *members])
-            # A removed member exits.
-            member.should_run = False
-            if approval(cluster, "member", "replace", member.name, "--wait=false", "--force"):
-                member.kill()
-                check_writes(cluster)
-        entry, = cluster.wait("the member list", lambda: [maintenance.listed(cluster, member)])
-        member.should_run = bool(entry and entry.name)
-        if not member.should_run:
+    with steady_fault(cluster, random) as members:
+        member = random.choice([members[0], *members])
+        # A removed member exits.
+        member.should_run = False
+        if approval(cluster, "member", "replace", member.name, "--wait=false", "--force"):
             member.kill()
-            maintenance.replace(cluster, member)
+            check_writes(cluster)
+    entry, = cluster.wait("the member list", lambda: [maintenance.listed(cluster, member)])
+    member.should_run = bool(entry and entry.name)
+    if not member.should_run:
+        member.kill()
+        maintenance.replace(cluster, member)
 
 
 def approved_resize(cluster, random):
-    with cluster.outage():
-        with steady_fault(cluster, random):
-            removed = []
-            if output := approval(cluster, "cluster", "resize", str(len(cluster.members) - random.randint(1, 2)), "--wait=30s", "-w", "json"):
-                removed = [member for member in cluster.members if member.name not in json.loads(output.splitlines()[0])["voters"]]
-                for member in removed:
-                    member.kill()
-                check_writes(cluster)
-        joining.resize(cluster, len(cluster.members))
-        for member in removed:
-            member.machine.erase()
-            member.start()
-        joining.await_voters(cluster)
+    with steady_fault(cluster, random):
+        removed = []
+        if output := approval(cluster, "cluster", "resize", str(len(cluster.members) - random.randint(1, 2)), "--wait=30s", "-w", "json"):
+            removed = [member for member in cluster.members if member.name not in json.loads(output.splitlines()[0])["voters"]]
+            for member in removed:
+                member.kill()
+            check_writes(cluster)
+    joining.resize(cluster, len(cluster.members))
+    for member in removed:
+        member.machine.erase()
+        member.start()
+    joining.await_voters(cluster)
 
 
 STEPS = [approved_stops, approved_replacement, approved_resize]

@@ -7,7 +7,7 @@ import time
 import traceback
 
 from harness.connection import Connection, Failed
-from harness.history import PREFIX, Delete, Get, Lease, Operation, Owns, Put, Unchanged, Violation, Watch
+from harness.history import PREFIX, Delete, Get, Hold, Lease, Operation, Owns, Put, Unchanged, Violation, Watch
 
 _numbers = itertools.count()
 
@@ -65,6 +65,10 @@ class KeyClient(Client):
     def send(self, *steps, **options):
         return self.perform(*steps, as_json=self.random.random() < 0.1 and not self.endpoint.is_leasing, **options)
 
+    def acknowledged_revision(self):
+        """A revision that some client has just received, and that this endpoint may not have applied yet."""
+        return max([self.history.log.first_revision, *(operation.revision or 0 for operation in self.history.operations[-20:])])
+
 
 class Reader(KeyClient):
     """Reads are apart from writes, so that they continue at an endpoint where writes block."""
@@ -77,7 +81,8 @@ class Reader(KeyClient):
         if self.endpoint.is_leasing:
             self.send(Get(key))
         else:
-            steps = self.random.choice([[Get(key)], [Get(folder)], [Get(folder)], [Get(key), Get(other)], [Get(folder, past)]])
+            steps = self.random.choice([[Get(key)], [Get(folder)], [Get(folder)], [Get(key), Get(other)], [Get(folder, past)],
+                                        [Get(key, self.acknowledged_revision())]])
             self.send(*steps, is_serializable=self.random.random() < 0.25)
         self.successes += 1
 
@@ -93,6 +98,9 @@ class Writer(KeyClient):
         elif self.random.random() < 0.3:
             found = self.send(Get(key)).results[0]
             self.send(put(key), put(second), condition=Unchanged(key, found[0].mod_revision if found else 0))
+        elif self.random.random() < 0.25 and not self.cluster.has_earlier_release:
+            # Earlier releases can refuse this as a read of a future revision.
+            self.send(Get(folder, self.acknowledged_revision()), put(key))
         else:
             self.send(*self.random.choice([[put(key)], [put(key)], [Delete(key)], [Get(folder), put(key), put(second), Delete(third)]]))
         self.successes += 1
@@ -194,7 +202,12 @@ class LeaseClient(Client):
         return lease
 
     def attach_key(self, lease):
-        self.perform(put("%sleases/%x" % (PREFIX, lease.id), lease.id))
+        try:
+            self.perform(put(lease.key, lease.id))
+        except Failed as error:
+            if "requested lease not found" in str(error):
+                lease.reported_missing = time.monotonic()
+            raise
 
     def renew(self, lease):
         """Returns whether the lease still exists."""
@@ -237,30 +250,75 @@ class LeaseHolder(LeaseClient):
 
 
 class Locker(LeaseClient):
-    """Takes the lock that all endpoints compete for, and writes under it. It then revokes its short lease, or lets it expire."""
+    """Takes the lock that all endpoints compete for, by Lock or Campaign, and writes under it. It then revokes its short lease, or lets it expire."""
     timeout, pause_seconds = 10, 2
+    lock_name, ttls, hold_seconds, retries = "lock", [2, 3, 5], 0.2, 2
     unfinished = None
 
     def step(self):
         # After a failure, the old lease must not block the lock, and the new one must be long enough for a slow machine.
         if self.unfinished:
             self.revoke(self.unfinished)
-        lease = self.unfinished = self.grant(15 if self.unfinished else self.random.choice([2, 3, 5]))
+        lease = self.unfinished = self.grant(15 if self.unfinished else self.random.choice(self.ttls))
         self.attach_key(lease)
-        key = self.connection.call_lock("Lock", name=self.connection.key(PREFIX + "lock"), lease=lease.id).key
-        write = self.perform(put(PREFIX + "guarded"), condition=Owns(self.connection.namespace + key.decode()))
-        self.ending.wait(0.2)
-        self.connection.call_lock("Unlock", key=key)
+        with self.holding(lease) as key:
+            self.perform(put(PREFIX + "guarded"), condition=Owns(key))
+            self.ending.wait(self.hold_seconds)
+            write = self.perform(put(PREFIX + "guarded"), condition=Owns(key))
         self.ending.wait(self.random.random())
         if self.renew(lease) and write.succeeded:
             self.successes, self.unfinished = self.successes + 1, None
         if self.random.random() < 0.5:
             self.revoke(lease)
 
+    @contextlib.contextmanager
+    def holding(self, lease):
+        """Gives the key of the lock. After a failure, the key stays until the lease ends."""
+        if self.random.random() < 0.5:
+            response = self.acquire("Lock", lease)
+            key, revision, method, fields = response.key, response.header.revision, "Unlock", {"key": response.key}
+        else:
+            leader = self.acquire("Campaign", lease).leader
+            key, revision, method, fields = leader.key, leader.rev, "Resign", {"leader": leader}
+        hold = Hold(self.connection.namespace + key.decode(), lease, revision)
+        self.history.holds.append(hold)
+        yield hold.key
+        hold.released = time.monotonic()
+        self.connection.call_lock(method, **fields)
+
+    def acquire(self, method, lease):
+        """Retries with the same lease. Short deadlines make the cleanup of an abandoned call race with the next call."""
+        fields = {"name": self.connection.key(PREFIX + self.lock_name), "lease": lease.id}
+        # In Go etcd and in earlier releases, that cleanup can delete the key of the next call.
+        for _ in range(0 if self.cluster.plan.go_member or self.cluster.has_earlier_release else self.retries):
+            try:
+                return self.connection.call_lock(method, timeout=self.random.choice([0.01, 0.1, 1]), **fields)
+            except Failed:
+                if self.ending.is_set():
+                    raise
+                self.fail_over()
+        return self.connection.call_lock(method, **fields)
+
+    def fail_over(self):
+        """This client belongs to one endpoint."""
+
     def revoke(self, lease):
         lease.revoked = min(lease.revoked, time.monotonic())
         with contextlib.suppress(Failed):
             self.connection.call("Lease/LeaseRevoke", ID=lease.id)
+
+
+class RoamingLocker(Locker):
+    """Retries at the next member. Two of these compete for a lock of their own, and hold it long enough for late cleanup to arrive."""
+    lock_name, ttls, hold_seconds, retries = "roaming-lock", [15], 1.5, 8
+    pause_seconds = 0.5
+
+    def step(self):
+        self.fail_over()
+        super().step()
+
+    def fail_over(self):
+        self.move_on(self.cluster.data_members)
 
 
 def start_at(cluster, endpoint):

@@ -1,6 +1,5 @@
 """The processes of one run, and the means to operate them and to wait for them."""
 import contextlib
-import math
 import os
 import pathlib
 import time
@@ -9,16 +8,26 @@ from harness.bucket import Bucket
 from harness.certificates import Certificates
 from harness.clients import put
 from harness.collector import Collector
-from harness.connection import Connection, Failed
-from harness.history import PREFIX, Get, Operation, Violation
+from harness.connection import Connection, Failed, fetch
+from harness.history import PREFIX, Get, Operation, Outage, Violation
 from harness.network import Network
 from harness.processes import LEASING_PREFIX, PASSWORD, PATIENCE_SECONDS, TENANTS, Front, Member
-from support.lib import NEWER, run, scratch
+from support.lib import NEWER, OURS, run, scratch
+
+
+def may_be_leader(member):
+    try:
+        return "\netcd_server_is_leader 0\n" not in fetch(member, "/metrics", timeout=1)
+    except Failed:
+        return True
 
 
 class Cluster:
     def __init__(self, plan):
         self.plan, self.network, self.binary = plan, Network(), plan.first_binary
+        # It stays true until the last member has been upgraded.
+        self.has_earlier_release = self.binary != OURS
+        self.halted, self.outage_start = set(), None
         self.certificates = Certificates() if plan.tls else None
         self.ctl, self.utl = plan.tools
         self.backup_folder, self.tool_state = scratch("backups"), scratch("state")
@@ -105,12 +114,23 @@ class Cluster:
         self.supervise()
 
     @contextlib.contextmanager
-    def outage(self):
-        """Marks a period in which the cluster need not be available."""
-        period = [time.monotonic(), math.inf]
-        self.history.outages.append(period)
+    def halting(self, victims):
+        """Surrounds a period in which these processes are certainly killed or paused, and records when that leaves no quorum."""
+        self.halted.update(victims)
+        if self.outage_start is None and self.is_majority_halted():
+            self.outage_start = time.monotonic()
         yield
-        period[1] = time.monotonic()
+        halted, end = set(self.halted), time.monotonic()
+        self.halted.difference_update(victims)
+        if self.outage_start is not None and not self.is_majority_halted():
+            # A paused member may continue as the leader.
+            may_lead = any(member.is_up() and (member in halted or may_be_leader(member)) for member in self.members)
+            self.history.outages.append(Outage(self.outage_start, end, is_leaderless=not may_lead))
+            self.note("  no quorum since %.2f%s" % (self.outage_start, "" if may_lead else ", and no leader"))
+            self.outage_start = None
+
+    def is_majority_halted(self):
+        return len(self.halted.intersection(self.members)) > len(self.members) // 2
 
     def call(self, member, method, caller="root", **fields):
         with Connection(member, None if member.is_witness else caller, timeout=10) as connection:

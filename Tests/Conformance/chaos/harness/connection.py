@@ -10,6 +10,7 @@ from google.protobuf import json_format
 from harness.history import PREFIX, Get, Owns, Pair, Put
 from harness.processes import PASSWORD
 from support.lib import Client, message
+from support.locks import lock_method
 
 JSON_PATHS = {"KV/Range": "range", "KV/Put": "put", "KV/DeleteRange": "deleterange", "KV/Txn": "txn"}
 TXN_FIELDS = {"KV/Range": "request_range", "KV/Put": "request_put", "KV/DeleteRange": "request_delete_range"}
@@ -89,10 +90,10 @@ class Connection:
         with self.connected():
             return fetch(self.endpoint, path, body, [("Authorization", token) for _, token in self.metadata], self.timeout)
 
-    def call_lock(self, method, **fields):
+    def call_lock(self, method, timeout=None, **fields):
+        """Calls a method of the Lock or the Election service."""
         with self.connected() as client:
-            stub = client.channel.unary_unary("/v3lockpb.Lock/" + method, response_deserializer=message(method + "Response").FromString)
-            return stub(message(method + "Request")(**fields).SerializeToString(), timeout=self.timeout, metadata=self.metadata)
+            return lock_method(client, method)(message(method + "Request")(**fields), timeout=timeout or self.timeout, metadata=self.metadata)
 
     @contextlib.contextmanager
     def stream(self, method, seconds):
@@ -125,12 +126,16 @@ class Connection:
         requests = [self.request(step, operation.is_serializable or self.endpoint.cluster.plan.mislabels_reads) for step in operation.steps]
         operation.endpoint, operation.has_old_header, operation.began = self.endpoint.name, self.endpoint.is_leasing, time.monotonic()
         history.operations.append(operation)
-        if operation.condition or len(requests) > 1:
-            response = call("KV/Txn", compare=self.compares(operation.condition), success=[{TXN_FIELDS[method]: fields} for method, fields in requests])
-            operation.succeeded, parts = response.succeeded, [part.ListFields()[0][1] for part in response.responses]
-        else:
-            response = call(requests[0][0], **requests[0][1])
-            parts = [response]
+        try:
+            if operation.condition or len(requests) > 1:
+                response = call("KV/Txn", compare=self.compares(operation.condition), success=[{TXN_FIELDS[method]: fields} for method, fields in requests])
+                operation.succeeded, parts = response.succeeded, [part.ListFields()[0][1] for part in response.responses]
+            else:
+                response = call(requests[0][0], **requests[0][1])
+                parts = [response]
+        except Failed as error:
+            operation.error = str(error)
+            raise
         operation.results = [list(map(self.pair, part.kvs)) if hasattr(part, "kvs") else getattr(part, "deleted", None) for part in parts]
         operation.ended, operation.revision = time.monotonic(), response.header.revision
         return operation

@@ -19,7 +19,8 @@ def kill(cluster, random, victims):
         victim.kill()
         if victim in cluster.members:
             victim.route(None, None)
-    yield
+    with cluster.halting(victims):
+        yield
     for victim in victims:
         victim.start()
 
@@ -49,7 +50,8 @@ def power_loss(cluster, random, victims):
 def pause(cluster, random, victims):
     for victim in victims:
         victim.process.send_signal(signal.SIGSTOP)
-    yield
+    with cluster.halting(victims):
+        yield
     for victim in victims:
         victim.process.send_signal(signal.SIGCONT)
 
@@ -125,7 +127,7 @@ def in_minority(fault, cluster, random):
     victims = minority(cluster, random)
     # Raft does not guarantee progress while members disagree about who is reachable.
     is_tolerated = len(cluster.members) > 1 and fault not in (one_way_partition, broken_links)
-    with contextlib.nullcontext() if is_tolerated else cluster.outage(), inject(cluster, random, fault, victims):
+    with inject(cluster, random, fault, victims):
         cluster.hold(random.choice(cluster.plan.fault_seconds))
         liveness.check_health(cluster, cluster.data_members)
         if is_tolerated and liveness.check_available_without(cluster, victims) and random.random() < 0.4:
@@ -135,13 +137,13 @@ def in_minority(fault, cluster, random):
 
 
 def blackout(cluster, random):
-    with cluster.outage(), inject(cluster, random, power_loss, cluster.members + random.choice([[], cluster.fronts])):
+    with inject(cluster, random, power_loss, cluster.members + random.choice([[], cluster.fronts])):
         cluster.hold(0.5)
 
 
 def lost_quorum(cluster, random):
     victims = random.sample(cluster.members, len(cluster.members) // 2 + 1)
-    with cluster.outage(), inject(cluster, random, random.choice([kill, pause, power_loss, hanging_disk, full_disk]), victims):
+    with inject(cluster, random, random.choice([kill, pause, power_loss, hanging_disk, full_disk]), victims):
         cluster.hold(random.uniform(2, 6))
         liveness.check_health(cluster, cluster.data_members)
 
@@ -155,27 +157,26 @@ def proxy_fault(cluster, random):
 def storm(cluster, random):
     """Faults begin and end in quick succession, without regard for the quorum and without time to recover."""
     active = {}
-    with cluster.outage():
-        for _ in range(12):
-            victim = random.choice(cluster.members * 2 + cluster.fronts)
-            if victim in active:
-                cluster.note("  the fault of %s ends" % victim)
-                active.pop(victim).close()
-                continue
-            fault = random.choice(FAULTS)
-            # A process that is still starting may refuse to run on a full disk.
-            victim.may_exit |= fault is full_disk
-            active[victim] = contextlib.ExitStack()
-            active[victim].enter_context(inject(cluster, random, fault, [victim]))
-            cluster.hold(random.uniform(0.1, 2))
-        for fault in active.values():
-            fault.close()
+    for _ in range(12):
+        victim = random.choice(cluster.members * 2 + cluster.fronts)
+        if victim in active:
+            cluster.note("  the fault of %s ends" % victim)
+            active.pop(victim).close()
+            continue
+        fault = random.choice(FAULTS)
+        # A process that is still starting may refuse to run on a full disk.
+        victim.may_exit |= fault is full_disk
+        active[victim] = contextlib.ExitStack()
+        active[victim].enter_context(inject(cluster, random, fault, [victim]))
+        cluster.hold(random.uniform(0.1, 2))
+    for fault in active.values():
+        fault.close()
 
 
 def blackout_without_fsync(cluster, random):
     """Outside of the fault model, to show that the checks notice a missing fsync."""
     with setting(cluster.members, "ignores_sync", True):
         cluster.write_many(cluster.members[0], 50)
-        with cluster.outage(), kill(cluster, random, cluster.members):
+        with kill(cluster, random, cluster.members):
             for member in cluster.members:
                 member.machine.lose_power(lambda count: 0)

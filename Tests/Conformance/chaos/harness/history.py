@@ -19,6 +19,9 @@ Delete = collections.namedtuple("Delete", "key")
 Unchanged = collections.namedtuple("Unchanged", "key mod_revision")
 Owns = collections.namedtuple("Owns", "key")
 
+# A period in which a majority of the members was certainly killed or paused. If it ended without a leader, the next leader was a new one.
+Outage = collections.namedtuple("Outage", "start end is_leaderless")
+
 
 class Violation(Exception):
     """The arguments are the name of a check and what it found."""
@@ -39,6 +42,7 @@ class Operation:
     # For each step: the pairs of a get, None for a put, and the number of deleted keys for a deletion.
     results: list = None
     revision: int = None
+    error: str = ""
 
 
 @dataclasses.dataclass
@@ -60,6 +64,21 @@ class Lease:
     attempts: list = dataclasses.field(default_factory=list)
     revoked: float = math.inf
     reported_missing: float = math.inf
+
+    @property
+    def key(self):
+        """Only the end of the lease deletes this key."""
+        return "%sleases/%x" % (PREFIX, self.id)
+
+
+@dataclasses.dataclass
+class Hold:
+    """A Lock or Campaign call that has succeeded. According to its response, the key existed at `revision`."""
+    key: str
+    lease: Lease
+    revision: int
+    # When the client sent Unlock or Resign.
+    released: float = math.inf
 
 
 def covers(selector, key):
@@ -96,5 +115,5 @@ class History:
     operations: list = dataclasses.field(default_factory=list)
     watches: list = dataclasses.field(default_factory=list)
     leases: list = dataclasses.field(default_factory=list)
-    # [start, end] of each period in which the faults allow the cluster to be unavailable.
+    holds: list = dataclasses.field(default_factory=list)
     outages: list = dataclasses.field(default_factory=list)

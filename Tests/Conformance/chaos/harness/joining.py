@@ -32,7 +32,7 @@ def lose_volume(cluster, random, is_new_machine):
     member.start()
     # The rejoin is interrupted at a random point.
     cluster.hold(random.uniform(0, 6))
-    with cluster.outage(), faults.kill(cluster, random, [random.choice(cluster.members)]):
+    with faults.kill(cluster, random, [random.choice(cluster.members)]):
         cluster.hold(0.5)
     await_voters(cluster)
 
@@ -48,7 +48,7 @@ def lost_machine(cluster, random):
 def new_addresses(cluster, random):
     moved = random.sample(cluster.members, random.randint(1, len(cluster.members)))
     # The proxies have a list of URLs in place of a DNS name, so they need the new one if no address stays.
-    with cluster.outage(), faults.kill(cluster, random, moved + (cluster.fronts if len(moved) == len(cluster.members) else [])):
+    with faults.kill(cluster, random, moved + (cluster.fronts if len(moved) == len(cluster.members) else [])):
         for member in moved:
             member.advertise_anew()
     await_voters(cluster)

@@ -26,6 +26,7 @@ def violations(history):
         if writes(operation) and authors.setdefault(revision, operation) is not operation:
             yield "lost write: %s has the revision of %s" % (operation, authors[revision])
     yield from unrequested_changes(history, authors, floor)
+    yield from stale_refusals(history, floor)
 
 
 class Floor:
@@ -105,8 +106,15 @@ def unrequested_changes(history, authors, floor):
             yield "duplicate or unrequested write: %s" % pairs
 
 
+def stale_refusals(history, floor):
+    for operation in history.operations:
+        if "future revision" in operation.error and not operation.is_serializable:
+            if all(step.revision <= floor.at(operation.began) for step in operation.steps if isinstance(step, Get)):
+                yield "stale refusal: revision %d was acknowledged before %s" % (floor.at(operation.began), operation)
+
+
 def is_made_by_server(log, pair):
-    """Whether a change creates the key of a lock or deletes the key of a lease. Those have their own checkers."""
+    """Whether a change writes the key of a lock or deletes the key of a lease. Those have their own checkers."""
     if pair.version:
         return pair.lease and not pair.value
     old = log.pair(pair.key, pair.mod_revision - 1)

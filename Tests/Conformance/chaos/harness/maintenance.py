@@ -59,6 +59,7 @@ def upgrade(cluster, random):
             member.binary = cluster.binary
             restart(cluster, member)
             cluster.hold(1)
+    cluster.has_earlier_release = False
 
 
 def bootstrap_with_go(cluster):
@@ -87,10 +88,9 @@ def compare_copies(cluster, random):
 def restart(cluster, member):
     cluster.note("  restart of %s" % member)
     committed = cluster.status(member).raftIndex
-    with cluster.outage():
-        member.stop()
-        member.start()
-        cluster.wait("%s to be healthy" % member, lambda: fetch(member, "/health"))
+    member.stop()
+    member.start()
+    cluster.wait("%s to be healthy" % member, lambda: fetch(member, "/health"))
     if not member.is_witness and (index := cluster.status(member).raftIndex) < committed:
         raise Violation("copies", "%s had committed index %d, and is healthy at index %d after a restart" % (member, committed, index))
 

@@ -65,7 +65,7 @@ def damaged_after_crash(cluster, random):
     """The followers crash before they record the last commit. The leader then loses its store, but every WAL is intact."""
     leader = cluster.leader()
     cluster.write_many(leader, 20)
-    with cluster.outage(), faults.kill(cluster, random, [member for member in cluster.members if member is not leader]):
+    with faults.kill(cluster, random, [member for member in cluster.members if member is not leader]):
         cluster.hold(0.5)
         with faults.inject(cluster, random, faults.kill, [leader]), open(damage.store_path(leader), "r+b") as file:
             leader.machine.sync()
@@ -147,7 +147,7 @@ def emptied_voter(cluster, random):
     emptied = cluster.members[2]
     lagging.kill()
     liveness.check_available_without(cluster, [lagging])
-    with cluster.outage(), faults.kill(cluster, random, [current, emptied, *cluster.fronts]), empty_stand_ins(cluster, [emptied]):
+    with faults.kill(cluster, random, [current, emptied, *cluster.fronts]), empty_stand_ins(cluster, [emptied]):
         cluster.hold(2)
         lagging.start()
         cluster.hold(8)
@@ -157,7 +157,7 @@ def emptied_majority(cluster, random):
     """A majority bootstraps a new cluster. The others must keep their data until the volumes are back. Proxies would rightly switch."""
     emptied = random.sample(cluster.members, len(cluster.members) // 2 + 1)
     intact = [member for member in cluster.members if member not in emptied]
-    with cluster.outage(), faults.kill(cluster, random, cluster.members + cluster.fronts), empty_stand_ins(cluster, emptied) as stand_ins:
+    with faults.kill(cluster, random, cluster.members + cluster.fronts), empty_stand_ins(cluster, emptied) as stand_ins:
         for _ in range(150):
             cluster.wait("a write to the new cluster", lambda: cluster.call(stand_ins[0], "KV/Put", caller=None, key=(PREFIX + "foreign").encode()))
         for member in intact:

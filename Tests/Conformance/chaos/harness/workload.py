@@ -53,6 +53,8 @@ def start_clients(cluster):
         cluster.hold(0.2)
     liveness.settle(cluster)
     cluster.clients = clients.start(cluster, cluster.members[0], [clients.RoamingWatcher, clients.LeaseHolder])
+    for member in (cluster.data_members[0], cluster.data_members[-1]):
+        cluster.clients += clients.start(cluster, member, [clients.RoamingLocker])
     for endpoint in cluster.endpoints:
         cluster.clients += clients.start_at(cluster, endpoint)
     cluster.hold(2)
