@@ -14,7 +14,7 @@ SPLIT = [
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",
-    "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64"]
+    "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64", "lease_timing"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -25,7 +25,7 @@ WHOLE = [
     "proxy_certificates", "deployments", "watch_history", "formats_of_38", "false_alarms", "repair_restarts", "stop_checks", "hidden_faults",
     "reference_pages", "runner", "peer_handshakes", "chaos checkers", "release_stages", "release_volumes", "config_examples",
     "credential_files", "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals", "scratch_cleanup",
-    "main_path", "system_packages"]
+    "main_path", "system_packages", "retried_calls", "stale_members"]
 
 
 def at_once(kind, *cases):

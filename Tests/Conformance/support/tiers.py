@@ -54,6 +54,9 @@ FAULTS = [
     "crashes 10", "recovery killed", "recovery paused", "stale_connections paused_member",
     # Partitions and silent connections.
     "broken_links ours", "stale_connections dropped_flows", "srv_records unresolvable",
+    # Messages that arrive late or twice, and outages.
+    "retried_calls", "stale_members",
+    *each("lease_timing", "checkpoint checkpoint_then_gate_off lost_quorum short_outage paused_member refusing_leader beside_go beside_earlier_release"),
     # Full, failing and damaged disks, and volumes that were rolled back.
     "failing_disks full_by_writes read_only broken", "quota", "damaged_logs", *each("self_repair", "values logs old_copy"), "transfers crash_in_install",
     # Clocks that differ, and bad input.
