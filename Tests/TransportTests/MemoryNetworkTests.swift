@@ -32,11 +32,11 @@ final class MemoryServer {
     PeerCall.Dialer(loop: loop, resolver: Resolver(loop), tls: nil, dialTimeout: .seconds(1))
   }
 
-  /// Sends a repeatable request and returns the body of its reply.
-  func post(_ text: String, _ dialer: PeerCall.Dialer) throws -> Bytes? {
-    let request = Request("POST", "/x", authority: url.authority, body: .bytes(text.bytes))
+  /// Sends a request, over an idle connection if there is one, and returns the body of its reply.
+  func send(_ text: String, _ dialer: PeerCall.Dialer, method: String = "POST") throws -> Bytes? {
+    let request = Request(method, "/x", authority: url.authority, body: .bytes(text.bytes))
     var result: Result<PeerFetch.Reply, PeerFetchFailure>?
-    let fetch = PeerFetch(dialer, url, request, isRepeatable: true) { result = $0 }
+    let fetch = PeerFetch(dialer, url, request, reusesConnection: true) { result = $0 }
     loop.turns(until: { result != nil })
     loop.turn(waits: false)  // the connection becomes idle
     return try withExtendedLifetime(fetch) { try result?.get().body }
@@ -97,19 +97,28 @@ final class MemoryServer {
     withExtendedLifetime(fetch) {}
   }
 
-  @Test func `a repeatable call uses the connection of the one before`() throws {
+  @Test func `a call uses the connection of the one before`() throws {
     let setting = try MemoryServer(Echo())
     let dialer = setting.dialer
-    for _ in 0..<3 { #expect(try setting.post("again", dialer) == "again".bytes) }
+    for _ in 0..<3 { #expect(try setting.send("again", dialer) == "again".bytes) }
     #expect(setting.network.connectionCount == 1)
   }
 
-  @Test func `a call over an idle connection that breaks is repeated over a new one`() throws {
+  @Test func `a GET over an idle connection that breaks is repeated over a new one`() throws {
     let setting = try MemoryServer(Echo())
     let dialer = setting.dialer
-    #expect(try setting.post("first", dialer) == "first".bytes)
+    #expect(try setting.send("first", dialer) == "first".bytes)
     setting.network.breakConnections()
-    #expect(try setting.post("second", dialer) == "second".bytes)
+    #expect(try setting.send("second", dialer, method: "GET") == "second".bytes)
     #expect(setting.network.connectionCount == 2)
+  }
+
+  @Test func `a POST is never sent again, because it may have been executed`() throws {
+    let setting = try MemoryServer(Echo())
+    let dialer = setting.dialer
+    #expect(try setting.send("first", dialer) == "first".bytes)
+    setting.network.breakConnections()
+    #expect(throws: PeerFetchFailure.self) { try setting.send("second", dialer) }
+    #expect(setting.network.connectionCount == 1)
   }
 }

@@ -20,7 +20,8 @@ extension PeerCallOwner {
 
 /// One HTTP/1.1 request to another member.
 ///
-/// Streams and snapshots have a connection of their own. Short requests that may arrive twice use an idle one.
+/// Streams and snapshots have a connection of their own, and short requests may use an idle one. If that turns out to be broken, only a
+/// GET is sent again. Any other request may have been executed, so its owner gets the failure.
 package final class PeerCall {
   /// Shared by all calls to one member.
   package struct Dialer {
@@ -61,8 +62,8 @@ package final class PeerCall {
   private var hasReply = false
   /// The call may use an idle connection, and leaves its own to later calls.
   private let reusesConnection: Bool
-  /// The connection was idle before, and no byte of the reply has arrived. If it breaks now, the other member had closed it already:
-  /// repeat the call over a new one.
+  /// The connection was idle before, and no byte of the reply has arrived. If it breaks now, the other member has probably closed it
+  /// in the meantime.
   private var mayBeStale = false
 
   /// Starts at once. The owner gets no event before `init` has returned.
@@ -70,7 +71,7 @@ package final class PeerCall {
   /// - Parameters:
   ///   - timeout: for the whole call; nil for none.
   ///   - readTimeout: for a pause between two reads once connected; nil for none.
-  ///   - reusesConnection: the request may arrive twice without harm, so it may use an idle connection.
+  ///   - reusesConnection: the call may use an idle connection, and leaves its own to later calls.
   package init(
     _ dialer: Dialer, _ url: EndpointURL, _ request: Request, timeout: TimeSpan?, readTimeout: TimeSpan? = nil,
     reusesConnection: Bool = false, owner: any PeerCallOwner
@@ -177,14 +178,14 @@ extension PeerCall: OutgoingConnectionOwner {
 
   package func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
     guard !isOver else { return }
-    if mayBeStale {
+    if mayBeStale, request.method == "GET" {
       mayBeStale = false
       return connect()
     }
     isRefused = failure.isRefused
     switch failure {
     case .finished: return end(nil)
-    case .tls, .lost, .writeFailed: rejection = connection.isSecure && !hasReply ? failure : nil
+    case .tls, .lost, .writeFailed: rejection = connection.isSecure && !hasReply && !mayBeStale ? failure : nil
     default: break
     }
     end(failure.description)

@@ -16,16 +16,16 @@ package final class PeerFetch: PeerCallOwner {
 
   /// Calls `done` once, after `init` has returned. Keep the fetch until then.
   ///
-  /// - Parameter isRepeatable: the request may arrive twice without harm, so it may use an idle connection.
+  /// - Parameter reusesConnection: see `PeerCall`.
   package init(
     _ dialer: PeerCall.Dialer, _ url: EndpointURL, _ request: Request,
     timeout: TimeSpan? = Limits.Peer.replyTimeout,
-    limit: Int = Limits.Peer.pageBytes, isRepeatable: Bool = false,
+    limit: Int = Limits.Peer.pageBytes, reusesConnection: Bool = false,
     _ done: @escaping (Result<Reply, PeerFetchFailure>) -> Void
   ) {
     self.done = done
     self.limit = limit
-    call = PeerCall(dialer, url, request, timeout: timeout, reusesConnection: isRepeatable, owner: self)
+    call = PeerCall(dialer, url, request, timeout: timeout, reusesConnection: reusesConnection, owner: self)
   }
 
   package func cancel() {

@@ -71,7 +71,7 @@ final class Surveyor {
       headers: [Self.signatureField: credentials.signature(of: body)], body: .bytes(body))
     fetches[address] = PeerFetch(
       dialer, url, request, timeout: Limits.Join.replyTimeout, limit: Limits.Join.presenceBytes,
-      isRepeatable: true
+      reusesConnection: true
     ) { [unowned self] result in
       withExtendedLifetime(fetches.removeValue(forKey: address)) {
         survey.received(reply(result, to: body), from: address, now: dialer.loop.now)

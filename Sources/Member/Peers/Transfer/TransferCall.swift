@@ -22,11 +22,12 @@ final class TransferCall: PeerCallOwner {
 
   /// - Parameter done: called once, after `init` has returned, unless the call is dropped first. Gets nil after a complete 2xx reply.
   init(
-    _ dialer: PeerCall.Dialer, _ url: EndpointURL, _ request: Request, isRepeatable: Bool, stallTime: TimeSpan,
+    _ dialer: PeerCall.Dialer, _ url: EndpointURL, _ request: Request, reusesConnection: Bool,
+    stallTime: TimeSpan,
     done: @escaping (TransferFailure?) -> Void
   ) {
     (self.stallTime, self.done) = (stallTime, done)
-    call = PeerCall(dialer, url, request, timeout: nil, reusesConnection: isRepeatable, owner: self)
+    call = PeerCall(dialer, url, request, timeout: nil, reusesConnection: reusesConnection, owner: self)
     check = Timer(dialer.loop, every: Limits.Transfer.progressCheckInterval) { [weak self] in
       self?.checkProgress()
     }

@@ -75,7 +75,7 @@ package final class LeaderCalls: LeaderClient {
       body: request.body.isEmpty ? .none : .bytes(request.body))
     lastNumber += 1
     let fetch: PeerFetch = PeerFetch(
-      transport.dialer, url, post, limit: Limits.Peer.leaderReplyBytes, isRepeatable: true
+      transport.dialer, url, post, limit: Limits.Peer.leaderReplyBytes, reusesConnection: true
     ) { [unowned self, lastNumber] result in
       note(result, of: request.path)
       // In the next turn the connection is free for the next request.

@@ -39,7 +39,7 @@ extension PeerTransport {
     lastFetch += 1
     fetches[lastFetch] = PeerFetch(
       dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit,
-      isRepeatable: page.reusesConnection
+      reusesConnection: page.reusesConnection
     ) { [unowned self, lastFetch] reply in
       withExtendedLifetime(fetches.removeValue(forKey: lastFetch)) { done(reply) }
     }

@@ -50,7 +50,7 @@ final class PeerPipeline {
     transport.sent(body.count, to: id)
     let request = Request("POST", "/raft", at: url, headers: headers, body: .bytes(body))
     var key: ObjectIdentifier?
-    let fetch = PeerFetch(transport.dialer, url, request, isRepeatable: true) { [weak self] result in
+    let fetch = PeerFetch(transport.dialer, url, request, reusesConnection: true) { [weak self] result in
       guard let self else { return }
       if let key { underWay[key] = nil }
       handle(result)

@@ -83,7 +83,7 @@ final class PeerProbe {
     let path = asksStatus ? MemberStatus.path : "/raft/probing"
     let loop = transport.dialer.loop
     let began = loop.clock
-    fetch = PeerFetch(transport.dialer, url, Request("GET", path, at: url), isRepeatable: true) {
+    fetch = PeerFetch(transport.dialer, url, Request("GET", path, at: url), reusesConnection: true) {
       [unowned self] result in
       fetch = nil
       if asksStatus, (try? result.get())?.status == 404 {

@@ -56,7 +56,7 @@ package final class StorePull {
     frames.rest.removeAll(keepingCapacity: true)
     var outcome: (isKnown: Bool, failure: TransferFailure?) = (false, nil)
     let call = TransferCall(
-      dialer, url, request, isRepeatable: true,
+      dialer, url, request, reusesConnection: true,
       stallTime: expectsParts ? position.stallTime : Limits.Repair.sourceSilence
     ) { outcome = (true, $0) }
     call.onBody = receive

@@ -96,7 +96,8 @@ package final class StorePush {
     owner.pushed(bytes: unsent.count, to: receiver)
     request = TransferCall(
       dialer, url, Request("POST", TransferProtocol.partPath, at: url, headers: headers, body: .bytes(unsent)),
-      isRepeatable: true, stallTime: position.label.number == 0 ? patience : max(patience, position.stallTime)
+      reusesConnection: true,
+      stallTime: position.label.number == 0 ? patience : max(patience, position.stallTime)
     ) { [weak self] in self?.partEnded($0) }
   }
 
@@ -139,7 +140,7 @@ package final class StorePush {
     unsent = Frames.head(of: encoded) + encoded + first
     request = TransferCall(
       dialer, url, Request("POST", TransferProtocol.imagePath, at: url, headers: headers, body: .streamed),
-      isRepeatable: false, stallTime: patience
+      reusesConnection: false, stallTime: patience
     ) { [weak self] in self?.end($0) }
     request?.onDrained = { [weak self] in self?.advance() }
     timer = Timer(dialer.loop, every: Limits.Transfer.keepaliveInterval) { [weak self] in

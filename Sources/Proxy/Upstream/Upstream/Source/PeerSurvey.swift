@@ -66,7 +66,7 @@ final class PeerSurvey {
   ) {
     let request: Request = Request("GET", path, authority: peer.authority, scheme: peer.scheme.rawValue)
     fetches[peer] = PeerFetch(
-      dialer, peer, request, timeout: Limits.HTTPProxy.memberListTimeout, isRepeatable: true
+      dialer, peer, request, timeout: Limits.HTTPProxy.memberListTimeout, reusesConnection: true
     ) { [weak self] result in
       guard let self else { return }
       switch result {
