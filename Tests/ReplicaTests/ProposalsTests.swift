@@ -25,7 +25,7 @@ import Testing
     _ = proposals.remove(1)
     _ = proposals.remove(3)
     #expect(proposals.removeExpired(now: at(0)).isEmpty)
-    #expect(proposals.removeExpired(now: at(4)).map(\.deadline) == [at(2), at(4)])
+    #expect(proposals.removeExpired(now: at(4)).map(\.id) == [2, 4])
     #expect(proposals.removeExpired(now: at(4)).isEmpty)
     #expect(proposals.removeAll().map(\.deadline) == [at(5), at(6)])
     #expect(proposals.count == 0 && proposals.queueLength == 0)

@@ -40,14 +40,14 @@ package struct Proposals {
   }
 
   /// Removes the proposals whose deadline has passed, the earliest first.
-  mutating func removeExpired(now: Instant) -> [Waiting] {
-    var late: [Waiting] = []
+  mutating func removeExpired(now: Instant) -> [(id: UInt64, caller: any ReplicaCaller)] {
+    var late: [(id: UInt64, caller: any ReplicaCaller)] = []
     while head < order.count {
       let id = order[head]
       if let found = waiting[id] {
         if found.deadline > now { break }
         waiting[id] = nil
-        late.append(found)
+        late.append((id, found.caller))
       }
       advance()
     }

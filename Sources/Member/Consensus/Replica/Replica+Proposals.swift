@@ -50,7 +50,8 @@ extension Replica {
     let needsRights = if case .authenticate = body { false } else { true }
     if stateMachine.auth.isEnabled, needsRights {
       header.username = "root"
-      header.authRevision = stateMachine.auth.revision
+      // Every release refuses an entry whose revision is older than its users. Root's permissions cannot change, so this one never is.
+      header.authRevision = .max
     }
     let request = InternalRaftRequest(body: body, header: header)
     try propose(request.encoded(), id: id, by: caller, isOwn: true, isRevocation: body.isRevocation, now: now)
@@ -122,7 +123,9 @@ extension Replica {
     }
     failOrphans(now: now)
     for waiting in proposals.removeExpired(now: now) {
-      output.failures.append((waiting.caller, node.lead == 0 ? .noLeader : .timeout))
+      // Clients take "no leader" to mean that the request was not executed, and send it again.
+      let isUnsent: Bool = node.lead == 0 && waiters.held.contains(waiting.id)
+      output.failures.append((waiting.caller, isUnsent ? .noLeader : .timeout))
     }
     waiters.held.drop(now: now, electionTimeout: options.electionTimeout) { proposals.contains($0) }
     waiters.decoded.dropFinished { proposals.contains($0) }
