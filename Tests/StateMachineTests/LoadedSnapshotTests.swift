@@ -27,13 +27,18 @@ import Testing
     @discardableResult
     func apply(_ body: InternalRaftRequest.Body) -> ApplyResult {
       index += 1
-      let request = InternalRaftRequest(body: body, header: RequestHeader(id: index))
+      let request = InternalRaftRequest(
+        body: body, header: RequestHeader(id: index, username: "root", authRevision: .max))
       let entry = Entry(term: 1, index: index, data: request.encoded())
       return stateMachine.apply(entry, now: Instant(nanoseconds: 0), needsReply: { _ in false }).result
     }
 
     func put(_ key: String, _ value: String, lease: Int64 = 0) {
       apply(.put(PutRequest(key: key.bytes, value: value.bytes, lease: lease)))
+    }
+
+    func add(_ user: String, hash: String) {
+      apply(.authUserAdd(AuthUserAddRequest(name: user, hashedPassword: hash)))
     }
 
     var content: [String] {
@@ -69,6 +74,38 @@ import Testing
     #expect(arrived.store.keyCount == 50, "the former content, to be given back elsewhere")
     arrived.empty()
     #expect(arrived.store.keyCount == 0 && behind.content.count == 499)
+  }
+
+  /// Two members with the same users, of whom "cert" has no password.
+  private func withUsers() -> (leader: Subject, behind: Subject) {
+    let both = [Subject(), Subject()]
+    for subject in both {
+      for name in ["root", "same", "replaced"] { subject.add(name, hash: "$" + name) }
+      subject.apply(.authUserAdd(AuthUserAddRequest(name: "cert", options: UserAddOptions(noPassword: true))))
+      subject.apply(.authUserGrantRole(AuthUserGrantRoleRequest(user: "root", role: "root")))
+      subject.apply(.authEnable(AuthEnableRequest()))
+    }
+    both[1].stateMachine.auth.tokens.assign("token", to: "replaced", now: Instant(nanoseconds: 0))
+    return (both[0], both[1])
+  }
+
+  @Test(arguments: [true, false])
+  func `tokens and open calls survive only if their users cannot have changed`(haveUsersChanged: Bool) throws {
+    let (leader, behind) = withUsers()
+    let auth = behind.stateMachine.auth
+    let callers = ["same", "replaced", "cert"].map { Credential(user: $0, revision: auth.revision) }
+    if haveUsersChanged {
+      leader.apply(.authUserDelete(AuthUserDeleteRequest(name: "replaced")))
+      leader.add("replaced", hash: "$another")
+    }
+    try behind.stateMachine.install(
+      LoadedSnapshot(backend: leader.backend, options: LessorOptions()), v2: leader.tree.save())
+    #expect((auth.credential(ofToken: "token", now: Instant(nanoseconds: 0)) == nil) == haveUsersChanged)
+    #expect(
+      callers.map { auth.standingAccess(of: $0) == .refused(.userUncertain) }
+        == [false, haveUsersChanged, haveUsersChanged])
+    #expect(
+      auth.standingAccess(of: Credential(user: "cert", revision: auth.revision)) != .refused(.userUncertain))
   }
 
   @Test func `what is written afterwards goes to the store that arrived`() throws {

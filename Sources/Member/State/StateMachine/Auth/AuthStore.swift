@@ -20,6 +20,8 @@ package final class AuthStore {
     var builtAt: UInt64 = 0
     /// The revision at which this member saw the user being added; 0 for one that was read from the store. Not replicated.
     var addedAt: UInt64 = 0
+    /// A snapshot with this revision replaced entries that may have deleted the user and added another one of that name. Not replicated.
+    var uncertainBefore: UInt64 = 0
     var isRoot: Bool { record.roles.contains(AuthStore.root) }
     /// The user signs in by certificate only.
     var hasNoPassword: Bool { record.options?.noPassword ?? false }
@@ -56,8 +58,24 @@ package final class AuthStore {
     if revision == 0 { advance() }
   }
 
-  /// Reads users and roles, also after a leader's snapshot was installed. Tokens stay: they belong to this member.
-  func restore(from backend: any Backend) {
+  /// Continues with the store of a leader's snapshot.
+  ///
+  /// The snapshot does not show which entries it replaces. If users or roles have changed at all, those may have revoked any token, so all
+  /// tokens are dropped and clients authenticate again. Password hashes are salted, so a user with an unchanged hash is the same user.
+  func install(_ backend: any Backend) {
+    let (formerUsers, formerRevision): ([Key: User], UInt64) = (users, revision)
+    restore(from: backend)
+    if revision != formerRevision { tokens.removeAll() }
+    for (name, user) in users {
+      let former: User? = formerUsers[name]
+      let hasSameHash: Bool = !user.record.password.isEmpty && user.record.password == former?.record.password
+      users[name]?.addedAt = former?.addedAt ?? 0
+      users[name]?.uncertainBefore =
+        revision == formerRevision || hasSameHash ? former?.uncertainBefore ?? 0 : revision
+    }
+  }
+
+  private func restore(from backend: any Backend) {
     self.backend = backend
     isEnabled = backend.get(.auth, Self.enabledKey) == [1]
     revision = 0
@@ -65,12 +83,12 @@ package final class AuthStore {
       if row.count != 8 { damaged("the auth revision has \(row.count) bytes") }
       revision = row.reduce(0) { $0 << 8 | UInt64($1) }
     }
-    let former: [Key: User] = exchange(&users, with: [:])
+    users = [:]
     for row in backend.pairs(.authUsers) {
       guard let record = try? AuthUser(decoding: row.value) else {
         damaged("user row \(hex(row.key)) cannot be read")
       }
-      users[Key(row.key)] = User(record: record, addedAt: former[Key(row.key)]?.addedAt ?? 0)
+      users[Key(row.key)] = User(record: record)
     }
     roles = [:]
     for row in backend.pairs(.authRoles) {
@@ -112,7 +130,9 @@ package final class AuthStore {
 
   func put(_ record: AuthUser) {
     let key = Key(record.name)
-    users[key] = User(record: record, addedAt: users[key]?.addedAt ?? revision + 1)
+    users[key] = User(
+      record: record, addedAt: users[key]?.addedAt ?? revision + 1,
+      uncertainBefore: users[key]?.uncertainBefore ?? 0)
     backend.put(.authUsers, record.name, record.encoded())
   }
 

@@ -31,6 +31,12 @@ package enum StandingAccess: Equatable, Sendable {
   }
 }
 
+extension RPCStatus {
+  /// Clients retry after this code, and are then authenticated again.
+  package static let userUncertain: RPCStatus = RPCStatus(
+    .unavailable, "etcdserver: users changed while this member was catching up; retry the call")
+}
+
 extension AuthStore {
   /// The present permissions of a caller who was authenticated earlier; `caller` is nil for an anonymous one. A user who was deleted
   /// and added again under the same name is another user.
@@ -39,6 +45,7 @@ extension AuthStore {
     guard let caller else { return .refused(.userEmpty) }
     let key = Key(caller.user)
     guard let user = users[key], user.addedAt <= caller.revision else { return .refused(.permissionDenied) }
+    if caller.revision < user.uncertainBefore { return .refused(.userUncertain) }
     if user.isRoot { return .unrestricted }
     let permissions: Permissions = permissions(of: key, user)
     return .limited(read: permissions.read, write: permissions.write)
