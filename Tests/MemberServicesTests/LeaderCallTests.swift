@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdInterfaces
 import EtcdMemoryNetwork
 import EtcdMonitoring
+import EtcdReplica
 import EtcdStateMachine
 import EtcdWire
 import Testing
@@ -28,7 +29,27 @@ import Testing
 
   private var ttls: [Substring] { String(utf8: client.output()).matches(of: /"TTL":"(-?\d+)"/).map(\.1) }
 
-  @Test func `renewals share one request to a leader of ours`() throws {
+  @Test func `renewals travel with Raft's messages, and one that has to wait delays no other stream`() throws {
+    replica.leaderLevel = .fifth
+    for _ in 0..<3 {
+      _ = bench.post("/v3/lease/keepalive", #"{"ID":9}"#)
+      try #require(replica.leaseQueries.count == 1)
+      replica.leaseQueries.removeLast().done([.unknown])
+    }
+    post("/v3/lease/keepalive", 1, 2)
+    try #require(replica.leaseQueries.map { $0.queries.map(\.id.rawValue) } == [[1, 2]])
+    replica.leaseQueries.removeLast().done([.unknown, .alive(ttl: 20, grantedTTL: 20)])
+    #expect(client.output().isEmpty)
+    replica.repeatCalls()
+    try #require(replica.leaseQueries.isEmpty == false && replica.leaderCalls.isEmpty)
+    while let asked = replica.leaseQueries.popLast() {
+      asked.done(asked.queries.map { _ in .alive(ttl: 10, grantedTTL: 10) })
+      bench.endTurn()
+    }
+    #expect(ttls == ["10", "20"])
+  }
+
+  @Test func `renewals share one request to a leader of an earlier release`() throws {
     replica.leaderLevel = .first
     post("/v3/lease/keepalive", 1, -2, 3)
     try #require(replica.leaderCalls.map { LeaseBatch.decode($0.request.body) } == [[1, -2, 3]])

@@ -127,39 +127,6 @@ import Testing
     #expect(replica.impairment == .diskFails)
   }
 
-  @Test func `a lease does not expire while its renewal waits for the disk, and does afterwards`() throws {
-    try replica.proposeOwn(
-      .leaseGrant(LeaseGrantRequest(ttl: 2, id: 5)), id: replica.requestIDs.next(), by: nil, now: time(0))
-    lone.run()
-    try beginWrite()
-    tick(1...100)
-    lone.write()
-    lone.run()
-    tick(101...102)
-    #expect(try replica.renewLease(LeaseID(5), now: time(102)) == 2)
-    for number in 103...130 {
-      replica.tick(now: time(number))
-      lone.write()
-      lone.run()
-    }
-    #expect(!replica.stateMachine.lessor.exists(LeaseID(5)))
-  }
-
-  @Test func `a renewal that is read before the first tick after a blocked loop finds its lease`() throws {
-    try replica.proposeOwn(
-      .leaseGrant(LeaseGrantRequest(ttl: 2, id: 5)), id: replica.requestIDs.next(), by: nil, now: time(0))
-    lone.run()
-    tick(1...1)
-    #expect(try replica.renewLease(LeaseID(5), now: time(60)) == 2)
-  }
-
-  @Test func `the clock for leases never runs backwards`() {
-    var clock = LeaseClock()
-    #expect(clock.time(at: time(50)) == time(50))
-    clock.note(delay: .seconds(1))
-    #expect(clock.time(at: time(60)) == time(50) && clock.time(at: time(100)) == time(60))
-  }
-
   @Test func `the pause after failed transfers doubles`() {
     var succession = Succession()
     let waits = (1...4).map { count in

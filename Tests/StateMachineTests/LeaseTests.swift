@@ -64,19 +64,27 @@ extension Lessor {
     try lessor.revoke(LeaseID(1))
     #expect(backend.pairs(.lease).isEmpty)
     #expect(throws: LeaseError.notFound) { try lessor.revoke(LeaseID(1)) }
-    #expect(throws: LeaseError.notFound) { try lessor.renew(LeaseID(1), now: at(1)) }
+    lessor.renew(LeaseID(1), now: at(1))
+    #expect(!lessor.exists(LeaseID(1)))
   }
 
-  @Test func `renewing puts the deadline off and an expired lease is refused`() throws {
+  @Test func `renewing postpones the deadline`() throws {
     let lessor = lessor()
     _ = try lessor.grant(LeaseID(1), ttl: 10, now: at(0))
-    #expect(try lessor.renew(LeaseID(1), now: at(9)) == .renewed(ttl: 10))
+    lessor.renew(LeaseID(1), now: at(9))
     #expect(lessor.expiring(now: at(11)).isEmpty)
     #expect(lessor.nextExpiry == at(19))
     #expect(lessor.expiring(now: at(19)) == [LeaseID(1)])
-    #expect(throws: LeaseError.notFound) { try lessor.renew(LeaseID(1), now: at(19)) }
-    lessor.demote()
-    #expect(throws: LeaseError.notPrimary) { try lessor.renew(LeaseID(1), now: at(1)) }
+  }
+
+  @Test func `discounted time counts against no lease`() throws {
+    let lessor = lessor()
+    _ = try lessor.grant(LeaseID(1), ttl: 10, now: at(0))
+    lessor.discount(.seconds(4))
+    _ = try lessor.grant(LeaseID(2), ttl: 10, now: at(6))
+    #expect(lessor.state(of: LeaseID(1), now: at(6))?.remaining == 8 && lessor.nextExpiry == at(14))
+    #expect(lessor.expiring(now: at(13.9)).isEmpty && lessor.expiring(now: at(14)) == [LeaseID(1)])
+    #expect(lessor.expiring(now: at(15.9)).isEmpty && lessor.expiring(now: at(16)) == [LeaseID(2)])
   }
 
   @Test func `only the primary expires`() throws {
@@ -127,7 +135,7 @@ extension Lessor {
     let lessor = lessor()
     let renewed = Int64(Limits.Lease.deadlinesPerTurn)
     for id in 1...renewed + 1 { _ = try lessor.grant(LeaseID(id), ttl: 2, now: at(0)) }
-    for id in 1...renewed { _ = try lessor.renew(LeaseID(id), now: at(1)) }
+    for id in 1...renewed { lessor.renew(LeaseID(id), now: at(1)) }
     #expect(lessor.expiring(now: at(2)).isEmpty && lessor.hasExpiring)
     #expect(lessor.expiring(now: at(2)) == [LeaseID(renewed + 1)] && !lessor.hasExpiring)
   }
@@ -145,7 +153,7 @@ extension Lessor {
     for id in 1...5_000 { _ = try lessor.grant(LeaseID(Int64(id)), ttl: 5, now: at(0)) }
     lessor.promote(now: at(10), extension: .seconds(1))
     #expect(lessor.expiries.count < 2_500 && lessor.nextExpiry == at(10))
-    for id in 1...100 { _ = try lessor.renew(LeaseID(Int64(id)), now: at(12)) }
+    for id in 1...100 { lessor.renew(LeaseID(Int64(id)), now: at(12)) }
     func revokeAll(at time: Instant) throws {
       repeat { for id in lessor.expiring(now: time) { try lessor.revoke(id) } } while lessor.hasExpiring
     }
@@ -163,25 +171,29 @@ extension Lessor {
     #expect(first.dueCheckpoints(now: at(299)).isEmpty)
     let due = first.dueCheckpoints(now: at(300.5))
     #expect(due.map(\.id) == [LeaseID(1)] && due.map(\.remainingTTL) == [700])
-    first.checkpoint(LeaseID(1), remainingTTL: 700, now: at(301))
-    first.checkpoint(LeaseID(99), remainingTTL: 700, now: at(301))
+    first.checkpoint(LeaseID(1), remainingTTL: 700)
+    first.checkpoint(LeaseID(99), remainingTTL: 700)
     #expect(hex(backend.pairs(.lease)[0].value) == "080110e80718bc05")
     #expect(first.dueCheckpoints(now: at(601.5)).map(\.remainingTTL) == [399])
 
     let second = lessor(options, primary: false)
     second.promote(now: at(400), extension: .seconds(1))
     #expect(second.state(of: LeaseID(1), now: at(400))?.remaining == 701)
-    #expect(try second.renew(LeaseID(1), now: at(401)) == .needsCheckpointClear)
-    second.checkpoint(LeaseID(1), remainingTTL: 0, now: at(401))
-    #expect(try second.renew(LeaseID(1), now: at(401)) == .renewed(ttl: 1_000))
+    second.renew(LeaseID(1), now: at(401))
     #expect(second.state(of: LeaseID(1), now: at(401))?.remaining == 1_000)
+    #expect(second.mayHaveCheckpoint(LeaseID(1), areAllStored: true))
+    second.checkpoint(LeaseID(1), remainingTTL: 0)
+    #expect(!second.mayHaveCheckpoint(LeaseID(1), areAllStored: false))
   }
 
   @Test func `checkpoints stay in memory without the option`() throws {
     let lessor = lessor(LessorOptions(checkpoints: true))
     _ = try lessor.grant(LeaseID(1), ttl: 1_000, now: at(0))
-    lessor.checkpoint(LeaseID(1), remainingTTL: 700, now: at(1))
+    lessor.checkpoint(LeaseID(1), remainingTTL: 700)
     #expect(hex(backend.pairs(.lease)[0].value) == "080110e807")
+    let restarted = self.lessor()
+    #expect(restarted.mayHaveCheckpoint(LeaseID(1), areAllStored: false), "other members may still have it")
+    #expect(!restarted.mayHaveCheckpoint(LeaseID(1), areAllStored: true))
   }
 
   @Test func `leases are listed by their deadline`() throws {
@@ -212,12 +224,9 @@ extension Lessor {
           #expect(throws: LeaseError.exists) { try lessor.grant(id, ttl: ttl, now: at(now)) }
         }
       case 2...4:
-        if let deadline = deadlines[id], deadline > now {
-          _ = try lessor.renew(id, now: at(now))
-          deadlines[id] = now + (ttls[id] ?? 0)
-        } else {
-          #expect(throws: LeaseError.notFound) { try lessor.renew(id, now: at(now)) }
-        }
+        lessor.renew(id, now: at(now))
+        if deadlines[id] != nil { deadlines[id] = now + (ttls[id] ?? 0) }
+        #expect(lessor.exists(id) == (deadlines[id] != nil))
       case 5 where step % 5 == 0:
         lessor.demote()
         lessor.promote(now: at(now), extension: .seconds(1))

@@ -52,9 +52,9 @@ import Testing
     let member = Lessor(backend: backend, options: LessorOptions(persistsCheckpoints: true))
     let now = Instant(nanoseconds: 0)
     _ = try member.grant(LeaseID(1), ttl: 1_000, now: now)
-    member.checkpoint(LeaseID(1), remainingTTL: 100, now: now)
+    member.checkpoint(LeaseID(1), remainingTTL: 100)
     // The lease was renewed.
-    Lessor(backend: backend, options: LessorOptions()).checkpoint(LeaseID(1), remainingTTL: 0, now: now)
+    Lessor(backend: backend, options: LessorOptions()).checkpoint(LeaseID(1), remainingTTL: 0)
     let restored = Lessor(backend: backend, options: LessorOptions())
     restored.promote(now: now, extension: .zero)
     #expect(restored.state(of: LeaseID(1), now: now)?.remaining == 1_000)

@@ -76,9 +76,9 @@ final class Client {
     case .txn(let response):
       done += 1
       lastRevision = max(lastRevision, response.header?.revision ?? 0)
-    case .renewed(let ttl):
+    case .lease(let ttl, _):
       done += 1
-      if ttl == 0, case .keepAlive(let lease) = world.operations[operation].request {
+      if ttl == nil, case .keepAlive(let lease) = world.operations[operation].request {
         leases.removeAll { $0 == lease }
       }
     case .done: done += 1
@@ -218,7 +218,7 @@ final class Client {
       nextLease += 1
       return .grant(LeaseGrantRequest(ttl: Int64(3 + below(12)), id: nextLease))
     case ..<97:
-      if let lease = world.pick(leases) { return .keepAlive(lease) }
+      if let lease = world.pick(leases) { return below(4) == 0 ? .timeToLive(lease) : .keepAlive(lease) }
       return .range(range())
     case ..<98:
       guard !leases.isEmpty else { return .put(put()) }

@@ -14,6 +14,7 @@ enum Request {
   case grant(LeaseGrantRequest)
   case revoke(Int64)
   case keepAlive(Int64)
+  case timeToLive(Int64)
   case change(ConfChange)
   case moveLeader(UInt64)
 }
@@ -22,7 +23,8 @@ enum Reply {
   case applied(ApplyResult)
   case range(RangeResponse)
   case txn(TxnResponse)
-  case renewed(Int64)
+  /// The TTL is nil for a lease that does not exist.
+  case lease(ttl: Int64?, isFromLeader: Bool)
   case done
   /// Refused or given up by the member; whether it happens is not known unless the refusal says so.
   case failed(RPCStatus)
@@ -97,15 +99,26 @@ extension World {
         let isLinearizable = !txn.isSerializable && !isOld
         truth.answered(txn, response, floor: isLinearizable ? operation.floorRevision : nil, by: name)
       }
-    case .renewed(let ttl):
-      if case .keepAlive(let lease) = operation.request, ttl > 0 {
-        truth.editLeases {
-          $0.renewed(lease, ttl: ttl, asked: operation.asked, now: now, by: name)
-        }
-      }
+    case .lease(let ttl, let isFromLeader): check(operation, ttl: ttl, isFromLeader: isFromLeader, name)
+    case .failed(.noLeader) where operation.requestID != 0: truth.refused(operation.requestID)
     case .done, .failed, .noConnection: break
     }
     self.reply(number, reply)
+  }
+
+  private func check(_ operation: Operation, ttl: Int64?, isFromLeader: Bool, _ name: String) {
+    truth.editLeases { leases in
+      switch (operation.request, ttl) {
+      case (.keepAlive(let id), nil), (.timeToLive(let id), nil):
+        leases.missed(id, asked: operation.asked, by: name)
+      case (.timeToLive(let id), _): leases.found(id, asked: operation.asked, by: name)
+      case (.keepAlive(let id), let ttl?):
+        // The manual counts a TTL from the request. A leader's own clients may even count it from the response.
+        leases.renewed(
+          id, ttl: ttl, asked: operation.asked, from: isFromLeader ? now : operation.asked, by: name)
+      default: break
+      }
+    }
   }
 
   private func check(_ operation: Operation, _ answer: ApplyResult, _ name: String) {

@@ -20,7 +20,7 @@ private final class OperationCaller: ReplicaCaller {
   }
 
   func applied(_ result: ApplyResult) { member.world.answer(number, .applied(result), by: member.name) }
-  func canRead() { member.serve(number, by: self) }
+  func canRead() { member.serve(number) }
   func failed(_ status: RPCStatus) { member.world.answer(number, .failed(status), by: member.name) }
 }
 
@@ -65,21 +65,19 @@ extension SimulatedMember {
       if !txn.isReadOnly {
         try propose(.txn(txn), for: number, caller)
       } else if txn.isSerializable {
-        serve(number, by: caller)
+        serve(number)
       } else {
         try replica.read(caller, now: now)
       }
     case .range(let range):
       try RequestChecks.check(range)
-      if range.serializable { serve(number, by: caller) } else { try replica.read(caller, now: now) }
+      if range.serializable { serve(number) } else { try replica.read(caller, now: now) }
     case .compact(let revision):
       try propose(.compaction(CompactionRequest(revision: revision)), for: number, caller)
     case .grant(let grant): try propose(.leaseGrant(grant), for: number, caller)
     case .revoke(let lease): try propose(.leaseRevoke(LeaseRevokeRequest(id: lease)), for: number, caller)
-    case .keepAlive:
-      // A member that promises time must be sure to lead.
-      if !isLeader { throw .noLeader }
-      if node.isOnlyVoter { try renew(number) } else { try replica.read(caller, now: now) }
+    case .keepAlive(let lease): ask(LeaseQuery(LeaseID(lease), renews: true), for: number)
+    case .timeToLive(let lease): ask(LeaseQuery(LeaseID(lease), renews: false), for: number)
     case .change(let change):
       try world.admin.check(change, on: self)
       try replica.propose(change, by: caller, now: now)
@@ -105,7 +103,7 @@ extension SimulatedMember {
   // MARK: Reads
 
   /// Answers a read from the state as it is now.
-  fileprivate func serve(_ number: Int, by caller: OperationCaller) {
+  fileprivate func serve(_ number: Int) {
     do throws(RPCStatus) {
       switch world.operations[number].request {
       case .range(let range):
@@ -120,16 +118,19 @@ extension SimulatedMember {
         let rules = TxnRules(skipsTopLevelRanges: false, needsReply: true)
         world.answer(
           number, .txn(try stateMachine.store.txn(txn, rules: rules, into: &none).response), by: name)
-      case .keepAlive:
-        if replica.provesLeadership(at: now) { try renew(number) } else { try replica.read(caller, now: now) }
       default: break
       }
     } catch { world.answer(number, .failed(error), by: name) }
   }
 
-  private func renew(_ number: Int) throws(RPCStatus) {
-    guard case .keepAlive(let lease) = world.operations[number].request else { return }
-    world.answer(number, .renewed(try replica.renewLease(LeaseID(lease), now: now) ?? 0), by: name)
+  private func ask(_ query: LeaseQuery, for number: Int) {
+    replica.ask([query]) { [unowned self] answers in
+      switch answers[0] {
+      case .alive(let ttl, _): world.answer(number, .lease(ttl: ttl, isFromLeader: isLeader), by: name)
+      case .gone: world.answer(number, .lease(ttl: nil, isFromLeader: isLeader), by: name)
+      case .unknown: world.answer(number, .failed(.timeout), by: name)
+      }
+    }
   }
 
   /// Reads a range for a proxy.

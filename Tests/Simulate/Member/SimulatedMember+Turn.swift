@@ -86,6 +86,7 @@ extension SimulatedMember {
     case .leaderChanged: break
     case .leaseExpired(_, let requestID):
       world.truth.editLeases { $0.proposed(requestID, at: world.now, by: name) }
+    case .leasesAnswered(let answers, let done): done(answers)
     case .encodeTree(let image, let done): delay(below: 20_000_000) { done(image.json) }
     case .installSnapshot(let snapshot) where host.isWitness:
       install(snapshot, with: stateMachine.backend)

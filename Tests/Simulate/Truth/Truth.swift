@@ -65,6 +65,9 @@ final class Truth {
     if case .leaseRevoke(let revoke)? = request.body {
       if let lease = model.leases[revoke.id] { leases.revoked(revoke.id, by: id, lease.ttl, at: now) }
     }
+    if case .leaseGrant(let grant)? = request.body, model.leases[grant.id] == nil {
+      leases.created(grant.id, at: now)
+    }
     outcomes[id] = Applied(outcome: model.apply(request.body), index: index)
   }
 

@@ -15,12 +15,7 @@ extension Director {
   /// `term` holds the ID of the lease, `start` the newest applied index that was seen, and `span` the time of that.
   func hangingDisk() {
     switch act {
-    case 0:
-      guard let leader: Host = readyLeader() else { return }
-      term = 1 << 60 + UInt64(world.now)
-      _ = world.ask(
-        .grant(LeaseGrantRequest(ttl: World.minimumTTL, id: Int64(term))), client: 0, host: leader.place)
-      next("a lease is requested")
+    case 0: requestLease()
     case 1:
       guard let first, hasLease(first) else { return }
       let hasSuccessor: Bool = scene != .hangingDiskWithoutSuccessor
@@ -47,10 +42,6 @@ extension Director {
       over(isPlayed: true)
     default: settle()
     }
-  }
-
-  private func hasLease(_ host: Host) -> Bool {
-    host.member?.stateMachine.lessor.exists(LeaseID(Int64(term))) == true
   }
 
   private func writeAndRenew() {

@@ -42,6 +42,10 @@ enum Scene: String, CaseIterable {
   case hangingDisk, hangingDiskBesideWitness
   /// The leader's disk hangs for longer than a lease lives. The others are short of space, so they replicate but do not take over.
   case hangingDiskWithoutSuccessor
+  /// The leader reaches no follower for a short time, in which the deadline of a lease passes. Its client renews it afterwards.
+  case leaseInOutage
+  /// The deadline of a lease passes while its revocation and a new grant of its ID wait for the followers' disks.
+  case leaseGrantedAgain
 
   /// The scene is the only fault.
   func arrange(_ plan: inout Plan) {
@@ -60,7 +64,8 @@ enum Scene: String, CaseIterable {
     case .lostMachine, .returningMember, .staleMember, .slowWitnessDisk: plan.hasWitness = true
     case .hangingDisk, .hangingDiskBesideWitness, .hangingDiskWithoutSuccessor:
       (plan.hasWitness, plan.prefersGoMembers) = (self == .hangingDiskBesideWitness, false)
-    case .oddMember, .lostLog: (plan.snapshotCount, plan.catchUpEntries) = (600, 100)
+    case .oddMember, .lostLog, .leaseInOutage, .leaseGrantedAgain:
+      (plan.snapshotCount, plan.catchUpEntries) = (600, 100)
     }
   }
 }
@@ -116,6 +121,8 @@ final class Director {
     case .oddMember: oddMember()
     case .lostLog: lostLog()
     case .hangingDisk, .hangingDiskBesideWitness, .hangingDiskWithoutSuccessor: hangingDisk()
+    case .leaseInOutage: leaseInOutage()
+    case .leaseGrantedAgain: leaseGrantedAgain()
     }
   }
 

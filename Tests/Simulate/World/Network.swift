@@ -79,7 +79,7 @@ extension World {
     let flight = Network.InFlight(
       message: message, from: host.place, process: member.process, to: target.place, store: store)
     agenda.add(.message(network.inFlight.insert(flight)), at: at)
-    // A proposal passed on twice would be two proposals; the streams between members never do that.
+    // A proposal passed on twice would be two proposals. `MemoryNetworkTests` shows that the transport never sends one again.
     if message.type != .snap, message.type != .prop, network.doubling > 0, random.below(1000) < network.doubling
     {
       count(.messageDoubled)

@@ -49,15 +49,30 @@ extension MemoryReplica: ClientRequests {
     }
   }
 
-  func awaitReadIndex(_ done: @escaping (RPCStatus?) -> Void) { done(failure) }
-  func confirmLeadership(_ done: @escaping (RPCStatus?) -> Void) { done(failure) }
+  func awaitReadIndex(_ done: @escaping (RPCStatus?) -> Void) {
+    if heldReads == nil { done(failure) } else { heldReads?.append(done) }
+  }
 
-  func whenAppliedSoFar(_ done: @escaping (Bool) -> Void) { done(true) }
+  func releaseReads(failure: RPCStatus? = nil) {
+    for done in exchange(&heldReads, with: []) ?? [] { done(failure) }
+  }
 
   func whenCompacted(_ done: @escaping () -> Void) { whenIdle(done) }
 
-  func renew(_ lease: LeaseID) throws(RPCStatus) -> Int64? {
-    stateMachine.lessor.state(of: lease, now: now)?.grantedTTL
+  var canAskLeader: Bool { isLeader || leaderLevel >= .fifth }
+
+  func ask(_ queries: [LeaseQuery], _ done: @escaping ([LeaseAnswer]) -> Void) {
+    if isLeader { done(queries.map { answer($0.id) }) } else { leaseQueries.append((queries, done)) }
+  }
+
+  func renewAlone(_ lease: LeaseID) -> LeaseAnswer { isLeader && isAlone ? answer(lease) : .unknown }
+
+  private func answer(_ lease: LeaseID) -> LeaseAnswer {
+    guard failure == nil else { return .unknown }
+    return stateMachine.lessor.state(of: lease, now: now).map {
+      .alive(ttl: $0.remaining, grantedTTL: $0.grantedTTL)
+    }
+      ?? .gone
   }
 }
 

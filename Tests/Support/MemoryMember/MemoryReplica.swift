@@ -8,6 +8,7 @@ import EtcdMVCC
 import EtcdMemoryNetwork
 import EtcdMonitoring
 import EtcdRecovery
+import EtcdReplica
 import EtcdServices
 import EtcdStateMachine
 import EtcdTelemetry
@@ -32,12 +33,15 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var term: UInt64 = 2
   private(set) var appliedIndex: UInt64 = 4
   var committedIndex: UInt64 { appliedIndex }
-  let memberCount = 1
+  var memberCount = 1
   var refusesWrites = false
   var requestTimeout = TimeSpan.seconds(7)
   var leaderLevel = ProtocolLevel.none
   /// Requests to the leader, which the test answers.
   var leaderCalls: [(request: LeaderPost, done: (CallOutcome<Bytes>) -> Void)] = []
+  var leaseQueries: [(queries: [LeaseQuery], done: ([LeaseAnswer]) -> Void)] = []
+  /// While this is set, read indexes wait here for `releaseReads`.
+  var heldReads: [(RPCStatus?) -> Void]?
   var repetitions: [() -> Void] = []
   lazy var releases = ClusterReleases(own: id, stateMachine)
   /// The time at which entries are applied.
@@ -97,7 +101,8 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   func proposeOwn(_ body: InternalRaftRequest.Body, _ done: @escaping (ApplyResult) -> Void) {
     proposed.append(body)
     if let proposalFailure { return done(.failed(proposalFailure)) }
-    done(apply(InternalRaftRequest(body: body, header: RequestHeader(id: 1)).encoded()))
+    let header = RequestHeader(id: 1, username: "root", authRevision: .max)
+    done(apply(InternalRaftRequest(body: body, header: header).encoded()))
   }
 
   func propose(_ request: V2Request, isOwn: Bool = true, _ done: @escaping (V2Outcome) -> Void) {

@@ -64,13 +64,26 @@ struct PendingReads {
 extension Node {
   /// Requests an index to read at. The response is a `ReadState` with the same `context`. It never comes if there is
   /// no leader or a message is lost: the owner then retries with a new context.
-  package mutating func readIndex(_ context: Bytes) throws(RaftError) {
+  ///
+  /// - Parameter question: for the owner of the leader, who gets it once a quorum has confirmed the leadership. Go etcd and earlier
+  ///   releases ignore it.
+  package mutating func readIndex(_ context: Bytes, question: Bytes? = nil) throws(RaftError) {
     // A leader that needs nobody's confirmation needs no message either.
-    if role == .leader, isOnlyVoter, log.term(at: log.committed) == term {
+    if role == .leader, question == nil, isOnlyVoter, log.term(at: log.committed) == term {
       return readStates.append(ReadState(index: log.committed, context: context))
     }
-    try receive(
-      RaftMessage(type: .readIndex, logTerm: writesBehind ? term : 0, entries: [Entry(data: context)]))
+    var request = RaftMessage(
+      type: .readIndex, logTerm: writesBehind ? term : 0, entries: [Entry(data: context)])
+    request.context = question
+    try receive(request)
+  }
+
+  /// Responds to a follower's read request that has a question.
+  package mutating func answer(_ read: ReadState, of follower: UInt64, with answer: Bytes) {
+    var response = RaftMessage(
+      type: .readIndexResp, to: follower, index: read.index, entries: [Entry(data: read.context)])
+    response.context = answer
+    if role == .leader { send(response) }
   }
 
   /// Handles a read request on the leader.
@@ -138,7 +151,12 @@ extension Node {
   }
 
   private mutating func completeRead(_ request: RaftMessage, index: UInt64) {
-    if request.from == 0 || request.from == id {
+    if let question = request.context {
+      readStates.append(
+        ReadState(
+          index: index, context: request.entries[0].data ?? [],
+          attachment: .question(question, from: request.from == 0 ? id : request.from)))
+    } else if request.from == 0 || request.from == id {
       readStates.append(ReadState(index: index, context: request.entries[0].data ?? []))
     } else {
       send(
@@ -154,6 +172,7 @@ extension Node {
         "\(hexID) invalid format of MsgReadIndexResp from \(m.from.hex), entries count: \(m.entries.count)")
       return
     }
-    readStates.append(ReadState(index: m.index, context: m.entries[0].data ?? []))
+    readStates.append(
+      ReadState(index: m.index, context: m.entries[0].data ?? [], attachment: m.context.map { .answer($0) }))
   }
 }

@@ -18,9 +18,20 @@ package struct ReadState: Equatable, Sendable {
   package var index: UInt64
   /// The context of the request.
   package var context: Bytes
-  package init(index: UInt64, context: Bytes) {
+  /// Set only for a request with a question: see `Node.readIndex`.
+  package var attachment: Attachment?
+
+  package enum Attachment: Equatable, Sendable {
+    /// On the leader. The owner sends the answer, unless the question is its own.
+    case question(Bytes, from: UInt64)
+    /// On the follower that has asked.
+    case answer(Bytes)
+  }
+
+  package init(index: UInt64, context: Bytes, attachment: Attachment? = nil) {
     self.index = index
     self.context = context
+    self.attachment = attachment
   }
 }
 

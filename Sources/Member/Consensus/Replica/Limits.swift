@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 import EtcdWAL
 
 extension Limits.Fitness {
@@ -22,9 +23,6 @@ extension Limits.Fitness {
   static var backoffDoublings: Int { 6 }
   /// A leader without space raises NOSPACE after so many failed transfers to each fit member.
   static var transfersBeforeAlarm: Int { 3 }
-  /// While the leader's disk or event loop is late, leases expire later by this multiple of the delay. A renewal may wait for two
-  /// fsyncs, and at a follower behind another renewal that does.
-  static var leaseDelayFactor: Int64 { 4 }
 }
 
 extension Limits.History {
@@ -32,7 +30,17 @@ extension Limits.History {
   package static var replyTimeout: TimeSpan { .seconds(2) }
 }
 
+extension Limits.Lease {
+  /// A quorum responds to every heartbeat, so a leader that has heard from none for this many heartbeat intervals has lost contact.
+  static var toleratedHeartbeats: Int64 { 2 }
+  /// Lease queries are sent up to so many times in an election timeout, because a message may be lost. Several attempts fit into the
+  /// shortest TTL.
+  static var sendsPerElectionTimeout: Int64 { 4 }
+}
+
 extension Limits.Peer {
+  /// A request that another member forwards: a lease to renew, a hash to compare.
+  package static var forwardedRequestBytes: Int { 64 * 1024 }
   /// The log is not shortened for this long after a snapshot was sent, so that its receiver can go on from there. As
   /// etcd 3.4: etcdserver/server.go, releaseDelayAfterSnapshot.
   static var snapshotGraceTime: TimeSpan { .seconds(30) }

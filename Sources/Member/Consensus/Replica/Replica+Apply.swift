@@ -6,7 +6,7 @@ import EtcdRecovery
 import EtcdStateMachine
 import EtcdWire
 
-// Applies committed entries, and does what follows: changes of members, leases, snapshots.
+// Applies committed entries, and does what follows: changes of members and snapshots.
 
 struct Applying {
   /// Committed entries that `applyNext` has not applied yet.
@@ -38,7 +38,10 @@ extension Replica {
       stateMachine.store(confState, at: entry.index)
     }
     let isFirstOfTerm = entry.term == node.term && (entry.data?.isEmpty ?? true)
-    if isFirstOfTerm { newLeaderHasCommitted(now: now) }
+    if isFirstOfTerm {
+      newLeaderHasCommitted(now: now)
+      takeOverLeases(now: now)
+    }
     if applying.entries.isEmpty { finishApplying(through: entry.index, now: now) }
     if stateMachine.store.isSliceFull { pauseApplying(now: now) }
     let caller = applied.requestID == 0 ? nil : proposals.remove(applied.requestID)?.caller
@@ -76,70 +79,4 @@ extension Replica {
     if verdict.isAccepted { syncState() }
     findWitness()
   }
-
-  // MARK: Leases
-
-  /// Not during a transfer: the proposal would wait, and go to a later leader that may have renewed the lease.
-  var judgesLeases: Bool { isLeader && node.transferee == 0 }
-
-  /// Only a leader revokes expired leases, and only through the log.
-  func expireLeases(now: Instant) {
-    guard judgesLeases else { return }
-    for lease in stateMachine.lessor.expiring(
-      now: leaseTime(at: now), keyCount: stateMachine.store.keyCount(of:))
-    {
-      let requestID = requestIDs.next()
-      let revocation = LeaseRevocation(lease, stateMachine.lessor)
-      do throws(RPCStatus) {
-        try proposeOwn(
-          .leaseRevoke(LeaseRevokeRequest(id: lease.rawValue)), id: requestID, by: revocation, now: now)
-        output.events.append(.leaseExpired(lease, requestID: requestID))
-      } catch { stateMachine.lessor.revokeEnded(lease) }
-    }
-  }
-
-  /// Renews a lease; nil if there is none. Throws if this member does not lead.
-  package func renewLease(_ id: LeaseID, now: Instant) throws(RPCStatus) -> Int64? {
-    do throws(LeaseError) {
-      switch try stateMachine.lessor.renew(id, now: now, judged: leaseTime(at: now)) {
-      case .renewed(let ttl): return ttl
-      case .needsCheckpointClear:
-        checkpoint([LeaseCheckpoint(id: id.rawValue, remainingTTL: 0)], now: now)
-        return stateMachine.lessor.state(of: id, now: now)?.grantedTTL
-      }
-    } catch {
-      if error == .notFound { return nil }
-      throw .noLeader
-    }
-  }
-
-  func checkpointLeases(now: Instant) {
-    guard judgesLeases else { return }
-    let points = stateMachine.lessor.dueCheckpoints(now: now)
-    guard !points.isEmpty else { return }
-    checkpoint(points.map { LeaseCheckpoint(id: $0.id.rawValue, remainingTTL: $0.remainingTTL) }, now: now)
-  }
-
-  private func checkpoint(_ points: [LeaseCheckpoint], now: Instant) {
-    let body = InternalRaftRequest.Body.leaseCheckpoint(LeaseCheckpointRequest(checkpoints: points))
-    // Without the checkpoint a lease lives longer, which does no harm.
-    do throws(RPCStatus) { try proposeOwn(body, id: requestIDs.next(), by: nil, now: now) } catch {
-      log(.debug, "a lease checkpoint was not proposed: \(error.message)")
-    }
-  }
-}
-
-/// Tells the lessor that a revocation has ended, successfully or not, so that it can propose the next one.
-private final class LeaseRevocation: ReplicaCaller {
-  private let lease: LeaseID
-  private let lessor: Lessor
-
-  init(_ lease: LeaseID, _ lessor: Lessor) {
-    self.lease = lease
-    self.lessor = lessor
-  }
-
-  func applied(_ result: ApplyResult) { lessor.revokeEnded(lease) }
-  func canRead() {}
-  func failed(_ status: RPCStatus) { lessor.revokeEnded(lease) }
 }

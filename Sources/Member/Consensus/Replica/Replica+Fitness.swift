@@ -131,9 +131,6 @@ extension Replica {
     if fitness.walTicks == 0 { fitness.walTerm = node.term }
     // By the second tick, the write under way has all its entries.
     if fitness.walTicks == 2 { fitness.walAllowance = allowanceForUnstableEntries }
-    if fitness.walTicks > 1, writes.underWay > 0 {
-      noteDelay(options.heartbeatInterval * Int64(fitness.walTicks - 1))
-    }
     if fitness.hasProbeFailed { probeDisk() }
     reviewFitness()
     for check in exchange(&fitness.checks, with: []) {

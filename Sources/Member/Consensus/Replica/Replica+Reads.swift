@@ -12,14 +12,6 @@ extension Replica {
     reads.add(caller, now: now)
   }
 
-  /// Whether a read that is served at `clock` proves that this member leads, so that it may promise time to a lease.
-  ///
-  /// A read index proves that no successor was elected before it was requested. One may be elected right afterwards, but extends every
-  /// lease by an election timeout. If this process was paused for longer, the proof is too old, and the caller has to read again.
-  package func provesLeadership(at clock: Instant) -> Bool {
-    clock - reads.requestedAt <= options.electionTimeout
-  }
-
   /// Moves the reads that may be served now to `ready`, which must be empty. The owner calls `canRead` of each.
   package func removeReadyReads(into ready: inout [Reads.Waiting]) {
     reads.removeReady(applied: node.log.applied, into: &ready)

@@ -53,7 +53,7 @@ package final class Replica {
   var applying: Applying = Applying()
   package private(set) var isStopped = false
   var fitness: Fitness = Fitness()
-  var leaseClock: LeaseClock = LeaseClock()
+  var leases: LeaseKeeping = LeaseKeeping()
   /// The error for requests while no further entry can be applied here, because the disk is full or hangs.
   package internal(set) var stall: RPCStatus? { didSet { isStalled = stall != nil } }
   package private(set) var isStalled: Bool = false
@@ -94,7 +94,6 @@ package final class Replica {
   package func tick(now: Instant) {
     node.tick()
     releaseDelayedAppends()
-    tickLeaseClock(now: now)
     tickFitness(now: now)
     tickSuccession(now: now)
     if writes.underWay == 0 { writeDeferredState() }
@@ -102,8 +101,8 @@ package final class Replica {
     failLateReads(now: now)
     repeatReadIndex(now: now)
     stateMachine.hub.tick(now: now, into: &stateMachine.hub.output)
-    expireLeases(now: now)
-    checkpointLeases(now: now)
+    tickLeases(now: now)
+    repeatLeaseQueries(now: now)
     forgetReplicatedEntries(now: now)
   }
 
@@ -135,6 +134,7 @@ package final class Replica {
       if error == .proposalDropped, needsLeader, waiters.held.add(message, now: now) { return }
       throw error
     }
+    if message.type == .heartbeatResp, message.term == node.term { noteContact(with: message.from, now: now) }
   }
 
   /// Messages to a member are being lost.
@@ -143,7 +143,7 @@ package final class Replica {
   /// A member's process seems to have exited. If it was the leader, an election may begin at once.
   ///
   /// The report may be false. A Go leader that is cut off renews leases without a quorum for up to two election timeouts, and its successor
-  /// extends them by only one. So its followers must wait for the other one. For a leader of ours, see `provesLeadership`.
+  /// extends them by only one. So its followers must wait for the other one. A leader of ours confirms each renewal.
   package func reportGone(_ peer: MemberID) {
     guard node.lead == peer.rawValue, releases.told[peer]?.level ?? .none >= .first else { return }
     node.leaderIsGone()
@@ -154,6 +154,7 @@ package final class Replica {
     isStopped = true
     for waiting in proposals.removeAll() { output.failures.append((waiting.caller, status)) }
     for waiting in reads.removeAll() { output.failures.append((waiting.caller, status)) }
+    abandonLeaseQueries()
     for check in exchange(&fitness.checks, with: []) { check.done(impairment) }
   }
 
@@ -163,6 +164,7 @@ package final class Replica {
   package var hasWork: Bool {
     node.hasReady || reads.hasGathered && !reads.isRequested && node.lead != 0 || canCapture
       || canProposeWaitingChange || stateMachine.lessor.hasExpiring && judgesLeases
+      || !leases.gathered.isEmpty
   }
 
   /// Callers that wait for a proposal or a read.
@@ -174,10 +176,9 @@ package final class Replica {
   package func beginTurn(now: Instant) {
     applying.isPaused = false
     captureIfPossible()
-    if let due = stateMachine.lessor.nextExpiry, due <= now, due <= leaseTime(at: now) {
-      expireLeases(now: now)
-    }
+    if let due = stateMachine.lessor.nextExpiry, due <= leases.contact.time { expireLeases(now: now) }
     requestReadIndex(now: now)
+    if !leases.gathered.isEmpty { sendLeaseQueries(now: now) }
     proposeHeld(now: now)
     proposeWaitingChange(now: now)
   }
@@ -197,6 +198,7 @@ package final class Replica {
     for state in ready.readStates {
       reads.confirm(state)
       probes.confirm(state)
+      if let attachment = state.attachment { handle(attachment, of: state, now: now) }
     }
     applying.entries = ready.committed[...]
     return true
@@ -214,14 +216,8 @@ package final class Replica {
   // MARK: Leadership
 
   private func roleChanged(_ state: SoftState, now: Instant) {
-    let wasLeading = stateMachine.lessor.isPrimary
     if state.lead != leadership.leader { leaderChanged(to: state.lead, now: now) }
-    if state.role == .leader, !wasLeading {
-      stateMachine.lessor.promote(now: now, extension: options.electionTimeout)
-    } else if state.role != .leader, wasLeading {
-      stateMachine.lessor.demote()
-    }
-    if state.role == .leader { output.events.append(.becameLeader) }
+    if state.role == .leader { output.events.append(.becameLeader) } else { stateMachine.lessor.demote() }
   }
 
   /// Logs the change, since tools wait for these lines, and requests the read index again from the new leader.
@@ -245,6 +241,7 @@ package final class Replica {
       proposals.orphan(until: now + options.electionTimeout) { waiters.held.contains($0) }
     }
     probes.next = nil
+    abandonLeaseQueries()
     (leadership.leader, leadership.succession.reignTicks) = (leader, 0)
     leadership.leaderlessSince = leader == 0 ? now : nil
     output.events.append(.leaderChanged)

@@ -46,6 +46,8 @@ package enum ReplicaEvent {
   case leaderChanged
   /// This leader proposed to revoke an expired lease.
   case leaseExpired(LeaseID, requestID: UInt64)
+  /// Pass the result of `Replica.ask` to its caller.
+  case leasesAnswered([LeaseAnswer], done: ([LeaseAnswer]) -> Void)
   /// Encode the v2 store for a snapshot, then call `done`.
   case encodeTree(V2Image, done: (Bytes) -> Void)
   /// A leader's snapshot is durable in the log. Open its store, then call `Replica.install`.

@@ -1,4 +1,6 @@
 import EtcdBase
+import EtcdMVCC
+import EtcdReplica
 import EtcdStateMachine
 import EtcdV2Tree
 import EtcdWire
@@ -19,15 +21,43 @@ package protocol Proposer: AnyObject {
 
   /// Waits as a linearizable read does, without reading. `done` gets nil, or the reason why a read would fail.
   func awaitReadIndex(_ done: @escaping (RPCStatus?) -> Void)
-  /// Calls `done` with nil once it is certain that this member leads, so that it may extend leases; else with the reason.
-  func confirmLeadership(_ done: @escaping (RPCStatus?) -> Void)
-  /// Waits until everything committed by now is applied here. `done` gets false after a second.
-  func whenAppliedSoFar(_ done: @escaping (Bool) -> Void)
-  /// Renews a lease and returns its time to live in seconds; nil for an unknown lease. Throws if this member does not lead.
-  func renew(_ lease: LeaseID) throws(RPCStatus) -> Int64?
+
+  /// False if `ask` cannot reach the present leader: see `Replica.canAskLeader`.
+  var canAskLeader: Bool { get }
+  /// Makes one attempt to get answers from the leader, which may be this member.
+  func ask(_ queries: [LeaseQuery], _ done: @escaping ([LeaseAnswer]) -> Void)
+  /// Renews a lease at once. The answer is `unknown` unless this member is the only voter.
+  func renewAlone(_ lease: LeaseID) -> LeaseAnswer
 }
 
 extension Proposer {
+  /// A random-looking ID, positive as etcd's are.
+  package func newLeaseID() -> Int64 {
+    while true {
+      let id = Int64(bitPattern: nextRequestID() & (1 << 63 - 1))
+      if id != 0 { return id }
+    }
+  }
+
+  /// Asks the leader for the remaining time of a lease, and reads its keys from this member's store. `done` gets nil for a lease that does
+  /// not exist. Without an answer, `failed` is called instead.
+  package func timeToLive(
+    _ request: LeaseTimeToLiveRequest, _ state: StateMachine, failed: @escaping () -> Void,
+    _ done: @escaping (EncodedLease?) -> Void
+  ) {
+    ask([LeaseQuery(LeaseID(request.id), renews: false)]) { [unowned self] answers in
+      guard case .alive(let ttl, let grantedTTL) = answers[0] else {
+        return answers[0] == .gone ? done(nil) : failed()
+      }
+      let times = LeaseTimeToLiveResponse(id: request.id, ttl: ttl, grantedTTL: grantedTTL)
+      guard request.keys else { return done(EncodedLease(times)) }
+      awaitReadIndex { failure in
+        guard failure == nil else { return failed() }
+        done(state.lessor.exists(LeaseID(request.id)) ? EncodedLease(times, keysIn: state.store) : nil)
+      }
+    }
+  }
+
   /// Proposes a fact about the members in the one of its two forms that they read. `done` gets nil, or the reason for the failure.
   package func propose(
     _ body: InternalRaftRequest.Body?, or request: V2Request, _ done: @escaping (String?) -> Void

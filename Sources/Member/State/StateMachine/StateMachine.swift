@@ -86,7 +86,7 @@ package final class StateMachine {
     lessor.install(arrived.lessor)
     store.install(arrived.store)
     alarms.restore(from: backend)
-    auth.restore(from: backend)
+    auth.install(backend)
     hub.restored(revision: store.currentRevision, compactedRevision: store.compactRevision)
     readTerm()
   }
@@ -182,7 +182,7 @@ package final class StateMachine {
     case .leaseCheckpoint(let request):
       for point in request.checkpoints {
         lessor.checkpoint(
-          LeaseID(point.id), remainingTTL: point.remainingTTL, isStored: membership.isAtLeast(.v36), now: now)
+          LeaseID(point.id), remainingTTL: point.remainingTTL, isStored: membership.isAtLeast(.v36))
       }
       return .nothing
     case .alarm(let alarm): return .alarm(try self.alarm(alarm))
@@ -263,7 +263,6 @@ extension RPCStatus {
     case .notFound: self = .leaseNotFound
     case .exists: self = .leaseExists
     case .ttlTooLarge: self = .leaseTTLTooLarge
-    default: self = .unmapped(error.text)
     }
   }
 }

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdInterfaces
 import EtcdMVCC
+import EtcdReplica
 import EtcdStateMachine
 import EtcdTransport
 import EtcdWire
@@ -9,13 +10,17 @@ import EtcdWire
 /// Renews leases at the leader, which may be this member. Only the leader ends leases, so only a renewal there counts.
 ///
 /// Renewals gather while a request is under way, and go with the next one. Those without an answer are repeated, at the next leader too.
-/// They fail only when no leader has answered any renewal for the time of a request.
+/// They fail only when no leader has answered any renewal for the time of a request, or when their own retries have taken that long.
+///
+/// Renewals travel with Raft's messages. Only a leader that runs Go etcd or an earlier release needs HTTP requests.
 final class LeaseRenewals {
   private struct Renewal {
     var lease: Int64
     var caller: KeepAliveReplies?
     var ticket: Int
     var since: Instant
+    /// When an attempt first ended without an answer.
+    var firstFailure: Instant?
   }
 
   private unowned let proposer: any Proposer
@@ -24,7 +29,7 @@ final class LeaseRenewals {
   private let loop: EventLoop
   /// The next ones come first. Each caller counts its own against the memory of its connection.
   private var waiting: ArraySlice<Renewal> = []
-  /// Requests that wait for their reply, or for their repetition.
+  /// Requests that wait for their reply, or that wait to be retried because they got no answer at all.
   private var underWay: Int = 0
   private var lastAnswer: Instant = Instant(nanoseconds: 0)
 
@@ -43,15 +48,15 @@ final class LeaseRenewals {
   /// Sends the renewals that have gathered. Call it at the end of each turn.
   func step() {
     while !waiting.isEmpty {
-      let isBatch: Bool = status.isLeader || leader.leaderLevel >= .first
+      let isBatch: Bool = proposer.canAskLeader || leader.leaderLevel >= .first
       guard underWay < (isBatch ? Limits.Lease.batchesUnderWay : Limits.Peer.leaderConnections) else { return }
       let renewals: [Renewal] = removeNext(isBatch ? LeaseBatch.capacity : 1)
       if renewals.isEmpty { continue }
       underWay += 1
       let leases: [Int64] = renewals.map(\.lease)
-      let done: ([Int64]?) -> Void = { [unowned self] in finish(renewals, $0) }
-      if status.isLeader {
-        proposer.renewOnceConfirmed(leases, done)
+      let done: ([Int64?]?) -> Void = { [unowned self] in finish(renewals, $0 ?? leases.map { _ in nil }) }
+      if proposer.canAskLeader {
+        proposer.ask(leases.map { LeaseQuery(LeaseID($0), renews: true) }) { done($0.map(\.renewedTTL)) }
       } else if isBatch {
         sendBatch(leases, done)
       } else {
@@ -69,13 +74,13 @@ final class LeaseRenewals {
   /// Fails a renewal whose time is over.
   private func isStillWanted(_ renewal: Renewal) -> Bool {
     if renewal.caller?.isWaiting == false { return false }
-    let deadline: Instant = max(renewal.since, lastAnswer) + proposer.requestTimeout
+    let deadline: Instant = (renewal.firstFailure ?? max(renewal.since, lastAnswer)) + proposer.requestTimeout
     guard let failure = status.failureOfLeaderCall(isLate: loop.now >= deadline) else { return true }
     renewal.caller?.failed(failure)
     return false
   }
 
-  private func sendBatch(_ leases: [Int64], _ done: @escaping ([Int64]?) -> Void) {
+  private func sendBatch(_ leases: [Int64], _ done: @escaping ([Int64?]?) -> Void) {
     leader.call(LeaderPost(path: LeaseBatch.path, body: LeaseBatch.encode(leases))) { outcome in
       switch outcome.read(LeaseBatch.decode) {
       case .answered(let ttls): done(ttls.count == leases.count ? ttls : nil)
@@ -85,7 +90,7 @@ final class LeaseRenewals {
   }
 
   /// As etcd 3.4: lease/leasehttp/http.go, RenewHTTP.
-  private func sendSingle(_ lease: Int64, _ done: @escaping ([Int64]?) -> Void) {
+  private func sendSingle(_ lease: Int64, _ done: @escaping ([Int64?]?) -> Void) {
     leader.call(LeaderPost(path: "/leases", body: LeaseKeepAliveRequest(id: lease).encoded())) { outcome in
       switch outcome.read({ try? LeaseKeepAliveResponse(decoding: $0) }) {
       case .answered(let reply): done(reply.id == lease ? [reply.ttl] : nil)
@@ -95,18 +100,29 @@ final class LeaseRenewals {
     }
   }
 
-  private func finish(_ renewals: [Renewal], _ ttls: [Int64]?) {
-    guard let ttls else {
-      return leader.whenWorthRepeating { [unowned self] in
-        underWay -= 1
-        waiting.insert(contentsOf: renewals, at: waiting.startIndex)
+  /// A TTL is nil for a renewal without an answer.
+  private func finish(_ renewals: [Renewal], _ ttls: [Int64?]) {
+    var unanswered: [Renewal] = []
+    for (var renewal, ttl) in zip(renewals, ttls) {
+      if let ttl {
+        renewal.caller?.renewed(ticket: renewal.ticket, ttl: ttl)
+      } else {
+        renewal.firstFailure = renewal.firstFailure ?? loop.now
+        unanswered.append(renewal)
+      }
+    }
+    if unanswered.count < renewals.count { lastAnswer = loop.now }
+    // A lease whose answer has to wait must not delay the others.
+    let blocksOthers: Bool = unanswered.count == renewals.count && !proposer.canAskLeader
+    if !blocksOthers { underWay -= 1 }
+    if !unanswered.isEmpty {
+      leader.whenWorthRepeating { [unowned self, unanswered] in
+        if blocksOthers { underWay -= 1 }
+        waiting.insert(contentsOf: unanswered, at: waiting.startIndex)
         step()
       }
     }
-    underWay -= 1
-    lastAnswer = loop.now
-    for (renewal, ttl) in zip(renewals, ttls) { renewal.caller?.renewed(ticket: renewal.ticket, ttl: ttl) }
     // This turn's `step` may be over.
-    if !waiting.isEmpty { loop.post {} }
+    if !waiting.isEmpty, !blocksOthers { loop.post {} }
   }
 }

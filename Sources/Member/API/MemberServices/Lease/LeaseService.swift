@@ -5,6 +5,7 @@ import EtcdHTTP
 import EtcdInterfaces
 import EtcdMVCC
 import EtcdMonitoring
+import EtcdReplica
 import EtcdServices
 import EtcdStateMachine
 import EtcdWire
@@ -50,7 +51,7 @@ final class LeaseService: Service {
     case "LeaseRevoke": try revoke(decode(LeaseRevokeRequest.self, message), call)
     case "LeaseKeepAlive": try keepAlive(decode(LeaseKeepAliveRequest.self, message), call)
     case "LeaseTimeToLive": try timeToLive(decode(LeaseTimeToLiveRequest.self, message), call)
-    case "LeaseLeases": try list(call)
+    case "LeaseLeases": list(call)
     default: throw .unknownMethod(call.method.name, of: Self.name)
     }
   }
@@ -89,8 +90,8 @@ final class LeaseService: Service {
     guard !call.isFinished else { return }
     let replies: KeepAliveReplies = call.state as? KeepAliveReplies ?? beginKeepAlives(call)
     clients.note(LeaseID(request.id), by: replies.client, at: loop.now, isRenewal: true)
-    if renewsAtOnce, status.isLeader, status.isAlone, replies.isEmpty {
-      reply.ttl = try proposer.renew(LeaseID(request.id)) ?? 0
+    if renewsAtOnce, replies.isEmpty, let ttl = proposer.renewAlone(LeaseID(request.id)).renewedTTL {
+      reply.ttl = ttl
       return call.send(reply)
     }
     renewals.add(request.id, for: replies, ticket: replies.add(reply))
@@ -113,8 +114,8 @@ final class LeaseService: Service {
 
   /// As etcd 3.4: etcdserver/v3_server.go, LeaseTimeToLive.
   private func timeToLive(_ request: LeaseTimeToLiveRequest, _ call: ServerCall, again: @escaping () -> Void) {
-    if status.isLeader {
-      return proposer.timeToLive(request, stateMachine, loop, failed: again) { [unowned self] in
+    if proposer.canAskLeader {
+      return proposer.timeToLive(request, stateMachine, failed: again) { [unowned self] in
         reply($0, to: request, call)
       }
     }
@@ -141,7 +142,15 @@ final class LeaseService: Service {
 
   // MARK: Lists
 
-  private func list(_ call: ServerCall) throws(RPCStatus) {
+  /// Go etcd lists the leases that the member happens to know. The request has no way to ask for that, so here it is linearizable.
+  private func list(_ call: ServerCall) {
+    proposer.awaitReadIndex { [unowned self] failure in
+      if let failure { return call.fail(failure) }
+      do throws(RPCStatus) { if !call.isFinished { try listApplied(call) } } catch { call.fail(error) }
+    }
+  }
+
+  private func listApplied(_ call: ServerCall) throws(RPCStatus) {
     let ids = call.exchange.headers.leaseIDs ?? (.min ... .max)
     try authorizer.require(call) { [stateMachine] auth, user throws(RPCStatus) in
       try auth.checkLeaseList(user, of: ids, stateMachine.store)

@@ -1,17 +1,16 @@
 import EtcdBase
-import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
 import EtcdMVCC
+import EtcdReplica
 import EtcdStateMachine
 import EtcdWire
 
-/// Handles lease requests that other members forward to the leader for their clients.
+/// Handles the lease requests that Go etcd and earlier releases forward to their leader over HTTP. They retry after an error.
 /// As etcd 3.4: lease/leasehttp/http.go.
 struct PeerLeaseHandler {
   unowned let proposer: any Proposer
   let state: StateMachine
-  let loop: EventLoop
 
   static let paths: [String] = ["/leases", "/leases/internal", LeaseBatch.path]
 
@@ -26,16 +25,17 @@ struct PeerLeaseHandler {
 
   private func renew(_ exchange: Exchange, _ body: Bytes) {
     guard let request = try? LeaseKeepAliveRequest(decoding: body) else { return refuseAsUnreadable(exchange) }
-    proposer.renewOnceConfirmed([request.id]) { ttls in
-      guard let ttl = ttls?.first else { return refuseAsFollower(exchange) }
+    proposer.ask([LeaseQuery(LeaseID(request.id), renews: true)]) { answers in
+      guard let ttl = answers[0].renewedTTL else { return refuseAsFollower(exchange) }
       reply(exchange, ttl == 0 ? nil : LeaseKeepAliveResponse(id: request.id, ttl: ttl).encoded())
     }
   }
 
   private func renewBatch(_ exchange: Exchange, _ body: Bytes) {
     guard let leases = LeaseBatch.decode(body) else { return refuseAsUnreadable(exchange) }
-    proposer.renewOnceConfirmed(leases) { ttls in
-      guard let ttls else { return refuseAsFollower(exchange) }
+    proposer.ask(leases.map { LeaseQuery(LeaseID($0), renews: true) }) { answers in
+      let ttls: [Int64] = answers.compactMap(\.renewedTTL)
+      guard ttls.count == leases.count else { return refuseAsFollower(exchange) }
       exchange.respond(200, ["content-type": "application/octet-stream"], body: LeaseBatch.encode(ttls))
     }
   }
@@ -44,16 +44,8 @@ struct PeerLeaseHandler {
     guard let request = (try? LeaseInternalRequest(decoding: body))?.leaseTimeToLiveRequest else {
       return refuseAsUnreadable(exchange)
     }
-    // Everything committed so far must be applied first: a key may just have been attached.
-    proposer.whenAppliedSoFar { isApplied in
-      guard isApplied else {
-        return PlainText.reply(exchange, 408, "waiting for node to catch up its applied index has timed out\n")
-      }
-      let failed: () -> Void = { refuseAsFollower(exchange) }
-      proposer.timeToLive(request, state, loop, failed: failed) { lease in
-        reply(exchange, lease?.internalResponse)
-      }
-    }
+    let failed: () -> Void = { refuseAsFollower(exchange) }
+    proposer.timeToLive(request, state, failed: failed) { reply(exchange, $0?.internalResponse) }
   }
 
   private func refuseAsFollower(_ exchange: Exchange) {

@@ -171,6 +171,7 @@ final class ReplicaDriver {
     case .becameLeader: handler(.becameLeader)
     case .leaderChanged: handler(.leaderChanged)
     case .leaseExpired: metrics.leasesExpired += 1
+    case .leasesAnswered(let answers, let done): done(answers)
     case .encodeTree(let image, let done): encode(image, done)
     case .installSnapshot(let snapshot) where replica.isWitness: installMembers(of: snapshot, handler)
     case .installSnapshot(let snapshot): openReceivedStore(snapshot)

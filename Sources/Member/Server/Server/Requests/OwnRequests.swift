@@ -74,21 +74,17 @@ final class OwnRequests: Proposer {
     do throws(RPCStatus) { try replica.read(ReadCallback(done), now: loop.now) } catch { done(error) }
   }
 
-  func confirmLeadership(_ done: @escaping (RPCStatus?) -> Void) {
-    confirmLeadership(until: loop.now + requestTimeout, done)
-  }
-
-  private func confirmLeadership(until deadline: Instant, _ done: @escaping (RPCStatus?) -> Void) {
-    awaitReadIndex { [unowned self] failure in
-      let now = loop.clock
-      if failure != nil || replica.provesLeadership(at: now) { return done(failure) }
-      if now > deadline { done(.timeout) } else { confirmLeadership(until: deadline, done) }
-    }
-  }
-
+  /// Waits until everything committed by now is applied here. `done` gets false after a second.
   func whenAppliedSoFar(_ done: @escaping (Bool) -> Void) { replica.whenApplied(now: loop.now, done) }
 
-  func renew(_ lease: LeaseID) throws(RPCStatus) -> Int64? { try replica.renewLease(lease, now: loop.now) }
+  // MARK: Leases
+
+  var canAskLeader: Bool { replica.canAskLeader }
+  func ask(_ queries: [LeaseQuery], _ done: @escaping ([LeaseAnswer]) -> Void) { replica.ask(queries, done) }
+
+  func renewAlone(_ lease: LeaseID) -> LeaseAnswer {
+    replica.isOnlyVoter ? replica.answer([LeaseQuery(lease, renews: true)], now: loop.now)[0] : .unknown
+  }
 }
 
 /// Calls back with a proposal's result. Most requests need none: their `ServerCall` is the replica's caller itself.

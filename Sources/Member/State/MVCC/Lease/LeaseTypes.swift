@@ -1,21 +1,10 @@
 import EtcdBase
 
-/// Why a lease request fails. The texts are the lessor's. The status table has the texts for clients.
+/// Why a lease request fails. The status table has the texts for clients.
 package enum LeaseError: Error, Sendable, Equatable {
   case notFound
   case exists
   case ttlTooLarge
-  /// Only the leader's lessor renews and expires leases.
-  case notPrimary
-
-  package var text: String {
-    switch self {
-    case .notFound: "lease not found"
-    case .exists: "lease already exists"
-    case .ttlTooLarge: "too large lease TTL"
-    case .notPrimary: "not a primary lessor"
-    }
-  }
 }
 
 /// The state of a lease. Times in seconds, as clients see them.
@@ -24,14 +13,12 @@ package struct LeaseState: Sendable, Equatable {
   package var grantedTTL: Int64
   /// Remaining time, rounded towards zero. Valid on the leader only.
   package var remaining: Int64
-}
 
-/// The result of a keep-alive.
-package enum LeaseRenewal: Sendable, Equatable {
-  /// The lease lives on for this many seconds.
-  case renewed(ttl: Int64)
-  /// A checkpoint of the remaining time is stored. Replicate a checkpoint of 0 first, then renew again.
-  case needsCheckpointClear
+  package init(id: LeaseID, grantedTTL: Int64, remaining: Int64) {
+    self.id = id
+    self.grantedTTL = grantedTTL
+    self.remaining = remaining
+  }
 }
 
 /// Settings of the lessor. The rule of `StateMachine.Options` holds for them.

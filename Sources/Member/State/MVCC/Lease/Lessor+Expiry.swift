@@ -23,6 +23,7 @@ extension Lessor {
   /// when `revokeEnded` has reported these. etcd 3.4 revokes 1,000 a second: lessor.revokeExpiredLeases.
   package func expiring(now: Instant, keyCount: (LeaseID) -> Int) -> [LeaseID] {
     queueOlderLeases()
+    let now: Instant = leaseTime(now)
     var result: [LeaseID] = []
     for _ in 0..<Limits.Lease.deadlinesPerTurn {
       guard !revoking.isFull, let due: Due = expiries.first, due.at <= now else { break }
@@ -39,7 +40,7 @@ extension Lessor {
       revoking.insert(due.id, keyCount: keyCount(due.id))
       result.append(due.id)
     }
-    isBehind = nextExpiry.map { $0 <= now } ?? false
+    isBehind = nextDeadline.map { $0 <= now } ?? false
     return result
   }
 
@@ -51,7 +52,9 @@ extension Lessor {
   package func revokeEnded(_ id: LeaseID) { revoking.remove(id) }
 
   /// The earliest time at which `expiring` has work. Nil if nothing can expire.
-  package var nextExpiry: Instant? { promotion.unqueued.isEmpty ? expiries.first?.at : promotion.at }
+  package var nextExpiry: Instant? { nextDeadline.map { $0 + promotion.stoppedTime } }
+
+  private var nextDeadline: Instant? { promotion.unqueued.isEmpty ? expiries.first?.at : promotion.at }
 
   private func requeue(_ id: LeaseID, at instant: Instant) {
     expiries.pop()
@@ -65,21 +68,20 @@ extension Lessor {
   /// the list is full. As etcd 3.4: lessor.findDueScheduledCheckpoints.
   package func dueCheckpoints(now: Instant) -> [(id: LeaseID, remainingTTL: Int64)] {
     guard isPrimary, options.checkpoints else { return [] }
+    let now: Instant = leaseTime(now)
     var result: [(id: LeaseID, remainingTTL: Int64)] = []
     while result.count < Limits.Lease.checkpointsPerEntry, let due = checkpoints.first, due.at <= now {
       checkpoints.pop()
       guard let lease = leases[due.id], let expiry = expiry(of: lease), expiry > now else { continue }
       let remaining = ((expiry - now).nanoseconds - 1) / 1_000_000_000 + 1
       if remaining < lease.grantedTTL { result.append((due.id, remaining)) }
+      scheduleCheckpoint(due.id, now: now)
     }
     return result
   }
 
   func scheduleCheckpoint(_ id: LeaseID, now: Instant) {
-    guard options.checkpoints, let lease = leases[id] else { return }
-    let interval = Limits.Lease.checkpointInterval
-    if lease.effectiveTTL > interval.nanoseconds / 1_000_000_000 {
-      checkpoints.push(Due(at: now + interval, id: id))
-    }
+    guard options.checkpoints, leases[id]?.isLong == true else { return }
+    checkpoints.push(Due(at: now + Limits.Lease.checkpointInterval, id: id))
   }
 }

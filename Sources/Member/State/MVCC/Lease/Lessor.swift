@@ -21,6 +21,8 @@ package final class Lessor {
     var remainingTTL: Int64 = 0
     /// What its row says, so that a checkpoint need not read the row from the disk.
     var row: (ttl: Int64, remainingTTL: Int64)
+    /// It was read from a store, and no checkpoint was applied since. Other members may have one that they keep only in memory.
+    var isLoaded: Bool = false
     /// The `Promotion.number` for which the two times below were set. They mean nothing for another.
     var promotion: Int = 0
     var expiry: Instant = Instant(nanoseconds: 0)
@@ -28,6 +30,8 @@ package final class Lessor {
     var queuedAt: Instant = Instant(nanoseconds: 0)
 
     var effectiveTTL: Int64 { remainingTTL > 0 ? remainingTTL : grantedTTL }
+    /// Shorter leases get no checkpoints.
+    var isLong: Bool { grantedTTL > Limits.Lease.checkpointInterval.nanoseconds / 1_000_000_000 }
   }
 
   /// The last time that this member became the leader. Leases get their deadlines over the following turns: there may be a million.
@@ -38,6 +42,8 @@ package final class Lessor {
     var start: Instant = Instant(nanoseconds: 0)
     /// The parts of the table whose leases are not in the queues yet.
     var unqueued: Range<Int> = 0..<0
+    /// The time since then that does not count against leases. All deadlines are on a clock that is behind by this much.
+    var stoppedTime: TimeSpan = .zero
   }
 
   struct Due: Comparable, Sendable {
@@ -76,7 +82,7 @@ package final class Lessor {
       }
       leases[LeaseID(record.id)] = Lease(
         grantedTTL: max(record.ttl, options.minimumTTL), remainingTTL: record.remainingTTL,
-        row: (record.ttl, record.remainingTTL))
+        row: (record.ttl, record.remainingTTL), isLoaded: true)
       digest &+= Self.digest(of: LeaseID(record.id), ttl: record.ttl)
     }
   }
@@ -108,7 +114,7 @@ package final class Lessor {
     leases[id] = lease
     digest &+= Self.digest(of: id, ttl: ttl)
     persist(LeaseRecord(id: id.rawValue, ttl: ttl))
-    if isPrimary { setExpiry(of: id, from: now, now: now) }
+    if isPrimary { setExpiry(of: id, from: leaseTime(now), ttl: lease.grantedTTL, now: leaseTime(now)) }
     counters.granted += 1
     census?.add(1, for: id)
     return lease.grantedTTL
@@ -130,36 +136,40 @@ package final class Lessor {
   /// Applies a checkpoint of the remaining seconds. Unknown leases are ignored.
   ///
   /// - Parameter isStored: whatever the options say, as in clusters of version 3.6 or later.
-  package func checkpoint(_ id: LeaseID, remainingTTL: Int64, isStored: Bool = false, now: Instant) {
+  package func checkpoint(_ id: LeaseID, remainingTTL: Int64, isStored: Bool = false) {
     guard let row = leases[id]?.row else { return }
     leases[id]?.remainingTTL = remainingTTL
+    leases[id]?.isLoaded = false
     // An older checkpoint must not stay in the row: the lease may have been renewed since, and would end too early.
     let stored: Int64 = isStored || options.persistsCheckpoints ? remainingTTL : 0
     if row.remainingTTL != stored {
       leases[id]?.row.remainingTTL = stored
       persist(LeaseRecord(id: id.rawValue, ttl: row.ttl, remainingTTL: stored))
     }
-    if isPrimary { scheduleCheckpoint(id, now: now) }
+  }
+
+  /// True if the next leader might give the lease less than its full TTL. That does not depend on this member's options.
+  ///
+  /// - Parameter areAllStored: every member stores its checkpoints, so none can have one that this member has lost.
+  package func mayHaveCheckpoint(_ id: LeaseID, areAllStored: Bool) -> Bool {
+    guard let lease = leases[id] else { return false }
+    return lease.remainingTTL > 0 || !areAllStored && lease.isLoaded && lease.isLong
   }
 
   // MARK: Requests answered from memory
 
-  /// Renews a lease on the leader. An expired lease is refused even while its revocation is in progress, since that
-  /// cannot be stopped. The client gets TTL 0. `judged` is the time of `expiring`, if that is behind `now`.
-  package func renew(_ id: LeaseID, now: Instant, judged: Instant? = nil) throws(LeaseError) -> LeaseRenewal {
-    guard isPrimary else { throw .notPrimary }
-    guard let lease = leases[id] else { throw .notFound }
-    if let expiry = expiry(of: lease), expiry <= judged ?? now { throw .notFound }
-    if options.checkpoints, lease.remainingTTL > 0 { return .needsCheckpointClear }
-    setExpiry(of: id, from: now, now: now)
+  /// Gives a lease its full TTL from now on. Does nothing unless this lessor is primary. The caller must make sure that no revocation or
+  /// checkpoint can undo this before it reports the new deadline.
+  package func renew(_ id: LeaseID, now: Instant) {
+    guard isPrimary, let lease = leases[id] else { return }
+    setExpiry(of: id, from: leaseTime(now), ttl: lease.grantedTTL, now: leaseTime(now))
     counters.renewed += 1
-    return .renewed(ttl: lease.grantedTTL)
   }
 
   package func state(of id: LeaseID, now: Instant) -> LeaseState? {
     guard let lease: Lease = leases[id] else { return nil }
-    let left = expiry(of: lease).map { ($0 - now).nanoseconds / 1_000_000_000 } ?? Int64.max / 1_000_000_000
-    return LeaseState(id: id, grantedTTL: lease.grantedTTL, remaining: left)
+    let left: Int64 = expiry(of: lease).map { ($0 - leaseTime(now)).nanoseconds } ?? .max
+    return LeaseState(id: id, grantedTTL: lease.grantedTTL, remaining: max(0, left / 1_000_000_000))
   }
 
   /// All leases as they are now.
@@ -181,6 +191,9 @@ package final class Lessor {
     queueOlderLeases()
   }
 
+  /// Postpones every deadline, because no lease could be renewed for this long.
+  package func discount(_ span: TimeSpan) { promotion.stoppedTime = promotion.stoppedTime + span }
+
   /// Another member leads, so nothing expires here.
   package func demote() {
     isPrimary = false
@@ -201,17 +214,20 @@ package final class Lessor {
 
   // MARK: Small parts
 
+  /// Converts a time to the clock of the deadlines.
+  func leaseTime(_ now: Instant) -> Instant { now - promotion.stoppedTime }
+
   /// Nil means never, as on every member but the leader.
   func expiry(of lease: Lease) -> Instant? {
     guard isPrimary else { return nil }
     return lease.promotion == promotion.number ? lease.expiry : promotion.start + .seconds(lease.effectiveTTL)
   }
 
-  /// Lets the lease's time to live begin at `start`.
-  private func setExpiry(of id: LeaseID, from start: Instant, now: Instant) {
+  /// Lets the lease's time to live begin at `start`. Without `ttl`, that is the time left at its last checkpoint.
+  private func setExpiry(of id: LeaseID, from start: Instant, ttl: Int64? = nil, now: Instant) {
     guard var lease: Lease = leases[id] else { return }
     let isFirst: Bool = lease.promotion != promotion.number
-    (lease.promotion, lease.expiry) = (promotion.number, start + .seconds(lease.effectiveTTL))
+    (lease.promotion, lease.expiry) = (promotion.number, start + .seconds(ttl ?? lease.effectiveTTL))
     // A later deadline needs no new entry: the old one checks the lease when it is due.
     if isFirst || lease.expiry < lease.queuedAt {
       lease.queuedAt = lease.expiry

@@ -61,7 +61,9 @@ package struct ProtocolLevel: Hashable, Comparable, Sendable {
   package static let third: ProtocolLevel = ProtocolLevel(number: 3)
   /// Receives a store as a store stream, and takes turns with other members at automatic defragmentation.
   package static let fourth: ProtocolLevel = ProtocolLevel(number: 4)
-  package static let current: ProtocolLevel = .fourth
+  /// As leader, answers lease queries that come with a request for a read index.
+  package static let fifth: ProtocolLevel = ProtocolLevel(number: 5)
+  package static let current: ProtocolLevel = .fifth
 
   package static func < (a: ProtocolLevel, b: ProtocolLevel) -> Bool { a.number < b.number }
 }

@@ -1,6 +1,6 @@
 import EtcdBase
 
-/// Many renewals in one request to the leader, from protocol level 1 on.
+/// Many renewals in one HTTP request to the leader, for members with protocol levels 1 to 4.
 ///
 /// The request has the IDs of the leases. The reply has their times to live in the same order, with 0 for an unknown lease. Each number
 /// has eight bytes, the highest first.

@@ -1,0 +1,67 @@
+import EtcdBase
+
+/// A question about a lease that only the leader can answer.
+package struct LeaseQuery: Equatable, Sendable {
+  package var id: LeaseID
+  /// The leader renews the lease before it answers.
+  package var renews: Bool
+
+  package init(_ id: LeaseID, renews: Bool) {
+    self.id = id
+    self.renews = renews
+  }
+}
+
+package enum LeaseAnswer: Equatable, Sendable {
+  /// The lease will not expire for `ttl` seconds, counted from when the query was made.
+  case alive(ttl: Int64, grantedTTL: Int64)
+  /// The lease was never granted, or its revocation is committed.
+  case gone
+  /// No leader has answered, or the answer depends on an entry that is not applied yet. Ask again.
+  case unknown
+
+  /// The TTL in the response to a keep-alive, which is 0 for a lease that is gone. Nil while there is no answer.
+  package var renewedTTL: Int64? {
+    switch self {
+    case .alive(let ttl, _): ttl
+    case .gone: 0
+    case .unknown: nil
+    }
+  }
+}
+
+// Between members, each query and each answer is a pair of numbers in the encoding of `LeaseBatch`.
+
+extension [LeaseQuery] {
+  var encoded: Bytes { LeaseBatch.encode(flatMap { [$0.id.rawValue, $0.renews ? 1 : 0] }) }
+
+  init?(decoding bytes: Bytes) {
+    guard let pairs = LeaseBatch.decodePairs(bytes) else { return nil }
+    self = pairs.map { LeaseQuery(LeaseID($0), renews: $1 == 1) }
+  }
+}
+
+extension [LeaseAnswer] {
+  var encoded: Bytes {
+    LeaseBatch.encode(
+      flatMap { answer -> [Int64] in
+        switch answer {
+        case .alive(let ttl, let grantedTTL): [ttl, grantedTTL]
+        case .gone: [0, 0]
+        case .unknown: [0, -1]
+        }
+      })
+  }
+
+  init?(decoding bytes: Bytes) {
+    guard let pairs = LeaseBatch.decodePairs(bytes) else { return nil }
+    self = pairs.map { $1 > 0 ? .alive(ttl: $0, grantedTTL: $1) : $1 == 0 ? .gone : .unknown }
+  }
+}
+
+extension LeaseBatch {
+  fileprivate static func decodePairs(_ bytes: Bytes) -> [(Int64, Int64)]? {
+    guard let numbers = decode(bytes), numbers.count.isMultiple(of: 2) else { return nil }
+    return stride(from: 0, to: numbers.count, by: 2).map { (numbers[$0], numbers[$0 + 1]) }
+  }
+}
