@@ -76,7 +76,9 @@ private final class TestDispatcher: ExchangeHandler, CallOwner {
     (exchange.userData as? ServerCall)?.cancel()
   }
   func exchangeDrained(_ exchange: Exchange) {}
-  func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
+  func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall) { deliver(message, call) }
+  func refuse(_ call: ServerCall, _ status: RPCStatus) { call.fail(status) }
+  func deliver(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
     do throws(RPCStatus) { try service.receive(message, for: call) } catch { call.fail(error) }
   }
   func sent(_ call: ServerCall, bytes: Int) {}

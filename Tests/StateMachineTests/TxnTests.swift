@@ -169,7 +169,7 @@ private func filled() -> TestStore {
 
 @Test func `read-only transactions are told from writing ones`() {
   #expect(TxnRequest(success: [op(get: "a")]).isReadOnly)
-  #expect(TxnRequest().isReadOnly && TxnRequest().isSerializable)
+  #expect(TxnRequest().isReadOnly && !TxnRequest().isSerializable)
   #expect(!TxnRequest(success: [op(get: "a")], failure: [op(put: "a", "")]).isReadOnly)
   #expect(!TxnRequest(success: [op(txn: TxnRequest(failure: [op(delete: "a")]))]).isReadOnly)
   #expect(!TxnRequest(success: [op(get: "a")]).isSerializable)

@@ -73,10 +73,6 @@ extension Limits.Auth {
   static var signInAttempts: Int { 8 }
   /// Checking a signature costs as much as this many requests, when turns are shared between connections.
   static var signatureWeight: Int { 16 }
-  /// Messages that wait because this member has not applied their token yet.
-  static var messagesAheadOfToken: Int { 1_000 }
-  /// When that many wait, this many of the clients with the most are refused at once, so that the queue is rarely searched.
-  static var messagesEvictedAtOnce: Int { 100 }
   /// How often open v2 watches are compared with the v2 users and roles, so that a revoked one ends within a second.
   static var v2WatchReviewInterval: TimeSpan { .milliseconds(250) }
   /// Passwords of the v2 API remembered as good until they change.

@@ -26,6 +26,8 @@ extension Limits.Range {
 }
 
 extension Limits.Request {
+  /// Memory of a request message that waits for a read index, besides its bytes. It counts for the client's connection.
+  static var deferredMessageBytes: Int { 64 }
   /// Bytes of JSON for each byte of the largest message. Base64 makes four of three. Names and spaces need the rest.
   static var jsonBytesPerByte: Int { 2 }
   /// A deadline further away than this counts as none. Clients send the largest number for "never".

@@ -92,7 +92,11 @@ extension Member {
     while let entry = driver.replica.applyNext(now: now) {
       applied(entry)
       driver.traces?.applied(id: entry.applied.requestID, since: began)
-      entry.caller?.applied(entry.applied.result)
+      if case .failed = entry.applied.result {
+        requests.answerOrRetry(entry)
+      } else {
+        entry.caller?.applied(entry.applied.result)
+      }
       let end: Instant = loop.clock
       costs.record(entry.applied, entry.entry, changes: stateMachine.changes, took: end - began)
       began = end

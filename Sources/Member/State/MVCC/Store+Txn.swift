@@ -45,9 +45,10 @@ extension TxnRequest {
   }
 
   /// True if every operation is a range that may be served locally. As etcd 3.4: etcdserver/v3_server.go,
-  /// isTxnSerializable.
+  /// isTxnSerializable, except for a transaction that only compares: its client has not asked for stale data.
   package var isSerializable: Bool {
-    (success + failure).allSatisfy {
+    if success.isEmpty, failure.isEmpty { return false }
+    return (success + failure).allSatisfy {
       guard case .requestRange(let range) = $0.request else { return false }
       return range.serializable
     }

@@ -282,16 +282,17 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       metrics.receivedBytes += UInt64(message.count)
       call.trace?.received(message, call.method)
     }
-    do throws(RPCStatus) {
-      if isAuthenticationOn, try deferral?.deferUntilTokenIsKnown(message, call) == true { return }
-      try call.service.receive(message, for: call)
-    } catch {
-      if isAuthenticationOn, deferral?.retryWhenCaughtUp(message, call, after: error) == true { return }
-      refuse(call, error)
+    if let waiting = call.deferred { call.enqueue(message, in: waiting) } else { deliver(message, call) }
+  }
+
+  func deliver(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
+    if isAuthenticationOn, deferral?.deferUntilUsersAreCurrent(message, call) == true { return }
+    do throws(RPCStatus) { try call.service.receive(message, for: call) } catch {
+      if deferral?.retryWhenCaughtUp(message, call, after: error) != true { refuse(call, error) }
     }
   }
 
-  private func refuse(_ call: ServerCall, _ status: RPCStatus) {
+  func refuse(_ call: ServerCall, _ status: RPCStatus) {
     guard call.method.kind.streamsRequests else { return call.fail(status) }
     metrics?.countStreamFailure(call.method)
     // Earlier messages of the stream may have created watchers, which the service must remove.
@@ -307,7 +308,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       call.fail(.unmapped(call.deframer.wholeCount > 0 ? "unexpected EOF" : "EOF"))
       return
     }
-    call.service.requestsEnded(call)
+    call.endRequests()
   }
 
   package func requestCancelled(_ exchange: Exchange) {

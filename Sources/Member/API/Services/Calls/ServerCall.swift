@@ -31,8 +31,10 @@ package final class ServerCall: Listed {
   package var state: AnyObject?
   /// Set when `identity` is first needed.
   var claimedIdentity: ClaimedIdentity?
-  /// The call was refused for lack of a right and is checked a second time.
-  package var didRetry = false
+  /// Everything that was committed when the present request message arrived has been applied here.
+  package internal(set) var isConfirmed: Bool = false
+  /// Nil unless request messages are waiting.
+  var deferred: DeferredRequests?
   /// The number of times that it has waited for rows from the disk.
   var diskWaits: Int = 0
   /// Bytes that the server holds for this call beside its output, counted for its connection.
@@ -223,6 +225,9 @@ package final class ServerCall: Listed {
     didFinish(status.code, sent: nil)
   }
 
+  /// Fails a call because of a request message. The service of a stream releases what earlier messages have created.
+  package func refuse(_ status: RPCStatus) { if !isFinished { owner.refuse(self, status) } }
+
   /// Finishes a call whose reply was written directly to its exchange.
   package func noteAnswered() {
     guard !isFinished else { return }
@@ -248,8 +253,11 @@ package final class ServerCall: Listed {
 protocol CallOwner: AnyObject {
   var loop: EventLoop { get }
   var certificateUsers: CertificateUsers { get }
-  /// Delivers one request message to the call's service.
+  /// Counts a request message that has arrived, and delivers it unless earlier ones are waiting.
   func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall)
+  /// Delivers one request message to the call's service.
+  func deliver(_ message: UnsafeRawBufferPointer, _ call: ServerCall)
+  func refuse(_ call: ServerCall, _ status: RPCStatus)
   /// Lets the client send `count` more bytes, unless they belong to a message that is not complete.
   func returnWindow(_ call: ServerCall, _ count: Int)
   /// The client has gone.

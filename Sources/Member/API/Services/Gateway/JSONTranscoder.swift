@@ -106,7 +106,7 @@ final class JSONTranscoder {
     guard !ignoresInput, !call.isFinished else { return }
     ignoresInput = true
     if call.method.kind.streamsRequests {
-      call.service.requestsEnded(call)
+      call.endRequests()
     } else {
       // An empty body is an empty request.
       call.owner.dispatch(UnsafeRawBufferPointer(start: nil, count: 0), call)
@@ -130,7 +130,7 @@ final class JSONTranscoder {
     ignoresInput = true
     guard call.method.kind.streamsRequests else { return refuse(RPCStatus(.invalidArgument, text), call) }
     guard didReceiveRequest else { return refuse(RPCStatus(.unknown, text), call) }
-    call.service.requestsEnded(call)
+    call.endRequests()
   }
 
   /// Fails a call that never began.

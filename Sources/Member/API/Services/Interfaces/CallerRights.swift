@@ -31,12 +31,11 @@ package protocol RightsChecks: AnyObject {
   func standingAccess(of user: inout Credential?, _ call: ServerCall) -> StandingAccess
 }
 
-/// Holds messages back until this server has caught up with the users that its clients know already. Used only while
-/// authentication is on.
+/// Holds request messages back until this server has applied everything that was committed when they arrived.
 package protocol MessageDeferral: AnyObject {
-  /// Defers a message whose token is not known here yet; true if it did.
-  func deferUntilTokenIsKnown(_ message: UnsafeRawBufferPointer, _ call: ServerCall) throws(RPCStatus) -> Bool
-  /// Defers a message that was refused, if it may succeed later; true if it did.
+  /// Defers a message whose caller cannot be judged by outdated users; true if it did. Used only while authentication is on.
+  func deferUntilUsersAreCurrent(_ message: UnsafeRawBufferPointer, _ call: ServerCall) -> Bool
+  /// Defers a message whose refusal may be due to outdated state; true if it did.
   func retryWhenCaughtUp(
     _ message: UnsafeRawBufferPointer, _ call: ServerCall, after refusal: RPCStatus
   ) -> Bool

@@ -12,6 +12,9 @@ package protocol ServerStatus: AnyObject {
 }
 
 extension ServerStatus {
+  /// True if the client of this call may know of entries that are not applied here yet.
+  package func mayLag(behind call: ServerCall) -> Bool { memberCount > 1 && !call.isConfirmed }
+
   /// The header of a reply with the revision of its own request; zero means the newest one.
   /// As etcd 3.4: api/v3rpc/header.go.
   package func header(revision: Int64) -> ResponseHeader {

@@ -101,10 +101,8 @@ package final class KVService: Service {
     throws(RPCStatus) -> Bool
   {
     try rights?.enforced?.requireRights(to: body, call)
-    return responder.waitsForDisk(body, call) { () throws(RPCStatus) in
-      try request.encoded().withUnsafeBufferPointer { message throws(RPCStatus) in
-        try call.service.receive(UnsafeRawBufferPointer(message), for: call)
-      }
+    return responder.waitsForDisk(body, call) {
+      request.encoded().withUnsafeBytes { call.owner.deliver($0, call) }
     }
   }
 

@@ -89,7 +89,7 @@ package final class Responder {
 
   /// False if a request that runs in one step can do so now. Otherwise `retry` is called when its rows have been fetched.
   package func waitsForDisk(
-    _ body: InternalRaftRequest.Body, _ call: ServerCall, retry: @escaping () throws(RPCStatus) -> Void
+    _ body: InternalRaftRequest.Body, _ call: ServerCall, retry: @escaping () -> Void
   ) -> Bool {
     let wait: DiskWait = DiskWait()
     // A large read-only transaction is sent in slices, which fetch their own rows.
@@ -104,7 +104,7 @@ package final class Responder {
     wait.whenOver {
       guard !call.isFinished else { return }
       call.hold(-bytes)
-      do throws(RPCStatus) { try retry() } catch { call.fail(error) }
+      retry()
     }
     return true
   }

@@ -51,7 +51,7 @@ package final class WatchService: Service {
     let request = try decode(WatchRequest.self, message)
     let stream = openStream(call)
     switch request.requestUnion {
-    case .createRequest(let create)?: self.create(create, stream, call)
+    case .createRequest(let create)?: try self.create(create, stream, call)
     case .cancelRequest(let cancel)?:
       deliver()
       self.cancel(cancel.watchID, call)
@@ -69,7 +69,7 @@ package final class WatchService: Service {
     return stream.id
   }
 
-  private func create(_ request: WatchCreateRequest, _ stream: StreamID, _ call: ServerCall) {
+  private func create(_ request: WatchCreateRequest, _ stream: StreamID, _ call: ServerCall) throws(RPCStatus) {
     // Earlier events go first: the header of the reply has a later revision.
     deliver()
     let began: Instant = loop.clock
@@ -81,7 +81,10 @@ package final class WatchService: Service {
     do throws(RPCStatus) {
       let user: Credential? = try rights?.enforced?.requireRights(toWatch: request, call)
       review?.admitted(user, on: call)
-    } catch { return refuse(error.description) }
+    } catch {
+      if status.mayLag(behind: call) { throw error }
+      return refuse(error.description)
+    }
     do throws(WatchRefusal) {
       let id: Int64 = try hub.create(
         on: stream, key: request.key, rangeEnd: request.rangeEnd, startRevision: request.startRevision,
@@ -105,7 +108,12 @@ package final class WatchService: Service {
   package func cancelRevoked() {
     guard let review, review.isDue else { return }
     for revoked in review.step(calls) {
-      cancel(revoked.watchID, revoked.call, reason: revoked.reason.description)
+      if revoked.reason == .userUncertain {
+        // Clients resume the watchers of a stream that has failed, but not a watcher that was canceled.
+        revoked.call.refuse(revoked.reason)
+      } else {
+        cancel(revoked.watchID, revoked.call, reason: revoked.reason.description)
+      }
     }
     if review.isDue { loop.post {} }
   }

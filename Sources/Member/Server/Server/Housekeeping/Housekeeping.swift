@@ -133,7 +133,6 @@ final class Housekeeping {
     ports.tick(now: now)
     clusterVersion.step(now: now)
     driver.replica.stateMachine.auth.tokens.expire(now: now)
-    services.releaseDeferredMessages()
     peers.checkQuorum(now: now)
     checks.step(now: now, isServing: publisher.isPublished)
     space.check(isBusy: driver.replica.isBusy)
@@ -152,10 +151,7 @@ final class Housekeeping {
   /// This leader has applied its first entry.
   func becameLeader() { clusterVersion.checkAtOnce(now: loop.now) }
 
-  func finishedApplying() {
-    services.releaseDeferredMessages()
-    publish()
-  }
+  func finishedApplying() { publish() }
 
   private func publish() { if publisher.step() { clusterVersion.setWhenAlone() } }
 }

@@ -34,9 +34,14 @@ final class Reconfiguration: ClusterChanges {
   var membership: ClusterMembership { replica.stateMachine.membership }
 
   func addMember(_ record: MemberRecord, _ done: @escaping MembershipCompletion) {
-    if record.isWitness, let reason: String = reasonAgainst(witness: record) {
-      return done(.failure(RPCStatus(.failedPrecondition, "etcdserver: \(reason)")))
+    let check: () -> RPCStatus? = { [unowned self] in
+      guard record.isWitness, let reason: String = reasonAgainst(witness: record) else { return nil }
+      return RPCStatus(.failedPrecondition, "etcdserver: \(reason)")
     }
+    unlessRefused(by: check, done) { [unowned self] in add(record, done) }
+  }
+
+  private func add(_ record: MemberRecord, _ done: @escaping MembershipCompletion) {
     let refusal: RPCStatus? = refusal("add request") { () throws(RPCStatus) in
       try rules.checkAdd(isLearner: record.isLearner)
     }
@@ -58,13 +63,16 @@ final class Reconfiguration: ClusterChanges {
   }
 
   func removeMember(_ target: MemberID, _ done: @escaping MembershipCompletion) {
-    let staying: [MemberRecord] = replica.releases.members.filter { !$0.isLearner && $0.id != target }
-    if !staying.isEmpty, staying.allSatisfy(\.isWitness) {
-      return done(
-        .failure(
-          RPCStatus(.failedPrecondition, "etcdserver: the witness would be the only voter, and it has no keys"))
-      )
+    let check: () -> RPCStatus? = { [unowned self] in
+      let staying: [MemberRecord] = replica.releases.members.filter { !$0.isLearner && $0.id != target }
+      guard !staying.isEmpty, staying.allSatisfy(\.isWitness) else { return nil }
+      return RPCStatus(
+        .failedPrecondition, "etcdserver: the witness would be the only voter, and it has no keys")
     }
+    unlessRefused(by: check, done) { [unowned self] in remove(target, done) }
+  }
+
+  private func remove(_ target: MemberID, _ done: @escaping MembershipCompletion) {
     let refusal: RPCStatus? = refusal("remove request of \(target.hex)") { () throws(RPCStatus) in
       try rules.checkRemove(target, isActive: target == replica.id || transport.activeSince(target) != nil)
     }
@@ -86,14 +94,31 @@ final class Reconfiguration: ClusterChanges {
       }
       done(result)
     }
-    guard let record = membership[target] else { return done(.failure(.memberNotFound)) }
-    guard record.isLearner else { return done(.failure(.memberNotLearner)) }
+    let check: () -> RPCStatus? = { [unowned self] in
+      guard let record = membership[target] else { return .memberNotFound }
+      return record.isLearner ? nil : .memberNotLearner
+    }
+    unlessRefused(by: check, done) { [unowned self] in promote(learner: target, done) }
+  }
+
+  private func promote(learner target: MemberID, _ done: @escaping MembershipCompletion) {
     guard isReady(learner: target) else { return done(.failure(.learnerNotReady)) }
     let refusal: RPCStatus? = refusal("promote request of \(target.hex)") { () throws(RPCStatus) in
       try rules.checkPromote(target)
     }
     if let refusal { return done(.failure(refusal)) }
     configure(.addNode, target, MemberRecord(id: target, peerURLs: []).changeContext(isPromotion: true), done)
+  }
+
+  /// Runs `change` unless `check` refuses it. This member may not have applied the latest changes of the membership, so a refusal counts
+  /// only after a read index.
+  private func unlessRefused(
+    by check: @escaping () -> RPCStatus?, _ done: @escaping MembershipCompletion, change: @escaping () -> Void
+  ) {
+    if check() == nil { return change() }
+    requests.awaitReadIndex { failure in
+      if let refusal = failure ?? check() { done(.failure(refusal)) } else { change() }
+    }
   }
 
   /// Runs a check of `--strict-reconfig-check`, and logs its refusal.
@@ -133,12 +158,12 @@ final class Reconfiguration: ClusterChanges {
   }
 
   /// Proposes a change again if it was lost with its leader. Should the first one arrive after all, then the members refuse the
-  /// second: its member is there already, or gone.
+  /// second: its member is there already, or gone. An update is not retried, because a second one could undo a later update.
   private func configure(_ change: ConfChange, until deadline: Instant, _ done: @escaping MembershipCompletion)
   {
     requests.propose(change) { [unowned self] result in
       guard case .failed(let status) = result else { return done(.success(replica.releases.members)) }
-      if status == .timeoutLeaderFailure, loop.now < deadline {
+      if status == .timeoutLeaderFailure, change.type != .updateNode, loop.now < deadline {
         return configure(change, until: deadline, done)
       }
       done(.failure(status))

@@ -88,6 +88,19 @@ final class Requests: ClientRequests {
     if let trace = call.trace { traces?.proposed(body, id: id, trace) }
   }
 
+  /// Passes on the error of an applied entry, unless it lacks a user only because this member had not seen authentication being enabled.
+  /// No member has executed such an entry, so it is proposed again with the call's credentials.
+  func answerOrRetry(_ entry: AppliedEntry) {
+    guard case .failed(.userEmpty) = entry.applied.result, stateMachine.auth.isEnabled,
+      let call = entry.caller as? ServerCall, !call.isFinished,
+      let body = (try? InternalRaftRequest(decoding: entry.entry.data ?? []))?.body
+    else {
+      entry.caller?.applied(entry.applied.result)
+      return
+    }
+    do throws(RPCStatus) { try propose(body, for: call) } catch { call.fail(error) }
+  }
+
   // MARK: Reads
 
   /// Serves a query once everything that is committed now is applied.

@@ -1,0 +1,103 @@
+import EtcdBase
+import EtcdEvent
+import EtcdMemoryNetwork
+import EtcdStateMachine
+import EtcdWire
+import Testing
+
+@testable import EtcdMemberServices
+@testable import EtcdMemoryMember
+
+/// A member of a cluster of three that has not applied the latest entries. The test decides when its read indexes are reached.
+/// In JSON, `YQ==` is "a" and `Yg==` is "b".
+@Suite struct LaggingMemberTests {
+  private let bench: ServiceBench
+  private let client: MemoryClient
+  private var replica: MemoryReplica { bench.replica }
+
+  init() throws {
+    bench = try ServiceBench()
+    client = bench.client()
+    replica.memberCount = 3
+    replica.heldReads = []
+  }
+
+  private func apply(_ body: InternalRaftRequest.Body) { replica.proposeOwn(body) { _ in } }
+
+  /// Sends a request that must not be answered yet.
+  private func begin(_ path: String, _ json: String, token: String? = nil) {
+    let first = client.request("POST", path, token.map { ["Authorization: \($0)"] } ?? [], body: json.bytes)
+    bench.endTurn()
+    #expect(first.body.isEmpty && client.output().isEmpty)
+  }
+
+  private func catchUp(failure: RPCStatus? = nil) -> String {
+    replica.releaseReads(failure: failure)
+    bench.endTurn()
+    return String(utf8: client.output())
+  }
+
+  /// Turns authentication on. The tokens "root" and "user" belong to those users, and the second has no permission yet.
+  private func addUsers() {
+    apply(.authRoleAdd(AuthRoleAddRequest(name: "user")))
+    for name in ["root", "user"] {
+      apply(.authUserAdd(AuthUserAddRequest(name: name)))
+      apply(.authUserGrantRole(AuthUserGrantRoleRequest(user: name, role: name)))
+      replica.stateMachine.auth.tokens.assign(name, to: name, now: bench.loop.now)
+    }
+    apply(.authEnable(AuthEnableRequest()))
+  }
+
+  private func permitUser() {
+    let permission = Permission(permType: .readwrite, key: "a".bytes, rangeEnd: "b".bytes)
+    apply(.authRoleGrantPermission(AuthRoleGrantPermissionRequest(name: "user", perm: permission)))
+  }
+
+  private static let copy =
+    #"{"success":[{"request_range":{"key":"YQ==","revision":2}},{"request_put":{"key":"Yg=="}}]}"#
+
+  @Test func `a transaction can read at a revision that is not applied yet`() {
+    begin("/v3/kv/txn", Self.copy)
+    apply(.put(PutRequest(key: "a".bytes)))
+    #expect(catchUp().contains(#""succeeded":true"#))
+  }
+
+  @Test(arguments: [(nil, "future revision"), (RPCStatus.timeout, "request timed out")])
+  func `a refusal is final only after a read index`(failure: RPCStatus?, text: String) {
+    begin("/v3/kv/txn", Self.copy)
+    #expect(catchUp(failure: failure).contains(text))
+  }
+
+  @Test func `the list of leases is linearizable`() {
+    begin("/v3/lease/leases", "{}")
+    apply(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 77)))
+    #expect(catchUp().contains(#""ID":"77""#))
+  }
+
+  @Test func `watches wait for their permission, and are created in order`() {
+    addUsers()
+    let creations = [("YQ==", 5), ("Yg==", 6), ("YQ==", 7)].map {
+      #"{"create_request":{"key":"\#($0)","watch_id":\#($1)}}"#
+    }
+    begin("/v3/watch", creations.joined(), token: "user")
+    permitUser()
+    let output = catchUp() + catchUp()
+    #expect(output.matches(of: /"watch_id":"(-?\d)"/).map(\.1) == ["5", "-1", "7"])
+  }
+
+  @Test func `a keep-alive that waits for its permission is answered before its stream ends`() {
+    apply(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 77)))
+    apply(.put(PutRequest(key: "a".bytes, lease: 77)))
+    addUsers()
+    begin("/v3/lease/keepalive", #"{"ID":77}"#, token: "user")
+    permitUser()
+    #expect(catchUp().contains(#""TTL":"60""#))
+  }
+
+  @Test func `a token that has been revoked elsewhere cannot change users`() {
+    addUsers()
+    begin("/v3/auth/user/add", #"{"name":"mine"}"#, token: "root")
+    apply(.authUserChangePassword(AuthUserChangePasswordRequest(name: "root")))
+    #expect(catchUp().contains("invalid auth token"))
+  }
+}
