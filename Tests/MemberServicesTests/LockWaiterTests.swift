@@ -28,17 +28,39 @@ import Testing
     var it = waiter(kind, lease: lease)
     _ = it.start()
     if lease == 0 { _ = it.leaseGranted(0x1f) }
-    _ = it.entryApplied(entry(others: 1), header: header(7))
+    _ = it.applied(entry(others: 1), header: header(7))
     return it
   }
 
-  private var removal: LockWaiter.Effect { .release(.key(LockRecipe.removal(key: key, revision: 7))) }
+  private func withdrawal(_ revision: Int64) -> TxnRequest {
+    LockRecipe.withdrawal(key: key, revision: revision)
+  }
+  private var removal: LockWaiter.Effect { .release(lease: nil, key: withdrawal(7)) }
+  private var entering: LockWaiter.Effect {
+    .propose(LockRecipe.entry(key: key, name: name, value: [], lease: 0x1f))
+  }
+  private var found: KeyValue { KeyValue(key: key, createRevision: 3, modRevision: 4, value: [1]) }
+
+  private func claimed(hasOlderKey: Bool) -> TxnResponse {
+    let older = RangeResponse(kvs: hasOlderKey ? [KeyValue()] : [])
+    return TxnResponse(succeeded: true, responses: [ResponseOp(), ResponseOp(response: .responseRange(older))])
+  }
+
+  /// It has found its key, and waits for its claim to be applied.
+  private func claiming() -> LockWaiter {
+    var it = waiter()
+    _ = it.start()
+    #expect(
+      it.applied(entry(others: 2, found: found), header: header(8))
+        == [.propose(LockRecipe.claim(found, name: name, value: nil, lease: 0x1f))])
+    return it
+  }
 
   @Test func `a free lock is held with its first transaction`() {
     var it = waiter()
     #expect(it.start() == [.propose(LockRecipe.entry(key: key, name: name, value: [], lease: 0x1f))])
     #expect(
-      it.entryApplied(entry(others: 0), header: header(7))
+      it.applied(entry(others: 0), header: header(7))
         == [.grant(.init(header: header(7), key: key, revision: 7, lease: 0x1f))])
     #expect(it.cancelled() == [], "what was granted is the caller's to unlock")
   }
@@ -55,7 +77,7 @@ import Testing
     #expect(it.phase == .waiting)
     #expect(it.turnCame() == [.verify(RangeRequest(key: key, keysOnly: true))])
     #expect(
-      it.verified(KeyValue(key: key, createRevision: 7), header: header(9))
+      it.verified(KeyValue(key: key, createRevision: 7, modRevision: 7), header: header(9))
         == [.grant(.init(header: header(9), key: key, revision: 7, lease: 0x1f))])
   }
 
@@ -63,7 +85,7 @@ import Testing
     var it = waiting(.campaign([1]))
     _ = it.turnCame()
     #expect(
-      it.verified(KeyValue(key: key, createRevision: 7), header: header(9))
+      it.verified(KeyValue(key: key, createRevision: 7, modRevision: 7), header: header(9))
         == [.grant(.init(header: header(7), key: key, revision: 7, lease: 0x1f))])
   }
 
@@ -80,27 +102,58 @@ import Testing
     #expect(candidate.keyWasLost() == [.refuse(.electionNotLeader)])
   }
 
-  @Test func `a session that is in queue already takes up its place`() {
-    var it = waiter()
-    _ = it.start()
-    let found = KeyValue(key: key, createRevision: 3)
+  @Test func `a call that finds its key claims it, keeps its place, and withdraws only its own write`() {
+    var it = claiming()
     #expect(
-      it.entryApplied(entry(others: 2, found: found), header: header(9))
+      it.applied(claimed(hasOlderKey: true), header: header(9))
         == [.enqueue(prefix: Bytes("n/".utf8), key: key, revision: 3)])
+    #expect(it.cancelled().last == .release(lease: nil, key: withdrawal(9)))
   }
 
-  @Test func `a candidate that comes again announces its new value, then waits`() {
+  @Test func `a candidate that comes again claims its key with its new value`() {
     var it = waiter(.campaign([2]))
     _ = it.start()
-    let found = KeyValue(key: key, createRevision: 3, value: [1])
     #expect(
-      it.entryApplied(entry(others: 1, found: found), header: header(9))
-        == [.propose(LockRecipe.proclamation(key: key, revision: 3, value: [2], lease: 0x1f))])
-    var loser = it
-    #expect(it.proclaimed(true) == [.enqueue(prefix: Bytes("n/".utf8), key: key, revision: 3)])
+      it.applied(entry(others: 1, found: found), header: header(9))
+        == [.propose(LockRecipe.claim(found, name: name, value: [2], lease: 0x1f))])
+  }
+
+  @Test func `an abandoned call leaves a key that it has found alone`() {
+    var it = waiter()
+    _ = it.start()
+    _ = it.cancelled()
+    #expect(it.applied(entry(others: 1, found: found), header: header(9)) == [])
+  }
+
+  @Test func `a canceled claim does not release a lock that another call may hold`() {
+    var it = claiming()
+    var patient = it
+    _ = it.cancelled()
+    #expect(it.applied(claimed(hasOlderKey: false), header: header(9)) == [])
     #expect(
-      loser.proclaimed(false)
-        == [.refuse(.electionNotLeader), .release(.key(LockRecipe.removal(key: key, revision: 3)))])
+      patient.applied(claimed(hasOlderKey: false), header: header(9))
+        == [.grant(.init(header: header(9), key: key, revision: 3, lease: 0x1f))])
+  }
+
+  @Test func `a call whose claim comes too late starts over`() {
+    var it = claiming()
+    #expect(it.applied(TxnResponse(succeeded: false), header: header(9)) == [entering])
+  }
+
+  @Test func `a waiter claims its key back before it gets the lock`() {
+    var it = waiting()
+    _ = it.turnCame()
+    let taken = KeyValue(key: key, createRevision: 7, modRevision: 8)
+    #expect(
+      it.verified(taken, header: header(9)) == [
+        .propose(LockRecipe.claim(taken, name: name, value: nil, lease: 0x1f))
+      ])
+  }
+
+  @Test func `a waiter whose key another call has withdrawn starts over`() {
+    var it = waiting()
+    it.keyWasWritten(at: 8)
+    #expect(it.keyWasLost() == [entering])
   }
 
   @Test func `whoever gives up in queue leaves it and takes the key along`() {
@@ -111,22 +164,26 @@ import Testing
 
   @Test func `a lease of the call's own is taken away whole`() {
     var it = waiting(lease: 0)
-    #expect(it.cancelled() == [.leaveQueue(prefix: Bytes("n/".utf8), revision: 7), .release(.lease(0x1f))])
+    #expect(
+      it.cancelled() == [
+        .leaveQueue(prefix: Bytes("n/".utf8), revision: 7), .release(lease: 0x1f, key: withdrawal(7)),
+      ])
     var early = waiter(lease: 0)
     _ = early.start()
     #expect(early.cancelled() == [], "the grant is on its way")
-    #expect(early.leaseGranted(0x1f) == [.release(.lease(0x1f))])
+    #expect(early.leaseGranted(0x1f) == [.release(lease: 0x1f, key: nil)])
   }
 
   @Test func `whoever gives up while an answer is awaited is undone by it`() {
     var entering = waiter()
     _ = entering.start()
     #expect(entering.cancelled() == [])
-    #expect(entering.entryApplied(entry(others: 1), header: header(7)) == [removal])
+    #expect(entering.applied(entry(others: 1), header: header(7)) == [removal])
     var verifying = waiting()
     _ = verifying.turnCame()
     #expect(verifying.cancelled() == [])
-    #expect(verifying.verified(KeyValue(key: key, createRevision: 7), header: header(9)) == [removal])
+    #expect(
+      verifying.verified(KeyValue(key: key, createRevision: 7, modRevision: 7), header: header(9)) == [removal])
   }
 
   @Test func `an inner error keeps its text and loses its code`() {
@@ -138,7 +195,9 @@ import Testing
     _ = own.start()
     _ = own.leaseGranted(0x1f)
     #expect(
-      own.failed(.timeout) == [.refuse(.unmapped("etcdserver: request timed out")), .release(.lease(0x1f))],
+      own.failed(.timeout) == [
+        .refuse(.unmapped("etcdserver: request timed out")), .release(lease: 0x1f, key: nil),
+      ],
       "the entry may still be applied")
     var verifying = waiting()
     _ = verifying.turnCame()

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdStateMachine
 import EtcdWatchers
+import EtcdWire
 import Testing
 
 @testable import EtcdMemberServices
@@ -36,6 +37,16 @@ import Testing
     queue.changed(gone(30, 102))
     #expect(queue.takeNotices() == [.turn(1)])
     #expect(queue.waiterCount == 0)
+  }
+
+  @Test func `a waiter hears that its key was written before it hears that the key is lost`() {
+    var queue = queue([1, 2])
+    queue.enqueue(7, key: key(2), created: 2)
+    let pair = KeyValue(key: key(2), createRevision: 2, modRevision: 3)
+    queue.changed(
+      Change(revision: Revision(main: 3), isDelete: false, isCreate: false, key: key(2), record: pair.encoded()))
+    queue.changed(gone(2, 4))
+    #expect(queue.takeNotices() == [.written(7, revision: 3), .lost(7)])
   }
 
   @Test func `a predecessor that leaves does not let its follower past the holder`() {
@@ -153,6 +164,7 @@ import Testing
         switch notice {
         case .turn(let token): token
         case .lost(let token): -token
+        case .written: 0
         }
       }
       #expect(Set(told) == expected && told.count == expected.count)

@@ -60,7 +60,7 @@ package final class ClientServices {
         member, requests, changes, storage, authorizer, responder.scheduler, hashes, defragmenter),
       AuthService(member, requests, authorizer),
       health,
-      LockService(requests: requests, status: member.status, dispatcher: locks),
+      LockService(status: member.status, dispatcher: locks),
       elections,
     ]
   }
@@ -139,9 +139,6 @@ package final class ClientServices {
     if lacksLeader { for dispatcher in dispatchers { dispatcher.endLeaderBoundCalls() } }
     locks.tick(now: now)
   }
-
-  /// Call it when entries were applied, and once a second.
-  package func releaseDeferredMessages() { deferredMessages.release() }
 
   package func stop() {
     locks.failWaiting(.stopped)

@@ -33,6 +33,9 @@ final class LockDispatcher {
   /// The removal of a key or lease that nobody holds any more.
   private struct Release {
     let body: InternalRaftRequest.Body
+    /// What is proposed if `body` fails. A revocation is never retried: if the first one was applied, a lease with the same ID may have
+    /// been granted since.
+    let retry: TxnRequest?
     /// With the one that is about to be made.
     var attempts: Int = 1
   }
@@ -109,8 +112,9 @@ final class LockDispatcher {
     case .verify(let range): verify(range, lockCall)
     case .grant(let grant): reply(grant, lockCall)
     case .refuse(let status): lockCall.call.fail(status)
-    case .release(.lease(let id)): propose(Release(body: .leaseRevoke(LeaseRevokeRequest(id: id))))
-    case .release(.key(let txn)): propose(Release(body: .txn(txn)))
+    case .release(let lease?, let txn):
+      propose(Release(body: .leaseRevoke(LeaseRevokeRequest(id: lease)), retry: txn))
+    case .release(nil, let txn): if let txn { propose(Release(body: .txn(txn), retry: txn)) }
     }
   }
 
@@ -141,16 +145,30 @@ final class LockDispatcher {
   func grantLease(_ seconds: Int64, for call: ServerCall, then done: @escaping (Int64, RPCStatus?) -> Void) {
     let request = LeaseGrantRequest(
       ttl: seconds, id: call.exchange.headers.leaseIDs.map { Int64.random(in: $0) } ?? proposer.newLeaseID())
+    propose(.leaseGrant(request), for: call) { result in
+      switch result {
+      case .leaseGrant(let reply): done(reply.id, nil)
+      case .failed(let status): done(0, status)
+      default: done(0, .missingResult)
+      }
+    }
+  }
+
+  /// Proposes a request with the permissions of a call's user. As in `DeferredMessages`, a refusal counts only after a read index.
+  func propose(
+    _ body: InternalRaftRequest.Body, for call: ServerCall, isConfirmed: Bool = false,
+    then done: @escaping (ApplyResult) -> Void
+  ) {
     do throws(RPCStatus) {
       try authorizer.requireUser(call)
-      try requests.propose(.leaseGrant(request), for: call) { result in
-        switch result {
-        case .leaseGrant(let reply): done(reply.id, nil)
-        case .failed(let status): done(0, status)
-        default: done(0, .missingResult)
-        }
+      try requests.propose(body, for: call, then: done)
+    } catch {
+      guard error.dependsOnState, !isConfirmed, status.mayLag(behind: call) else { return done(.failed(error)) }
+      proposer.awaitReadIndex { [self] failure in
+        if let failure = failure ?? (call.isFinished ? error : nil) { return done(.failed(failure)) }
+        propose(body, for: call, isConfirmed: true, then: done)
       }
-    } catch { done(0, error) }
+    }
   }
 
   private func propose(_ txn: TxnRequest, _ lockCall: LockCall) {
@@ -160,12 +178,7 @@ final class LockDispatcher {
         clients.note(
           LeaseID(lockCall.waiter.lease), by: authorizer.leaseClient(of: lockCall.call), at: loop.now)
       }
-      let createsKey = lockCall.waiter.revision == 0
-      perform(
-        createsKey
-          ? lockCall.waiter.entryApplied(response, header: header)
-          : lockCall.waiter.proclaimed(response.succeeded),
-        lockCall)
+      perform(lockCall.waiter.applied(response, header: header), lockCall)
     }
   }
 
@@ -174,16 +187,16 @@ final class LockDispatcher {
     _ txn: TxnRequest, for call: ServerCall,
     then done: @escaping (TxnResponse, ResponseHeader, RPCStatus?) -> Void
   ) {
-    do throws(RPCStatus) {
-      try RequestChecks.check(txn, operationLimit: txnOperationLimit)
-      try requests.propose(.txn(txn), for: call) { [unowned status] result in
-        switch result {
-        case .txn(let response): done(response, status.header(revision: response.header?.revision ?? 0), nil)
-        case .failed(let status): done(TxnResponse(), ResponseHeader(), status)
-        default: done(TxnResponse(), ResponseHeader(), .missingResult)
-        }
+    do throws(RPCStatus) { try RequestChecks.check(txn, operationLimit: txnOperationLimit) } catch {
+      return done(TxnResponse(), ResponseHeader(), error)
+    }
+    propose(.txn(txn), for: call) { [unowned status] result in
+      switch result {
+      case .txn(let response): done(response, status.header(revision: response.header?.revision ?? 0), nil)
+      case .failed(let status): done(TxnResponse(), ResponseHeader(), status)
+      default: done(TxnResponse(), ResponseHeader(), .missingResult)
       }
-    } catch { done(TxnResponse(), ResponseHeader(), error) }
+    }
   }
 
   private func verify(_ range: RangeRequest, _ lockCall: LockCall) {
@@ -238,6 +251,7 @@ final class LockDispatcher {
       switch notice {
       case .turn(let token):
         if let lockCall = waiting.removeValue(forKey: token) { perform(lockCall.waiter.turnCame(), lockCall) }
+      case .written(let token, let revision): waiting[token]?.waiter.keyWasWritten(at: revision)
       case .lost(let token):
         if let lockCall = waiting.removeValue(forKey: token) { perform(lockCall.waiter.keyWasLost(), lockCall) }
       }
@@ -298,11 +312,12 @@ final class LockDispatcher {
   private func propose(_ release: Release) {
     proposer.proposeOwn(release.body) { [self] result in
       guard case .failed(let status) = result else { return }
-      let isTransient = status.code == .unavailable || status.code == .resourceExhausted
-      guard isTransient, release.attempts < Limits.Lock.releaseAttempts,
+      // The entry has no user if authentication was enabled after it was proposed.
+      let isTransient = status.code == .unavailable || status.code == .resourceExhausted || status == .userEmpty
+      guard isTransient, let txn = release.retry, release.attempts < Limits.Lock.releaseAttempts,
         failedReleases.count < Limits.Lock.pendingReleases
       else { return }
-      failedReleases.append(Release(body: release.body, attempts: release.attempts + 1))
+      failedReleases.append(Release(body: .txn(txn), retry: txn, attempts: release.attempts + 1))
     }
   }
 }

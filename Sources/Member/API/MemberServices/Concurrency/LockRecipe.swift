@@ -51,6 +51,31 @@ enum LockRecipe {
     }
   }
 
+  /// Rewrites a key that has not changed since it was `found`, and looks for an older key below the prefix. Without a `value`, the key
+  /// keeps its own.
+  static func claim(_ found: KeyValue, name: Bytes, value: Bytes?, lease: Int64) -> TxnRequest {
+    var put = PutRequest(key: found.key, value: value ?? [], lease: lease)
+    put.ignoreValue = value == nil
+    var older = RangeRequest(key: prefix(name), rangeEnd: prefixEnd(name), limit: 1, keysOnly: true)
+    older.maxCreateRevision = found.createRevision - 1
+    return TxnRequest(
+      compare: [modified(found.key, at: found.modRevision)],
+      success: [RequestOp(request: .requestPut(put)), RequestOp(request: .requestRange(older))])
+  }
+
+  /// True if a successful `claim` has found an older key, so that the claimed one has never held the lock.
+  static func hasOlderKey(_ response: TxnResponse) -> Bool {
+    guard case .responseRange(let older)? = response.responses.last?.response else { return true }
+    return !older.kvs.isEmpty
+  }
+
+  /// Deletes the key if it has not been written since `revision`.
+  static func withdrawal(key: Bytes, revision: Int64) -> TxnRequest {
+    TxnRequest(
+      compare: [modified(key, at: revision)],
+      success: [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: key)))])
+  }
+
   /// Sets a new value if the key is still the one created at `revision`.
   static func proclamation(key: Bytes, revision: Int64, value: Bytes, lease: Int64) -> TxnRequest {
     TxnRequest(
@@ -72,6 +97,10 @@ enum LockRecipe {
 
   private static func created(_ key: Bytes, at revision: Int64) -> Compare {
     Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(revision))
+  }
+
+  private static func modified(_ key: Bytes, at revision: Int64) -> Compare {
+    Compare(result: .equal, target: .mod, key: key, targetUnion: .modRevision(revision))
   }
 
   // MARK: Errors

@@ -7,12 +7,10 @@ import EtcdWire
 /// The Lock RPCs. As etcd 3.4: etcdserver/api/v3lock/lock.go.
 final class LockService: Service {
   static let name = "v3lockpb.Lock"
-  private unowned let requests: any ClientRequests
   private unowned let status: any ReplicaStatus
   private let dispatcher: LockDispatcher
 
-  init(requests: any ClientRequests, status: any ReplicaStatus, dispatcher: LockDispatcher) {
-    self.requests = requests
+  init(status: any ReplicaStatus, dispatcher: LockDispatcher) {
     self.status = status
     self.dispatcher = dispatcher
   }
@@ -32,16 +30,14 @@ final class LockService: Service {
   /// Succeeds for a key that does not exist, too.
   private func unlock(_ request: UnlockRequest, _ call: ServerCall) {
     let delete = DeleteRangeRequest(key: request.key)
-    do throws(RPCStatus) {
-      try RequestChecks.check(delete)
-      try requests.propose(.deleteRange(delete), for: call) { [unowned status] result in
-        switch result {
-        case .deleteRange(let result):
-          call.reply(UnlockResponse(header: status.header(revision: result.revision)))
-        case .failed(let status): call.fail(LockRecipe.error(status))
-        default: call.fail(.missingResult)
-        }
+    do throws(RPCStatus) { try RequestChecks.check(delete) } catch { return call.fail(LockRecipe.error(error)) }
+    dispatcher.propose(.deleteRange(delete), for: call) { [unowned status] result in
+      switch result {
+      case .deleteRange(let result):
+        call.reply(UnlockResponse(header: status.header(revision: result.revision)))
+      case .failed(let status): call.fail(LockRecipe.error(status))
+      default: call.fail(.missingResult)
       }
-    } catch { call.fail(LockRecipe.error(error)) }
+    }
   }
 }

@@ -11,6 +11,13 @@ import EtcdWire
 /// Three things are better than in 3.4. The key is read again after the wait, so that a lease that has ended does not get the
 /// lock (3.5: mutex.go, ErrSessionExpired). A cancelled call deletes its key, even one that is not in the store yet. A lease that
 /// was granted for the call lives as long as the call waits.
+///
+/// Several calls can share a key, as when a client retries at another member while its first call still waits. The cleanup of one must not
+/// take the lock from another, however late it is applied. So a key belongs to the call that has written it last:
+///
+/// - A call that finds its key *claims* it by writing it again. It gets the lock only while the latest write is its own.
+/// - A call that gives up deletes the key only if the latest write is its own, and no other call can have got the lock before that write.
+/// - A waiting call whose key was claimed and then deleted starts over, at the end of the queue.
 struct LockWaiter {
   enum Kind: Equatable {
     case lock
@@ -29,8 +36,8 @@ struct LockWaiter {
     case verify(RangeRequest)
     case grant(Grant)
     case refuse(RPCStatus)
-    /// Remove the key: by its lease if that was granted for the call, else by itself. The result does not matter.
-    case release(Release)
+    /// Revoke the lease that was granted for the call, if any, or else delete the key. The result does not matter.
+    case release(lease: Int64?, key: TxnRequest?)
   }
 
   /// The content of a successful reply.
@@ -41,12 +48,7 @@ struct LockWaiter {
     var lease: Int64
   }
 
-  enum Release: Equatable {
-    case lease(Int64)
-    case key(TxnRequest)
-  }
-
-  enum Phase: Equatable { case new, granting, entering, proclaiming, waiting, verifying, over }
+  enum Phase: Equatable { case new, granting, entering, claiming, waiting, verifying, over }
 
   let kind: Kind
   let name: Bytes
@@ -54,12 +56,15 @@ struct LockWaiter {
   /// The lease was granted for this call, so no other call can use it.
   private(set) var ownsLease = false
   private(set) var key: Bytes = []
+  /// The revision that created the key.
   private(set) var revision: Int64 = 0
+  /// The revision at which this call wrote the key; nil while the call may not delete it.
+  private var written: Int64?
+  /// Another call has written the key since.
+  private var isShared: Bool = false
   private(set) var phase = Phase.new
   /// From the transaction that created the key. A Campaign replies with it.
   private var entryHeader = ResponseHeader()
-  /// There was no older key when this one was created, so there never will be.
-  private var isFirst = false
   /// The call was cancelled while an effect was under way. Its result will be undone.
   private var isAbandoned = false
 
@@ -89,6 +94,7 @@ struct LockWaiter {
 
   private mutating func enter() -> [Effect] {
     phase = .entering
+    written = nil
     key = LockRecipe.key(name, lease: lease)
     return [.propose(LockRecipe.entry(key: key, name: name, value: value, lease: lease))]
   }
@@ -98,31 +104,44 @@ struct LockWaiter {
     return []
   }
 
-  /// The transaction was applied: it created the key, or found it from an earlier call with the same lease.
-  mutating func entryApplied(_ response: TxnResponse, header: ResponseHeader) -> [Effect] {
+  /// The transaction of the last `propose` effect was applied.
+  mutating func applied(_ response: TxnResponse, header: ResponseHeader) -> [Effect] {
+    phase == .entering ? entered(response, header) : claimed(response, header)
+  }
+
+  /// The transaction has created the key, or found it from another call with the same lease.
+  private mutating func entered(_ response: TxnResponse, _ header: ResponseHeader) -> [Effect] {
     entryHeader = header
-    revision = header.revision
     guard let entry = LockRecipe.Entry(response) else {
       return refuse(.unmapped("etcdserver: an answer without its parts"))
     }
-    isFirst = entry.count == 1
-    if let found = entry.found { revision = found.createRevision }
-    if isAbandoned { return giveUp() }
-    if case .campaign(let value) = kind, let found = entry.found, found.value != value {
-      phase = .proclaiming
-      return [.propose(LockRecipe.proclamation(key: key, revision: revision, value: value, lease: lease))]
-    }
-    return queue()
+    if let found = entry.found { return claim(found, value: kind == .lock ? nil : value) }
+    revision = header.revision
+    written = header.revision
+    return queue(isFirst: entry.count == 1, header)
   }
 
-  /// A Campaign that found its key has set the new value, or the key was deleted meanwhile.
-  mutating func proclaimed(_ succeeded: Bool) -> [Effect] {
+  private mutating func claim(_ found: KeyValue, value: Bytes?) -> [Effect] {
+    written = nil
     if isAbandoned { return giveUp() }
-    return succeeded ? queue() : refuse(.electionNotLeader)
+    phase = .claiming
+    revision = found.createRevision
+    return [.propose(LockRecipe.claim(found, name: name, value: value, lease: lease))]
   }
 
-  private mutating func queue() -> [Effect] {
-    if isFirst { return grant(entryHeader) }
+  private mutating func claimed(_ response: TxnResponse, _ header: ResponseHeader) -> [Effect] {
+    // Another call has claimed or deleted the key in the meantime.
+    guard response.succeeded else { return isAbandoned ? giveUp() : enter() }
+    let isFirst: Bool = !LockRecipe.hasOlderKey(response)
+    written = isFirst ? nil : header.revision
+    return queue(isFirst: isFirst, header)
+  }
+
+  /// - Parameter isFirst: there is no older key, so there never will be.
+  private mutating func queue(isFirst: Bool, _ header: ResponseHeader) -> [Effect] {
+    isShared = false
+    if isAbandoned { return giveUp() }
+    if isFirst { return grant(header) }
     phase = .waiting
     return [.enqueue(prefix: prefix, key: key, revision: revision)]
   }
@@ -136,34 +155,30 @@ struct LockWaiter {
     return [.verify(RangeRequest(key: key, keysOnly: true))]
   }
 
+  mutating func keyWasWritten(at revision: Int64) { if revision > written ?? .max { isShared = true } }
+
   /// The key was deleted, perhaps since its lease ended.
-  mutating func keyWasLost() -> [Effect] {
-    phase == .waiting ? refuseLost() : []
-  }
+  mutating func keyWasLost() -> [Effect] { phase == .waiting ? lost() : [] }
 
   mutating func verified(_ found: KeyValue?, header: ResponseHeader) -> [Effect] {
-    guard found?.createRevision == revision else {
-      if !isAbandoned { return refuseLost() }
-      phase = .over
-      return []
-    }
     if isAbandoned { return giveUp() }
-    // As etcd 3.4: a Lock replies with the revision of its last read, a Campaign with that of its transaction.
-    return grant(kind == .lock ? header : entryHeader)
+    guard let found, found.createRevision == revision else { return lost() }
+    return found.modRevision == written ? grant(header) : claim(found, value: nil)
+  }
+
+  private mutating func lost() -> [Effect] {
+    if isShared { return enter() }
+    written = nil
+    return refuse(kind == .lock ? .mutexSessionExpired : .electionNotLeader)
   }
 
   // MARK: The end
 
-  /// The last effect failed.
+  /// The last effect failed. A proposal may still be applied: its key then stays until the client unlocks it or its lease ends.
   mutating func failed(_ status: RPCStatus) -> [Effect] {
     switch phase {
-    case .granting, .entering:
-      phase = .over
-      let refusal: [Effect] = isAbandoned ? [] : [.refuse(LockRecipe.error(status))]
-      // The proposal may still be applied. Revoking the call's own lease deletes the key then.
-      return refusal + (ownsLease ? [.release(.lease(lease))] : [])
-    case .proclaiming, .verifying: return isAbandoned ? giveUp() : refuse(LockRecipe.error(status))
-    case .new, .waiting, .over: return []
+    case .granting, .entering, .claiming, .verifying: isAbandoned ? giveUp() : refuse(LockRecipe.error(status))
+    case .new, .waiting, .over: []
     }
   }
 
@@ -171,31 +186,27 @@ struct LockWaiter {
   mutating func cancelled() -> [Effect] {
     switch phase {
     case .waiting: return [.leaveQueue(prefix: prefix, revision: revision)] + giveUp()
-    case .granting, .entering, .proclaiming, .verifying:
+    case .granting, .entering, .claiming, .verifying:
       isAbandoned = true
       return []
     case .new, .over: return []
     }
   }
 
+  /// As etcd 3.4: a Lock replies with the revision of its last request, a Campaign with that of its first.
   private mutating func grant(_ header: ResponseHeader) -> [Effect] {
     phase = .over
-    return [.grant(Grant(header: header, key: key, revision: revision, lease: lease))]
+    return [
+      .grant(Grant(header: kind == .lock ? header : entryHeader, key: key, revision: revision, lease: lease))
+    ]
   }
 
-  /// Fails the call and removes its key.
+  /// Fails the call and removes what is its own.
   mutating func refuse(_ status: RPCStatus) -> [Effect] { [.refuse(status)] + giveUp() }
 
-  private mutating func refuseLost() -> [Effect] {
-    phase = .over
-    let refusal: Effect = .refuse(kind == .lock ? .mutexSessionExpired : .electionNotLeader)
-    return ownsLease ? [refusal, .release(.lease(lease))] : [refusal]
-  }
-
-  /// Removes the key.
   private mutating func giveUp() -> [Effect] {
     phase = .over
-    if ownsLease { return [.release(.lease(lease))] }
-    return [.release(.key(LockRecipe.removal(key: key, revision: revision)))]
+    let withdrawal: TxnRequest? = written.map { LockRecipe.withdrawal(key: key, revision: $0) }
+    return ownsLease || withdrawal != nil ? [.release(lease: ownsLease ? lease : nil, key: withdrawal)] : []
   }
 }

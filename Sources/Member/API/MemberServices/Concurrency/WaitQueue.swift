@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdStateMachine
 import EtcdWatchers
+import EtcdWire
 
 /// The keys below one prefix in order of creation, and the calls that wait until their key is the oldest. Keys of calls to other
 /// members and of clients with their own locks are in the same order.
@@ -16,8 +17,10 @@ struct WaitQueue {
     var key: Key
   }
 
-  /// News for a waiter, by token. It is not in the queue any more.
+  /// News for a waiter, by token. After `turn` and `lost`, it is not in the queue any more.
   enum Notice: Equatable {
+    /// Its key was written again at this revision.
+    case written(Int, revision: Int64)
     /// Its key is the oldest.
     case turn(Int)
     /// Its key was deleted.
@@ -41,6 +44,7 @@ struct WaitQueue {
   private(set) var unscanned: Key?
   /// Waiters whose key was deleted, for the next notices.
   private var lost: [(token: Int, created: Int64)] = []
+  private var written: [Notice] = []
 
   /// - Parameter start: the first possible key below the prefix.
   init(from start: Bytes) { unscanned = Key(start) }
@@ -73,6 +77,11 @@ struct WaitQueue {
 
   mutating func changed(_ change: Change) {
     let key = Key(change.key)
+    if !change.isDelete, !change.isCreate, let pair = try? KeyValue(decoding: change.record) {
+      for waiter in waiters[pair.createRevision] ?? [] where waiter.key == key {
+        written.append(.written(waiter.token, revision: pair.modRevision))
+      }
+    }
     if let unscanned, unscanned <= key { return }
     if change.isDelete {
       remove(key)
@@ -113,7 +122,7 @@ struct WaitQueue {
   /// The news for waiters, in order. Call it once all changes so far were received.
   mutating func takeNotices() -> [Notice] {
     if unscanned != nil { return [] }
-    var notices: [Notice] = []
+    var notices: [Notice] = exchange(&written, with: [])
     for (token, created) in lost where leave(token, created: created) { notices.append(.lost(token)) }
     lost.removeAll()
     dropDeletedKeys()
