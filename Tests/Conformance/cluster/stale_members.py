@@ -197,7 +197,7 @@ def snapshot(score: Score) -> None:
         assert until(lambda: site.as_root("KV/Put", key=b"filler") and compacted_index(site) > index), site.leader.tail()
         site.cluster.disconnect(site.follower)
     site.await_follower()
-    assert site.follower.metric("etcd_network_snapshot_receive_success"), site.follower.tail()
+    assert "finished applying incoming snapshot" in site.follower.tail(200), site.follower.tail()
     for name in ("deleted", "reused", "new-password"):
         score.equal(name + ": the token is refused", failure(begin(site.at_follower, "KV/Range", tokens[name], key=b"app/k")), "etcdserver: invalid auth token")
     site.as_root("KV/Put", key=b"app/k")
