@@ -97,6 +97,57 @@ import Testing
     #expect(count == 1 && failure.means(.noLeader))
   }
 
+  @Test(arguments: [RPCStatus.contextCanceled, .contextDeadlineExceeded])
+  func `a write that a server cuts short is not sent again, a read is`(status: RPCStatus) throws {
+    var count = 0
+    let server = try LocalServer(loop) { exchange, _, _ in
+      count += 1
+      count <= 2
+        ? exchange.replyError(Int(status.code.rawValue), status.message) : exchange.replyUnary(Bytes())
+    }
+    let client = try client([server.endpoint])
+    #expect(throws: RPCFailure.self) { try call(client, EtcdRPC.put, PutRequest(key: [1]))?.get() }
+    #expect(count == 1)
+    #expect(try call(client, EtcdRPC.range, RangeRequest())?.get() != nil)
+  }
+
+  @Test(arguments: [false, true])
+  func `after "no leader", a write goes to the next endpoint only if it is marked as unsent`(isUnsent: Bool)
+    throws
+  {
+    var count = 0
+    let servers = try (0..<2).map { _ in
+      try LocalServer(loop) { exchange, _, _ in
+        count += 1
+        count == 1
+          ? exchange.replyError(14, "etcdserver: no leader", isUnsent: isUnsent) : exchange.replyUnary(Bytes())
+      }
+    }
+    var isDone = false
+    let client = try client(servers.map(\.endpoint))
+    client.call(EtcdRPC.put, PutRequest(key: [1]), deadline: nil, requiresLeader: true) { _ in isDone = true }
+    turn { isDone }
+    withExtendedLifetime((servers, client)) { #expect(count == (isUnsent ? 2 : 1)) }
+  }
+
+  @Test(arguments: [false, true])
+  func `a lease counts as expired one TTL after its last confirmed renewal was sent`(isAnswered: Bool) throws {
+    var reply: Timer?
+    let server = try LocalServer(loop) { [loop] exchange, _, _ in
+      guard isAnswered, reply == nil else { return }
+      reply = Timer(loop, after: .seconds(1)) {
+        exchange.sendMessage(LeaseKeepAliveResponse(id: 1, ttl: 2).encoded())
+      }
+    }
+    var events: [String] = []
+    let client = try client([server.endpoint])
+    let keeper = LeaseKeeper(
+      client, 1, ttl: .seconds(2), onReply: { _ in }, onEnd: { events.append("expired") })
+    let limit = Timer(loop, after: .milliseconds(2_900)) { events.append("too late") }
+    turn { !events.isEmpty }
+    withExtendedLifetime((server, keeper, limit)) { #expect(events.first == "expired") }
+  }
+
   @Test func `a call that was repeated after a pause is freed at its end`() throws {
     var count = 0
     let server = try LocalServer(loop) { exchange, _, _ in

@@ -20,6 +20,16 @@ import Testing
     #expect(RetryPolicy.once.allows(RPCFailure(RPCStatus(.unavailable, "there is no connection available"))))
     #expect(!RetryPolicy.repeatable.allows(RPCFailure(.compacted)))
     #expect(RetryPolicy.repeatable.allows(RPCFailure(.noLeader)))
-    #expect(EtcdRPC.put.policy == .once && EtcdRPC.range.policy == .repeatable)
+  }
+
+  @Test func `a request is repeatable only if a second execution does no harm`() {
+    #expect(EtcdRPC.range.policy(RangeRequest()) == .repeatable)
+    #expect(EtcdRPC.put.policy(PutRequest()) == .once)
+    #expect(EtcdRPC.leaseGrant.policy(LeaseGrantRequest(ttl: 5)) == .repeatable)
+    #expect(EtcdRPC.leaseGrant.policy(LeaseGrantRequest(ttl: 5, id: 1)) == .once)
+    #expect(EtcdRPC.leaseRevoke.policy(LeaseRevokeRequest(id: 1)) == .once)
+    #expect(EtcdRPC.alarm.policy(AlarmRequest(action: .get)) == .repeatable)
+    #expect(EtcdRPC.alarm.policy(AlarmRequest(action: .deactivate)) == .once)
+    #expect(EtcdRPC.moveLeader.policy(MoveLeaderRequest()) == .once)
   }
 }

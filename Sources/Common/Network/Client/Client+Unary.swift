@@ -5,13 +5,15 @@ import EtcdWire
 /// A method with one request and one reply, and its retry policy.
 package struct Unary<Query: WireMessage, Reply: WireMessage>: Sendable {
   package let method: EtcdWire.Method
-  package let policy: RetryPolicy
+  let policy: @Sendable (Query) -> RetryPolicy
 
   /// - Parameter path: `Service/Method`, in the package `etcdserverpb`.
-  init(_ path: String, _ policy: RetryPolicy = .once) {
+  init(_ path: String, policy: @escaping @Sendable (Query) -> RetryPolicy) {
     method = EtcdRPC.method("/etcdserverpb." + path)
     self.policy = policy
   }
+
+  init(_ path: String, _ policy: RetryPolicy = .once) { self.init(path, policy: { _ in policy }) }
 }
 
 extension Client {
@@ -27,7 +29,9 @@ extension Client {
       return loop.post { done(.failure(RPCFailure(RPCStatus(.resourceExhausted, text)))) }
     }
     let options = RPCOptions(deadline: deadline, requiresLeader: requiresLeader, receiveBytes: receiveBytes)
-    RetryingCall(client: self, method: unary.method, query: bytes, policy: unary.policy, options: options) {
+    RetryingCall(
+      client: self, method: unary.method, query: bytes, policy: unary.policy(query), options: options
+    ) {
       done($0.flatMap(Client.decode))
     }.start(attempt: 0)
   }
@@ -130,17 +134,14 @@ private struct RetryingCall {
     // A learner, a witness, or a member without a working disk or the required leader did nothing, and another endpoint may serve. A single
     // endpoint would refuse again, unless it has another address.
     // As etcd 3.5: client/v3/retry_interceptor.go, isSafeRetry.
-    if failure.means(.notSupportedForLearner) || failure.means(.notSupportedForWitness)
+    let isRefused =
+      failure.means(.notSupportedForLearner) || failure.means(.notSupportedForWitness)
       || failure.means(.diskFull) || failure.means(.diskHangs)
-      || options.requiresLeader && failure.means(.noLeader)
-    {
-      // "No leader" also ends a proposal that has timed out.
-      let mayMove =
-        failure.hasOtherAddress && (policy == .repeatable || failure.isUnsent || !failure.means(.noLeader))
-      return client.router.endpointCount > 1 || mayMove ? startLater(attempt: next) : done(.failure(failure))
-    }
-    let isCutShort = failure.status.code == .deadlineExceeded || failure.status.code == .cancelled
-    if isCutShort || policy.allows(failure) { startLater(attempt: next) } else { done(.failure(failure)) }
+      // Without the server's mark, "no leader" may be the end of a proposal that has timed out.
+      || options.requiresLeader && failure.means(.noLeader) && (policy == .repeatable || failure.isUnsent)
+    let retries =
+      isRefused ? client.router.endpointCount > 1 || failure.hasOtherAddress : policy.allows(failure)
+    retries ? startLater(attempt: next) : done(.failure(failure))
   }
 
   private func needsToken(_ failure: RPCFailure, hadToken: Bool) -> Bool {

@@ -1,7 +1,8 @@
 import EtcdBase
 import EtcdWire
 
-/// etcd's methods, with their retry policies. As etcd 3.4: clientv3/retry.go.
+/// etcd's methods, with their retry policies. A request is repeatable only if a second execution changes nothing that anybody uses.
+/// etcd 3.4 (clientv3/retry.go) also repeats LeaseRevoke, MoveLeader, and every LeaseGrant and Alarm.
 package enum EtcdRPC {
   package static let range = Unary<RangeRequest, RangeResponse>("KV/Range", .repeatable)
   /// For callers that have a better use of a failure than to wait for a retry.
@@ -11,9 +12,12 @@ package enum EtcdRPC {
   package static let txn = Unary<TxnRequest, TxnResponse>("KV/Txn")
   package static let compact = Unary<CompactionRequest, CompactionResponse>("KV/Compact")
 
-  package static let leaseGrant = Unary<LeaseGrantRequest, LeaseGrantResponse>("Lease/LeaseGrant", .repeatable)
-  package static let leaseRevoke = Unary<LeaseRevokeRequest, LeaseRevokeResponse>(
-    "Lease/LeaseRevoke", .repeatable)
+  /// Without an ID, a second attempt at worst leaves an unused lease, which expires.
+  package static let leaseGrant = Unary<LeaseGrantRequest, LeaseGrantResponse>("Lease/LeaseGrant") {
+    $0.id == 0 ? .repeatable : .once
+  }
+  /// A second attempt could revoke a lease that was granted again under the same ID.
+  package static let leaseRevoke = Unary<LeaseRevokeRequest, LeaseRevokeResponse>("Lease/LeaseRevoke")
   package static let leaseTimeToLive = Unary<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>(
     "Lease/LeaseTimeToLive", .repeatable)
   package static let leaseLeases = Unary<LeaseLeasesRequest, LeaseLeasesResponse>(
@@ -26,18 +30,20 @@ package enum EtcdRPC {
   package static let memberList = Unary<MemberListRequest, MemberListResponse>(
     "Cluster/MemberList", .repeatable)
 
-  package static let alarm = Unary<AlarmRequest, AlarmResponse>("Maintenance/Alarm", .repeatable)
+  package static let alarm = Unary<AlarmRequest, AlarmResponse>("Maintenance/Alarm") {
+    $0.action == .get ? .repeatable : .once
+  }
   package static let status = Unary<StatusRequest, StatusResponse>("Maintenance/Status", .repeatable)
   package static let defragment = Unary<DefragmentRequest, DefragmentResponse>("Maintenance/Defragment")
   package static let hashKV = Unary<HashKVRequest, HashKVResponse>("Maintenance/HashKV", .repeatable)
-  package static let moveLeader = Unary<MoveLeaderRequest, MoveLeaderResponse>(
-    "Maintenance/MoveLeader", .repeatable)
+  package static let moveLeader = Unary<MoveLeaderRequest, MoveLeaderResponse>("Maintenance/MoveLeader")
   package static let downgrade = Unary<DowngradeRequest, DowngradeResponse>("Maintenance/Downgrade")
 
   package static let authEnable = Unary<AuthEnableRequest, AuthEnableResponse>("Auth/AuthEnable")
   package static let authDisable = Unary<AuthDisableRequest, AuthDisableResponse>("Auth/AuthDisable")
   package static let authStatus = Unary<AuthStatusRequest, AuthStatusResponse>("Auth/AuthStatus", .repeatable)
-  package static let authenticate = Unary<AuthenticateRequest, AuthenticateResponse>("Auth/Authenticate")
+  package static let authenticate = Unary<AuthenticateRequest, AuthenticateResponse>(
+    "Auth/Authenticate", .repeatable)
   package static let userAdd = Unary<AuthUserAddRequest, AuthUserAddResponse>("Auth/UserAdd")
   package static let userGet = Unary<AuthUserGetRequest, AuthUserGetResponse>("Auth/UserGet", .repeatable)
   package static let userList = Unary<AuthUserListRequest, AuthUserListResponse>("Auth/UserList", .repeatable)

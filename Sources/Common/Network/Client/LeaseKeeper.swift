@@ -12,17 +12,23 @@ package final class LeaseKeeper {
   private var stream: RPC?
   private var renewalTimer: Timer?
   private var expiryTimer: Timer?
+  /// When the latest renewal was sent. Its TTL counts from then, because the reply may have been delayed.
+  private var sentAt: Instant
   private var isOver = false
 
-  /// Calls `onEnd` when the lease has expired, or got no reply for the length of its TTL.
+  /// Calls `onEnd` when the lease has expired, or may have because no renewal was confirmed for the length of its TTL.
+  ///
+  /// - Parameter ttl: the time that the lease has left now; nil if that is unknown.
   package init(
-    _ client: Client, _ id: Int64, onReply: @escaping (LeaseKeepAliveResponse) -> Void,
+    _ client: Client, _ id: Int64, ttl: TimeSpan? = nil, onReply: @escaping (LeaseKeepAliveResponse) -> Void,
     onEnd: @escaping () -> Void
   ) {
     self.client = client
     self.id = id
     self.onReply = onReply
     self.onEnd = onEnd
+    sentAt = client.now
+    if let ttl { expiryTimer = later(ttl) { $0.finish() } }
     open()
   }
 
@@ -43,21 +49,26 @@ package final class LeaseKeeper {
   }
 
   private func open() {
-    let stream = client.open(
+    stream = client.open(
       EtcdRPC.leaseKeepAlive, RPCOptions(requiresLeader: true),
       onMessage: { [weak self] in self?.received($0) }, onEnd: { [weak self] in self?.ended($0) })
-    self.stream = stream
-    stream.send(LeaseKeepAliveRequest(id: id))
+    renew()
+  }
+
+  private func renew() {
+    sentAt = client.now
+    stream?.send(LeaseKeepAliveRequest(id: id))
   }
 
   private func received(_ bytes: UnsafeRawBufferPointer) {
     guard !isOver, let reply = try? LeaseKeepAliveResponse(decoding: bytes) else { return }
     if reply.ttl <= 0 { return finish() }
     onReply(reply)
-    renewalTimer = later(TimeSpan(nanoseconds: TimeSpan.seconds(reply.ttl).nanoseconds / 3)) { keeper in
-      keeper.stream?.send(LeaseKeepAliveRequest(id: keeper.id))
-    }
-    expiryTimer = later(.seconds(reply.ttl)) { $0.finish() }
+    let ttl = TimeSpan.seconds(reply.ttl)
+    let age = client.now - sentAt
+    renewalTimer = later(max(.zero, TimeSpan(nanoseconds: ttl.nanoseconds / 3) - age)) { $0.renew() }
+    // A first renewal can wait for a connection for longer than the TTL. The next one then tells whether the lease exists.
+    if age < ttl { expiryTimer = later(ttl - age) { $0.finish() } }
   }
 
   private func ended(_ failure: RPCFailure?) {

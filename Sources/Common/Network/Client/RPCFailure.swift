@@ -55,15 +55,17 @@ extension RPCStatus {
 
 /// Decides if a request may be repeated after a failure that leaves open if it was carried out.
 package enum RetryPolicy: Sendable {
-  /// Repeat reads, and writes that may be applied twice.
+  /// A second execution does no harm.
   case repeatable
   /// Repeat only if no member was reached.
   case once
 
-  /// As etcd 3.4: clientv3/retry.go.
+  /// As etcd 3.4: clientv3/retry.go. That client also repeats a write that a server has canceled or timed out, and so may execute it twice.
   func allows(_ failure: RPCFailure) -> Bool {
+    if self == .repeatable {
+      return [.unavailable, .deadlineExceeded, .cancelled].contains(failure.status.code)
+    }
     guard failure.status.code == .unavailable else { return false }
-    if self == .repeatable { return true }
     let text = failure.status.message
     return text == "there is no address available" || text == "there is no connection available"
   }

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdCLI
 import EtcdEvent
 import EtcdInternalClient
@@ -16,9 +17,11 @@ final class Session {
 
   init(_ invocation: Invocation, ttl: Int64 = standardTTL) throws(Failure) {
     let query = LeaseGrantRequest(ttl: ttl > 0 ? ttl : Self.standardTTL)
-    lease = try invocation.call(EtcdRPC.leaseGrant, query, deadline: nil).reply().id
+    let grant = try invocation.call(EtcdRPC.leaseGrant, query, deadline: nil).reply()
+    lease = grant.id
     keeper = LeaseKeeper(
-      try invocation.client(), lease, onReply: { _ in }, onEnd: { [unowned self] in isExpired = true })
+      try invocation.client(), lease, ttl: .seconds(grant.ttl), onReply: { _ in },
+      onEnd: { [unowned self] in isExpired = true })
   }
 }
 
