@@ -202,12 +202,19 @@ extension ScriptedCluster {
   }
 
   @Test func `a read is sent to every member, a removal only once`() throws {
-    cluster.leaderless = [first, second]
+    for method in ["GET", "DELETE"] { cluster.replies[method + " /v2/keys/a"] = (503, "") }
     let removal = try cluster.run("rm a", at: "\(first),\(second)")
     let member = try #require(cluster.requests.first).member
     #expect(removal == Outcome(code: 4, errors: "Error:  client: etcd member \(member) has no leader\n"))
-    #expect(cluster.requests.count == 1)
-    #expect(try cluster.run("get a", at: "\(first),\(second)").code == 4 && cluster.requests.count == 3)
+    #expect(cluster.requests.map(\.line) == ["GET /version", "DELETE /v2/keys/a"])
+    #expect(try cluster.run("get a", at: "\(first),\(second)").code == 4 && cluster.requests.count == 4)
+  }
+
+  @Test(arguments: [(500, 1), (502, 1), (503, 1), (501, 2)])
+  func `a write goes to another member only after a readonly proxy's refusal`(status: Int, count: Int) throws {
+    cluster.replies["PUT /v2/keys/a"] = (status, "")
+    #expect(try cluster.run("set a 1", at: "\(first),\(second)").code == 4)
+    #expect(cluster.requests.count { $0.line.hasPrefix("PUT") } == count)
   }
 
   @Test func `if nobody listens, the exit code is 2 and the error says what to do`() throws {

@@ -1,10 +1,11 @@
 """etcdctl in v2 mode (`ETCDCTL_API=2`), four ways: Debian's against Go etcd is the truth; Debian's against ours shows the
 v2 API, ours against Go the tool. Help pages, watches, commands run by watches, and backups are shown at the end.
 
-usage: etcdctl_v2.py [server|tool|help|live|backup] ...   only some of the parts
+usage: etcdctl_v2.py [server|tool|help|live|backup|failover] ...   only some of the parts
 """
 import concurrent.futures, re, shlex
 from support.clusters import *
+from support.relays import Relay
 
 need(GO, "Debian's etcd-server")
 need(GOCTL, "Debian's etcd-client")
@@ -184,6 +185,38 @@ def live(score, binary):
     server.kill()
 
 
+class Cutter(Relay):
+    """Breaks each connection that has delivered a write, before the reply."""
+    doomed = frozenset()
+
+    def swallows(self, piece, connection, is_reply):
+        if is_reply and connection in self.doomed:
+            raise OSError
+        if not is_reply and piece.startswith((b"POST ", b"PUT ")):
+            self.doomed |= {connection}
+        return False
+
+
+def failover(score):
+    """A write passes over members that do not respond, and is sent to only one."""
+    server = Server(OURS, flags=["--enable-v2"])
+
+    def etcdctl(ports, *words):
+        endpoints = ",".join("http://127.0.0.1:%d" % port for port in ports)
+        return subprocess.run([OURCTL, *PATIENT, "--no-sync", "--endpoints", endpoints, *words], capture_output=True, text=True, env=V2, timeout=60)
+    ports = [free_port() for _ in range(2)]
+    relays = [Cutter(port, server.client) for port in ports]
+    score.equal("a write whose reply is lost fails", etcdctl(ports, "mk", "--in-order", "queue", "x").returncode, 4)
+    score.equal("and is executed once", len(etcdctl([server.client], "ls", "queue").stdout.split()), 1)
+    ports = [free_port() for _ in range(4)] + [server.client]
+    for words in (["set", "a", "1"], ["mk", "b", "1"], ["rm", "b"]) * 2:
+        done = etcdctl(ports, *words)
+        score.check("%s finds the member that responds" % words[0], done.returncode == 0, done.stderr)
+    for relay in relays:
+        relay.close()
+    server.kill()
+
+
 def backups(score, parts):
     """Backups by ours and by Debian's tool, of Go's directory and of ours, of one member and of one of three: both start from
     each, hold the same, and take further writes."""
@@ -248,6 +281,7 @@ def started_backup(score, name, binary, data, has_v3):
 
 if __name__ == "__main__":
     both = {"server", "tool"}
-    Score("etcdctl_v2").run({"steps": lambda score: scripts(score, both), "help": help_pages, "live": lambda score: live(score, GO),
+    Score("etcdctl_v2").run({"steps": lambda score: scripts(score, both), "help": help_pages, "failover": failover,
+                             "live": lambda score: live(score, GO),
                              "live_on_ours": lambda score: live(score, OURS), "backup": lambda score: backups(score, both)},
                             also={"server": lambda score: scripts(score, {"server"}), "tool": lambda score: scripts(score, {"tool"})})

@@ -4,9 +4,10 @@ import EtcdEvent
 import EtcdHTTP
 import EtcdTransport
 
-/// HTTP client of the v2 API. Tries one member after another until one replies.
+/// HTTP client of the v2 API. Tries one member after another until one replies. Each request uses a new connection.
 ///
-/// As etcd 3.4: client/client.go, httpClusterClient. Each request uses a new connection.
+/// As etcd 3.4: client/client.go, httpClusterClient. That client also sends most writes to the next member after a timeout or a server error,
+/// and so may execute them twice.
 final class V2Client {
   /// As etcd 3.4: etcdctl/ctlv2/command/util.go, defaultDialTimeout.
   static let dialTimeout = TimeSpan.seconds(30)
@@ -18,10 +19,14 @@ final class V2Client {
     var parameters: [(name: String, value: String)] = []
     var body: Bytes?
     var contentType = ""
-    /// Must not be sent twice, because a repeated change could have another result.
-    var isOneShot = false
     /// A long poll: it has no timeout.
     var isWait = false
+
+    var writes: Bool { method != "GET" }
+    /// Its error is only the last member's reason. As etcd 3.4: client/keys.go, oneShotCtxValue.
+    var hasShortError: Bool {
+      method == "DELETE" && path.hasPrefix("/v2/keys") || parameters.contains { $0 == ("prevExist", "false") }
+    }
   }
 
   typealias Reply = PeerFetch.Reply
@@ -86,10 +91,12 @@ final class V2Client {
     var reasons: [String] = []
     var isConnection = true
     var hasReply = false
-    for place in pinned..<(pinned + members.count) {
-      let place = place % members.count
+    for attempt in members.indices {
+      let place = (pinned + attempt) % members.count
       let member = members[place]
-      let outcome = send(query, to: member, limit: limit)
+      // A write cannot fail over once it is sent, so a read first shows whether this member responds.
+      let absence = query.writes && attempt < members.count - 1 ? failedProbe(of: member, limit: limit) : nil
+      let outcome = absence ?? send(query, to: member, limit: limit)
       if let limit, dialer.loop.clock >= limit { throw .deadline }
       switch outcome {
       case .success(let reply) where reply.status / 100 != 5:
@@ -112,13 +119,21 @@ final class V2Client {
           failure.text == "i/o timeout"
             ? "client: endpoint \(member.text) exceeded header timeout" : failure.text)
       }
-      if query.isOneShot {
-        pinned = (place + 1) % members.count
-        throw .other(
-          ([reasons[0]] + (hasReply ? [] : explain(endpoints)).map { "  \($0)" }).joined(separator: "\n"))
-      }
+      // Status 501 is the refusal of a readonly proxy. After any other failure, the write may have been executed.
+      if query.writes, absence == nil, (try? outcome.get())?.status != 501 { break }
     }
-    throw .unavailable(reasons, isConnection: isConnection, advice: hasReply ? [] : explain(endpoints))
+    let advice: [String] = hasReply ? [] : explain(endpoints)
+    if query.hasShortError {
+      throw .other((reasons.suffix(1) + advice.map { "  \($0)" }).joined(separator: "\n"))
+    }
+    throw .unavailable(reasons, isConnection: isConnection, advice: advice)
+  }
+
+  /// Nil if the member responds without a server error.
+  private func failedProbe(of member: EndpointURL, limit: Instant?) -> Result<Reply, PeerFetchFailure>? {
+    let outcome = send(Query(method: "GET", path: "/version"), to: member, limit: limit)
+    if case .success(let reply) = outcome, reply.status / 100 != 5 { return nil }
+    return outcome
   }
 
   private func send(
@@ -144,7 +159,7 @@ final class V2Client {
     if !query.parameters.isEmpty { path += "?" + String(utf8: Self.form(query.parameters)) }
     var request = Request(query.method, path, authority: member.authority, scheme: member.scheme.rawValue)
     // A readonly proxy then says where to write.
-    if query.method != "GET" { request.headers.add("accept", "*/*") }
+    if query.writes { request.headers.add("accept", "*/*") }
     if !query.contentType.isEmpty { request.headers.add("content-type", query.contentType) }
     if let credentials { request.headers.add("authorization", "Basic \(Base64.encode(credentials.bytes))") }
     if let body = query.body { request.body = .bytes(body) }

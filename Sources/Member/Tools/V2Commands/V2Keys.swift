@@ -51,7 +51,7 @@ enum V2Keys {
 
   @Sendable static func make(_ run: V2Invocation) throws(V2Failure) {
     if run.flags.bool("in-order") { return try write(run, [], method: "POST") }
-    try write(run, [("prevExist", "false")], isOneShot: true)
+    try write(run, [("prevExist", "false")])
   }
 
   @Sendable static func update(_ run: V2Invocation) throws(V2Failure) {
@@ -59,7 +59,7 @@ enum V2Keys {
   }
 
   @Sendable static func makeDirectory(_ run: V2Invocation) throws(V2Failure) {
-    try write(run, [("prevExist", "false")], isDirectory: true, isOneShot: true)
+    try write(run, [("prevExist", "false")], isDirectory: true)
   }
 
   @Sendable static func setDirectory(_ run: V2Invocation) throws(V2Failure) {
@@ -72,11 +72,10 @@ enum V2Keys {
 
   private static func write(
     _ run: V2Invocation, _ parameters: [(name: String, value: String)], method: String = "PUT",
-    isDirectory: Bool = false, isOneShot: Bool = false
+    isDirectory: Bool = false
   ) throws(V2Failure) {
     var query = V2Client.Query(
-      method: method, path: path(try run.key()), parameters: parameters, contentType: form, isOneShot: isOneShot
-    )
+      method: method, path: path(try run.key()), parameters: parameters, contentType: form)
     if isDirectory { query.parameters.append(("dir", "true")) }
     var fields: [(name: String, value: String)] = isDirectory ? [] : [("value", String(utf8: try run.value()))]
     if case let ttl = run.flags.integer("ttl"), ttl > 0 { fields.append(("ttl", "\(ttl)")) }
@@ -109,7 +108,7 @@ enum V2Keys {
     _ run: V2Invocation, _ parameters: [(name: String, value: String)]
   ) throws(V2Failure) {
     let query = V2Client.Query(
-      method: "DELETE", path: path(try run.key()), parameters: parameters, contentType: form, isOneShot: true)
+      method: "DELETE", path: path(try run.key()), parameters: parameters, contentType: form)
     let response = try response(run, query)
     if !response.node.isDirectory || run.format != "simple" { response.show(as: run.format) }
   }
