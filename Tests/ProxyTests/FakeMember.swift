@@ -47,6 +47,8 @@ final class FakeMember: ExchangeHandler {
   private var bodies: [ObjectIdentifier: Bytes] = [:]
   /// Resets requests for keys instead of answering them.
   var resetsRequests = false
+  /// Resets the stream of each Put with CANCEL.
+  var cancelsWrites = false
   /// The URLs on the page `/members`, which peers serve.
   var members: [EndpointURL] = []
   var identity = ClusterIdentity(cluster: 7)
@@ -106,6 +108,7 @@ final class FakeMember: ExchangeHandler {
     guard exchange.isGRPC else { return }
     let message = Bytes(bodies.removeValue(forKey: ObjectIdentifier(exchange))?.dropFirst(5) ?? [])
     if exchange.path.hasPrefix("/etcdserverpb.") { requests.append(exchange.path) }
+    if cancelsWrites, exchange.path.hasSuffix("/Put") { return exchange.reset(.cancel) }
     if let status = refusal(exchange.path) {
       return exchange.replyError(Int(status.code.rawValue), status.message)
     }

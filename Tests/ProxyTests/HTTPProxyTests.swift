@@ -83,6 +83,17 @@ import Testing
   }
 
   @Test(arguments: [false, true])
+  func `a write whose stream the member cancels ends as unavailable`(sharesCalls: Bool) throws {
+    var features = ProxyFeatures()
+    features.sharesCalls = sharesCalls
+    let setup = try Setup(features)
+    for member in setup.members { member.cancelsWrites = true }
+    let call = RawCall(setup.loop, to: "10.0.0.9:2379", "/etcdserverpb.KV/Put", PutRequest(key: "k".bytes))
+    #expect(call.headers?["grpc-status"] == "14")
+    #expect(setup.members.flatMap(\.requests).count { $0.hasSuffix("/Put") } == 1)
+  }
+
+  @Test(arguments: [false, true])
   func `a reply names the member that answered, over HTTP/1.1 and gRPC`(sharesCalls: Bool) throws {
     var features = ProxyFeatures()
     features.sharesCalls = sharesCalls

@@ -51,6 +51,14 @@ import Testing
     #expect(member.value("k") == "2" && member.value("lz/k") == "" && member.kvCalls == before + 1)
   }
 
+  @Test(arguments: [RPCStatus.contextDeadlineExceeded, .contextCanceled])
+  func `a write whose transaction is cut short fails with a status after which no client resends it`(
+    status: RPCStatus
+  ) {
+    member.refusal = { path, _ in path.hasSuffix("/Txn") ? status : nil }
+    #expect(throws: RPCFailure(.timeout)) { try write("2", through: owner) }
+  }
+
   @Test func `a write through another proxy happens only after the owner has given the key back`() throws {
     _ = try read()
     let before = member.store.changes.count

@@ -20,6 +20,8 @@ final class LeasingMember: ExchangeHandler {
   var txnOperations = Limits.Leasing.txnOperations
   /// Called once, before the next watch is confirmed.
   var onWatch: (() -> Void)?
+  /// Answers a call with this status instead of serving it; nil for calls that it serves.
+  var refusal: (_ path: String, _ message: Bytes) -> RPCStatus? = { _, _ in nil }
   private let server: HTTPServer
   private var context: ServerContext?
   private var deframers: [ObjectIdentifier: GRPCDeframer] = [:]
@@ -88,6 +90,7 @@ final class LeasingMember: ExchangeHandler {
 
   private func answer(_ exchange: Exchange, _ message: Bytes) throws {
     if exchange.path.contains(".KV/") { kvCalls += 1 }
+    if let status = refusal(exchange.path, message) { return exchange.fail(status) }
     switch exchange.path.split(separator: "/").last {
     case "Range":
       let range = try RangeRequest(decoding: message)

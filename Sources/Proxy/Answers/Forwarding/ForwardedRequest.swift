@@ -588,7 +588,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     trace?.error = RPCStatus(failure)
     // The member has not looked at the request. The proxy cannot send it again, but the client can.
     if failure == .notProcessed { return exchange.reset(.refusedStream) }
-    if case .reset(let code) = failure, isGRPC { return exchange.reset(code) }
+    // After CANCEL, clientv3 would resend a write that the member may have executed.
+    if case .reset(let code) = failure, isGRPC, code != .cancel { return exchange.reset(code) }
     let status = RPCStatus(.unavailable, "transport is closing")
     // gRPC clients try another endpoint after this code, and after no other.
     if isGRPC { return exchange.fail(status) }

@@ -132,7 +132,9 @@ final class LeasingWriter: PendingAnswer {
       switch result {
       case .failure(let failure):
         hub.end(ticket, .unknown)
-        end(.failure(failure))
+        // The deadline of that call was the proxy's own. After these codes, clientv3 resends a write while its own deadline allows.
+        let isCutShort = [.deadlineExceeded, .cancelled].contains(failure.status.code)
+        end(.failure(isCutShort ? RPCFailure(.timeout, isUnsent: failure.isUnsent) : failure))
       case .success(let reply):
         switch plan.outcome(of: reply) {
         case .malformed:
