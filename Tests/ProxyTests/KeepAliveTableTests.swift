@@ -3,17 +3,51 @@ import Testing
 
 @testable import EtcdSharing
 
+extension KeepAliveTable {
+  /// The streams that are answered, where no renewal has joined and the time therefore does not matter.
+  fileprivate mutating func renewed(_ renewal: Renewal) -> [StreamID] {
+    renewed(renewal, at: Instant(nanoseconds: 0)).map(\.stream)
+  }
+}
+
 @Suite struct KeepAliveTableTests {
   private func at(_ seconds: Double) -> Instant { Instant(nanoseconds: Int64(seconds * 1e9)) }
   private func renewal(_ ttl: Int64) -> KeepAliveTable.Renewal { .init(lease: 7, ttl: ttl) }
 
-  @Test func `renewals sent at once cost one call, and each gets the reply`() {
+  private func replies(_ pairs: (Int, Int64)...) -> [KeepAliveTable.Reply] {
+    pairs.map { KeepAliveTable.Reply(stream: $0.0, ttl: $0.1) }
+  }
+
+  @Test func `renewals that join one in flight cost no call, and get the time that is left`() {
     var table = KeepAliveTable()
     #expect(table.request(7, by: 1, at: at(0)) == .send)
-    #expect(table.request(7, by: 2, at: at(0)) == .wait)
-    #expect(table.request(7, by: 2, at: at(0)) == .wait)
-    #expect(table.renewed(renewal(9)) == [1, 2, 2])
+    #expect(table.request(7, by: 2, at: at(1.5)) == .wait)
+    #expect(table.request(7, by: 2, at: at(1.5)) == .wait)
+    #expect(table.renewed(renewal(9), at: at(2)) == replies((1, 9), (2, 7), (2, 7)))
+    #expect(table.pendingLeases.isEmpty)
     #expect(table.renewed(renewal(9)) == [])
+  }
+
+  enum Obstacle: CaseIterable { case lateReply, missingLease, invalidation }
+
+  @Test(arguments: Obstacle.allCases)
+  func `joined renewals share the next call if the reply says nothing about them`(obstacle: Obstacle) {
+    var table = KeepAliveTable()
+    _ = table.request(7, by: 1, at: at(0))
+    if obstacle == .invalidation { table.invalidate() }
+    for stream in [2, 3] { #expect(table.request(7, by: stream, at: at(1)) == .wait) }
+    let ttl: Int64 = obstacle == .missingLease ? 0 : 9
+    #expect(table.renewed(renewal(ttl), at: at(obstacle == .lateReply ? 8 : 2)) == replies((1, ttl)))
+    #expect(table.pendingLeases == [7])
+    #expect(table.renewed(renewal(9), at: at(9)) == replies((2, 9), (3, 9)))
+    #expect(table.byStream == [2: [7]])
+  }
+
+  @Test func `a client that is alone gets the full TTL for each of several renewals sent at once`() {
+    var table = KeepAliveTable()
+    for _ in 0..<3 { _ = table.request(7, by: 1, at: at(0)) }
+    #expect(table.renewed(renewal(9), at: at(0.1)) == replies((1, 9)))
+    #expect(table.renewed(renewal(9), at: at(0.2)) == replies((1, 9), (1, 9)))
   }
 
   @Test
@@ -50,6 +84,7 @@ import Testing
     #expect(table.request(7, by: 2, at: at(0.1)) == .send)
     #expect(table.request(7, by: 3, at: at(0.1)) == .wait)
     table.left(2)
+    #expect(table.renewed(renewal(9), at: at(0.1)) == [])
     #expect(table.renewed(renewal(9)) == [3])
     // The one that waited leads.
     #expect(table.request(7, by: 4, at: at(0.2)) == .reply(renewal(8)))

@@ -49,7 +49,7 @@ final class KeepAliveHub: SharedStream {
     case .reply(let renewal):
       sharedCount += 1
       clients[stream]?.renewed(LeaseKeepAliveResponse(header: header, id: renewal.lease, ttl: renewal.ttl))
-    case .wait: sharedCount += 1
+    case .wait: break
     case .send: isOpen ? sendRenewal(of: lease) : openStream()
     }
   }
@@ -91,8 +91,12 @@ final class KeepAliveHub: SharedStream {
     route?.replyArrived()
     if unanswered > 0 { route?.expect(.renewal) }
     if let header = reply.header { self.header = header }
-    for stream in table.renewed(KeepAliveTable.Renewal(lease: reply.id, ttl: reply.ttl)) {
-      clients[stream]?.renewed(reply)
+    let answers = table.renewed(KeepAliveTable.Renewal(lease: reply.id, ttl: reply.ttl), at: link.loop.now)
+    if table.leases[reply.id]?.isPending == true { sendRenewal(of: reply.id) }
+    sharedCount += UInt64(answers.dropFirst().count)
+    for answer in answers {
+      clients[answer.stream]?.renewed(
+        LeaseKeepAliveResponse(header: reply.header, id: reply.id, ttl: answer.ttl))
     }
   }
 

@@ -5,6 +5,8 @@ import EtcdBase
 /// Of the streams that keep a lease alive, one *leads*: its renewals go to the member. The others get the remaining time of the last
 /// reply, for a third of the lease's time. Then the next stream that sends a renewal leads. So no client is promised more than the
 /// member promised, and a lease ends no later than if each client had called the member itself.
+/// A renewal that arrives while another is in flight never gets that one's reply as it is, because the member may have made the reply
+/// before the client sent its renewal. It gets the remaining time too, or waits for the next renewal.
 /// etcd 3.4 (proxy/grpcproxy/lease.go) goes on renewing by itself for as long again as the lease lasts.
 struct KeepAliveTable {
   typealias StreamID = Int
@@ -17,15 +19,21 @@ struct KeepAliveTable {
   enum Decision: Equatable {
     /// Send a renewal to a member. This stream gets the reply too.
     case send
-    /// A renewal is under way. This stream gets the reply too.
+    /// A renewal is under way. This stream is answered after its reply.
     case wait
     case reply(Renewal)
+  }
+  struct Reply: Equatable {
+    var stream: StreamID
+    var ttl: Int64
   }
 
   struct Lease {
     var leader: StreamID?
     /// Streams that wait for the reply, one entry for each renewal that they sent.
     var waiting: [StreamID] = []
+    /// The same for the renewals that arrived after the one under way was sent.
+    var joined: [StreamID] = []
     /// A renewal is on its way to a member.
     var isPending = false
     /// The member's last reply, and when its renewal was sent.
@@ -54,8 +62,11 @@ struct KeepAliveTable {
     byStream[stream, default: []].insert(id)
     var lease = leases.removeValue(forKey: id) ?? Lease(sentAt: now)
     defer { leases[id] = lease }
-    lease.waiting.append(stream)
-    if lease.isPending { return .wait }
+    if lease.isPending {
+      lease.joined.append(stream)
+      return .wait
+    }
+    lease.waiting = [stream]
     lease.isPending = true
     lease.sentAt = now
     if let former = exchange(&lease.leader, with: stream), former != stream { unlink(former, id) }
@@ -71,26 +82,35 @@ struct KeepAliveTable {
     return lease.ttl > passed ? Renewal(lease: id, ttl: lease.ttl - passed) : nil
   }
 
-  /// A member replied. Returns the streams that get the reply, each once for every renewal that it sent.
-  mutating func renewed(_ renewal: Renewal) -> [StreamID] {
+  /// A member replied. Returns the replies for the streams, one for each renewal that is answered. If the lease is still pending
+  /// afterwards, send another renewal.
+  mutating func renewed(_ renewal: Renewal, at now: Instant) -> [Reply] {
     guard var lease = leases[renewal.lease], lease.isPending else { return [] }
-    let waiting: [StreamID] = exchange(&lease.waiting, with: [])
-    lease.isPending = false
+    var replies = exchange(&lease.waiting, with: []).map { Reply(stream: $0, ttl: renewal.ttl) }
+    let joined: [StreamID] = exchange(&lease.joined, with: [])
     lease.ttl = renewal.ttl
     // Counted from the sending: the member's own time began later.
     lease.since = renewal.ttl > 0 && !lease.isInvalid ? lease.sentAt : nil
     lease.isInvalid = false
-    for stream in waiting where stream != lease.leader { unlink(stream, renewal.lease) }
+    if let left = remaining(renewal.lease, lease, now), !joined.contains(where: { $0 == lease.leader }) {
+      replies += joined.map { Reply(stream: $0, ttl: left.ttl) }
+    } else if !joined.isEmpty {
+      for stream in Set(replies.map(\.stream)).subtracting(joined) { unlink(stream, renewal.lease) }
+      leases[renewal.lease] = Lease(leader: joined[0], waiting: joined, isPending: true, sentAt: now)
+      return replies
+    }
+    lease.isPending = false
+    for reply in replies where reply.stream != lease.leader { unlink(reply.stream, renewal.lease) }
     if lease.since == nil || lease.leader == nil || leases.count > capacity {
       if let leader = lease.leader { unlink(leader, renewal.lease) }
       leases[renewal.lease] = nil
-      guard leases.count >= capacity, lease.sentAt >= nextPurge else { return waiting }
+      guard leases.count >= capacity, lease.sentAt >= nextPurge else { return replies }
       nextPurge = lease.sentAt + Limits.GRPCProxy.leasePurgeInterval
       invalidate()
     } else {
       leases[renewal.lease] = lease
     }
-    return waiting
+    return replies
   }
 
   private mutating func unlink(_ stream: StreamID, _ id: Int64) {
@@ -103,7 +123,8 @@ struct KeepAliveTable {
     for id in byStream.removeValue(forKey: stream) ?? [] {
       guard var lease = leases[id] else { continue }
       lease.waiting.removeAll { $0 == stream }
-      if lease.leader == stream { lease.leader = lease.waiting.first }
+      lease.joined.removeAll { $0 == stream }
+      if lease.leader == stream { lease.leader = lease.waiting.first ?? lease.joined.first }
       leases[id] = lease.isPending || lease.leader != nil ? lease : nil
     }
   }
@@ -125,9 +146,9 @@ struct KeepAliveTable {
   mutating func failed() -> Set<StreamID> {
     var waited: Set<StreamID> = []
     for (id, lease) in leases where lease.isPending {
-      waited.formUnion(lease.waiting)
+      waited.formUnion(lease.waiting + lease.joined)
       leases[id] = nil
-      for stream in lease.waiting { unlink(stream, id) }
+      for stream in lease.waiting + lease.joined { unlink(stream, id) }
       if let leader = lease.leader { unlink(leader, id) }
     }
     return waited
