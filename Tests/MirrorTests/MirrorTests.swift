@@ -236,6 +236,24 @@ import Testing
         == cluster.replies(RangeRequest(key: "a".bytes)).member)
   }
 
+  @Test func `a read goes to a member if the mirror cuts its revision during the confirmation`() throws {
+    let cluster = MirroredStore()
+    cluster.run()
+    let old = cluster.put("a")
+    let newest = cluster.put("a")
+    cluster.run()
+    let (past, present) = (Reader(), Reader())
+    cluster.mirror.wait(past, revision: old, now: cluster.now)
+    cluster.mirror.wait(present, revision: 0, now: cluster.now)
+    try cluster.mirror.store.compact(at: newest)
+    for _ in 0..<2 {
+      cluster.run()
+      cluster.advance(.milliseconds(50))
+    }
+    cluster.run()
+    #expect(past.outcome == .passOn && present.outcome == .current)
+  }
+
   @Test func `a mirror that is too large stops once`() {
     let cluster = MirroredStore { $0.maxBytes = 40_000 }
     cluster.put("a")

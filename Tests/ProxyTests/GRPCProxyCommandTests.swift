@@ -47,6 +47,28 @@ import Testing
     #expect(throws: RPCFailure(RPCStatus(.connectionLost))) { try result?.get() }
   }
 
+  @Test func `a shared watch is not refused because a lagging member still requires authentication`() throws {
+    let setup = GRPCProxies()
+    defer { withExtendedLifetime(setup) {} }
+    let member = try LeasingMember(setup.loop, "http://10.0.0.1:2379")
+    setup.serve(flush: member.flush, close: member.close)
+    let client = try setup.start(["--endpoints", "10.0.0.1:2379"])
+    member.refusal = { path, message in
+      path.hasSuffix("/Range") && (try? RangeRequest(decoding: message))?.serializable == true
+        ? .userEmpty : nil
+    }
+    var replies: [WatchResponse] = []
+    for count in 1...2 {
+      let watch = client.open(
+        EtcdRPC.watch, onMessage: { if let reply = try? WatchResponse(decoding: $0) { replies.append(reply) } },
+        onEnd: { _ in })
+      watch.send(WatchRequest(requestUnion: .createRequest(WatchCreateRequest(key: "k".bytes))))
+      try #require(run(setup.loop) { replies.count == count })
+    }
+    #expect(replies.map(\.cancelReason) == ["", ""])
+    #expect(setup.shows("watchers_coalescing_total 1"))
+  }
+
   /// Replies of a proxy with these flags to `PUT` and `GET` of a v2 key, and to `GET /health`.
   private func replies(_ flags: [String]) throws -> [String] {
     let setup = GRPCProxies()

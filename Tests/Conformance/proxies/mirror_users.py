@@ -140,6 +140,16 @@ def denied_transaction():
     only_root_reads_during_outage(member, client, root, reader)
 
 
+def granted_permission():
+    """A denial that the mirror has cached does not outlast the grant of the permission."""
+    _, client, root, reader = mirror_with_former_reader()
+    for _ in range(3):
+        assert until(lambda: client.attempt("KV/Range", key=b"k", metadata=reader)[:2] == PERMISSION_DENIED)
+        client.call("Auth/UserGrantRole", user="reader", role="mirror", metadata=root)
+        score.equal("the next read succeeds", client.attempt("KV/Range", key=b"k", metadata=reader)[0], "ok")
+        client.call("Auth/UserRevokeRole", name="reader", role="mirror", metadata=root)
+
+
 def health_without_permissions():
     """Permissions do not survive a restart, so a load balancer must prefer the mirrors that still have them."""
     member, direct = member_with_users()
@@ -156,4 +166,4 @@ def health_without_permissions():
         score.equal("/%s fails after a restart" % page, fetch("http://%s/%s" % (front.endpoint, page))[0], 503)
 
 
-score.run([keeps_following, restart_in_an_outage, forwarded_reads, denied_transaction, health_without_permissions])
+score.run([keeps_following, restart_in_an_outage, forwarded_reads, denied_transaction, granted_permission, health_without_permissions])

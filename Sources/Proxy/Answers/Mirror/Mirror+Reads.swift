@@ -183,6 +183,7 @@ extension Mirror {
       if isReached || !knowsProgress && !isWaitingForDisk && upstream?.fetch == nil {
         freshSince = reads.requestedAt
       }
+      if isReached { reads.passOn(below: store.compactRevision) }
       if isReached { reads.reached() } else if !knowsProgress { reads.failed(.passOn) }
     }
     var settled: [WaitingReads.Settled] = []

@@ -69,6 +69,13 @@ struct WaitingReads {
     target = revision
   }
 
+  /// The mirror has cut its history while these reads waited. Members may still have their revisions.
+  mutating func passOn(below oldestRevision: Int64) {
+    func isCut(_ read: Waiting) -> Bool { read.revision > 0 && read.revision < oldestRevision }
+    for read in requested where isCut(read) { settled.append((read.reader, .passOn)) }
+    requested.removeAll(where: isCut)
+  }
+
   /// The mirror has reached the confirmed revision.
   mutating func reached() {
     target = nil

@@ -91,12 +91,10 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
     host.sendProbes()
   }
 
+  /// Only a member refuses a read: the client may have been granted the permission since the verdict.
   fileprivate func continueRead(_ call: ProxyCall, _ verdict: ReadRights.Verdict) {
-    switch (verdict, call.server.query) {
-    case (.allowed, let query?): read(call, access(to: query))
-    case (.refused(let status), .range?): call.server.fail(status)
-    default: passOn(call)
-    }
+    guard verdict == .allowed, let query = call.server.query else { return passOn(call) }
+    read(call, access(to: query))
   }
 
   // MARK: Replies

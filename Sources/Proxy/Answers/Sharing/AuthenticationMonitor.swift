@@ -66,4 +66,11 @@ extension ClusterLink {
       done(ReadRights.verdict($0))
     }
   }
+
+  /// A watch needs no quorum, but clients never retry a refused one. So a refusal, which may come from a lagging member, is confirmed.
+  func askPermission(toWatch keys: KeyRange, _ done: @escaping (ReadRights.Verdict) -> Void) {
+    askPermission(to: keys, serializable: true) { [self] verdict in
+      if case .refused = verdict { askPermission(to: keys, serializable: false, done) } else { done(verdict) }
+    }
+  }
 }

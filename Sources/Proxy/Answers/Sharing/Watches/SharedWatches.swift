@@ -77,9 +77,9 @@ package final class SharedWatches: AnswerSource {
 
   /// Checks that an anonymous client may watch these keys.
   func checkRight(to keys: KeyRange, _ done: @escaping (ReadRights.Verdict) -> Void) {
-    guard let mirrored else { return link.askPermission(to: keys, serializable: true, done) }
+    guard let mirrored else { return link.askPermission(toWatch: keys, done) }
     mirrored.host.checkRight(keys.key, keys.rangeEnd) { [link] verdict in
-      if verdict == .passOn { link.askPermission(to: keys, serializable: true, done) } else { done(verdict) }
+      if verdict == .allowed { done(verdict) } else { link.askPermission(toWatch: keys, done) }
     }
   }
 
