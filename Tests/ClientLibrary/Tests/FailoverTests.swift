@@ -119,6 +119,23 @@ extension Faults {
       }
     }
 
+    @Test func `a revocation whose response is lost leaves a new lease with the same ID alone`() async throws {
+      try await Deployment.run { deployment in
+        try await Balancer.run(deployment.endpoints) { balancer in
+          let leases = try Deployment.connect(to: balancer.endpoint).timeout(.seconds(60)).leases
+          let id = try await leases.grant(ttl: .seconds(600)).id
+          balancer.latency.update { $0 = .seconds(3_600) }
+          let revocation = Task { try await leases.revoke(id) }
+          try await eventually { try await deployment.etcd.leases.get(id) == nil }
+          _ = try await deployment.etcd.leases.grant(ttl: .seconds(600), id: id)
+          balancer.latency.update { $0 = .zero }
+          balancer.closeConnections()
+          await expectError(.outcomeUnknown) { try await revocation.value }
+          #expect(try await deployment.etcd.leases.get(id) != nil)
+        }
+      }
+    }
+
     @Test func `a slow server still serves reads, and gets a write once`() async throws {
       try await Deployment.run { deployment in
         try await Balancer.run(deployment.endpoints) { balancer in

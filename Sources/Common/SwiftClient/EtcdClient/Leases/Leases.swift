@@ -67,9 +67,11 @@ extension Etcd {
     }
 
     /// Revokes a lease, and deletes its keys. It is no error if the lease does not exist.
+    ///
+    /// Like any write, this can throw ``EtcdError/Code/outcomeUnknown``. A retry is safe unless the ID may have been granted again.
     public func revoke(_ id: LeaseID) async throws {
       let rpc = RPC<Etcdserverpb_LeaseRevokeRequest, Etcdserverpb_LeaseRevokeResponse>(
-        "Lease", "LeaseRevoke", .repeatable)
+        "Lease", "LeaseRevoke", .write)
       do { try await etcd.call(rpc, .with { $0.id = id.rawValue }) } catch EtcdError.Code.leaseNotFound {}
     }
 
