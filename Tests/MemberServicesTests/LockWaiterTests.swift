@@ -135,25 +135,34 @@ import Testing
         == [.grant(.init(header: header(9), key: key, revision: 3, lease: 0x1f))])
   }
 
-  @Test func `a call whose claim comes too late starts over`() {
+  @Test func `a call whose claim comes too late waits without the key, or creates it if it is gone`() {
     var it = claiming()
+    var other = it
     #expect(it.applied(TxnResponse(succeeded: false), header: header(9)) == [entering])
+    let taken = TxnResponse(responses: [ResponseOp(response: .responseRange(RangeResponse(kvs: [found])))])
+    #expect(
+      other.applied(taken, header: header(9)) == [.enqueue(prefix: Bytes("n/".utf8), key: key, revision: 3)])
+    #expect(other.cancelled() == [.leaveQueue(prefix: Bytes("n/".utf8), revision: 3)])
   }
 
-  @Test func `a waiter claims its key back before it gets the lock`() {
+  @Test func `a waiter claims its key back before it gets the lock, and never recreates an unlocked key`() {
     var it = waiting()
     _ = it.turnCame()
-    let taken = KeyValue(key: key, createRevision: 7, modRevision: 8)
     #expect(
-      it.verified(taken, header: header(9)) == [
-        .propose(LockRecipe.claim(taken, name: name, value: nil, lease: 0x1f))
-      ])
+      it.verified(KeyValue(key: key, createRevision: 7, modRevision: 8), header: header(9))
+        == [.propose(LockRecipe.proclamation(key: key, revision: 7, value: nil, lease: 0x1f))])
+    var late = it
+    #expect(
+      it.applied(TxnResponse(succeeded: true), header: header(10))
+        == [.grant(.init(header: header(10), key: key, revision: 7, lease: 0x1f))])
+    #expect(late.applied(TxnResponse(succeeded: false), header: header(10)) == [.refuse(.mutexSessionExpired)])
   }
 
-  @Test func `a waiter whose key another call has withdrawn starts over`() {
+  @Test func `a waiter starts over only if another call has claimed its lost key`() {
     var it = waiting()
-    it.keyWasWritten(at: 8)
-    #expect(it.keyWasLost() == [entering])
+    var alone = it
+    #expect(it.keyWasLost(claimedAt: 8) == [entering])
+    #expect(alone.keyWasLost(claimedAt: 7) == [.refuse(.mutexSessionExpired)])
   }
 
   @Test func `whoever gives up in queue leaves it and takes the key along`() {

@@ -1,7 +1,6 @@
 import EtcdBase
 import EtcdStateMachine
 import EtcdWatchers
-import EtcdWire
 import Testing
 
 @testable import EtcdMemberServices
@@ -39,14 +38,18 @@ import Testing
     #expect(queue.waiterCount == 0)
   }
 
-  @Test func `a waiter hears that its key was written before it hears that the key is lost`() {
+  @Test(arguments: [(true, false, 3), (false, false, 0), (true, true, 0)])
+  func `a lost key counts as claimed only if that was seen earlier, and it never held the lock`(
+    isSeenEarlier: Bool, wasOldest: Bool, claimedAt: Int64
+  ) {
     var queue = queue([1, 2])
     queue.enqueue(7, key: key(2), created: 2)
-    let pair = KeyValue(key: key(2), createRevision: 2, modRevision: 3)
     queue.changed(
-      Change(revision: Revision(main: 3), isDelete: false, isCreate: false, key: key(2), record: pair.encoded()))
-    queue.changed(gone(2, 4))
-    #expect(queue.takeNotices() == [.written(7, revision: 3), .lost(7)])
+      Change(revision: Revision(main: 3), isDelete: false, isCreate: false, key: key(2), record: []))
+    if isSeenEarlier { #expect(queue.takeNotices() == []) }
+    if wasOldest { queue.changed(gone(1, 4)) }
+    queue.changed(gone(2, 5))
+    #expect(queue.takeNotices() == [.lost(7, claimedAt: claimedAt)])
   }
 
   @Test func `a predecessor that leaves does not let its follower past the holder`() {
@@ -163,8 +166,7 @@ import Testing
       let told = queue.takeNotices().map { notice in
         switch notice {
         case .turn(let token): token
-        case .lost(let token): -token
-        case .written: 0
+        case .lost(let token, _): -token
         }
       }
       #expect(Set(told) == expected && told.count == expected.count)

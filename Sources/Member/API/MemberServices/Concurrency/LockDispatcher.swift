@@ -161,7 +161,14 @@ final class LockDispatcher {
   ) {
     do throws(RPCStatus) {
       try authorizer.requireUser(call)
-      try requests.propose(body, for: call, then: done)
+      let isAnonymous: Bool = !authorizer.isEnabled
+      try requests.propose(body, for: call) { [self] result in
+        // Authentication was enabled before the entry was applied, so no member has executed it.
+        guard isAnonymous, case .failed(.userEmpty) = result, authorizer.isEnabled, !call.isFinished else {
+          return done(result)
+        }
+        propose(body, for: call, isConfirmed: true, then: done)
+      }
     } catch {
       guard error.dependsOnState, !isConfirmed, status.mayLag(behind: call) else { return done(.failed(error)) }
       proposer.awaitReadIndex { [self] failure in
@@ -251,9 +258,10 @@ final class LockDispatcher {
       switch notice {
       case .turn(let token):
         if let lockCall = waiting.removeValue(forKey: token) { perform(lockCall.waiter.turnCame(), lockCall) }
-      case .written(let token, let revision): waiting[token]?.waiter.keyWasWritten(at: revision)
-      case .lost(let token):
-        if let lockCall = waiting.removeValue(forKey: token) { perform(lockCall.waiter.keyWasLost(), lockCall) }
+      case .lost(let token, let claimedAt):
+        if let lockCall = waiting.removeValue(forKey: token) {
+          perform(lockCall.waiter.keyWasLost(claimedAt: claimedAt), lockCall)
+        }
       }
     }
     stepSearches()

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdStateMachine
 import EtcdWire
 
 /// The keys and requests behind Lock and Election, the same as those of etcd's client library. So locks taken here and locks
@@ -51,22 +52,21 @@ enum LockRecipe {
     }
   }
 
-  /// Rewrites a key that has not changed since it was `found`, and looks for an older key below the prefix. Without a `value`, the key
-  /// keeps its own.
+  /// Writes a key again if it has not changed since it was `found`, and then looks for an older key below the prefix. Otherwise it reads
+  /// the key. `lastKey` has the result of either.
   static func claim(_ found: KeyValue, name: Bytes, value: Bytes?, lease: Int64) -> TxnRequest {
-    var put = PutRequest(key: found.key, value: value ?? [], lease: lease)
-    put.ignoreValue = value == nil
     var older = RangeRequest(key: prefix(name), rangeEnd: prefixEnd(name), limit: 1, keysOnly: true)
     older.maxCreateRevision = found.createRevision - 1
     return TxnRequest(
       compare: [modified(found.key, at: found.modRevision)],
-      success: [RequestOp(request: .requestPut(put)), RequestOp(request: .requestRange(older))])
+      success: [put(found.key, value, lease: lease), RequestOp(request: .requestRange(older))],
+      failure: [RequestOp(request: .requestRange(RangeRequest(key: found.key, keysOnly: true)))])
   }
 
-  /// True if a successful `claim` has found an older key, so that the claimed one has never held the lock.
-  static func hasOlderKey(_ response: TxnResponse) -> Bool {
-    guard case .responseRange(let older)? = response.responses.last?.response else { return true }
-    return !older.kvs.isEmpty
+  /// The key that the last operation of a transaction has read.
+  static func lastKey(in response: TxnResponse) -> KeyValue? {
+    guard case .responseRange(let range)? = response.responses.last?.response else { return nil }
+    return range.kvs.first
   }
 
   /// Deletes the key if it has not been written since `revision`.
@@ -76,11 +76,9 @@ enum LockRecipe {
       success: [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: key)))])
   }
 
-  /// Sets a new value if the key is still the one created at `revision`.
-  static func proclamation(key: Bytes, revision: Int64, value: Bytes, lease: Int64) -> TxnRequest {
-    TxnRequest(
-      compare: [created(key, at: revision)],
-      success: [RequestOp(request: .requestPut(PutRequest(key: key, value: value, lease: lease)))])
+  /// Writes the key if it is still the one created at `revision`.
+  static func proclamation(key: Bytes, revision: Int64, value: Bytes?, lease: Int64) -> TxnRequest {
+    TxnRequest(compare: [created(key, at: revision)], success: [put(key, value, lease: lease)])
   }
 
   /// Deletes the key if it is still the one created at `revision`.
@@ -95,6 +93,12 @@ enum LockRecipe {
     RangeRequest(key: prefix(name), rangeEnd: prefixEnd(name), countOnly: true)
   }
 
+  /// Without a `value`, the key keeps its own.
+  private static func put(_ key: Bytes, _ value: Bytes?, lease: Int64) -> RequestOp {
+    RequestOp(
+      request: .requestPut(PutRequest(key: key, value: value ?? [], lease: lease, ignoreValue: value == nil)))
+  }
+
   private static func created(_ key: Bytes, at revision: Int64) -> Compare {
     Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(revision))
   }
@@ -106,8 +110,10 @@ enum LockRecipe {
   // MARK: Errors
 
   /// The error of an inner request as the caller sees it: the text with code 2. In 3.4 such requests pass through a client inside
-  /// the member, whose errors have no code.
-  static func error(_ status: RPCStatus) -> RPCStatus { .unmapped(status.message) }
+  /// the member, whose errors have no code. `userUncertain` keeps its code, which tells clients to retry.
+  static func error(_ status: RPCStatus) -> RPCStatus {
+    status == .userUncertain ? status : .unmapped(status.message)
+  }
 }
 
 extension RPCStatus {

@@ -17,7 +17,7 @@ import EtcdWire
 ///
 /// - A call that finds its key *claims* it by writing it again. It gets the lock only while the latest write is its own.
 /// - A call that gives up deletes the key only if the latest write is its own, and no other call can have got the lock before that write.
-/// - A waiting call whose key was claimed and then deleted starts over, at the end of the queue.
+/// - If another call claims a waiting key and then gives up, the calls that still wait start over, at the end of the queue.
 struct LockWaiter {
   enum Kind: Equatable {
     case lock
@@ -48,7 +48,7 @@ struct LockWaiter {
     var lease: Int64
   }
 
-  enum Phase: Equatable { case new, granting, entering, claiming, waiting, verifying, over }
+  enum Phase: Equatable { case new, granting, entering, claiming, waiting, verifying, reclaiming, over }
 
   let kind: Kind
   let name: Bytes
@@ -60,8 +60,6 @@ struct LockWaiter {
   private(set) var revision: Int64 = 0
   /// The revision at which this call wrote the key; nil while the call may not delete it.
   private var written: Int64?
-  /// Another call has written the key since.
-  private var isShared: Bool = false
   private(set) var phase = Phase.new
   /// From the transaction that created the key. A Campaign replies with it.
   private var entryHeader = ResponseHeader()
@@ -106,7 +104,11 @@ struct LockWaiter {
 
   /// The transaction of the last `propose` effect was applied.
   mutating func applied(_ response: TxnResponse, header: ResponseHeader) -> [Effect] {
-    phase == .entering ? entered(response, header) : claimed(response, header)
+    switch phase {
+    case .entering: entered(response, header)
+    case .claiming: claimed(response, header)
+    default: isAbandoned ? giveUp() : response.succeeded ? grant(header) : lost()
+    }
   }
 
   /// The transaction has created the key, or found it from another call with the same lease.
@@ -115,31 +117,32 @@ struct LockWaiter {
     guard let entry = LockRecipe.Entry(response) else {
       return refuse(.unmapped("etcdserver: an answer without its parts"))
     }
-    if let found = entry.found { return claim(found, value: kind == .lock ? nil : value) }
+    if let found = entry.found { return claim(found) }
     revision = header.revision
     written = header.revision
     return queue(isFirst: entry.count == 1, header)
   }
 
-  private mutating func claim(_ found: KeyValue, value: Bytes?) -> [Effect] {
-    written = nil
+  private mutating func claim(_ found: KeyValue) -> [Effect] {
     if isAbandoned { return giveUp() }
     phase = .claiming
     revision = found.createRevision
-    return [.propose(LockRecipe.claim(found, name: name, value: value, lease: lease))]
+    return [.propose(LockRecipe.claim(found, name: name, value: kind == .lock ? nil : value, lease: lease))]
   }
 
   private mutating func claimed(_ response: TxnResponse, _ header: ResponseHeader) -> [Effect] {
-    // Another call has claimed or deleted the key in the meantime.
-    guard response.succeeded else { return isAbandoned ? giveUp() : enter() }
-    let isFirst: Bool = !LockRecipe.hasOlderKey(response)
+    let found: KeyValue? = LockRecipe.lastKey(in: response)
+    guard response.succeeded else {
+      // Another call has claimed or deleted the key in the meantime. A claim is taken back only when the key's turn has come.
+      return isAbandoned || found?.createRevision == revision ? queue(isFirst: false, header) : enter()
+    }
+    let isFirst: Bool = found == nil
     written = isFirst ? nil : header.revision
     return queue(isFirst: isFirst, header)
   }
 
   /// - Parameter isFirst: there is no older key, so there never will be.
   private mutating func queue(isFirst: Bool, _ header: ResponseHeader) -> [Effect] {
-    isShared = false
     if isAbandoned { return giveUp() }
     if isFirst { return grant(header) }
     phase = .waiting
@@ -155,19 +158,24 @@ struct LockWaiter {
     return [.verify(RangeRequest(key: key, keysOnly: true))]
   }
 
-  mutating func keyWasWritten(at revision: Int64) { if revision > written ?? .max { isShared = true } }
-
   /// The key was deleted, perhaps since its lease ended.
-  mutating func keyWasLost() -> [Effect] { phase == .waiting ? lost() : [] }
+  ///
+  /// - Parameter claimedAt: see `WaitQueue.Notice.lost`.
+  mutating func keyWasLost(claimedAt: Int64 = 0) -> [Effect] {
+    guard phase == .waiting else { return [] }
+    return claimedAt > written ?? 0 ? enter() : lost()
+  }
 
   mutating func verified(_ found: KeyValue?, header: ResponseHeader) -> [Effect] {
     if isAbandoned { return giveUp() }
     guard let found, found.createRevision == revision else { return lost() }
-    return found.modRevision == written ? grant(header) : claim(found, value: nil)
+    if found.modRevision == written { return grant(header) }
+    phase = .reclaiming
+    written = nil
+    return [.propose(LockRecipe.proclamation(key: key, revision: revision, value: nil, lease: lease))]
   }
 
   private mutating func lost() -> [Effect] {
-    if isShared { return enter() }
     written = nil
     return refuse(kind == .lock ? .mutexSessionExpired : .electionNotLeader)
   }
@@ -177,7 +185,8 @@ struct LockWaiter {
   /// The last effect failed. A proposal may still be applied: its key then stays until the client unlocks it or its lease ends.
   mutating func failed(_ status: RPCStatus) -> [Effect] {
     switch phase {
-    case .granting, .entering, .claiming, .verifying: isAbandoned ? giveUp() : refuse(LockRecipe.error(status))
+    case .granting, .entering, .claiming, .verifying, .reclaiming:
+      isAbandoned ? giveUp() : refuse(LockRecipe.error(status))
     case .new, .waiting, .over: []
     }
   }
@@ -186,7 +195,7 @@ struct LockWaiter {
   mutating func cancelled() -> [Effect] {
     switch phase {
     case .waiting: return [.leaveQueue(prefix: prefix, revision: revision)] + giveUp()
-    case .granting, .entering, .claiming, .verifying:
+    case .granting, .entering, .claiming, .verifying, .reclaiming:
       isAbandoned = true
       return []
     case .new, .over: return []

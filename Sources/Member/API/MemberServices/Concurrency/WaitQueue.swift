@@ -1,7 +1,6 @@
 import EtcdBase
 import EtcdStateMachine
 import EtcdWatchers
-import EtcdWire
 
 /// The keys below one prefix in order of creation, and the calls that wait until their key is the oldest. Keys of calls to other
 /// members and of clients with their own locks are in the same order.
@@ -17,14 +16,14 @@ struct WaitQueue {
     var key: Key
   }
 
-  /// News for a waiter, by token. After `turn` and `lost`, it is not in the queue any more.
+  /// News for a waiter, by token. It is not in the queue any more.
   enum Notice: Equatable {
-    /// Its key was written again at this revision.
-    case written(Int, revision: Int64)
     /// Its key is the oldest.
     case turn(Int)
-    /// Its key was deleted.
-    case lost(Int)
+    /// Its key was deleted. `claimedAt` is the revision at which the key was last written again, if the deletion looks like the cleanup of
+    /// another call that gave up; otherwise 0. A key that was the oldest may have been unlocked instead. If the write and the deletion
+    /// arrive together, this member is catching up, and its waiter has probably been abandoned.
+    case lost(Int, claimedAt: Int64 = 0)
   }
 
   private struct CreatedKey {
@@ -43,8 +42,11 @@ struct WaitQueue {
   /// Where the scan continues; nil once all keys are known.
   private(set) var unscanned: Key?
   /// Waiters whose key was deleted, for the next notices.
-  private var lost: [(token: Int, created: Int64)] = []
-  private var written: [Notice] = []
+  private var lost: [(token: Int, created: Int64, claimedAt: Int64)] = []
+  /// For the existing keys that were written again: the last such revision, and the value of `round` then.
+  private var claims: [Key: (revision: Int64, round: Int)] = [:]
+  /// Counts the calls of `takeNotices`.
+  private var round: Int = 0
 
   /// - Parameter start: the first possible key below the prefix.
   init(from start: Bytes) { unscanned = Key(start) }
@@ -63,13 +65,14 @@ struct WaitQueue {
     order.sort { $0.created < $1.created }
     // Neither the scan nor the changes show a key that was deleted before the scan reached it.
     for (created, waiting) in waiters {
-      for waiter in waiting where live[waiter.key] != created { lost.append((waiter.token, created)) }
+      for waiter in waiting where live[waiter.key] != created { lost.append((waiter.token, created, 0)) }
     }
   }
 
   /// Starts over, since changes were missed.
   mutating func restart(from start: Bytes) {
     live.removeAll()
+    claims.removeAll()
     order.removeAll()
     front = 0
     unscanned = Key(start)
@@ -77,16 +80,13 @@ struct WaitQueue {
 
   mutating func changed(_ change: Change) {
     let key = Key(change.key)
-    if !change.isDelete, !change.isCreate, let pair = try? KeyValue(decoding: change.record) {
-      for waiter in waiters[pair.createRevision] ?? [] where waiter.key == key {
-        written.append(.written(waiter.token, revision: pair.modRevision))
-      }
-    }
     if let unscanned, unscanned <= key { return }
     if change.isDelete {
       remove(key)
     } else if change.isCreate {
       add(key, change.revision.main)
+    } else {
+      claims[key] = (change.revision.main, round)
     }
   }
 
@@ -97,7 +97,17 @@ struct WaitQueue {
 
   private mutating func remove(_ key: Key) {
     guard let created = live.removeValue(forKey: key) else { return }
-    for waiter in waiters[created] ?? [] where waiter.key == key { lost.append((waiter.token, created)) }
+    var claimedAt: Int64 = 0
+    if let claim = claims.removeValue(forKey: key), claim.round < round, hasKey(before: created) {
+      claimedAt = claim.revision
+    }
+    for waiter in waiters[created] ?? [] where waiter.key == key {
+      lost.append((waiter.token, created, claimedAt))
+    }
+  }
+
+  private func hasKey(before created: Int64) -> Bool {
+    order[front...].first { live[$0.key] == $0.created }.map { $0.created < created } ?? false
   }
 
   // MARK: Waiters
@@ -122,8 +132,11 @@ struct WaitQueue {
   /// The news for waiters, in order. Call it once all changes so far were received.
   mutating func takeNotices() -> [Notice] {
     if unscanned != nil { return [] }
-    var notices: [Notice] = exchange(&written, with: [])
-    for (token, created) in lost where leave(token, created: created) { notices.append(.lost(token)) }
+    round += 1
+    var notices: [Notice] = []
+    for (token, created, claimedAt) in lost where leave(token, created: created) {
+      notices.append(.lost(token, claimedAt: claimedAt))
+    }
     lost.removeAll()
     dropDeletedKeys()
     guard front < order.count, let first = waiters.removeValue(forKey: order[front].created) else {
