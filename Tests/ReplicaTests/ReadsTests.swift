@@ -31,14 +31,15 @@ import Testing
     #expect(reads.isEmpty)
   }
 
-  @Test func `only the reply to the last request counts`() {
+  @Test func `a reply counts if it was requested after its reads began, even if the request was repeated`() {
     var reads = reads(since: 1)
+    let earlier = reads.nextContext(now: at(0))
     reads.beginRequest()
     let first = reads.nextContext(now: at(1))
-    let second = reads.nextContext(now: at(2))
-    reads.confirm(ReadState(index: 5, context: first))
+    _ = reads.nextContext(now: at(2))
+    reads.confirm(ReadState(index: 5, context: earlier))
     #expect(reads.index == nil)
-    reads.confirm(ReadState(index: 8, context: second))
+    reads.confirm(ReadState(index: 8, context: first))
     var ready: [Reads.Waiting] = []
     reads.removeReady(applied: 7, into: &ready)
     #expect(ready.isEmpty)

@@ -51,13 +51,25 @@ extension ThreeReplicas {
     #expect(answers == [.alive(ttl: 3, grantedTTL: 3)])
   }
 
+  @Test func `an answer that takes longer than an election timeout has a shorter TTL`() throws {
+    let cluster = ThreeReplicas()
+    try cluster.grant(ttl: 10)
+    var answers: [LeaseAnswer] = []
+    cluster.drops = { $0.type == .readIndexResp }
+    cluster[1].ask([LeaseQuery(LeaseID(5), renews: true)]) { answers += $0 }
+    cluster.pass(seconds: 1.5)
+    cluster.drops = { _ in false }
+    cluster.pass(seconds: 0.3)
+    #expect(answers == [.alive(ttl: 9, grantedTTL: 10)])
+  }
+
   @Test func `a leader without a quorum answers no query`() throws {
     let cluster = ThreeReplicas()
     try cluster.grant(ttl: 60)
     cluster.drops = { _ in true }
     var answers: [LeaseAnswer] = []
     cluster[0].ask([true, false].map { LeaseQuery(LeaseID(5), renews: $0) }) { answers += $0 }
-    cluster.pass(seconds: 1.3)
+    cluster.pass(seconds: 2.1)
     #expect(answers == [.unknown, .unknown])
   }
 

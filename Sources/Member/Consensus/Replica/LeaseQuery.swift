@@ -28,6 +28,12 @@ package enum LeaseAnswer: Equatable, Sendable {
     case .unknown: nil
     }
   }
+
+  /// The answer for a later time. It never has a TTL of 0, which would tell the client of a keep-alive that its lease is gone.
+  func deducting(seconds: Int64) -> LeaseAnswer {
+    guard case .alive(let ttl, let grantedTTL) = self else { return self }
+    return ttl > seconds ? .alive(ttl: ttl - seconds, grantedTTL: grantedTTL) : .unknown
+  }
 }
 
 // Between members, each query and each answer is a pair of numbers in the encoding of `LeaseBatch`.

@@ -17,6 +17,8 @@ package struct Reads {
   /// Reads that wait for the requested index.
   private var requested: [Waiting] = []
   private var context: UInt64
+  /// The last context before the requests for `requested`.
+  private var formerContext: UInt64 = 0
   /// When the index was last requested.
   package private(set) var requestedAt = Instant(nanoseconds: 0)
   /// When the gathered reads began to wait for others; nil if they have not.
@@ -51,9 +53,10 @@ package struct Reads {
   mutating func beginRequest() {
     swap(&requested, &gathering)
     waitingSince = nil
+    formerContext = context
   }
 
-  /// A context for the next request, so that late replies to earlier ones are ignored.
+  /// A context for the next request. A leader of Go etcd ignores a request whose context it is still confirming.
   mutating func nextContext(now: Instant) -> Bytes {
     context &+= 1
     requestedAt = now
@@ -62,9 +65,10 @@ package struct Reads {
 
   mutating func confirm(_ state: ReadState) {
     // A reply that comes after its reads have failed must not answer the next ones: they may have to see more.
-    if requested.isEmpty { return }
-    let isCurrent = withUnsafeBytes(of: context.bigEndian) { $0.elementsEqual(state.context) }
-    if isCurrent { index = state.index }
+    guard isWaitingForIndex, state.context.count == 8 else { return }
+    // Any request since these reads began will do. On a slow link, no reply arrives before the request is repeated.
+    let number: UInt64 = state.context.reduce(0) { $0 << 8 | UInt64($1) }
+    if context &- number < context &- formerContext { index = state.index }
   }
 
   /// Moves the reads whose index is applied to `ready`, which must be empty. Its memory serves the next reads.

@@ -30,7 +30,7 @@ extension Replica {
     isLeader || releases.told[MemberID(node.lead)]?.level ?? .none >= .fifth
   }
 
-  /// Asks the leader. Within about an election timeout, `ReplicaEvent.leasesAnswered` has an answer for each query.
+  /// Asks the leader. Within the request timeout, `ReplicaEvent.leasesAnswered` has an answer for each query.
   package func ask(_ queries: [LeaseQuery], _ done: @escaping ([LeaseAnswer]) -> Void) {
     leases.gathered.append(LeaseRound.Call(queries: queries, done: done))
   }
@@ -48,7 +48,7 @@ extension Replica {
   private func send(_ round: LeaseRound) { try? node.readIndex(round.context, question: round.queries.encoded) }
 
   func repeatLeaseQueries(now: Instant) {
-    while let oldest = leases.rounds.first, isStale(oldest, now: now) {
+    while let oldest = leases.rounds.first, now - oldest.began > options.requestTimeout {
       finish(leases.rounds.removeFirst().calls, with: nil)
     }
     for place in leases.rounds.indices
@@ -78,13 +78,12 @@ extension Replica {
   private func finishRound(of read: ReadState, now: Instant, answers: (LeaseRound) -> [LeaseAnswer]?) {
     guard let place = leases.rounds.firstIndex(where: { $0.context == read.context }) else { return }
     let round: LeaseRound = leases.rounds.remove(at: place)
-    finish(round.calls, with: isStale(round, now: now) ? nil : answers(round))
-  }
-
-  /// Some clients count a TTL from the arrival of the response. A successor may be elected right after the confirmation, but extends
-  /// every lease by an election timeout. So a response within that time is good for those clients too.
-  private func isStale(_ round: LeaseRound, now: Instant) -> Bool {
-    now - round.began > options.electionTimeout
+    // Some clients count a TTL from the arrival of the response. A successor may be elected right after the confirmation, but extends
+    // every lease by an election timeout. Any delay beyond that is deducted, in whole seconds.
+    let excess: TimeSpan = now - round.began - options.electionTimeout
+    let seconds: Int64 = excess > .zero ? (excess.nanoseconds - 1) / 1_000_000_000 + 1 : 0
+    finish(
+      round.calls, with: seconds == 0 ? answers(round) : answers(round)?.map { $0.deducting(seconds: seconds) })
   }
 
   private func finish(_ calls: [LeaseRound.Call], with answers: [LeaseAnswer]?) {

@@ -74,7 +74,8 @@ final class LeaseRenewals {
   /// Fails a renewal whose time is over.
   private func isStillWanted(_ renewal: Renewal) -> Bool {
     if renewal.caller?.isWaiting == false { return false }
-    let deadline: Instant = (renewal.firstFailure ?? max(renewal.since, lastAnswer)) + proposer.requestTimeout
+    let deadline: Instant =
+      min(renewal.firstFailure ?? loop.now, max(renewal.since, lastAnswer)) + proposer.requestTimeout
     guard let failure = status.failureOfLeaderCall(isLate: loop.now >= deadline) else { return true }
     renewal.caller?.failed(failure)
     return false
