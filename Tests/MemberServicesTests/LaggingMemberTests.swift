@@ -38,14 +38,14 @@ import Testing
   }
 
   /// Turns authentication on. The tokens "root" and "user" belong to those users, and the second has no permission yet.
-  private func addUsers() {
+  private func addUsers(enables: Bool = true) {
     apply(.authRoleAdd(AuthRoleAddRequest(name: "user")))
     for name in ["root", "user"] {
       apply(.authUserAdd(AuthUserAddRequest(name: name)))
       apply(.authUserGrantRole(AuthUserGrantRoleRequest(user: name, role: name)))
       replica.stateMachine.auth.tokens.assign(name, to: name, now: bench.loop.now)
     }
-    apply(.authEnable(AuthEnableRequest()))
+    if enables { apply(.authEnable(AuthEnableRequest())) }
   }
 
   private func permitUser() {
@@ -92,6 +92,23 @@ import Testing
     begin("/v3/lease/keepalive", #"{"ID":77}"#, token: "user")
     permitUser()
     #expect(catchUp().contains(#""TTL":"60""#))
+  }
+
+  @Test func `an anonymous compaction fails once authentication has been enabled elsewhere`() {
+    addUsers(enables: false)
+    begin("/v3/kv/compaction", #"{"revision":1}"#)
+    apply(.authEnable(AuthEnableRequest()))
+    #expect(catchUp().contains("user name is empty"))
+  }
+
+  @Test func `a watcher can be canceled while other messages of its stream wait`() {
+    addUsers()
+    permitUser()
+    let allowed = #"{"create_request":{"key":"YQ=="}}"#
+    let denied = #"{"create_request":{"key":"Yg=="}}"#
+    let messages = allowed + denied + #"{"cancel_request":{}}"# + String(repeating: allowed, count: 20)
+    _ = client.request("POST", "/v3/watch", ["Authorization: user"], body: messages.bytes)
+    #expect(catchUp().matches(of: /"created":true/).count == 21)
   }
 
   @Test func `a token that has been revoked elsewhere cannot change users`() {

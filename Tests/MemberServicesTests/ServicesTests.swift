@@ -42,7 +42,7 @@ import Testing
     bench.endTurn()
     bench.dispatcher.endExpiredCalls(now: bench.loop.now)
     #expect(waiting.status == 0 && client.output().isEmpty)
-    bench.dispatcher.endExpiredCalls(now: bench.loop.now + .seconds(2))
+    bench.dispatcher.endExpiredCalls(now: bench.loop.clock + .seconds(2))
     #expect(MemoryClient.Reply(client.output()).status == 504)
     #expect(bench.replica.stateMachine.store.count(below: "a/".bytes, "a0".bytes) == 1)
   }

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
+import EtcdStateMachine
 import EtcdTelemetry
 import EtcdTracing
 import EtcdTransport
@@ -158,7 +159,8 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       ?? (exchange.isHTTP2 ? nil : exchange.headers.withValue("grpc-timeout") { Bytes($0) })
     guard let sent else { return .none }
     guard let span = sent.withUnsafeBytes({ GRPC.timeout($0) }) else { return .malformed(String(utf8: sent)) }
-    return span.nanoseconds > Limits.Request.deadlineTime.nanoseconds ? .none : .until(loop.now + span)
+    // Not `loop.now`, which may be long past: clientv3 resends even a write that gets DEADLINE_EXCEEDED before its own deadline.
+    return span.nanoseconds > Limits.Request.deadlineTime.nanoseconds ? .none : .until(loop.clock + span)
   }
 
   private func open(_ exchange: Exchange, _ head: KnownHead, json: JSONTranscoder?) {
@@ -286,7 +288,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   }
 
   func deliver(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
-    if isAuthenticationOn, deferral?.deferUntilUsersAreCurrent(message, call) == true { return }
+    if rights?.users.hasRoot == true, deferral?.deferUntilUsersAreCurrent(message, call) == true { return }
     do throws(RPCStatus) { try call.service.receive(message, for: call) } catch {
       if deferral?.retryWhenCaughtUp(message, call, after: error) != true { refuse(call, error) }
     }

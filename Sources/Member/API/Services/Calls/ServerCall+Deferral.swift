@@ -4,6 +4,8 @@ import EtcdWire
 /// The request messages of a call that wait for a read index. Later messages and the end of the requests wait behind them.
 final class DeferredRequests {
   var messages: ArraySlice<Bytes> = []
+  /// Counted for the connection, but not in `heldBytes`, which belongs to the service.
+  var byteCount: Int = 0
   var isWaiting: Bool = false
   var hasEnded: Bool = false
 }
@@ -15,7 +17,7 @@ extension ServerCall {
     deferred = requests
     requests.isWaiting = true
     requests.messages.insert(Bytes(message), at: requests.messages.startIndex)
-    hold(Limits.Request.deferredMessageBytes + message.count)
+    count(message.count, sign: 1)
     return requests.messages.count
   }
 
@@ -25,7 +27,7 @@ extension ServerCall {
     requests.isWaiting = false
     var left: Int = confirmed
     while !isFinished, !requests.isWaiting, let message = requests.messages.popFirst() {
-      hold(-(Limits.Request.deferredMessageBytes + message.count))
+      count(message.count, sign: -1)
       isConfirmed = left > 0
       left -= 1
       message.withUnsafeBytes { owner.deliver($0, self) }
@@ -37,7 +39,12 @@ extension ServerCall {
 
   func enqueue(_ message: UnsafeRawBufferPointer, in requests: DeferredRequests) {
     requests.messages.append(Bytes(message))
-    hold(Limits.Request.deferredMessageBytes + message.count)
+    count(message.count, sign: 1)
+  }
+
+  private func count(_ messageBytes: Int, sign: Int) {
+    deferred?.byteCount += sign * (Limits.Request.deferredMessageBytes + messageBytes)
+    hold(0)
   }
 
   /// The client has sent its last message.

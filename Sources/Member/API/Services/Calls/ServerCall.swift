@@ -70,7 +70,7 @@ package final class ServerCall: Listed {
   /// too much.
   package func hold(_ change: Int) {
     heldBytes += change
-    exchange.noteKept(heldBytes)
+    exchange.noteKept(heldBytes + (deferred?.byteCount ?? 0))
   }
 
   /// Applies backpressure to a stream: the client can send only what its flow-control window still allows.

@@ -33,7 +33,7 @@ package protocol RightsChecks: AnyObject {
 
 /// Holds request messages back until this server has applied everything that was committed when they arrived.
 package protocol MessageDeferral: AnyObject {
-  /// Defers a message whose caller cannot be judged by outdated users; true if it did. Used only while authentication is on.
+  /// Defers a message whose caller cannot be judged by outdated users; true if it did. Used only while `AuthStore.hasRoot`.
   func deferUntilUsersAreCurrent(_ message: UnsafeRawBufferPointer, _ call: ServerCall) -> Bool
   /// Defers a message whose refusal may be due to outdated state; true if it did.
   func retryWhenCaughtUp(

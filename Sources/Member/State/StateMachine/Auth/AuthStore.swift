@@ -34,6 +34,8 @@ package final class AuthStore {
   }
 
   package private(set) var isEnabled = false
+  /// The user root exists, so authentication is enabled or may be by the next entry.
+  package private(set) var hasRoot: Bool = false
   /// Grows with each change of users, roles or the enabled state, so that a credential can be outdated.
   package private(set) var revision: UInt64 = 0
   /// By name. Names compare as bytes: `String` would treat two spellings of one accent as equal.
@@ -97,6 +99,7 @@ package final class AuthStore {
       }
       roles[Key(row.key)] = role
     }
+    hasRoot = users[Key(Self.root)] != nil
     generation &+= 1
   }
 
@@ -124,6 +127,7 @@ package final class AuthStore {
   /// Users or roles have changed. Earlier credentials become outdated, and permissions are computed again.
   func advance() {
     revision += 1
+    hasRoot = users[Key(Self.root)] != nil
     generation &+= 1
     backend.put(.auth, Self.revisionKey, MetaKey.encode(revision))
   }
