@@ -379,6 +379,12 @@ package final class MirrorHost {
     if let verdict { done(verdict) } else { sendProbes() }
   }
 
+  /// As `checkRight`, but always with a new probe.
+  func askAgain(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (ReadRights.Verdict) -> Void) {
+    let range = RangeRequest(key: key, rangeEnd: rangeEnd, revision: .max)
+    judging.probe(range, timeout: Limits.Mirror.rightTime) { done(ReadRights.verdict($0)) }
+  }
+
   // MARK: Age
 
   /// How old the mirror's state may be. If nobody knows, as old as the clock.

@@ -93,8 +93,16 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
 
   /// Only a member refuses a read: the client may have been granted the permission since the verdict.
   fileprivate func continueRead(_ call: ProxyCall, _ verdict: ReadRights.Verdict) {
-    guard verdict == .allowed, let query = call.server.query else { return passOn(call) }
-    read(call, access(to: query))
+    switch (verdict, call.server.query) {
+    case (.allowed, let query?): read(call, access(to: query))
+    case (.refused, .range(let range)?) where call.head.isAnonymous:
+      // A member can give a probe another status than a forwarded JSON call, and clients of a mirror rely on the former.
+      host.askAgain(range.key, range.rangeEnd) { [weak self] verdict in
+        guard let self, call.answer === self else { return }
+        if case .refused(let status) = verdict { call.server.fail(status) } else { passOn(call) }
+      }
+    default: passOn(call)
+    }
   }
 
   // MARK: Replies
