@@ -28,7 +28,7 @@ API = [
 
 PROXIES = [
     "tcp_gateway", *each("http_proxy", "v2 v3 tls drain golden loops"), *each("grpc_proxy", "cache failover watches leases secure users"),
-    *each("readonly", "inspected_bodies websockets"), *each("mirror", "outage rights http_proxy"), "mirror_users keeps_following",
+    *each("readonly", "inspected_bodies websockets"), *each("mirror", "outage rights http_proxy"), *each("mirror_users", "keeps_following granted_permission"),
     *each("namespaces", "isolation foreign_keys"), "leasing others", *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
     *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
     *each("proxy_operation", "probes reload_mode earlier_release"), "proxy_saved_state shared_directory", "member_roles promotion",
@@ -43,7 +43,8 @@ CLUSTERS = [
     "phases no_quorum", "large_stores cold_restart"]
 
 TOOLS = [
-    "etcdctl live", "etcdctl_v2 live_on_ours", "member_replace dead", *each("doctor", "alerts proxies coverage"), "events deletions", "undelete rules",
+    "etcdctl live", *each("etcdctl_v2", "live_on_ours failover"),
+    "member_replace dead", *each("doctor", "alerts proxies coverage"), "events deletions", "undelete rules",
     "auth_apply ours", *each("backups", "moments bucket"), "backup_checks encrypted", "tracing member_spans proxy_spans", "flag_values", "guides readme",
     "deployments local_cluster", "config_examples coverage readonly_proxy", "helm_chart package templates tenants", "release_stages", "scratch_cleanup"]
 
