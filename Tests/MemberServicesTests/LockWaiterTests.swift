@@ -118,6 +118,17 @@ import Testing
         == [.propose(LockRecipe.claim(found, name: name, value: [2], lease: 0x1f))])
   }
 
+  @Test func `a holder calls again without a write`() {
+    var granted = GrantedKeys()
+    granted.insert(key, created: 3)
+    var it = waiter()
+    _ = it.start()
+    #expect(
+      it.applied(entry(others: 1, found: found), header: header(9), granted: granted)
+        == [.grant(.init(header: header(9), key: key, revision: 3, lease: 0x1f))])
+    #expect(!granted.contains(KeyValue(key: key, createRevision: 3 + Int64(Limits.Lock.grantedKeys))))
+  }
+
   @Test func `an abandoned call leaves a key that it has found alone`() {
     var it = waiter()
     _ = it.start()
@@ -150,7 +161,7 @@ import Testing
     _ = it.turnCame()
     #expect(
       it.verified(KeyValue(key: key, createRevision: 7, modRevision: 8), header: header(9))
-        == [.propose(LockRecipe.proclamation(key: key, revision: 7, value: nil, lease: 0x1f))])
+        == [.reclaim(LockRecipe.proclamation(key: key, revision: 7, value: nil, lease: 0x1f))])
     var late = it
     #expect(
       it.applied(TxnResponse(succeeded: true), header: header(10))

@@ -50,6 +50,8 @@ extension Limits {
     /// Keys of callers that gave up, whose deletion could not be proposed yet. Further ones stay until their lease
     /// expires.
     static var pendingReleases: Int { 10_000 }
+    /// Slots of `GrantedKeys`, at 16 bytes each. A newer key may take the slot of an older one.
+    static var grantedKeys: Int { 1_024 }
     /// Attempts to propose such a deletion, and the interval between them: as long as a lease of 60 seconds lives.
     static var releaseAttempts: Int { 60 }
     static var releaseRetryInterval: TimeSpan { .seconds(1) }

@@ -57,6 +57,7 @@ final class LockDispatcher {
   /// Calls in a wait queue, by token. Bounded by `Limits.Lock.waiters`.
   private var waiting: [Int: LockCall] = [:]
   private var nextToken = 0
+  private var granted: GrantedKeys = GrantedKeys()
   /// Bounded by the calls that wait for them.
   private var searches: [OldestKeySearch] = []
   /// When to renew the leases that were made for waiting calls, the earliest first. Entries of finished calls are skipped.
@@ -105,6 +106,7 @@ final class LockDispatcher {
     switch effect {
     case .grantLease(let seconds): grantLease(seconds, lockCall)
     case .propose(let txn): propose(txn, lockCall)
+    case .reclaim(let txn): reclaim(txn, lockCall)
     case .enqueue(let prefix, let key, let revision): enqueue(prefix, key, revision, lockCall)
     case .leaveQueue(let prefix, let revision):
       waiting[lockCall.token] = nil
@@ -119,6 +121,7 @@ final class LockDispatcher {
   }
 
   private func reply(_ grant: LockWaiter.Grant, _ lockCall: LockCall) {
+    granted.insert(grant.key, created: grant.revision)
     switch lockCall.waiter.kind {
     case .lock: lockCall.call.reply(LockResponse(header: grant.header, key: grant.key))
     case .campaign:
@@ -185,7 +188,7 @@ final class LockDispatcher {
         clients.note(
           LeaseID(lockCall.waiter.lease), by: authorizer.leaseClient(of: lockCall.call), at: loop.now)
       }
-      perform(lockCall.waiter.applied(response, header: header), lockCall)
+      perform(lockCall.waiter.applied(response, header: header, granted: granted), lockCall)
     }
   }
 
@@ -202,6 +205,18 @@ final class LockDispatcher {
       case .txn(let response): done(response, status.header(revision: response.header?.revision ?? 0), nil)
       case .failed(let status): done(TxnResponse(), ResponseHeader(), status)
       default: done(TxnResponse(), ResponseHeader(), .missingResult)
+      }
+    }
+  }
+
+  private func reclaim(_ txn: TxnRequest, _ lockCall: LockCall) {
+    proposer.proposeOwn(.txn(txn)) { [self] result in
+      switch result {
+      case .txn(let response):
+        let header: ResponseHeader = status.header(revision: response.header?.revision ?? 0)
+        perform(lockCall.waiter.applied(response, header: header, granted: granted), lockCall)
+      case .failed(let failure): failed(failure, lockCall)
+      default: failed(.missingResult, lockCall)
       }
     }
   }

@@ -29,6 +29,8 @@ struct LockWaiter {
     /// Grant a lease for this call, with this time to live in seconds.
     case grantLease(Int64)
     case propose(TxnRequest)
+    /// Propose this in the member's own name: the caller's token may have expired while the call waited.
+    case reclaim(TxnRequest)
     /// Wait until no key below the prefix is older than this one.
     case enqueue(prefix: Bytes, key: Bytes, revision: Int64)
     case leaveQueue(prefix: Bytes, revision: Int64)
@@ -102,22 +104,30 @@ struct LockWaiter {
     return []
   }
 
-  /// The transaction of the last `propose` effect was applied.
-  mutating func applied(_ response: TxnResponse, header: ResponseHeader) -> [Effect] {
+  /// The transaction of the last `propose` or `reclaim` effect was applied.
+  mutating func applied(_ response: TxnResponse, header: ResponseHeader, granted: GrantedKeys = GrantedKeys())
+    -> [Effect]
+  {
     switch phase {
-    case .entering: entered(response, header)
+    case .entering: entered(response, header, granted)
     case .claiming: claimed(response, header)
     default: isAbandoned ? giveUp() : response.succeeded ? grant(header) : lost()
     }
   }
 
   /// The transaction has created the key, or found it from another call with the same lease.
-  private mutating func entered(_ response: TxnResponse, _ header: ResponseHeader) -> [Effect] {
+  private mutating func entered(_ response: TxnResponse, _ header: ResponseHeader, _ granted: GrantedKeys)
+    -> [Effect]
+  {
     entryHeader = header
     guard let entry = LockRecipe.Entry(response) else {
       return refuse(.unmapped("etcdserver: an answer without its parts"))
     }
-    if let found = entry.found { return claim(found) }
+    if let found = entry.found {
+      revision = found.createRevision
+      let needsNoWrite: Bool = granted.contains(found) && (kind == .lock || found.value == value)
+      return needsNoWrite ? queue(isFirst: true, header) : claim(found)
+    }
     revision = header.revision
     written = header.revision
     return queue(isFirst: entry.count == 1, header)
@@ -126,7 +136,6 @@ struct LockWaiter {
   private mutating func claim(_ found: KeyValue) -> [Effect] {
     if isAbandoned { return giveUp() }
     phase = .claiming
-    revision = found.createRevision
     return [.propose(LockRecipe.claim(found, name: name, value: kind == .lock ? nil : value, lease: lease))]
   }
 
@@ -172,7 +181,7 @@ struct LockWaiter {
     if found.modRevision == written { return grant(header) }
     phase = .reclaiming
     written = nil
-    return [.propose(LockRecipe.proclamation(key: key, revision: revision, value: nil, lease: lease))]
+    return [.reclaim(LockRecipe.proclamation(key: key, revision: revision, value: nil, lease: lease))]
   }
 
   private mutating func lost() -> [Effect] {
