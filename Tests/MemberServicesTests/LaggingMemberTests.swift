@@ -68,6 +68,12 @@ import Testing
     #expect(catchUp(failure: failure).contains(text))
   }
 
+  @Test func `a call that needs no quorum is told why it is refused during an outage`() {
+    addUsers()
+    begin("/v3/maintenance/hash", "{}", token: "user")
+    #expect(catchUp(failure: .timeout).contains("permission denied"))
+  }
+
   @Test func `the list of leases is linearizable`() {
     begin("/v3/lease/leases", "{}")
     apply(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 77)))

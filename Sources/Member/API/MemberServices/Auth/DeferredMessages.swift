@@ -36,14 +36,18 @@ final class DeferredMessages: MessageDeferral {
     let dependsOnState: Bool =
       refusal.dependsOnState || refusal == .requestTooLarge && call.method.name == "Txn"
     guard dependsOnState, status.mayLag(behind: call), !call.isFinished else { return false }
-    wait(message, call)
+    // These calls work without a quorum, so an outage must not hide the reason why one is refused.
+    let isLocal: Bool = call.method.describesThisMember
+    if isLocal, status.leaderID == 0 { return false }
+    wait(message, call, fallback: isLocal ? refusal : nil)
     return true
   }
 
-  private func wait(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
+  /// - Parameter fallback: the error for the client if no read index can be had, instead of the reason for that.
+  private func wait(_ message: UnsafeRawBufferPointer, _ call: ServerCall, fallback: RPCStatus? = nil) {
     let count: Int = call.pause(at: message)
     proposer.awaitReadIndex { failure in
-      if let failure { call.refuse(failure) } else { call.resume(confirmed: count) }
+      if let failure { call.refuse(fallback ?? failure) } else { call.resume(confirmed: count) }
     }
   }
 
@@ -69,6 +73,10 @@ extension RPCStatus {
 }
 
 extension EtcdWire.Method {
+  fileprivate var describesThisMember: Bool {
+    ["Status", "Hash", "HashKV", "Snapshot", "Defragment", "MemberList"].contains(name)
+  }
+
   /// True for changes that need the root role. Applying their entries does not reveal whether the caller's token had been revoked.
   fileprivate var isAdministrative: Bool {
     if service == AuthService.name { return !["Authenticate", "AuthStatus"].contains(name) }
