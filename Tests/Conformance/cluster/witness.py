@@ -12,6 +12,7 @@ import json
 import os
 import random
 import re
+import select
 import shutil
 import statistics
 import subprocess
@@ -24,6 +25,7 @@ from support.clusters import PATIENT_ETCDCTL, SLOWNESS, STEADY, STEADY_UNLESS_TI
 from support.lib import (GO, NEWER, NEWERCTL, OURCTL, OURS, OURUTL, Client, Score, free_port, grpc_options, message, need, need_newer, pb,
                          resident, run, scratch, until)
 from support.proxies import Proxy, ask
+from support.release_data import add_root
 from support.witnesses import REFUSAL, WitnessCluster, facts, files_of, log_of, post
 
 LONG = "long" in sys.argv[1:]
@@ -207,6 +209,14 @@ def clients(score):
     score.check("and finds them healthy", code == 0, out + err)
     everyone = ",".join(member.endpoint for member in cluster.everyone)
     score.equal("its reads succeed with the witness among the endpoints", {run([NEWERCTL, "--endpoints", everyone, "get", "a"])[0] for _ in range(6)}, {0})
+    leader = cluster.leader()
+    add_root(leader)
+    leader.call("Auth/AuthEnable")
+    for order in itertools.permutations([witness.endpoint, cluster.members[0].endpoint]):
+        command = [OURCTL, "--user=root:root", "--endpoints", ",".join(order), "watch", "--rev=1", "a"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as watch:
+            score.check("a watch with a user gets its events with the witness among the endpoints", select.select([watch.stdout], [], [], 30)[0])
+            watch.kill()
 
 
 def sent_bytes(member, receiver):

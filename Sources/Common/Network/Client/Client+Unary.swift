@@ -100,8 +100,14 @@ extension Client {
 
   /// Signs in again before reopening a stream: if a restart broke the stream, the token may be lost too. As etcd 3.4:
   /// clientv3/retry_interceptor.go, streamClientInterceptor.
-  func renewToken(_ done: @escaping (RPCFailure?) -> Void) {
-    guard settings.canSignIn else { return done(nil) }
+  ///
+  /// A stream that a witness or learner has refused keeps its token. Endpoints take turns, so with a sign-in before each attempt, the
+  /// stream could get the same one every time.
+  func renewToken(after failure: RPCFailure?, _ done: @escaping (RPCFailure?) -> Void) {
+    let isWrongEndpoint: Bool = [RPCStatus.notSupportedForLearner, .notSupportedForWitness].contains {
+      failure?.means($0) == true
+    }
+    guard settings.canSignIn, !isWrongEndpoint else { return done(nil) }
     signIn(deadline: nil, done)
   }
 }

@@ -41,8 +41,8 @@ package final class LeaseKeeper {
     expiryTimer = nil
   }
 
-  private func reopen() {
-    client.renewToken { [weak self] failure in
+  private func reopen(after failure: RPCFailure?) {
+    client.renewToken(after: failure) { [weak self] failure in
       guard let self, !isOver else { return }
       if let failure { ended(failure) } else { open() }
     }
@@ -77,7 +77,7 @@ package final class LeaseKeeper {
     let isHopeless =
       failure.map { $0.isFinal && $0.status.code != .cancelled && !client.wantsToken($0) } ?? false
     if isHopeless { return finish() }
-    renewalTimer = later(Limits.Client.streamRetryInterval) { $0.reopen() }
+    renewalTimer = later(Limits.Client.streamRetryInterval) { $0.reopen(after: failure) }
   }
 
   private func later(_ span: TimeSpan, _ work: @escaping (LeaseKeeper) -> Void) -> Timer {
@@ -103,7 +103,7 @@ package final class LeaseKeeper {
         if let reply {
           done(reply.ttl > 0 ? .success(reply) : .failure(RPCFailure(.leaseNotFound)))
         } else if let failure, client.wantsToken(failure), attempt < Limits.Client.attempts {
-          client.renewToken { problem in
+          client.renewToken(after: failure) { problem in
             if let problem { done(.failure(problem)) } else { once(client, id, attempt: attempt + 1, done) }
           }
         } else if let failure, failure.isFinal {

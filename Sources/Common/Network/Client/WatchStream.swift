@@ -54,8 +54,8 @@ package final class WatchStream {
     stream?.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
   }
 
-  private func reopen() {
-    client.renewToken { [weak self] failure in
+  private func reopen(after failure: RPCFailure?) {
+    client.renewToken(after: failure) { [weak self] failure in
       if let failure { self?.broke(failure) } else { self?.open() }
     }
   }
@@ -138,6 +138,6 @@ package final class WatchStream {
       for number in watches.keys.sorted() { end(number, failure.description) }
       return
     }
-    timer = Timer(client.loop, after: backoff.next()) { [weak self] in self?.reopen() }
+    timer = Timer(client.loop, after: backoff.next()) { [weak self] in self?.reopen(after: failure) }
   }
 }
