@@ -80,6 +80,11 @@ import Testing
     #expect(catchUp().contains(#""ID":"77""#))
   }
 
+  @Test func `leases are listed from local state during a lasting outage`() {
+    replica.leaderlessSince = bench.loop.now - replica.requestTimeout
+    #expect(bench.post("/v3/lease/leases", "{}").status == 200)
+  }
+
   @Test func `watches wait for their permission, and are created in order`() {
     addUsers()
     let creations = [("YQ==", 5), ("Yg==", 6), ("YQ==", 7)].map {

@@ -302,7 +302,9 @@ def _(s, c):
     second = outcome(waiter)
     after = third.done()
     again.call("Lock/Unlock", key=b"crash/71")
-    out = [first, waits, told, sorted(keys), still, second, after, outcome(third)]
+    # A retry writes its key again (docs/differences.md), so the revisions in the headers are later than Go's.
+    acquired = [(result[0], result[1][1:]) for result in (second, outcome(third))]
+    out = [first, waits, told, sorted(keys), still, after, acquired]
     again.close()
     # The case's own client has to find the member again before the next case.
     end = time.time() + 60

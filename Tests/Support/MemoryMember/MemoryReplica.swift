@@ -30,6 +30,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var areCommitsStalled = false
   func hasSlowedReads(since start: Instant) -> Bool { false }
   var leaderID: UInt64 = 0x8e9e_05c5_2164_694d
+  var leaderlessSince: Instant?
   var term: UInt64 = 2
   private(set) var appliedIndex: UInt64 = 4
   var committedIndex: UInt64 { appliedIndex }

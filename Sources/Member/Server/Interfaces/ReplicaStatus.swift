@@ -24,6 +24,8 @@ package protocol ReplicaStatus: ServerStatus {
   func hasSlowedReads(since start: Instant) -> Bool
   /// Zero while no leader is known.
   var leaderID: UInt64 { get }
+  /// When the last leader was lost; nil while one is known.
+  var leaderlessSince: Instant? { get }
   var term: UInt64 { get }
   var committedIndex: UInt64 { get }
   var appliedIndex: UInt64 { get }

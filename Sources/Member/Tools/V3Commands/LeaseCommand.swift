@@ -61,7 +61,7 @@ private func timeToLive(_ invocation: Invocation) throws(Failure) {
 
 private func list(_ invocation: Invocation) throws(Failure) {
   let reply = try invocation.reply(
-    EtcdRPC.leaseLeases, LeaseLeasesRequest(), code: .badConnection)
+    EtcdRPC.leaseLeases, LeaseLeasesRequest(), code: .badConnection, isTimed: false)
   try invocation.printer().leases(reply)
 }
 

@@ -51,7 +51,7 @@ final class LeaseService: Service {
     case "LeaseRevoke": try revoke(decode(LeaseRevokeRequest.self, message), call)
     case "LeaseKeepAlive": try keepAlive(decode(LeaseKeepAliveRequest.self, message), call)
     case "LeaseTimeToLive": try timeToLive(decode(LeaseTimeToLiveRequest.self, message), call)
-    case "LeaseLeases": list(call)
+    case "LeaseLeases": try list(call)
     default: throw .unknownMethod(call.method.name, of: Self.name)
     }
   }
@@ -142,8 +142,12 @@ final class LeaseService: Service {
 
   // MARK: Lists
 
-  /// Go etcd lists the leases that the member happens to know. The request has no way to ask for that, so here it is linearizable.
-  private func list(_ call: ServerCall) {
+  /// The list is linearizable, except during a lasting outage: Go etcd and earlier releases answer from local state, and the request has no
+  /// way to ask for that. A client that wants an error then requires a leader.
+  private func list(_ call: ServerCall) throws(RPCStatus) {
+    if let since = status.leaderlessSince, loop.now - since >= proposer.requestTimeout {
+      return try listApplied(call)
+    }
     proposer.awaitReadIndex { [unowned self] failure in
       if let failure { return call.fail(failure) }
       do throws(RPCStatus) { if !call.isFinished { try listApplied(call) } } catch { call.fail(error) }

@@ -24,6 +24,7 @@ extension ReplicaDriver: ReplicaStatus {
   var areCommitsStalled: Bool { replica.areCommitsStalled }
   func hasSlowedReads(since start: Instant) -> Bool { replica.hasSlowedReads(since: start) }
   var leaderID: UInt64 { replica.node.lead }
+  var leaderlessSince: Instant? { replica.leaderlessSince }
   var term: UInt64 { replica.node.term }
   var committedIndex: UInt64 { replica.node.log.committed }
   var appliedIndex: UInt64 { replica.node.log.applied }
