@@ -24,6 +24,8 @@ extension Director {
       next("all are connected")
     case 2:
       guard readyPair(), second?.member?.node.stableIndex == start else { return }
+      // A member that has repaired itself can have the whole log while the leader is still sending it a snapshot, and no entries.
+      if first?.member?.node.progress.contains(where: { $0.state == .snapshot }) == true { return }
       // The witness learns from its next trial that a leader of Go's no longer needs it.
       span = Int64((world.plan.hasGoMembers ? 7_000 : 200) + world.random.below(300)) * Self.millisecond
       next("both keep up")
