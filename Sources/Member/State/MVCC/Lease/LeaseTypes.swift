@@ -13,12 +13,6 @@ package struct LeaseState: Sendable, Equatable {
   package var grantedTTL: Int64
   /// Remaining time, rounded towards zero. Valid on the leader only.
   package var remaining: Int64
-
-  package init(id: LeaseID, grantedTTL: Int64, remaining: Int64) {
-    self.id = id
-    self.grantedTTL = grantedTTL
-    self.remaining = remaining
-  }
 }
 
 /// Settings of the lessor. The rule of `StateMachine.Options` holds for them.
