@@ -63,10 +63,17 @@ extension Client {
   /// Gets the token for later calls. Succeeds without one if authentication is not enabled.
   package func signIn(deadline: Instant?, requiresLeader: Bool = false, _ done: @escaping (RPCFailure?) -> Void)
   {
+    signIn(with: EtcdRPC.authenticate, deadline: deadline, requiresLeader: requiresLeader, done)
+  }
+
+  private func signIn(
+    with unary: Unary<AuthenticateRequest, AuthenticateResponse>, deadline: Instant?, requiresLeader: Bool,
+    _ done: @escaping (RPCFailure?) -> Void
+  ) {
     guard settings.canSignIn else { return loop.post { done(nil) } }
     token = ""
     let query = AuthenticateRequest(name: settings.user, password: settings.password)
-    call(EtcdRPC.authenticate, query, deadline: deadline, requiresLeader: requiresLeader) {
+    call(unary, query, deadline: deadline, requiresLeader: requiresLeader) {
       [weak self] result in
       switch result {
       case .success(let reply):
@@ -108,7 +115,11 @@ extension Client {
       failure?.means($0) == true
     }
     guard settings.canSignIn, !isWrongEndpoint else { return done(nil) }
-    signIn(deadline: nil, done)
+    signIn(with: EtcdRPC.authenticateOnce, deadline: nil, requiresLeader: false) { failure in
+      guard let failure, RetryPolicy.repeatable.allows(failure) else { return done(failure) }
+      // The stream retries after UNAVAILABLE, with its own backoff.
+      done(RPCFailure(RPCStatus(.unavailable, failure.status.message)))
+    }
   }
 }
 

@@ -44,6 +44,8 @@ package enum EtcdRPC {
   package static let authStatus = Unary<AuthStatusRequest, AuthStatusResponse>("Auth/AuthStatus", .repeatable)
   package static let authenticate = Unary<AuthenticateRequest, AuthenticateResponse>(
     "Auth/Authenticate", .repeatable)
+  /// For streams, which have their own backoff.
+  static let authenticateOnce = Unary<AuthenticateRequest, AuthenticateResponse>("Auth/Authenticate")
   package static let userAdd = Unary<AuthUserAddRequest, AuthUserAddResponse>("Auth/UserAdd")
   package static let userGet = Unary<AuthUserGetRequest, AuthUserGetResponse>("Auth/UserGet", .repeatable)
   package static let userList = Unary<AuthUserListRequest, AuthUserListResponse>("Auth/UserList", .repeatable)
