@@ -37,9 +37,7 @@ final class DeferredMessages: MessageDeferral {
       refusal.dependsOnState || refusal == .requestTooLarge && call.method.name == "Txn"
     guard dependsOnState, status.mayLag(behind: call), !call.isFinished else { return false }
     // These calls work without a quorum, so an outage must not hide the reason why one is refused.
-    let isLocal: Bool = call.method.describesThisMember
-    if isLocal, status.leaderID == 0 { return false }
-    wait(message, call, fallback: isLocal ? refusal : nil)
+    wait(message, call, fallback: call.method.describesThisMember ? refusal : nil)
     return true
   }
 
