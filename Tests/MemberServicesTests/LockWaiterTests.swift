@@ -230,3 +230,10 @@ import Testing
     #expect(LockRecipe.key(Bytes("m".utf8), lease: .min) == Bytes("m/-8000000000000000".utf8))
   }
 }
+
+extension LockWaiter {
+  /// For a member that has not granted any lock yet.
+  fileprivate mutating func applied(_ response: TxnResponse, header: ResponseHeader) -> [Effect] {
+    applied(response, header: header, granted: GrantedKeys())
+  }
+}

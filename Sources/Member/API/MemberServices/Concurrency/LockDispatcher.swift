@@ -200,23 +200,22 @@ final class LockDispatcher {
     do throws(RPCStatus) { try RequestChecks.check(txn, operationLimit: txnOperationLimit) } catch {
       return done(TxnResponse(), ResponseHeader(), error)
     }
-    propose(.txn(txn), for: call) { [unowned status] result in
-      switch result {
-      case .txn(let response): done(response, status.header(revision: response.header?.revision ?? 0), nil)
-      case .failed(let status): done(TxnResponse(), ResponseHeader(), status)
-      default: done(TxnResponse(), ResponseHeader(), .missingResult)
-      }
+    propose(.txn(txn), for: call) { [self] in report($0, to: done) }
+  }
+
+  private func report(_ result: ApplyResult, to done: (TxnResponse, ResponseHeader, RPCStatus?) -> Void) {
+    switch result {
+    case .txn(let response): done(response, status.header(revision: response.header?.revision ?? 0), nil)
+    case .failed(let failure): done(TxnResponse(), ResponseHeader(), failure)
+    default: done(TxnResponse(), ResponseHeader(), .missingResult)
     }
   }
 
   private func reclaim(_ txn: TxnRequest, _ lockCall: LockCall) {
     proposer.proposeOwn(.txn(txn)) { [self] result in
-      switch result {
-      case .txn(let response):
-        let header: ResponseHeader = status.header(revision: response.header?.revision ?? 0)
+      report(result) { response, header, failure in
+        if let failure { return failed(failure, lockCall) }
         perform(lockCall.waiter.applied(response, header: header, granted: granted), lockCall)
-      case .failed(let failure): failed(failure, lockCall)
-      default: failed(.missingResult, lockCall)
       }
     }
   }

@@ -105,9 +105,7 @@ struct LockWaiter {
   }
 
   /// The transaction of the last `propose` or `reclaim` effect was applied.
-  mutating func applied(_ response: TxnResponse, header: ResponseHeader, granted: GrantedKeys = GrantedKeys())
-    -> [Effect]
-  {
+  mutating func applied(_ response: TxnResponse, header: ResponseHeader, granted: GrantedKeys) -> [Effect] {
     switch phase {
     case .entering: entered(response, header, granted)
     case .claiming: claimed(response, header)
