@@ -43,7 +43,7 @@ let discovery: [Target] = [
 let member: [Target] = [
   system("Member/Storage/LMDB/CLMDB", pkgConfig: "lmdb", apt: "liblmdb-dev"),
   module("Member/Storage/Checksums", uses: "Base"),
-  module("Member/Storage/Disk", uses: "Base"),
+  module("Member/Storage/Disk", uses: "Platform"),
   module("Member/Storage/WAL", uses: "Wire", "Disk"),
   module("Member/Storage/Backend", uses: "Platform", "Wire", "Checksums", "Disk", "COpenSSL"),
   module("Member/Storage/LMDB", uses: "Backend", "CLMDB", exclude: ["CLMDB"]),
@@ -79,7 +79,7 @@ let member: [Target] = [
   module("Member/Server/Interfaces", uses: "Monitoring"),
   module("Member/Server/Bootstrap", uses: "Discovery", "Peers"),
   module("Member/Server/Server", uses: "JoinHost", "MemberPages"),
-  program("Member/Server/etcd", uses: "Server", "OfflineCommands", "ProxyServer"),
+  program("Member/Server/etcd", uses: "Launch", "OfflineCommands"),
 
   module("Member/Tools/CLI", uses: "Discovery"),
   module("Member/Tools/OfflineCommands", uses: "StateMachine", "Backup", "CLI"),
@@ -93,7 +93,7 @@ let member: [Target] = [
 
 let proxy: [Target] = [
   module("Proxy/Upstream/ProxyHistory", uses: "Base"),
-  module("Proxy/Upstream/Upstream", uses: "Telemetry", "Discovery", "Diagnosis", "ProxyHistory"),
+  module("Proxy/Upstream/Upstream", uses: "Telemetry", "Discovery", "Disk", "Diagnosis", "ProxyHistory"),
 
   module("Proxy/Answers/Forwarding", uses: "Services", "Upstream", "Policy", "Downstream"),
   module("Proxy/Answers/Mirror", uses: "StateMachine"),
@@ -108,6 +108,7 @@ let proxy: [Target] = [
   module("Proxy/TCPGateway", uses: "Upstream", "Downstream"),
   module("Proxy/Server/Downstream", uses: "Lifecycle", "CertificateExpiry"),
   module("Proxy/Server/ProxyServer", uses: "Pipeline", "TCPGateway"),
+  module("Proxy/Launch", uses: "Server", "ProxyServer"),
 ]
 
 let testing: [Target] = [
@@ -312,7 +313,7 @@ func module(_ path: String, uses: String..., exclude: [String] = []) -> Target {
   let isCold = isAmong(
     "Config", "Diagnosis", "CertificateExpiry", "Console", "Fetch", "Discovery", "Bootstrap", "MemberPages",
     "Tools", "Join", "JoinSecret",
-    "JoinHost", "Lifecycle", "StoreFiles")
+    "JoinHost", "Lifecycle", "StoreFiles", "Launch")
   // These modules compile while most others wait, so they use all cores. Each of the others is one unit for LLVM, which then compiles
   // shared specializations once instead of once a file.
   let isAwaited = isAmong("Base", "Wire") || path.hasSuffix("/Server")

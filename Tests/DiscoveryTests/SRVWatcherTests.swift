@@ -50,7 +50,7 @@ private func records(_ host: String, _ milliseconds: Int64) -> SRVWatcher.Lookup
     let resolver = FalseResolver(records("a", 3_600_000))
     let follower = resolver.follow()
     _ = resolver.first(1)
-    #expect(follower.isResting(forMilliseconds: 100))
+    withExtendedLifetime(follower) { System.sleep(for: .milliseconds(100)) }
     #expect(resolver.looks.takeAll() == [0] && resolver.reports.takeAll().isEmpty)
     withExtendedLifetime(follower) {}
   }
@@ -61,11 +61,10 @@ private func records(_ host: String, _ milliseconds: Int64) -> SRVWatcher.Lookup
     _ = resolver.first(2)
     withExtendedLifetime(follower) {}
     follower = nil
-    let rest = Cancellation()
     // What was under way may still be told.
-    _ = rest.isSet(afterMilliseconds: 50)
+    System.sleep(for: .milliseconds(50))
     _ = resolver.looks.takeAll()
-    _ = rest.isSet(afterMilliseconds: 100)
+    System.sleep(for: .milliseconds(100))
     #expect(resolver.looks.takeAll().isEmpty)
   }
 
@@ -78,12 +77,5 @@ private func records(_ host: String, _ milliseconds: Int64) -> SRVWatcher.Lookup
     #expect(seconds == [.seconds(1), .seconds(2), .seconds(4), .seconds(8), .seconds(10), .seconds(10)])
     #expect(pauses.next(after: records("a", 60_000)) == .seconds(60))
     #expect(pauses.next(after: failure) == .seconds(1))
-  }
-}
-
-extension SRVWatcher {
-  /// Lets time pass.
-  fileprivate func isResting(forMilliseconds count: Int32) -> Bool {
-    !Cancellation().isSet(afterMilliseconds: count)
   }
 }

@@ -89,6 +89,8 @@ import Testing
   }
 
   @Test func `an absolute name is still found in the hosts file`() throws {
-    #expect(try Resolver.askSystem("localhost", "0", .never).get().first?.isLoopback == true)
+    #expect(
+      try LinuxNetwork().addresses(of: "localhost", port: "0", searchList: .never).get().first?.isLoopback
+        == true)
   }
 }

@@ -10,6 +10,7 @@ A rule is a function named `check_...` in one of the modules below. It takes the
 import sys
 from pathlib import Path
 
+import boundary_rules
 import code_rules
 import doc_rules
 import limit_rules
@@ -20,7 +21,7 @@ import text_rules
 import type_rules
 from source_tree import MissingFile, Tree
 
-RULE_MODULES = [code_rules, doc_rules, limit_rules, module_rules, mutation_rules, route_rules, text_rules, type_rules]
+RULE_MODULES = [boundary_rules, code_rules, doc_rules, limit_rules, module_rules, mutation_rules, route_rules, text_rules, type_rules]
 RULES = [rule for module in RULE_MODULES for name, rule in vars(module).items() if name.startswith("check_")]
 
 

@@ -39,7 +39,7 @@ private final class Lines: LogSink {
     #expect(files == ["0000000000000000-0000000000000000.wal"])
     #expect(try mode(data.wal) == 0o700)
     let status = try disk.status(of: data.wal + "/" + files[0])
-    #expect(status == DiskStatus(isDirectory: false, size: 64_000_000, mode: 0o600))
+    #expect(status?.isDirectory == false && status?.size == 64_000_000 && status?.mode == 0o600)
     try wal.close()
     try data.prepare(disk)
     #expect(try data.use(disk) == .member)

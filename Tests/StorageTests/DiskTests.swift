@@ -23,7 +23,8 @@ import Testing
     try file.syncData()
     try file.sync()
     try disk.syncDirectory(place.path)
-    #expect(try disk.status(of: path) == DiskStatus(isDirectory: false, size: 5, mode: 0o600))
+    let status = try #require(try disk.status(of: path))
+    #expect(!status.isDirectory && status.size == 5 && status.mode == 0o600)
     file.close()
     #expect(throws: DiskError(.write, path, code: EBADF)) { try file.write([1], at: 0) }
   }

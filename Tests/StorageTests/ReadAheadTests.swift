@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import Glibc
 import Testing
 

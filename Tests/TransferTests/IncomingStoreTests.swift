@@ -174,10 +174,10 @@ private final class SlowSpaceDisk: Disk {
   private let disk: SystemDisk = SystemDisk()
   private(set) var lastCheck: Instant = IncomingStore.clock
 
-  func freeBytes(at path: String) -> Int64 {
+  func space(at path: String) -> (free: Int64, total: Int64) {
     usleep(10_000)
     lastCheck = IncomingStore.clock
-    return 1 << 40
+    return (1 << 40, 1 << 40)
   }
 
   func open(_ path: String, _ access: DiskAccess) throws(DiskError) -> any DiskFile {

@@ -3,8 +3,13 @@ import EtcdPlatform
 import Glibc
 
 extension ConfigInput {
+  /// Returns the input of a process, both at its start and for a reload.
+  package static let source: PerProcess<() -> ConfigInput> = PerProcess { ofLinuxProcess }
+
   /// The input of this process. Reads the clock now; reads files and the default route only on demand.
-  package static func ofThisProcess() -> ConfigInput {
+  package static func ofThisProcess() -> ConfigInput { source.value() }
+
+  private static func ofLinuxProcess() -> ConfigInput {
     var input: ConfigInput = ConfigInput(
       arguments: Array(ProcessArguments.texts.dropFirst()), environment: ProcessEnvironment.entries,
       now: WallTime.now(), readFile: { readWholeFile($0) }, defaultHost: { defaultRouteAddress() })
@@ -52,12 +57,10 @@ extension ConfigInput {
 extension WallTime {
   /// The wall clock, in the time zone of this process.
   package static func now() -> WallTime {
-    var time = timespec()
-    clock_gettime(CLOCK_REALTIME, &time)
+    let nanoseconds = System.wallNanoseconds
+    var seconds = time_t(nanoseconds / 1_000_000_000)
     var civil = tm()
-    localtime_r(&time.tv_sec, &civil)
-    return WallTime(
-      nanoseconds: Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec),
-      offsetSeconds: civil.tm_gmtoff)
+    localtime_r(&seconds, &civil)
+    return WallTime(nanoseconds: nanoseconds, offsetSeconds: civil.tm_gmtoff)
   }
 }

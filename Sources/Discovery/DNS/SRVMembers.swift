@@ -1,6 +1,6 @@
-import CEtcdShim
 import EtcdBase
 import EtcdConfig
+import EtcdPlatform
 
 /// Finds the first members by service records. Blocks its thread.
 package struct SRVMembers {
@@ -23,7 +23,7 @@ package struct SRVMembers {
   package func find(
     name: String, advertised: [EndpointURL], isProxy: Bool = false
   ) throws(SRVFailure) -> [String] {
-    let end = Instant(nanoseconds: cshim_monotonic_now()) + patience
+    let end = System.now + patience
     var last: SRVFailure?
     while true {
       do throws(SRVFailure) {
@@ -38,9 +38,9 @@ package struct SRVMembers {
         guard case .temporary(let text) = error else { throw error }
         if error != last { log(.warning, "\(text); trying again for \(GoDuration.text(patience))") }
         last = error
-        if Instant(nanoseconds: cshim_monotonic_now()) + Limits.Discovery.srvRetryInterval > end { throw error }
+        if System.now + Limits.Discovery.srvRetryInterval > end { throw error }
       }
-      sleep(for: Limits.Discovery.srvRetryInterval)
+      System.sleep(for: Limits.Discovery.srvRetryInterval)
     }
   }
 

@@ -1,12 +1,13 @@
 import EtcdBase
 import EtcdConfig
+import EtcdEvent
 import EtcdPlatform
 
 /// Looks service records up on its own thread, again each time that they expire. After failures it tries again with
 /// growing pauses.
 package final class SRVWatcher: Sendable {
   package typealias LookupResult = Result<SRVEndpoints, SRVFailure>
-  private let cancellation = Cancellation()
+  private let cancellation: Wake = Wake()
 
   /// - Parameters:
   ///   - look: queries the name servers. May block.
@@ -20,16 +21,16 @@ package final class SRVWatcher: Sendable {
       var pauses = RetryPauses()
       while true {
         let result = look()
-        if cancellation.isCancelled { return }
+        if cancellation.wait(for: .zero) { return }
         report(result)
         let pause = pauses.next(after: result)
-        if cancellation.isSet(afterMilliseconds: Int32(pause.milliseconds)) { return }
+        if cancellation.wait(for: pause) { return }
       }
     }
   }
 
   /// Stops the thread. A report that is already running still completes.
-  deinit { cancellation.cancel() }
+  deinit { cancellation.signal() }
 }
 
 /// Computes the pause before the next lookup.

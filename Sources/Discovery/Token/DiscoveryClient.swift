@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdPlatform
 
 /// Finds the members of a cluster through a token. Blocks its thread, possibly for days. A signal ends the process.
 struct DiscoveryClient {
@@ -34,7 +35,7 @@ struct DiscoveryClient {
         }
         step = conversation.received(fetch.send(request))
       case .rest(let pause):
-        sleep(for: pause)
+        System.sleep(for: pause)
         step = conversation.rested()
       case .found(let cluster): return cluster
       case .failed(let failure): throw failure

@@ -74,7 +74,7 @@ final class GatewayThread {
       switch task {
       case .add(let number, let downstream, let upstream, let first, let traffic):
         // The gateway knows the addresses.
-        func socket(_ descriptor: Int32) -> Socket { Socket(loop, descriptor, peer: .unix(""), isNew: false) }
+        func socket(_ descriptor: Int32) -> Socket { Socket(loop, descriptor, peer: .unix("")) }
         pairs[number] = SocketPair(
           socket(downstream), socket(upstream), first: first, traffic, totals,
           onEnd: { [unowned self] in

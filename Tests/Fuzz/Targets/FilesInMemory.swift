@@ -42,7 +42,7 @@ final class FilesInMemory: Disk {
   }
   func makeDirectory(_ path: String) throws(DiskError) { directories.insert(path) }
   func syncDirectory(_ path: String) throws(DiskError) {}
-  func freeBytes(at path: String) throws(DiskError) -> Int64 { 1 << 40 }
+  func space(at path: String) throws(DiskError) -> (free: Int64, total: Int64) { (1 << 40, 1 << 40) }
   func lockDirectory(_ path: String) throws(DiskError) -> any DiskLock { Lock() }
 
   private final class Lock: DiskLock {

@@ -8,6 +8,8 @@ import Glibc
 package final class DiskContent {
   package final class Inode {
     let isDirectory: Bool
+    /// Identifies the file on its disk, as long as it has a name.
+    fileprivate(set) var number: UInt64 = 0
     package var content: Bytes = []
     package var durable: Bytes = []
     /// Changes of the content since the last sync, oldest first.
@@ -43,6 +45,7 @@ package final class DiskContent {
   package private(set) var inodes: [String: Inode] = [:]
   private var durableInodes: [String: Inode] = [:]
   private var unsyncedNames: [NameChange] = []
+  private var linkCount: UInt64 = 0
 
   package init(directories: [String]) {
     for directory in directories { put(directory, Inode(isDirectory: true)) }
@@ -167,7 +170,12 @@ package final class DiskContent {
     inodes.keys.filter { $0 != directory && parentPath(of: $0) == directory }.map { lastPart(of: $0) }.sorted()
   }
 
-  func link(_ path: String, _ inode: Inode) { change(.link(path, inode)) }
+  func link(_ path: String, _ inode: Inode) {
+    linkCount += 1
+    inode.number = linkCount
+    change(.link(path, inode))
+  }
+
   func unlink(_ path: String) { change(.unlink(path)) }
   func move(_ path: String, to target: String) { change(.move(path, to: target)) }
 

@@ -17,7 +17,7 @@ package final class MemoryDisk: Disk {
   /// Operations until the process dies; nil while it lives on.
   package var changesLeft: Int?
   package private(set) var isDead: Bool = false
-  /// The result of `freeBytes`.
+  /// The free bytes that `space` reports.
   package var free: Int64 = 1 << 40
   package var syncs: Int = 0
   package private(set) var writes: Int = 0
@@ -89,7 +89,9 @@ package final class MemoryDisk: Disk {
 
   package func status(of path: String) throws(DiskError) -> DiskStatus? {
     disk.inodes[path].map {
-      DiskStatus(isDirectory: $0.isDirectory, size: $0.content.count, mode: $0.isDirectory ? 0o700 : 0o600)
+      DiskStatus(
+        isDirectory: $0.isDirectory, size: $0.content.count, mode: $0.isDirectory ? 0o700 : 0o600,
+        inode: $0.number)
     }
   }
 
@@ -124,7 +126,7 @@ package final class MemoryDisk: Disk {
     disk.syncDirectory(path)
   }
 
-  package func freeBytes(at path: String) throws(DiskError) -> Int64 { free }
+  package func space(at path: String) throws(DiskError) -> (free: Int64, total: Int64) { (free, 1 << 40) }
 
   package func lockDirectory(_ path: String) throws(DiskError) -> any DiskLock {
     let file = try open(path, .write)

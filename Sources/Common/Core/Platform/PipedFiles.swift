@@ -24,7 +24,7 @@ package enum PipedFiles {
     if let checked = pinned.withLock({ $0.removeValue(forKey: path) }) { return (checked, nil) }
     var status: stat = stat()
     let isPiped: Bool = stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG
-    let (bytes, failure) = BlockingIO.read(file: path, limit: limit)
+    let (bytes, failure) = System.current.read(file: path, limit: limit)
     if isPiped, failure == nil { contents.withLock { $0[path] = bytes } }
     return (bytes, failure)
   }

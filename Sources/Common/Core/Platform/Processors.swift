@@ -1,9 +1,7 @@
-import CEtcdShim
 import EtcdBase
 
 /// The processors that this process may use, at least one. A container or service with a limit of one and a half processors has two.
-package let processorCount = max(
-  1, min(Int(cshim_processor_count()), ProcessorLimit.current ?? Int.max))
+package var processorCount: Int { System.current.processorCount }
 
 /// The limit that control groups set: `CPUQuota` of systemd, `--cpus` of Docker, `limits.cpu` of Kubernetes.
 package enum ProcessorLimit {

@@ -6,7 +6,10 @@ package final class RunQueue {
   private let descriptor: Int32
 
   /// For the calling thread.
-  package init() { descriptor = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC) }
+  package init() {
+    // A simulated thread never waits for a processor.
+    descriptor = System.replacement == nil ? open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC) : -1
+  }
 
   deinit { if descriptor >= 0 { close(descriptor) } }
 

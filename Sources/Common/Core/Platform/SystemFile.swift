@@ -2,5 +2,5 @@ import EtcdBase
 
 /// The content of a file of `/proc` or `/sys`, whose size is not known in advance. Empty if it cannot be read.
 package func contentsOfSystemFile(_ path: String, limit: Int = .max) -> Bytes {
-  BlockingIO.read(file: path, limit: limit).bytes
+  System.current.read(file: path, limit: limit).bytes
 }

@@ -12,7 +12,7 @@ import EtcdWire
 package final class Client {
   package let router: any CallRouter
   /// Open calls. Strong references, so that a call goes on when its caller drops it.
-  private var live: [ObjectIdentifier: RPC] = [:]
+  private var live: ObjectTable<RPC> = ObjectTable()
   private var random: SeededRandom
   /// Sent with each call once signed in.
   package var token = ""

@@ -1,4 +1,3 @@
-import CEtcdLibevent
 import EtcdBase
 import Glibc
 
@@ -7,6 +6,7 @@ package final class Connector {
   package enum Outcome { case connected(Socket), failed(EventError) }
 
   private unowned let loop: EventLoop
+  private let network: any Network
   private var race: AddressRace<Connector>?
   private var error: EventError?
   private let source: SocketAddress?
@@ -28,13 +28,14 @@ package final class Connector {
   ) {
     self.source = source
     self.loop = loop
+    network = loop.network
     self.done = done
     if addresses.count > 1 {
       race = AddressRace(loop, addresses, timeout: timeout) { [unowned self] in attempt($0, timeout: $1) }
       return
     }
     address = addresses.first
-    timer = Timer(loop, after: timeout) { [unowned self] in fail("connect", ETIMEDOUT) }
+    timer = Timer(loop, after: timeout) { [unowned self] in fail(errno: ETIMEDOUT) }
     loop.post { [weak self] in self?.connect() }
   }
 
@@ -68,38 +69,21 @@ package final class Connector {
 
   private func connect() {
     guard done != nil else { return }
-    guard let address else { return fail("", EADDRNOTAVAIL) }
-    if let network = loop.network { return connect(to: address, in: network) }
-    descriptor = socket(address.family, SOCK_STREAM_ | SOCK_NONBLOCK_ | SOCK_CLOEXEC_, 0)
-    guard descriptor >= 0 else { return fail("socket", errno) }
-    if let source, source.family == address.family {
-      // The port is chosen at the connection, so that one local port serves several destinations.
-      setOption(descriptor, Int32(IPPROTO_IP), IP_BIND_ADDRESS_NO_PORT, 1)
-      guard source.withC({ bind(descriptor, $0, $1) }) == 0 else { return fail("bind", errno) }
+    guard let address else { return fail(errno: EADDRNOTAVAIL) }
+    let isConnected: Bool
+    do throws(EventError) { (descriptor, isConnected) = try network.connect(to: address, from: source) } catch {
+      return fail(error)
     }
-    let result = address.withC { Glibc.connect(descriptor, $0, $1) } ?? -1
-    if result == 0 {
-      succeed(Socket(loop, descriptor, peer: address))
-    } else if errno == EINPROGRESS {
-      handle = EventHandle(
-        loop, descriptor, EV_WRITE, { _, _, context in withTarget(context, Connector.self) { $0.settled() } },
-        self)
-      handle?.add()
-    } else {
-      fail("connect", errno)
-    }
-  }
-
-  private func connect(to address: SocketAddress, in network: any VirtualNetwork) {
-    guard let link = network.connect(to: address) else { return fail("connect", ECONNREFUSED) }
-    succeed(Socket(loop, link, peer: address))
+    if isConnected { return succeed(Socket(loop, descriptor, peer: address)) }
+    handle = EventHandle(
+      loop, .writable(descriptor), { _, _, context in withTarget(context, Connector.self) { $0.settled() } },
+      self)
+    handle?.add()
   }
 
   private func settled() {
-    var code: Int32 = 0
-    var count = socklen_t(4)
-    getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &code, &count)
-    guard code == 0, let address else { return fail("connect", code) }
+    let code = network.connectionError(descriptor)
+    guard code == 0, let address else { return fail(errno: code) }
     succeed(Socket(loop, descriptor, peer: address))
   }
 
@@ -110,18 +94,22 @@ package final class Connector {
     done.take()?(.connected(socket))
   }
 
-  private func fail(_ call: String, _ code: Int32) {
+  private func fail(errno code: Int32) {
+    fail(
+      address.map { EventError(dialing: $0, call: "connect", errno: code) }
+        ?? EventError("dial", call: "", errno: code))
+  }
+
+  private func fail(_ error: EventError) {
     closeDescriptor()
     timer = nil
-    let action = address.map { "dial \($0.network) \($0)" } ?? "dial"
-    let error = EventError(action, call: code == ETIMEDOUT ? "" : call, errno: code)
     self.error = error
     done.take()?(.failed(error))
   }
 
   private func closeDescriptor() {
     handle = nil
-    if descriptor >= 0 { close(descriptor) }
+    if descriptor >= 0 { network.close(descriptor) }
     descriptor = -1
   }
 }

@@ -17,6 +17,10 @@ package struct EventError: Error, Equatable, Sendable, CustomStringConvertible {
     self.errno = errno
   }
 
+  package init(dialing address: SocketAddress, call: String, errno: Int32) {
+    self.init("dial \(address.network) \(address)", call: errno == ETIMEDOUT ? "" : call, errno: errno)
+  }
+
   /// Combines the errors at the addresses of a name. The result counts as a refusal only if no address may hide a running server.
   package init(dialing errors: [EventError]) {
     func rank(_ error: EventError) -> Int {

@@ -1,10 +1,12 @@
 import EtcdBase
+import EtcdPlatform
 import Synchronization
 
 /// Records when addresses last failed, so that the next connection to their name starts at another one.
 package final class FailedAddresses: Sendable {
   /// One record for the process: what a probe finds must also steer other threads, and requests that run a loop of their own.
-  package static let shared: FailedAddresses = FailedAddresses()
+  package static var shared: FailedAddresses { own.value }
+  private static let own: PerProcess<FailedAddresses> = PerProcess { FailedAddresses() }
 
   private let times: Mutex<[SocketAddress: Instant]> = Mutex([:])
 

@@ -1,3 +1,4 @@
+import EtcdPlatform
 import Glibc
 import Synchronization
 
@@ -20,13 +21,16 @@ final class NameService: Sendable {
     }
   }
 
-  static let shared: NameService = NameService { Resolver.askSystem($0, "0", $1) }
+  private static let own: PerProcess<NameService> = PerProcess {
+    NameService { localNetwork.value.addresses(of: $0, port: "0", searchList: $1) }
+  }
+  static var shared: NameService { own.value }
 
   let hosts: Hosts
   let forward: LookupThreads<String, Resolver.Addresses>
   /// Clients cause these look-ups, so they must not occupy the threads that outgoing connections need.
   let reverse: LookupThreads<SocketAddress, String?> = LookupThreads {
-    Resolver.name(of: $0, flags: NI_NAMEREQD)
+    localNetwork.value.name(of: $0)
   }
 
   init(_ lookUp: @escaping LookUp) {

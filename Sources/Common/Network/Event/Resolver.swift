@@ -1,4 +1,3 @@
-import CEtcdShim
 import EtcdBase
 import EtcdPlatform
 import Glibc
@@ -12,7 +11,14 @@ package final class Resolver {
     package var name: String
     package var reason: String
     /// No name server replied, so the failure says nothing about the host.
-    package var isTemporary = false
+    package var isTemporary: Bool
+
+    package init(name: String, reason: String, isTemporary: Bool = false) {
+      self.name = name
+      self.reason = reason
+      self.isTemporary = isTemporary
+    }
+
     /// As Go words it.
     package var description: String { "lookup \(name): \(reason)" }
   }
@@ -113,38 +119,7 @@ package final class Resolver {
 
   /// Bypasses the cached results, for decisions such as a bootstrap that need the present state of DNS. Blocks the caller.
   package static func lookUp(_ host: String, _ port: String) -> Addresses {
-    askSystem(host, port, NameService.shared.hosts.cache.withLock { $0.searchList(for: host) })
-  }
-
-  static func askSystem(_ host: String, _ port: String, _ rule: SearchList) -> Addresses {
-    var hints = addrinfo()
-    hints.ai_socktype = SOCK_STREAM_
-    var list: UnsafeMutablePointer<addrinfo>?
-    let code =
-      rule == .asConfigured
-      ? getaddrinfo(host, port, &hints, &list)
-      : cshim_getaddrinfo_as_written(host, port, &hints, &list, rule == .never ? 0 : 1)
-    guard code == 0 else {
-      // glibc has several errors for what Go calls "no such host".
-      if code == EAI_NONAME || code == -5 { return .failure(Failure(name: host, reason: "no such host")) }
-      let reason: String = gai_strerror(code).map { String(cString: $0) } ?? "error \(code)"
-      return .failure(Failure(name: host, reason: reason, isTemporary: true))
-    }
-    defer { freeaddrinfo(list) }
-    guard let first = list?.pointee else { return .success([]) }
-    let entries: [addrinfo] = sequence(first: first) { $0.ai_next?.pointee }.filter { $0.ai_addr != nil }
-    let found = entries.map {
-      SocketAddress(c: UnsafeRawBufferPointer(start: $0.ai_addr, count: Int($0.ai_addrlen)))
-    }
-    // A hosts file may list an address twice.
-    var seen: Set<SocketAddress> = []
-    return .success(found.filter { seen.insert($0).inserted })
-  }
-
-  /// - Parameter flags: those of `getnameinfo`. Blocks the caller, unless they ask for the numeric form.
-  package static func name(of address: SocketAddress, flags: Int32) -> String? {
-    var name = [CChar](repeating: 0, count: 1025)
-    let code: Int32? = address.withC { getnameinfo($0, $1, &name, socklen_t(name.count), nil, 0, flags) }
-    return code == 0 ? String(utf8: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }) : nil
+    let rule = NameService.shared.hosts.cache.withLock { $0.searchList(for: host) }
+    return localNetwork.value.addresses(of: host, port: port, searchList: rule)
   }
 }

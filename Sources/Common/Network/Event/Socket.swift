@@ -1,5 +1,3 @@
-import CEtcdLibevent
-import CEtcdShim
 import EtcdBase
 import Glibc
 
@@ -26,6 +24,7 @@ package final class Socket {
   /// The most that is read in one turn.
   package var readBytes: Int = Limits.Connection.readChunkBytes
 
+  private let network: any Network
   /// -1 if the socket uses `link` instead.
   private var descriptor: Int32
   private var link: (any VirtualLink)?
@@ -36,29 +35,18 @@ package final class Socket {
   package private(set) var sentBytes: UInt64 = 0
 
   /// Takes over a connected descriptor. Reading begins with `resumeReading`.
-  ///
-  /// - Parameter isNew: false if the descriptor has its options: it was accepted, or was a socket of another loop.
-  package init(_ loop: EventLoop, _ descriptor: Int32, peer: SocketAddress, isNew: Bool = true) {
+  package init(_ loop: EventLoop, _ descriptor: Int32, peer: SocketAddress) {
     self.loop = loop
+    network = loop.network
     self.descriptor = descriptor
     self.peer = peer
     watchDescriptor()
-    if isNew, peer.family != AF_UNIX { setTCPOptions(descriptor) }
   }
 
   private func watchDescriptor() {
     reading = EventHandle(
-      loop, descriptor, EV_READ | EV_PERSIST,
+      loop, .readable(descriptor),
       { _, _, context in withTarget(context, Socket.self) { $0.readable() } }, self)
-  }
-
-  /// One end of a connection that is no descriptor (`VirtualNetwork`).
-  package init(_ loop: EventLoop, _ link: any VirtualLink, peer: SocketAddress) {
-    self.loop = loop
-    self.link = link
-    self.peer = peer
-    descriptor = -1
-    link.socket = self
   }
 
   deinit { close() }
@@ -92,25 +80,17 @@ package final class Socket {
 
   /// Sent bytes that the other host has acknowledged. On a slow link, `sentBytes` is megabytes ahead of this. Costs a system call.
   package var deliveredBytes: UInt64 {
-    var queued = Int32(clamping: carriedBytes)
-    if link == nil, isOpen { _ = ioctl(descriptor, UInt(TIOCOUTQ), &queued) }
+    let queued = link == nil && isOpen ? network.unacknowledgedBytes(descriptor) : carriedBytes
     return sentBytes - min(sentBytes, UInt64(clamping: queued))
   }
 
   /// The address of this end.
   package var local: SocketAddress {
-    link?.local ?? SocketAddress.reading { getsockname(descriptor, $0, $1) }.address
+    link?.local ?? network.localAddress(descriptor)
   }
 
   /// The time that a packet takes to the other end and back, as the kernel measures it; nil if it has not.
-  package var roundTrip: TimeSpan? {
-    var info = tcp_info()
-    var size = socklen_t(MemoryLayout<tcp_info>.size)
-    guard getsockopt(descriptor, IPPROTO_TCP_, TCP_INFO, &info, &size) == 0, info.tcpi_rtt > 0 else {
-      return nil
-    }
-    return TimeSpan(nanoseconds: Int64(info.tcpi_rtt) * 1_000)
-  }
+  package var roundTrip: TimeSpan? { network.roundTrip(descriptor) }
 
   // MARK: Reading
 
@@ -131,12 +111,14 @@ package final class Socket {
   /// The other side has closed the connection, and everything that it sent has been read. Costs a system call.
   package var hasPeerFinished: Bool {
     var byte: UInt8 = 0
-    return link == nil && recv(descriptor, &byte, 1, Int32(MSG_PEEK)) == 0
+    return link == nil
+      && withUnsafeMutableBytes(of: &byte) { network.receive(descriptor, into: $0, peeks: true) } == 0
   }
 
   private func readable() {
     let scratch = loop.scratch
-    let count = recv(descriptor, scratch.baseAddress, min(readBytes, scratch.count), 0)
+    let count = network.receive(
+      descriptor, into: UnsafeMutableRawBufferPointer(rebasing: scratch.prefix(readBytes)), peeks: false)
     if count > 0 {
       received(UnsafeRawBufferPointer(rebasing: scratch[..<count]))
     } else if count == 0 {
@@ -187,7 +169,7 @@ package final class Socket {
     while bytes.count > 0 {
       // A link behaves as send(2).
       let count: Int =
-        link?.send(bytes) ?? Glibc.send(descriptor, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL))
+        link?.send(bytes) ?? network.send(descriptor, bytes)
       if count >= 0 {
         sentBytes &+= UInt64(count)
         bytes = UnsafeRawBufferPointer(rebasing: bytes[count...])
@@ -206,7 +188,7 @@ package final class Socket {
     if link != nil { return }
     if writing == nil {
       writing = EventHandle(
-        loop, descriptor, EV_WRITE, { _, _, context in withTarget(context, Socket.self) { $0.writable() } },
+        loop, .writable(descriptor), { _, _, context in withTarget(context, Socket.self) { $0.writable() } },
         self)
     }
     writing?.add()
@@ -218,12 +200,12 @@ package final class Socket {
   }
 
   /// Confirms the next bytes at once. Otherwise a client that waits for that before it sends more (Nagle's algorithm) waits for 40 ms.
-  package func confirmAtOnce() { setOption(descriptor, IPPROTO_TCP_, TCP_QUICKACK, 1) }
+  package func confirmAtOnce() { network.acknowledgeAtOnce(descriptor) }
 
   /// Ends this direction; reading goes on.
   package func finishSending() {
     guard isOpen else { return }
-    if let link { link.finishSending() } else { shutdown(descriptor, Int32(SHUT_WR)) }
+    if let link { link.finishSending() } else { network.finishSending(descriptor) }
   }
 
   package func close() {
@@ -232,7 +214,7 @@ package final class Socket {
     delegate = nil
     reading = nil
     writing = nil
-    if let link { link.close() } else { Glibc.close(descriptor) }
+    if let link { link.close() } else { network.close(descriptor) }
   }
 }
 
@@ -242,19 +224,3 @@ extension Socket {
   package func linkHasSpace() { writable() }
   package func linkEnded(errno: Int32) { if isOpen { ended(errno) } }
 }
-
-func setOption(_ descriptor: Int32, _ level: Int32, _ name: Int32, _ value: Int32) {
-  var value: Int32 = value
-  setsockopt(descriptor, level, name, &value, socklen_t(MemoryLayout<Int32>.size))
-}
-
-/// Sets the options of a connection. Those that a listener accepts have the listener's.
-func setTCPOptions(_ descriptor: Int32) {
-  setOption(descriptor, IPPROTO_TCP_, TCP_NODELAY, 1)
-  // As etcd 3.4: pkg/transport/keepalive_listener.go, 30 s.
-  setOption(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)
-  setOption(descriptor, IPPROTO_TCP_, TCP_KEEPIDLE, 30)
-  setOption(descriptor, IPPROTO_TCP_, TCP_KEEPINTVL, 30)
-}
-
-let IPPROTO_TCP_ = Int32(IPPROTO_TCP)

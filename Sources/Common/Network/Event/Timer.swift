@@ -1,4 +1,3 @@
-import CEtcdLibevent
 import EtcdBase
 
 /// Calls back after a time, once or repeatedly. Releasing the timer cancels it.
@@ -10,7 +9,7 @@ package final class Timer {
   /// An idle timer; start it with `once` or `every`.
   package init(_ loop: EventLoop, _ fired: @escaping () -> Void) {
     self.fired = fired
-    handle = EventHandle(loop, -1, 0, { _, _, context in withTarget(context, Timer.self) { $0.fire() } }, self)
+    handle = EventHandle(loop, .timer, { _, _, context in withTarget(context, Timer.self) { $0.fire() } }, self)
   }
 
   package convenience init(_ loop: EventLoop, after span: TimeSpan, _ fired: @escaping () -> Void) {
@@ -57,7 +56,7 @@ package final class SignalWatch {
   package init(_ loop: EventLoop, _ signal: Int32, _ arrived: @escaping () -> Void) {
     self.arrived = arrived
     handle = EventHandle(
-      loop, signal, EV_SIGNAL | EV_PERSIST,
+      loop, .signal(signal),
       { _, _, context in withTarget(context, SignalWatch.self) { $0.arrived() } }, self)
     handle?.add()
   }

@@ -1,12 +1,18 @@
 import CEtcdOpenSSL
 import EtcdBase
+import EtcdPlatform
 
 /// Cryptographically secure random bytes, for tokens and for passwords that nobody needs to know. The state machine must not use
 /// them: it must decide the same on every member.
-package func secureRandomBytes(_ count: Int) -> Bytes {
-  var bytes = Bytes(repeating: 0, count: count)
-  invariant(RAND_bytes(&bytes, Int32(count)) == 1, "the system has no randomness to give")
-  return bytes
+package func secureRandomBytes(_ count: Int) -> Bytes { secureRandomSource.value(count) }
+
+/// OpenSSL's generator, which the simulator replaces.
+package let secureRandomSource: PerProcess<(_ count: Int) -> Bytes> = PerProcess {
+  { count in
+    var bytes = Bytes(repeating: 0, count: count)
+    invariant(RAND_bytes(&bytes, Int32(count)) == 1, "the system has no randomness to give")
+    return bytes
+  }
 }
 
 /// Cryptographically secure random letters. All 52 are equally likely.

@@ -100,7 +100,7 @@ package final class TLSContext {
   package var weakness: String? {
     guard let own, let key = X509_get0_pubkey(own.pointer) else { return nil }
     defer { extendLifetime(own) }
-    if own.notAfter < Int64(time(nil)) { return "it has expired: renew it" }
+    if own.notAfter < System.wallSeconds { return "it has expired: renew it" }
     let bits = EVP_PKEY_get_bits(key)
     if EVP_PKEY_get_base_id(key) == EVP_PKEY_RSA, bits < 2048 {
       return "its RSA key has \(bits) bits, which is too few to be safe: make one of 2048"

@@ -1,5 +1,6 @@
 import CEtcdOpenSSL
 import EtcdBase
+import EtcdPlatform
 import Glibc
 
 /// One TLS connection, without its socket.
@@ -234,7 +235,7 @@ extension TLSSession {
     _ leaf: ParsedCertificate, _ sent: [ParsedCertificate], _ store: OpaquePointer
   ) throws(TLSError) {
     let isServer = context.role == .server
-    var verifier = ChainVerifier(for: isServer ? .client : .server, sent: sent, now: Int64(time(nil))) {
+    var verifier = ChainVerifier(for: isServer ? .client : .server, sent: sent, now: System.wallSeconds) {
       [trusted] in trusted.find($0, isIssuer: $1, store)
     }
     do throws(TLSError) {

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
+import EtcdPlatform
 import EtcdTLS
 import Glibc
 
@@ -45,7 +46,7 @@ package struct DetachedClient {
   let tls: TLSSession?
   let input: Bytes
 
-  package func close() { Glibc.close(descriptor) }
+  package func close() { localNetwork.value.close(descriptor) }
 }
 
 /// One of the `EarlyClients`. It is read only until its request line is complete.

@@ -117,7 +117,7 @@ package final class HTTPServer {
 
   /// Serves a client that another thread has accepted on one of the same ports.
   package func adopt(_ descriptor: Int32, peer: SocketAddress, port index: Int) {
-    let socket = Socket(loop, descriptor, peer: peer, isNew: false)
+    let socket = Socket(loop, descriptor, peer: peer)
     let port = ports.all[index]
     guard !isDraining, port.budget.take() else {
       socket.close()
@@ -166,7 +166,7 @@ package final class HTTPServer {
   /// Continues with the clients that another server's stand-in has held. Call it after `start`.
   package func adopt(_ clients: [DetachedClient]) {
     for client in clients {
-      let socket = Socket(loop, client.descriptor, peer: client.peer, isNew: false)
+      let socket = Socket(loop, client.descriptor, peer: client.peer)
       if let port = ports.all.first(where: { $0.address == client.portAddress }), port.budget.take() {
         early.add(socket, port, client.tls, input: client.input)
       } else {

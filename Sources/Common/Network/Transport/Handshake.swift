@@ -80,7 +80,7 @@ final class Handshake: SocketDelegate, Listed {
       stage = .over
       return owner.handshakeEnded(self)
     }
-    socket = Socket(socket.loop, result.descriptor, peer: socket.peer, isNew: false)
+    socket = Socket(socket.loop, result.descriptor, peer: socket.peer)
     guard let session = result.session else { return finish(nil, first: result.first) }
     stage = .checkingAddress
     checkClientAddress(session)

@@ -24,7 +24,7 @@ struct HandshakeResult {
   /// Bytes that followed. The session may hold more.
   var first = Bytes()
 
-  func close() { Glibc.close(descriptor) }
+  func close() { localNetwork.value.close(descriptor) }
 }
 
 /// Threads for the TLS handshakes of incoming connections. A handshake takes half a millisecond of processor time and seven system calls, so

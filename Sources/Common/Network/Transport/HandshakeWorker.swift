@@ -84,7 +84,7 @@ final class HandshakeSocket: SocketDelegate {
     self.client = client
     self.silentSince = silentSince
     self.worker = worker
-    socket = Socket(worker.loop, client.descriptor, peer: client.peer, isNew: false)
+    socket = Socket(worker.loop, client.descriptor, peer: client.peer)
     socket.delegate = self
   }
 

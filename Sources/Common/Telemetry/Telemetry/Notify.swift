@@ -1,6 +1,6 @@
-import CEtcdShim
 import EtcdBase
 import EtcdEvent
+import EtcdPlatform
 import Glibc
 
 /// Reports the state of the service to systemd, as sd_notify(3). Without `NOTIFY_SOCKET` nobody is told.
@@ -12,7 +12,7 @@ package enum Notify {
   }
   /// `ready` will follow, from the program's next version.
   package static func reloading() {
-    send("RELOADING=1\nMONOTONIC_USEC=\(cshim_monotonic_now() / 1_000)")
+    send("RELOADING=1\nMONOTONIC_USEC=\(System.now.nanoseconds / 1_000)")
   }
   package static func stopping() { send("STOPPING=1") }
 

@@ -1,6 +1,7 @@
 import CEtcdShim
 import EtcdBase
 import EtcdEvent
+import EtcdPlatform
 
 /// Memory pages of the program's own code and tables.
 package enum ProgramPages {
@@ -22,8 +23,5 @@ package enum ProgramPages {
   package static func limitFaultAround(toBytes bytes: Int) { cshim_limit_fault_around(bytes) }
 
   /// Releases the program's pages and the free heap now.
-  package static func release() {
-    cshim_trim_heap()
-    cshim_release_program_pages()
-  }
+  package static func release() { System.current.releaseMemory() }
 }

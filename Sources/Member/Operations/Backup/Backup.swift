@@ -42,6 +42,6 @@ package struct BackupError: Error, Equatable, Sendable, CustomStringConvertible 
 func pause(_ time: TimeSpan, stop: AtomicFlag?) throws(BackupError) {
   for _ in stride(from: 0, to: time.nanoseconds, by: Int(Limits.Backup.stopCheckTime.nanoseconds)) {
     if stop?.isRaised == true { throw .stopped }
-    usleep(UInt32(Limits.Backup.stopCheckTime.nanoseconds / 1_000))
+    System.sleep(for: Limits.Backup.stopCheckTime)
   }
 }

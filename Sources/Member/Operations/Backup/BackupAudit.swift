@@ -71,10 +71,10 @@ final class BackupAudit {
         + " disappeared"
     }
     let byPath: [String: BackupObject] = Dictionary(objects.map { ($0.path, $0) }) { $1 }
-    let end: ContinuousClock.Instant = .now + .nanoseconds(Limits.Backup.rereadBudget.nanoseconds)
+    let end = System.now + Limits.Backup.rereadBudget
     for file in usable.newestState {
       guard let object: BackupObject = byPath["\(folder)/\(file.name)"] else { continue }
-      if isUnchanged(file, object, now: now) || ContinuousClock.now > end { continue }
+      if isUnchanged(file, object, now: now) || System.now > end { continue }
       if let fault: String = try reread(file, object, now: now) {
         records[file] = nil
         damaged.insert(file)

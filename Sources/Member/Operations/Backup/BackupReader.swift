@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 
 /// Reads backups while their members still write, merge and remove files.
 package final class BackupReader {
@@ -9,7 +10,7 @@ package final class BackupReader {
   }
 
   private let target: any BackupTarget
-  private let disk: SystemDisk = SystemDisk()
+  private let disk: any Disk = localDisk.value
   /// The chain in which a file was missing, as listed then.
   private var relisted: BackupChain?
   /// The merged file that `fetch` returned last.

@@ -1,4 +1,3 @@
-import CEtcdShim
 import EtcdBackend
 import EtcdBase
 import EtcdDisk
@@ -131,8 +130,8 @@ package final class BackupThreads: Sendable {
     writes.close()
     writer.join()
     copies.close()
-    let end = cshim_monotonic_now() + (isReachable ? Limits.Backup.stopTime.nanoseconds : 0)
-    while !isCopied.isRaised, cshim_monotonic_now() < end { usleep(5_000) }
+    let end = System.now.nanoseconds + (isReachable ? Limits.Backup.stopTime.nanoseconds : 0)
+    while !isCopied.isRaised, System.now.nanoseconds < end { System.sleep(for: .milliseconds(5)) }
     stopFlag.raise()
     cleanups.close()
     settings.target.close()
@@ -171,7 +170,7 @@ package final class BackupThreads: Sendable {
 
   private func opened(_ spool: inout BackupSpool?) throws -> BackupSpool {
     let new = try BackupSpool(
-      SystemDisk(), in: settings.spool, metadata: settings.metadata, now: cshim_realtime_now(), log: log)
+      localDisk.value, in: settings.spool, metadata: settings.metadata, now: System.wallNanoseconds, log: log)
     spool = new
     copies.post(.begin(new.directory, inherited: new.last))
     return new
@@ -188,7 +187,7 @@ package final class BackupThreads: Sendable {
     let target: any BackupTarget = try settings.target.open(keys: settings.keys, stop: stopFlag)
     return BackupUploader(
       ObservedTarget(target, activity, observesSnapshots: settings.target.isDirectory),
-      interval: settings.interval, SystemDisk(), spool: spool,
+      interval: settings.interval, localDisk.value, spool: spool,
       folder: settings.folder, inherited: inherited, keys: settings.keys, log: log, stop: stopFlag)
   }
 
@@ -203,7 +202,7 @@ package final class BackupThreads: Sendable {
         let target: any BackupTarget = try? settings.target.open(keys: settings.keys, stop: stopFlag)
       {
         cleaner = BackupCleaner(
-          target, SystemDisk(), spool: task.spool, metadata: settings.metadata, log: log, stop: stopFlag)
+          target, localDisk.value, spool: task.spool, metadata: settings.metadata, log: log, stop: stopFlag)
       }
       let now: BackupTime = .current
       let oldest: BackupTime? = settings.retention > .zero ? now - settings.retention : nil

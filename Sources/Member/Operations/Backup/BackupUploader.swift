@@ -262,7 +262,7 @@ package final class BackupUploader {
   /// spool, where earlier releases find it too.
   private func beginChain(_ start: String) throws(BackupError) -> BackupChain {
     let name: String =
-      "\(start)-\(hex16(UInt64.random(in: 0...UInt64.max)).prefix(8))" + (keys?.current.folderSuffix ?? "")
+      "\(start)-\(hex16(System.random(in: 0...UInt64.max)).prefix(8))" + (keys?.current.folderSuffix ?? "")
     let earlier: [String] = try onDisk(disk.names(in: spool)).filter { $0.hasPrefix(Self.renamePrefix) }
     try onDisk(disk.open("\(spool)/\(Self.renamePrefix)\(name)", .create).close())
     for file in earlier { try onDisk(disk.remove("\(spool)/\(file)")) }

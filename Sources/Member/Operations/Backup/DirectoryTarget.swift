@@ -1,11 +1,12 @@
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import Glibc
 
 /// Backups in a directory, for example on a mounted share.
 package final class DirectoryTarget: BackupTarget {
   package let text: String
-  private let disk = SystemDisk()
+  private let disk = localDisk.value
   /// A file that is being written. Readers pass over it.
   private static let partSuffix = ".part"
 

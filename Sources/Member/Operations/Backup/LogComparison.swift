@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import EtcdWAL
 import EtcdWire
 
@@ -108,9 +109,9 @@ package final class LogComparison {
   private func entries(of file: BackupFile, in folder: String) -> [Fingerprint] {
     if let known = cache[folder], known.file == file { return known.entries }
     var found: [Fingerprint] = []
-    defer { try? SystemDisk().remove(local) }
+    defer { try? localDisk.value.remove(local) }
     if (try? reader.copy(file, in: folder, to: local)) != nil,
-      let source: any DiskFile = try? SystemDisk().open(local, .read)
+      let source: any DiskFile = try? localDisk.value.open(local, .read)
     {
       defer { source.close() }
       let log: AppliedLogReader = AppliedLogReader(source)

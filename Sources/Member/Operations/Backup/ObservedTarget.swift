@@ -1,5 +1,5 @@
-import CEtcdShim
 import EtcdBase
+import EtcdPlatform
 import Synchronization
 
 /// Shows another thread for how long a call to the target has made no progress. A share that hangs blocks its caller without an error.
@@ -7,12 +7,12 @@ final class TargetActivity: Sendable {
   /// Monotonic time of the last progress. Zero while no call is under way.
   private let last: Atomic<Int64> = Atomic(0)
 
-  func advance() { last.store(cshim_monotonic_now(), ordering: .relaxed) }
+  func advance() { last.store(System.now.nanoseconds, ordering: .relaxed) }
   func rest() { last.store(0, ordering: .relaxed) }
 
   var silence: TimeSpan {
     let time: Int64 = last.load(ordering: .relaxed)
-    return time == 0 ? .zero : TimeSpan(nanoseconds: cshim_monotonic_now() - time)
+    return time == 0 ? .zero : TimeSpan(nanoseconds: System.now.nanoseconds - time)
   }
 }
 

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import EtcdTimes
 import EtcdWAL
 import EtcdWire
@@ -85,10 +86,10 @@ struct RecordedTimes {
 
   /// Returns the last entry of the file, or of the merged file that has replaced it.
   private mutating func read(_ place: Int, _ reader: BackupReader, _ local: String) throws -> UInt64 {
-    defer { try? SystemDisk().remove(local) }
+    defer { try? localDisk.value.remove(local) }
     do {
       let file: BackupFile = try reader.copy(chain.entries[place], in: chain.path, to: local)
-      let source: any DiskFile = try SystemDisk().open(local, .read)
+      let source: any DiskFile = try localDisk.value.open(local, .read)
       defer { source.close() }
       let previous: BackupFile? = chain.entries[..<place].last { $0.last < file.first }
       let revision: Int64 = previous.flatMap { $0.last + 1 == file.first ? $0.revision : nil } ?? file.revision

@@ -1,5 +1,5 @@
-import CEtcdShim
 import EtcdBase
+import EtcdPlatform
 
 /// Spaces out the attempts at a large upload that keeps failing.
 ///
@@ -10,7 +10,7 @@ final class UploadBackoff {
   private var failure: (error: BackupError, retry: Instant)?
   private let clock: () -> Instant
 
-  init(upTo limit: TimeSpan, clock: @escaping () -> Instant = { Instant(nanoseconds: cshim_monotonic_now()) }) {
+  init(upTo limit: TimeSpan, clock: @escaping () -> Instant = { System.now }) {
     backoff = Backoff(from: Limits.Backup.retryTime, upTo: limit)
     self.clock = clock
   }

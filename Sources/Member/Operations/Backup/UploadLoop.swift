@@ -1,4 +1,3 @@
-import CEtcdShim
 import EtcdBackend
 import EtcdBase
 import EtcdPlatform
@@ -55,7 +54,7 @@ final class UploadLoop {
 
   /// Old files are removed only after a check has found the newest state intact.
   private func requestCleanup(after progress: BackupProgress) {
-    let now: Int64 = cshim_monotonic_now()
+    let now: Int64 = System.now.nanoseconds
     guard now >= nextCleanup, progress.isChecked, progress.problem == nil, let uploader,
       let chain: String = uploader.path
     else { return }
@@ -99,7 +98,7 @@ final class UploadLoop {
 
   /// The snapshot then runs for at least as long as it was interrupted, so that it finishes under any write load.
   private func interruptSnapshot() {
-    let began: Int64 = cshim_monotonic_now()
+    let began: Int64 = System.now.nanoseconds
     guard began >= earliestInterruption else { return }
     queue += tasks.takeAll()
     // After a change of history, new entries may belong in another folder.
@@ -112,7 +111,7 @@ final class UploadLoop {
     perform(.copying) { uploader throws(BackupError) in
       try uploader.passBetweenPieces(now: .current).map { .copied($0) }
     }
-    let ended: Int64 = cshim_monotonic_now()
+    let ended: Int64 = System.now.nanoseconds
     earliestInterruption = ended + (ended - began)
   }
 
@@ -139,5 +138,5 @@ extension UploadLoop.Task {
 }
 
 extension BackupTime {
-  static var current: BackupTime { BackupTime(roundingUp: cshim_realtime_now()) }
+  static var current: BackupTime { BackupTime(roundingUp: System.wallNanoseconds) }
 }

@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdDisk
 import EtcdJoin
 import EtcdJoinSecret
+import EtcdPlatform
 
 // These functions block on the backup location. They read only the names of files, and so need no encryption key.
 
@@ -11,7 +12,7 @@ extension BackupSettings {
   func listChains() throws -> [BackupChain] {
     let location = try BackupLocation(
       target, endpoint: endpoint, region: region, credentialsFile: credentialsFile, addressing: addressing)
-    if case .directory(let path) = location, try !SystemDisk().exists(path) {
+    if case .directory(let path) = location, try !localDisk.value.exists(path) {
       throw JoinFailure("\(path) does not exist: mount or create it")
     }
     return try BackupChain.chains(of: location.open(keys: nil).list("").map(\.path)).filter { !$0.isEmpty }

@@ -9,6 +9,7 @@ import EtcdJoin
 import EtcdJoinSecret
 import EtcdMonitoring
 import EtcdPeers
+import EtcdPlatform
 import EtcdRecovery
 import EtcdTLS
 import EtcdTelemetry
@@ -58,7 +59,7 @@ final class Lobby {
     self.loop = loop
     self.log = log
     self.leave = leave
-    files = JoinFiles(SystemDisk(), settings.directory)
+    files = JoinFiles(localDisk.value, settings.directory)
     record =
       files.needsRestoreCheck
       ? files.recordOfRestore ?? JoinRecord()
@@ -156,7 +157,7 @@ final class Lobby {
   private func newCandidate(shunning cluster: ClusterKey? = nil) -> Machine {
     var candidate = Candidate(
       surveyor.base, stored: record, size: settings.join.clusterSize, needsConsent: settings.join.needsInit,
-      seed: .random(in: 1 ... .max), now: loop.clock)
+      seed: System.random(in: 1...UInt64.max), now: loop.clock)
     candidate.shunned = cluster.map { ($0, loop.clock + Limits.Join.retryTime) }
     return .candidate(candidate)
   }
@@ -224,7 +225,7 @@ final class Lobby {
     else {
       return
     }
-    try SystemDisk().makeDirectories(settings.directory.member)
+    try localDisk.value.makeDirectories(settings.directory.member)
     try files.write(new)
     record = new
   }
@@ -233,8 +234,8 @@ final class Lobby {
     guard !restorer.isBusy else {
       return waiting.note("this member is being restored", now: loop.now, .notice, log)
     }
-    if SystemDisk().hasWAL(in: settings.directory.wal),
-      (try? SystemDisk().exists(settings.directory.snap + "/db")) == true
+    if localDisk.value.hasWAL(in: settings.directory.wal),
+      (try? localDisk.value.exists(settings.directory.snap + "/db")) == true
     {
       log(.notice, "data has appeared in \(settings.dataDirectory)")
       return enter(.lobby)
@@ -314,7 +315,7 @@ final class Lobby {
       next.yieldedTo = other
       try save(next)
     }
-    try ForceMarker(SystemDisk(), settings.directory).set()
+    try ForceMarker(localDisk.value, settings.directory).set()
     machine = firstMachine()
   }
 
@@ -355,5 +356,5 @@ extension Lobby: OrderTaker {
 
 extension Settings {
   /// `--force-new-cluster` is set, and the previous start did not have it.
-  var mayForce: Bool { forceNewCluster && !ForceMarker(SystemDisk(), directory).isSet }
+  var mayForce: Bool { forceNewCluster && !ForceMarker(localDisk.value, directory).isSet }
 }

@@ -3,6 +3,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdDisk
 import EtcdPeers
+import EtcdPlatform
 import EtcdRecovery
 import EtcdStateMachine
 import EtcdStoreFiles
@@ -68,7 +69,7 @@ struct LostWrites {
 
   /// Call it before the data is set aside. A failure does not keep the member from rejoining.
   static func prepare(_ settings: Settings, log: Log) {
-    let data = LostWrites(SystemDisk(), settings.directory)
+    let data = LostWrites(localDisk.value, settings.directory)
     do {
       // The record comes first, so that a replay that crashes is not repeated.
       guard try !data.file.exists(), (try? JoinFiles(data.disk, data.directory).checkRoomForCopy()) != nil

@@ -14,7 +14,7 @@ extension Presence {
   init(_ settings: Settings) {
     self.init(
       name: settings.name, peerURLs: settings.advertisePeerURLs.map(\.text).sorted(),
-      process: .random(in: 1 ... .max))
+      process: System.random(in: 1...UInt64.max))
     (clientURLs, etcdctl) = (settings.advertiseClientURLs.map(\.text), EtcdctlCall(settings))
     etcdctl.helmRelease = ProcessEnvironment["MEMBER_HELM_RELEASE"]
   }

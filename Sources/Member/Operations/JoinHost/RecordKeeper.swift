@@ -23,7 +23,7 @@ final class RecordKeeper {
     self.journal = journal
     directory = member.settings.directory
     // A forced cluster keeps its IDs, and with them its size.
-    let found = try? JoinFiles(SystemDisk(), directory).read()
+    let found = try? JoinFiles(localDisk.value, directory).read()
     stored = found.flatMap { $0.id == member.status.id ? $0 : nil } ?? JoinRecord()
     record = stored
     record.id = member.status.id

@@ -25,10 +25,10 @@ package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, 
 {
   let handover = Handover.received
   guard let target = settings.join.target else { return nil }
-  let files = JoinFiles(SystemDisk(), settings.directory)
+  let files = JoinFiles(localDisk.value, settings.directory)
   if JoinStage.current == .member, files.hasData || files.assignment != nil { return nil }
   let mustStay = handover.preventsStart || PreparedData(settings.directory).isCommitted
-  if ForceMarker(SystemDisk(), settings.directory).hasUnfinishedStart, !mustStay {
+  if ForceMarker(localDisk.value, settings.directory).hasUnfinishedStart, !mustStay {
     return nil
   }
   if JoinStage.current == .removed, files.hasData, files.recordOfData == nil {

@@ -21,7 +21,7 @@ final class SetAsideCopies {
 
   init(_ directory: DataDirectory, _ journal: Journal) {
     (self.directory, self.journal) = (directory, journal)
-    copies = Self.list(SystemDisk(), directory, beside: nil)
+    copies = Self.list(localDisk.value, directory, beside: nil)
   }
 
   var countWithLostWrites: Int { copies.count { $0.lostRevisions != nil } }

@@ -27,7 +27,7 @@ package struct ReleasesFile: Sendable {
     let lines: [String] = releases.map {
       "\($0.key.hex) \($0.value.version.text) \($0.value.level.number) \($0.value.role)\n"
     }
-    let file: any DiskFile = try SystemDisk().open(path, .create)
+    let file: any DiskFile = try localDisk.value.open(path, .create)
     defer { file.close() }
     // Emptied first: no knowledge is safer than old knowledge.
     try file.truncate(to: 0)

@@ -1,8 +1,9 @@
 import EtcdHTTP
+import EtcdPlatform
 
 /// Identifies a part of a store stream in the headers of a request.
 struct PartLabel {
-  var transfer: String = String(UInt64.random(in: 0 ... .max), radix: 16)
+  var transfer: String = String(System.random(in: 0...UInt64.max), radix: 16)
   var number: Int = 0
 
   func add(to headers: inout HeaderList) {

@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdDisk
 import EtcdEvent
 import EtcdMVCC
+import EtcdPlatform
 import EtcdRecovery
 import EtcdStateMachine
 import EtcdV2Tree
@@ -61,7 +62,7 @@ extension Bootstrap {
   ) throws {
     defer { store.close() }
     let start = opened.snapshot?.metadata ?? SnapshotMetadata()
-    state.v2.unixNow = EventLoop().wallNanoseconds
+    state.v2.unixNow = System.wallNanoseconds
     let end = ForcedCluster.apply(entries, after: start, to: state)
     try store.commitUnlessFull()
 

@@ -5,6 +5,7 @@ import EtcdDisk
 import EtcdEvent
 import EtcdMVCC
 import EtcdPeers
+import EtcdPlatform
 import EtcdRecovery
 import EtcdStateMachine
 import EtcdWAL
@@ -15,12 +16,12 @@ import EtcdWire
 extension Bootstrap {
   var recordFiles: RecordFiles { RecordFiles(disk, directory) }
 
-  private static func drawID() -> RandomID { RandomID(UInt64.random(in: 1 ... .max)) }
+  private static func drawID() -> RandomID { RandomID(System.random(in: 1...UInt64.max)) }
 
   /// The record of an empty directory. It replaces whatever an earlier member has left there.
   func createRecord(_ membership: Membership) throws(DiskError) -> CopyRecord {
     let founderCount = membership.isNewCluster ? membership.members.count : 0
-    let record = CopyRecord(founderCount: founderCount, unixSeconds: EventLoop().wallSeconds) {
+    let record = CopyRecord(founderCount: founderCount, unixSeconds: System.wallSeconds) {
       Self.drawID().rawValue
     }
     try disk.makeDirectories(directory.wal)

@@ -1,4 +1,3 @@
-import CEtcdShim
 import EtcdBackend
 import EtcdBase
 import EtcdConfig
@@ -7,6 +6,7 @@ import EtcdDisk
 import EtcdEvent
 import EtcdMonitoring
 import EtcdPeers
+import EtcdPlatform
 import EtcdRaft
 import EtcdRecovery
 import EtcdStateMachine
@@ -123,7 +123,7 @@ extension Bootstrap {
       switch step {
       case .survey(let pause):
         phases.enter(.repairing, "this member is looking for a member with an intact copy of the data")
-        usleep(UInt32(pause.milliseconds) * 1_000)
+        System.sleep(for: pause)
         members = presentMembers(of: cluster)
         let replies = members.filter { $0.id != cluster.own }.map {
           ($0.id, remoteCluster.statement(of: $0, timeout: settings.peerDialTimeout))
@@ -154,7 +154,7 @@ extension Bootstrap {
     }
   }
 
-  private var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
+  private var clock: Instant { System.now }
   private var snapshots: SnapStore { SnapStore(disk, directory: directory.snap, log: log.named("snap")) }
   private var logRepair: LogRepair { LogRepair(disk, wal: directory.wal, snapshots, options: walOptions) }
 
@@ -208,7 +208,7 @@ extension Bootstrap {
     try repairFiles.write(damage: Damage(damage.reason, isLogLost: !keepsLog, sources: damage.sources))
     try disk.makeDirectories(directory.wal)
     try recordFiles.write(record)
-    let now = EventLoop().wallNanoseconds
+    let now = System.wallNanoseconds
     let stamp = try quarantine.admitStore(
       damage.sources.isEmpty ? .damaged : .intact, reason: damage.reason, history: record.history,
       unixSeconds: now / 1_000_000_000)

@@ -1,4 +1,3 @@
-import CEtcdShim
 import EtcdBackend
 import EtcdBase
 import EtcdConfig
@@ -9,6 +8,7 @@ import EtcdEvent
 import EtcdMVCC
 import EtcdMonitoring
 import EtcdPeers
+import EtcdPlatform
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
@@ -17,6 +17,7 @@ import EtcdStoreFiles
 import EtcdTLS
 import EtcdV2Tree
 import EtcdWAL
+import EtcdWatchers
 import EtcdWire
 
 // Bootstrap: opens the data directory, and returns the parts that a member starts with.
@@ -81,7 +82,7 @@ package struct Bootstrap {
   package var onCommitted: @Sendable () -> Void = {}
 
   package init(
-    _ settings: Settings, peerTLS: TLSContext?, disk: any Disk = SystemDisk(),
+    _ settings: Settings, peerTLS: TLSContext?, disk: any Disk = localDisk.value,
     engine: any StoreEngine = defaultStoreEngine,
     log: Log
   ) {
@@ -95,7 +96,8 @@ package struct Bootstrap {
     walOptions.marksSyncs = true
     walOptions.log = settings.isWitness ? log.named("wal").quiet : log.named("wal")
     if settings.isWitness { walOptions.segmentBytes = Limits.Witness.segmentBytes }
-    walOptions.now = { Instant(nanoseconds: cshim_monotonic_now()) }
+    if let bytes = Knob.walSegmentBytes.value { walOptions.segmentBytes = bytes }
+    walOptions.now = { System.now }
   }
 
   var storePath: String { directory.snap + "/db" }
@@ -332,7 +334,7 @@ package struct Bootstrap {
       let isSuperseded = snapshots.supersessionNote(index: position.index).read() != nil
       if index > 0, !isSuperseded, quarantine.hasRoom(for: .unverified) {
         try quarantine.keepUnverifiedStore(
-          history: recordFiles.original.history, unixSeconds: EventLoop().wallSeconds, log: log)
+          history: recordFiles.original.history, unixSeconds: System.wallSeconds, log: log)
       }
       try imported.install()
       let backend = try imported.open {}
@@ -367,7 +369,9 @@ package struct Bootstrap {
     if settings.watchProgressInterval > .zero {
       options.watchProgressInterval = max(settings.watchProgressInterval, .milliseconds(100))
     }
-    return (backend, StateMachine(backend: backend, v2: v2, membership: membership, options: options))
+    let stateMachine = StateMachine(backend: backend, v2: v2, membership: membership, options: options)
+    if let rows = Knob.watchSliceRows.value { stateMachine.hub.slice.rows = rows }
+    return (backend, stateMachine)
   }
 
   /// Opens the store, after a defragmentation if that frees what `--bootstrap-defrag-threshold-megabytes` says.
@@ -417,6 +421,8 @@ package struct Bootstrap {
     config.preVotes = settings.preVote
     config.candidacy = settings.role.candidacy
     config.log = log.named("raft")
+    if let bytes = Knob.raftMessageBytes.value { config.maxMessageBytes = bytes }
+    if let count = Knob.inflightMessages.value { config.maxInflightMessages = count }
     return config
   }
 

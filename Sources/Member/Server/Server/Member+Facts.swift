@@ -11,6 +11,7 @@ import EtcdMVCC
 import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
+import EtcdPlatform
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
@@ -110,10 +111,10 @@ extension Member {
 
   /// Of the disk with the store, or of that with the log if it has less space.
   private var diskFacts: DiskFacts? {
-    guard var space = try? SystemDisk().space(at: driver.directory) else { return nil }
+    guard var space = try? localDisk.value.space(at: driver.directory) else { return nil }
     var facts = DiskFacts()
     facts.directory = settings.dataDirectory
-    if let other = try? SystemDisk().space(at: settings.walDirectory), other.free < space.free {
+    if let other = try? localDisk.value.space(at: settings.walDirectory), other.free < space.free {
       (space, facts.directory) = (other, settings.walDirectory)
     }
     facts.freeBytes = space.free

@@ -30,19 +30,20 @@ import Glibc
 /// Runs a member until it ends.
 ///
 /// - Parameter seed: a random number, for election timeouts and hashes.
-package func runMember(_ settings: Settings, _ configuration: LiveConfiguration, log: Log, seed: UInt64)
-  -> MemberEnd
-{
+/// - Parameter restartReason: why the previous program of this process has ended, if there was one.
+package func runMember(
+  _ settings: Settings, _ configuration: LiveConfiguration, log: Log, seed: UInt64,
+  after restartReason: Restart.Reason?
+) -> MemberEnd {
   signal(SIGPIPE, SIG_IGN)
   // As in Go programs: this signal has no use here and must not end the process.
   signal(SIGUSR1, SIG_IGN)
   HeldSignals.hold()
-  let restartReason: Restart.Reason? = Restart.takeReason()
   let phases = PhaseTracker(name: settings.name, isWitness: settings.isWitness)
   phases.enter(.starting, "this member is opening its data")
   let loop = EventLoop()
   let main = log.named("etcdmain")
-  let isUsed = SystemDisk().hasWAL(in: settings.directory.wal)
+  let isUsed = localDisk.value.hasWAL(in: settings.directory.wal)
   announceStart(settings, isUsed: isUsed, log.named("embed"))
   if settings.enableProfiling { log.named("embed")(.notice, "pprof is enabled under /debug/pprof") }
   if let problem = HTTPServer.tooFewDescriptors() {
@@ -78,7 +79,7 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
     let tokens = try TokenProvider(settings, log.named("auth"))
     let backupKeys: BackupKeyFile? = try BackupKeyFile(path: settings.backup.keyFile)
     var bootstrap: Bootstrap = Bootstrap(settings, peerTLS: tls.peers.client, log: log.named("etcdserver"))
-    let joinFiles = JoinFiles(SystemDisk(), settings.directory)
+    let joinFiles = JoinFiles(localDisk.value, settings.directory)
     if !settings.join.isOn, settings.isNewCluster { try joinFiles.refuseBootstrap() }
     bootstrap.assignment = settings.join.isOn ? joinFiles.assignment : nil
     bootstrap.recoveryBump = Handover.received.recoveryBump
@@ -121,7 +122,7 @@ package func runMember(_ settings: Settings, _ configuration: LiveConfiguration,
     explain(failure, settings, main)
     return .ended(.code(1))
   } catch let error as BootstrapError
-    where settings.join.isOn && JoinFiles(SystemDisk(), settings.directory).hasData
+    where settings.join.isOn && JoinFiles(localDisk.value, settings.directory).hasData
   {
     main(.critical, "\(error)")
     ListeningSockets.keep()

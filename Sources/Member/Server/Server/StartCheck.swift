@@ -5,6 +5,7 @@ import EtcdDisk
 import EtcdJoinSecret
 import EtcdMemberServices
 import EtcdPeers
+import EtcdPlatform
 import EtcdTransport
 import EtcdWAL
 
@@ -32,7 +33,7 @@ package func obstaclesToMember(_ settings: Settings) -> [String] {
     // One DNS query, not half a minute of retries.
     var settings = settings
     settings.discoveryTimeout = .zero
-    if !SystemDisk().hasWAL(in: directory.wal) { settings = try settingsWithSRVMembers(settings, .silent) }
+    if !localDisk.value.hasWAL(in: directory.wal) { settings = try settingsWithSRVMembers(settings, .silent) }
     try Bootstrap(settings, peerTLS: peers.client, log: .silent).check()
   }
   return found

@@ -72,7 +72,7 @@ final class StatusThread {
   private static func withUncontestedPorts(_ settings: Settings) -> Settings {
     var settings = settings
     for urls in [\Settings.listenClientURLs, \.listenClientHTTPURLs, \.listenMetricsURLs, \.listenPeerURLs] {
-      settings[keyPath: urls].removeAll { $0.listeningAddress.map(Listener.isUncontested) != true }
+      settings[keyPath: urls].removeAll { $0.listeningAddress.map(localNetwork.value.isUncontested) != true }
     }
     return settings
   }

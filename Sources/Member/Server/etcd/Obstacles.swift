@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdDisk
 import EtcdEvent
+import EtcdLaunch
 import EtcdPeers
 import EtcdProxyServer
 import EtcdServer

@@ -48,6 +48,13 @@ package enum BackendError: Error, Equatable, CustomStringConvertible {
     isOutOfSpace ? " (free some space on this file system and start again; nothing acknowledged was lost)" : ""
   }
 
+  /// Runs file operations, and reports their failure as one of the store.
+  package static func translating<Value>(_ body: () throws(DiskError) -> Value) throws(BackendError) -> Value {
+    do throws(DiskError) { return try body() } catch {
+      throw .failed(call: error.operation.rawValue, path: error.path, code: error.code)
+    }
+  }
+
   package static func text(of code: Int32) -> String {
     switch code {
     case ENOSPC: "no space left on device"

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdPlatform
 import Glibc
 
 /// Repeats work on the store while the disk is full. Blocks its thread.
@@ -17,5 +18,5 @@ package struct FullDiskRetry {
     Self.pause()
   }
 
-  package static func pause() { usleep(UInt32(Limits.Store.fullDiskRetryInterval.milliseconds) * 1_000) }
+  package static func pause() { System.sleep(for: Limits.Store.fullDiskRetryInterval) }
 }

@@ -1,6 +1,7 @@
 import CEtcdShim
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import Glibc
 
 /// The file of a store, whatever its format.
@@ -20,21 +21,21 @@ package enum StoreFile {
 
   /// The number behind a page header of sixteen bytes. Nil if there is no store.
   package static func magic(of path: String) throws(BackendError) -> UInt32? {
-    let descriptor = cshim_open(path, O_RDONLY, 0)
-    if descriptor < 0 {
-      if errno == ENOENT { return nil }
-      throw .failed(call: "open", path: path, code: errno)
-    }
-    defer { close(descriptor) }
     var start = Bytes(repeating: 0, count: 20)
-    let count = pread(descriptor, &start, start.count, 0)
-    if count < 0 { throw .failed(call: "read", path: path, code: errno) }
+    let count: Int = try BackendError.translating { () throws(DiskError) in
+      guard try localDisk.value.exists(path) else { return 0 }
+      let file = try localDisk.value.open(path, .read)
+      defer { file.close() }
+      return try start.withUnsafeMutableBufferPointer { buffer throws(DiskError) in
+        try file.read(into: UnsafeMutableRawBufferPointer(buffer), at: 0)
+      }
+    }
     // A crash during the very first start leaves an empty file.
     return count == 0 ? nil : start.withUnsafeBytes { $0.u32(16) }
   }
 
   package static func syncDirectory(of path: String) throws(BackendError) {
-    do throws(DiskError) { try SystemDisk().syncDirectory(parentPath(of: path)) } catch {
+    do throws(DiskError) { try localDisk.value.syncDirectory(parentPath(of: path)) } catch {
       throw .failed(call: error.operation == .open ? "open" : "sync", path: error.path, code: error.code)
     }
   }

@@ -3,6 +3,8 @@
 // Files are used through a `Disk`, so that tests can supply one that fails or forgets. `DataDirectory` names their paths, and `DiskFormat`
 // their versions. Nothing is reported as durable before the disk has confirmed it.
 
+import EtcdPlatform
+
 /// The file system as the log, the snapshots and the data directory use it.
 ///
 /// One call does one batch, so the indirection costs nothing compared with the system call. Tests and the simulator
@@ -23,12 +25,15 @@ package protocol Disk: AnyObject {
   func makeDirectory(_ path: String) throws(DiskError)
   /// Makes changes of the names in a directory durable.
   func syncDirectory(_ path: String) throws(DiskError)
-  /// Bytes that an unprivileged process may still write below `path`.
-  func freeBytes(at path: String) throws(DiskError) -> Int64
+  /// Bytes of the file system that holds `path`. `free`: what an unprivileged process may still write.
+  func space(at path: String) throws(DiskError) -> (free: Int64, total: Int64)
   /// Locks a directory against other processes until the result is closed. Fails with `isLocked` if another process
   /// has the lock.
   func lockDirectory(_ path: String) throws(DiskError) -> any DiskLock
 }
+
+/// The file system of the calling process.
+package let localDisk: PerProcess<any Disk> = PerProcess { SystemDisk() }
 
 /// How a file is opened.
 package enum DiskAccess: Sendable {
@@ -45,10 +50,15 @@ package struct DiskStatus: Sendable, Equatable {
   package var size: Int
   /// The nine permission bits.
   package var mode: UInt32
-  package init(isDirectory: Bool, size: Int, mode: UInt32) {
+  /// These two identify the file, whatever its name.
+  package var device: UInt64
+  package var inode: UInt64
+  package init(isDirectory: Bool, size: Int, mode: UInt32, device: UInt64 = 0, inode: UInt64 = 0) {
     self.isDirectory = isDirectory
     self.size = size
     self.mode = mode
+    self.device = device
+    self.inode = inode
   }
 }
 
@@ -74,6 +84,10 @@ package protocol DiskFile: AnyObject {
   func sync() throws(DiskError)
   /// Locks the file until `close`, against any other open of it. Fails with `isLocked` at once if it is locked.
   func lock() throws(DiskError)
+  /// Keeps away a process that would open the file as its store, until `close`. Fails with `isLocked` if one has it open.
+  func lockForReading() throws(DiskError)
+  /// Maps the first `size` bytes for reading, which the caller must unmap. Nil if the disk cannot map files.
+  func map(size: Int) throws(DiskError) -> UnsafeRawBufferPointer?
   /// Closes the file and releases its lock. Further calls do nothing.
   func close()
 }
@@ -84,6 +98,8 @@ package protocol DiskLock: AnyObject {
 }
 
 extension Disk {
+  package func freeBytes(at path: String) throws(DiskError) -> Int64 { try space(at: path).free }
+
   package func exists(_ path: String) throws(DiskError) -> Bool { try status(of: path) != nil }
 
   /// Creates a directory and its parents if they are missing. True if it created `path` itself. Each new one is
@@ -131,6 +147,9 @@ extension Disk {
 }
 
 extension DiskFile {
+  package func lockForReading() throws(DiskError) {}
+  package func map(size: Int) throws(DiskError) -> UnsafeRawBufferPointer? { nil }
+
   package func append(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(DiskError) -> Bool {
     try write(bytes, at: offset)
     return false

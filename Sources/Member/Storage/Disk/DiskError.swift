@@ -4,7 +4,7 @@ import Glibc
 /// A failed file operation: what was tried, the path, and the system's reason.
 package struct DiskError: Error, Equatable, Sendable, CustomStringConvertible {
   package enum Operation: String, Sendable {
-    case open, stat, list, rename, remove, mkdir, statfs, write, read, truncate, preallocate, lock
+    case open, stat, list, rename, remove, mkdir, statfs, write, read, truncate, preallocate, lock, mmap
     case fdatasync, fsync
   }
 

@@ -1,3 +1,4 @@
+import EtcdPlatform
 import Glibc
 
 /// Reports the fsyncs that one thread completes, whichever code makes them. A task may need several in a row, and a slow disk would
@@ -5,12 +6,6 @@ import Glibc
 ///
 /// A report is delayed until the next fsync begins, so the usual write with its single fsync costs no extra message.
 package final class SyncProgress {
-  private static let key: pthread_key_t = {
-    var key = pthread_key_t()
-    pthread_key_create(&key, nil)
-    return key
-  }()
-
   private let report: () -> Void
   private var isReportDue: Bool = false
 
@@ -18,9 +13,9 @@ package final class SyncProgress {
 
   /// Observes the fsyncs of the calling thread while `work` runs.
   package func observe(_ work: () -> Bool) -> Bool {
-    pthread_setspecific(Self.key, Unmanaged.passUnretained(self).toOpaque())
+    System.current.threadPointer = Unmanaged.passUnretained(self).toOpaque()
     defer {
-      pthread_setspecific(Self.key, nil)
+      System.current.threadPointer = nil
       reportIfDue()
     }
     return work()
@@ -29,9 +24,9 @@ package final class SyncProgress {
   /// Another report has covered the last fsync.
   package func wasReported() { isReportDue = false }
 
-  /// `SystemDisk` calls this before each fsync.
-  static func willSync() {
-    guard let pointer = pthread_getspecific(key) else { return }
+  /// A `Disk` calls this before each fsync.
+  package static func willSync() {
+    guard let pointer = System.current.threadPointer else { return }
     let progress = Unmanaged<SyncProgress>.fromOpaque(pointer).takeUnretainedValue()
     progress.reportIfDue()
     progress.isReportDue = true

@@ -24,7 +24,8 @@ package final class SystemDisk: Disk, Sendable {
       throw DiskError(.stat, path, code: errno)
     }
     return DiskStatus(
-      isDirectory: found.st_mode & S_IFMT == S_IFDIR, size: Int(found.st_size), mode: found.st_mode & 0o777)
+      isDirectory: found.st_mode & S_IFMT == S_IFDIR, size: Int(found.st_size), mode: found.st_mode & 0o777,
+      device: UInt64(found.st_dev), inode: UInt64(found.st_ino))
   }
 
   package func names(in directory: String) throws(DiskError) -> [String] {
@@ -61,9 +62,6 @@ package final class SystemDisk: Disk, Sendable {
     try file.sync()
   }
 
-  package func freeBytes(at path: String) throws(DiskError) -> Int64 { try space(at: path).free }
-
-  /// Bytes of the file system that holds `path`. `free`: what this process may use.
   package func space(at path: String) throws(DiskError) -> (free: Int64, total: Int64) {
     var found = statvfs()
     if statvfs(path, &found) != 0 { throw DiskError(.statfs, path, code: errno) }
@@ -178,6 +176,18 @@ private final class SystemFile: DiskFile, DiskLock {
   func lock() throws(DiskError) {
     guard setLock(F_WRLCK) || errno == EINVAL && takeFlock() else { throw DiskError(.lock, path, code: errno) }
     isLocked = true
+  }
+
+  /// If the file system has no locks, the file is read without one.
+  func lockForReading() throws(DiskError) {
+    isLocked = cshim_flock_shared(descriptor) == 0
+    if !isLocked, errno == EWOULDBLOCK { throw DiskError(.lock, path, code: errno) }
+  }
+
+  func map(size: Int) throws(DiskError) -> UnsafeRawBufferPointer? {
+    let mapped = mmap(nil, size, PROT_READ, MAP_SHARED, descriptor, 0)
+    guard let mapped, mapped != MAP_FAILED else { throw DiskError(.mmap, path, code: errno) }
+    return UnsafeRawBufferPointer(start: mapped, count: size)
   }
 
   private func setLock(_ type: Int32) -> Bool {

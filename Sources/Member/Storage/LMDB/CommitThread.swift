@@ -1,4 +1,3 @@
-import CEtcdShim
 import EtcdBackend
 import EtcdBase
 import EtcdPlatform
@@ -145,7 +144,7 @@ private final class CommitWorker {
   }
 
   private func commit(_ batch: Batch, after transaction: Int) throws(BackendError) {
-    let start = cshim_monotonic_now()
+    let start = System.now.nanoseconds
     if environment.lastTransaction == transaction {
       try environment.checkEnd()
       let isLarge: Bool = batch.operations > Limits.Store.largeBatchRows && !environment.skipsSync
@@ -156,7 +155,7 @@ private final class CommitWorker {
       // The meta page of a failed attempt has reached the file after all.
       try environment.sync()
     }
-    let seconds = Double(cshim_monotonic_now() - start) / 1e9
+    let seconds = Double(System.now.nanoseconds - start) / 1e9
     let sizes: StoreSizes = try environment.sizes()
     copy?.store.noteDeletions(of: batch)
     report(.committed(seconds: seconds, sizes: sizes, try environment.rowTree()))

@@ -237,7 +237,7 @@ final class LMDBEnvironment: @unchecked Sendable {
         if head == former { throw error }
       }
       former = head
-      usleep(UInt32(Limits.Repair.metaReadPause.milliseconds) * 1_000)
+      System.sleep(for: Limits.Repair.metaReadPause)
     }
     return nil
   }

@@ -1,6 +1,7 @@
 import CEtcdLMDB
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import Glibc
 
 // A scan visits a table in key order. Once updates and compactions have reused free pages, that is no longer the order of the file. The

@@ -1,5 +1,4 @@
 import CEtcdLMDB
-import CEtcdShim
 import EtcdBase
 import EtcdPlatform
 import Glibc
@@ -40,9 +39,9 @@ struct ReplacedFile {
     // Somebody may be copying the file, and must still get all of it.
     guard clmdb_is_only_user(descriptor) else { return }
     for length in stride(from: bytes - step, to: 0, by: -step) {
-      let began: Int64 = cshim_monotonic_now()
+      let began: Int64 = System.now.nanoseconds
       guard ftruncate(descriptor, length) == 0 else { return }
-      usleep(UInt32(clamping: (cshim_monotonic_now() - began) / 1_000))
+      System.sleep(for: TimeSpan(nanoseconds: System.now.nanoseconds - began))
     }
   }
 }

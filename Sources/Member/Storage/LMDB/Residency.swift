@@ -1,6 +1,7 @@
 import CEtcdLMDB
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import Glibc
 
 // Asking the kernel whether a page is in memory costs a system call, so a store has two modes:

@@ -1,4 +1,3 @@
-import CEtcdShim
 import EtcdBackend
 import EtcdBase
 import EtcdChecksums
@@ -51,7 +50,7 @@ final class RowIndexKeeper {
       return
     }
     let isDue: Bool = index.map { $0.extent.entries > sizes.rows * Limits.Store.indexEntriesPerRow } ?? true
-    guard isDue, cshim_monotonic_now() >= earliestRebuild, let view: LMDBView = try? LMDBView(environment)
+    guard isDue, System.now.nanoseconds >= earliestRebuild, let view: LMDBView = try? LMDBView(environment)
     else { return }
     let (stop, result): (AtomicFlag, Mailbox<TransferBox<RowIndexWriter>>) = (AtomicFlag(), Mailbox())
     let path: String = environment.storePath + RowIndex.suffix + LMDBFile.rebuildSuffix
@@ -90,7 +89,7 @@ final class RowIndexKeeper {
 
   private func giveUp(_ built: RowIndexWriter) {
     built.discard()
-    earliestRebuild = cshim_monotonic_now() + Limits.Store.indexRetryInterval.nanoseconds
+    earliestRebuild = System.now.nanoseconds + Limits.Store.indexRetryInterval.nanoseconds
   }
 
   /// The result is not intact if the store is damaged, or `stop` was raised.

@@ -1,7 +1,7 @@
-import CEtcdShim
 import EtcdBackend
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import EtcdWire
 import Glibc
 
@@ -12,7 +12,7 @@ package final class SnapshotFile {
   package let image: any StoreImage
   private let file: BoltFile
   /// Held so that no member starts to write the file.
-  private let lock: Int32
+  private let lock: any DiskFile
   /// The image is a multiple of the page size. 32 more bytes are the digest. As etcd 3.4: v3_snapshot.go,
   /// hasChecksum.
   package var hasDigest: Bool { file.bytes.count % 512 == Digest256.length }
@@ -28,13 +28,13 @@ package final class SnapshotFile {
     }
     let lock = try Self.sharedLock(path)
     do throws(SnapshotError) { image = try Self.image(file, path) } catch {
-      unlockFile(lock)
+      lock.close()
       throw error
     }
     self.lock = lock
   }
 
-  deinit { unlockFile(lock) }
+  deinit { lock.close() }
 
   private static func image(_ file: BoltFile, _ path: String) throws(SnapshotError) -> any StoreImage {
     if let image: any StoreImage = try defaultStoreEngine.image(of: file, path: path) { return image }
@@ -50,15 +50,12 @@ package final class SnapshotFile {
     return image
   }
 
-  /// If the file system has no locks, the file is read without one.
-  private static func sharedLock(_ path: String) throws(SnapshotError) -> Int32 {
-    let descriptor = cshim_open(path, O_RDONLY, 0)
-    guard descriptor >= 0 else { throw .failed(call: "open", path: path, code: errno) }
-    if cshim_flock_shared(descriptor) != 0, errno == EWOULDBLOCK {
-      close(descriptor)
-      throw .inUse(path: path)
-    }
-    return descriptor
+  private static func sharedLock(_ path: String) throws(SnapshotError) -> any DiskFile {
+    do throws(DiskError) {
+      let file = try localDisk.value.open(path, .read)
+      try file.lockForReading()
+      return file
+    } catch { throw error.isLocked ? .inUse(path: path) : .failed(call: "open", path: path, code: error.code) }
   }
 
   /// Compares the image with the digest at its end.

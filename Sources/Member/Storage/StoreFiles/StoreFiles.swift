@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdLMDB
+import EtcdPlatform
 
 // StoreFiles: opening a store or a snapshot file, whichever format it has.
 //
@@ -7,4 +8,6 @@ import EtcdLMDB
 // operations on a store that no member has open.
 
 /// The engine of members, mirrors and tools.
-package let defaultStoreEngine: any StoreEngine = lmdbEngine
+package var defaultStoreEngine: any StoreEngine { localStoreEngine.value }
+
+package let localStoreEngine: PerProcess<any StoreEngine> = PerProcess { lmdbEngine }

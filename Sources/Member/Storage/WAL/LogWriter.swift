@@ -1,6 +1,6 @@
-import CEtcdShim
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import EtcdWire
 
 /// Work for the thread that owns the log.
@@ -180,14 +180,14 @@ package final class LogWriter {
   }
 
   private func save(_ snapshot: RaftSnapshot) throws {
-    let began = Instant(nanoseconds: cshim_monotonic_now())
+    let began = System.now
     // The file first, then its record in the log: a record without its file would stop the next start.
     do { _ = try snapshots.save(snapshot) } catch {
       guard Self.isNoSpace(error) else { throw error }
       return report(.snapshotLeftOut(index: snapshot.metadata.index, reason: "\(error)"))
     }
     try note(snapshot)
-    let took = Instant(nanoseconds: cshim_monotonic_now()) - began
+    let took = System.now - began
     report(.snapshotSaved(index: snapshot.metadata.index, took: took))
   }
 

@@ -8,7 +8,9 @@ package enum Output {
   private static let kept = 64 * 1024
   private static let waiting = Mutex<Bytes>([])
   /// Writes to a descriptor. Ignores errors: the reader has gone, and there is nowhere to report it. Only tests replace it.
-  nonisolated(unsafe) static var destination: (Bytes, Int32) -> Void = { _ = BlockingIO.write($0, to: $1) }
+  package nonisolated(unsafe) static var destination: (Bytes, Int32) -> Void = {
+    _ = BlockingIO.write($0, to: $1)
+  }
 
   package static func write(_ bytes: Bytes) {
     waiting.withLock { waiting in

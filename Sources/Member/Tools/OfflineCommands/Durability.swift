@@ -1,11 +1,12 @@
 import EtcdCLI
 import EtcdDisk
+import EtcdPlatform
 import Glibc
 
 /// Fsyncs a file, or a directory with the files in it, and then its parent directory. Every tool calls this before it reports that it has
 /// written something, because the operator may then destroy the only other copy.
 package func makeDurable(_ path: String) throws(Failure) {
-  let disk = SystemDisk()
+  let disk = localDisk.value
   try Failure.describing {
     let names: [String] = try disk.status(of: path)?.isDirectory == true ? disk.names(in: path) : []
     let files: [String] = try names.map { "\(path)/\($0)" }.filter {

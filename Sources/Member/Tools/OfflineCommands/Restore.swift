@@ -10,7 +10,6 @@ import EtcdStoreFiles
 import EtcdV2Tree
 import EtcdWAL
 import EtcdWire
-import Glibc
 
 /// Creates the data directory of a new member from a snapshot: the store without the old cluster's members, a log that
 /// begins with the members of the new cluster, and a Raft snapshot that names them. Both this etcd and Go's can start
@@ -32,7 +31,7 @@ struct Restore {
   let clusterID: ClusterID
   /// Sorted by ID.
   let members: [MemberRecord]
-  private let disk: SystemDisk = SystemDisk()
+  private let disk: any Disk = localDisk.value
 
   /// - Parameter standardBump: used unless the flags say something else.
   init(path: String, _ flags: FlagValues, standardBump: Int64 = 0) throws(Failure) {
@@ -156,7 +155,9 @@ struct Restore {
   }
 
   private func checkedFile() throws(Failure) -> (SnapshotFile, SnapshotStatus) {
-    if access(path, R_OK) != 0 { throw Failure(.error, "open \(path): \(systemText(errno))") }
+    do throws(DiskError) { try disk.open(path, .read).close() } catch {
+      throw Failure(.error, "open \(path): \(systemText(error.code))")
+    }
     do throws(SnapshotError) {
       let file = try SnapshotFile(path: path)
       if !skipsHash { try file.checkDigest() }
@@ -178,10 +179,8 @@ struct Restore {
 
   /// The first line of the member's journal. All restored members tell the same event.
   private func writeEvent(_ directory: NewDataDirectory, revision: Int64, next: Int64) throws {
-    var now: timespec = timespec()
-    clock_gettime(CLOCK_REALTIME, &now)
     let event: ClusterEvent = ClusterEvent(
-      .restore, clusterID.hex, index: 0, time: .seconds(Int64(now.tv_sec)),
+      .restore, clusterID.hex, index: 0, time: .seconds(System.wallSeconds),
       "the cluster was restored from a backup of revision \(revision); the next revision is \(next)")
     try disk.write(event.json.serialized(), to: directory.snap + "/" + DataDirectory.journalPrefix + "events")
   }

@@ -10,13 +10,13 @@ import EtcdStoreFiles
 /// The files of a mirror's stores. There are two while a new copy is loaded beside the one in use.
 final class MirrorFiles {
   private let directory: String
-  private let disk = SystemDisk()
+  private let disk: any Disk = localDisk.value
   private let lock: any DiskLock
   private let log: Log
   /// Signalled when a store has committed.
   private let wake = Wake()
   private var wakeWatch: WakeWatch?
-  private var opened: [ObjectIdentifier: (store: any DurableStore, path: String)] = [:]
+  private var opened: ObjectTable<(store: any DurableStore, path: String)> = ObjectTable()
   private var lastNumber = 0
   /// A copy from an earlier release whose conversion failed. It is not served, but the next start can try again.
   private(set) var unconverted: (any DurableStore)?
@@ -127,13 +127,13 @@ final class MirrorFiles {
   }
 
   private static func remove(_ path: String) {
-    try? SystemDisk().remove(path)
+    try? localDisk.value.remove(path)
     defaultStoreEngine.removeRemains(of: path)
   }
 
   func close() {
     for (store, _) in opened.values { store.close() }
-    opened = [:]
+    opened = ObjectTable()
     wakeWatch = nil
     lock.close()
   }

@@ -24,7 +24,7 @@ final class Scheduler {
   /// The total weight of the tenants that have requests waiting or in progress.
   var activeWeight: Int = 0
   /// The lanes that wait for room. Those that wait for their write rate are not among them.
-  private var waiting: [ObjectIdentifier: TenantLane] = [:]
+  private var waiting: ObjectTable<TenantLane> = ObjectTable()
   /// Writes whose clients have given up. The members still execute them, so they keep their seats.
   private var abandoned: [TenantCall] = []
   private lazy var timer: Timer = Timer(loop) { [weak self] in self?.takeTurns() }

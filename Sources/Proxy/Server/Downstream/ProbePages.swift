@@ -11,8 +11,8 @@ package struct ProbePages {
   package typealias Check = (name: String, run: (@escaping (String?) -> Void) -> Void)
 
   /// Shared by all threads of the proxy.
-  static let isShuttingDown: AtomicFlag = AtomicFlag()
-  package static var reportsShutdown: Bool { isShuttingDown.isRaised }
+  static let isShuttingDown: PerProcess<Bool> = PerProcess { false }
+  package static var reportsShutdown: Bool { isShuttingDown.value }
 
   private static let livenessPath: Bytes = "/livez".bytes
   private static let readinessPath: Bytes = "/readyz".bytes
@@ -21,7 +21,7 @@ package struct ProbePages {
 
   package init(readiness: [Check]) {
     self.readiness =
-      [("shutdown", { $0(Self.isShuttingDown.isRaised ? "the proxy is shutting down" : nil) })] + readiness
+      [("shutdown", { $0(Self.isShuttingDown.value ? "the proxy is shutting down" : nil) })] + readiness
   }
 
   package static func serves(_ exchange: Exchange) -> Bool {

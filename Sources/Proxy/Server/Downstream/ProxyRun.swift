@@ -126,7 +126,7 @@ private final class ProxyRun {
         within: reason == .handover ? times.timeout : Limits.Upgrade.outageDrainTime, isHandover: true)
     }
     log(.notice, "received signal; shutting down", LogField("signal", signal))
-    ProbePages.isShuttingDown.raise()
+    ProbePages.isShuttingDown.value = true
     guard isServing, times.delay > .zero else { return drain(within: times.timeout, isHandover: false) }
     timer = Timer(loop, after: times.delay) { [unowned self] in drain(within: times.timeout, isHandover: false)
     }

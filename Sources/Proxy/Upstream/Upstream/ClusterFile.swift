@@ -1,5 +1,5 @@
-import CEtcdShim
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
 import Glibc
 
@@ -17,18 +17,20 @@ package struct ClusterFile: Sendable {
   package func prepare() throws(ProxyFailure) {
     try makeDirectory()
     let probe: String = temporaryPath()
-    defer { unlink(probe) }
+    defer { try? localDisk.value.remove(probe) }
     try write([], to: probe)
   }
 
   /// Processes may share the directory. In containers they may even have the same process ID.
-  private func temporaryPath() -> String { "\(path).\(hex16(.random(in: 0 ... .max))).tmp" }
+  private func temporaryPath() -> String { "\(path).\(hex16(System.random(in: 0...UInt64.max))).tmp" }
 
   private func makeDirectory() throws(ProxyFailure) {
     var made = directory.hasPrefix("/") ? "/" : ""
     for part in directory.split(separator: "/") {
       made += part
-      if mkdir(made, 0o700) != 0, errno != EEXIST { throw failure("mkdir", made) }
+      do throws(DiskError) { try localDisk.value.makeDirectory(made) } catch {
+        if error.code != EEXIST { throw failure("mkdir", made, error) }
+      }
       made += "/"
     }
   }
@@ -41,14 +43,17 @@ package struct ClusterFile: Sendable {
 
   /// Nil without a file.
   func contents() throws(ProxyFailure) -> Bytes? {
-    let descriptor = cshim_open(path, O_RDONLY | O_CLOEXEC, 0)
-    if descriptor < 0, errno == ENOENT { return nil }
-    guard descriptor >= 0 else { throw failure("open", path) }
-    defer { close(descriptor) }
     let limit: Int = Limits.HTTPProxy.clusterFileBytes
-    let (bytes, code) = BlockingIO.read(from: descriptor, limit: limit + 1)
-    if let code { throw ProxyFailure("read \(path): \(systemText(code))") }
-    guard bytes.count <= limit else { throw ProxyFailure("\(path) is longer than \(limit) bytes: \(advice)") }
+    let bytes: Bytes?
+    do throws(DiskError) {
+      let file = try localDisk.value.open(path, .read)
+      defer { file.close() }
+      bytes = try file.size() <= limit ? file.readAll() : nil
+    } catch {
+      if error.isMissing { return nil }
+      throw failure(error.operation.rawValue, path, error)
+    }
+    guard let bytes else { throw ProxyFailure("\(path) is longer than \(limit) bytes: \(advice)") }
     return bytes
   }
 
@@ -77,21 +82,20 @@ package struct ClusterFile: Sendable {
   func replace(with content: Bytes) throws(ProxyFailure) {
     try makeDirectory()
     let beside: String = temporaryPath()
-    defer { unlink(beside) }
+    defer { try? localDisk.value.remove(beside) }
     try write(content, to: beside)
-    guard rename(beside, path) == 0 else { throw failure("rename", path) }
-  }
-
-  private func write(_ content: Bytes, to file: String) throws(ProxyFailure) {
-    let descriptor = cshim_open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-    guard descriptor >= 0 else { throw failure("open", file) }
-    defer { close(descriptor) }
-    guard Glibc.write(descriptor, content, content.count) == content.count, fsync(descriptor) == 0 else {
-      throw failure("write", file)
+    do throws(DiskError) { try localDisk.value.rename(beside, to: path) } catch {
+      throw failure("rename", path, error)
     }
   }
 
-  private func failure(_ action: String, _ path: String) -> ProxyFailure {
-    ProxyFailure("\(action) \(path): \(systemText(errno))")
+  private func write(_ content: Bytes, to file: String) throws(ProxyFailure) {
+    do throws(DiskError) { try localDisk.value.write(content, to: file) } catch {
+      throw failure(error.operation == .open ? "open" : "write", file, error)
+    }
+  }
+
+  private func failure(_ action: String, _ path: String, _ error: DiskError) -> ProxyFailure {
+    ProxyFailure("\(action) \(path): \(systemText(error.code))")
   }
 }

@@ -10,7 +10,7 @@ package final class OwnCalls: CallRouter {
   private let members: UpstreamMembers
   private let lane: Lane
   private let onlyMember: EndpointTable.ID?
-  private var routes: [ObjectIdentifier: MemberRoute] = [:]
+  private var routes: ObjectTable<MemberRoute> = ObjectTable()
 
   private final class Request: RoutedRequest {
     let rpc: RPC
@@ -50,7 +50,7 @@ package final class OwnCalls: CallRouter {
   package func open(_ call: RPC) {
     let route: MemberRoute = MemberRoute(
       members, wait: members.settings.connectWait.map { settings.connectWait ?? $0 }, onlyMember: onlyMember)
-    routes.updateValue(route, forKey: ObjectIdentifier(call))?.end()
+    exchange(&routes[ObjectIdentifier(call)], with: route)?.end()
     route.send(Request(call, lane))
   }
 

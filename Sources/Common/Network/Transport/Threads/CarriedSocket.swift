@@ -25,7 +25,7 @@ final class CarriedSocket: SocketDelegate {
     tls = moved.tls
     self.carrier = carrier
     // The address is known to the loop.
-    socket = Socket(carrier.loop, moved.descriptor, peer: .unix(""), isNew: false)
+    socket = Socket(carrier.loop, moved.descriptor, peer: .unix(""))
     socket.delegate = self
     if moved.isReading { socket.resumeReading() }
   }

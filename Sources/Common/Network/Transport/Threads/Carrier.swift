@@ -52,7 +52,7 @@ final class Carrier {
     output = spare.take()
     // The loop has more than enough to do. Clients wait in the kernel meanwhile.
     while shared.undelivered.value > Limits.IOThread.undeliveredBytes, shared.isEnding.value == 0 {
-      usleep(UInt32(Limits.IOThread.overloadPause.nanoseconds / 1_000))
+      System.sleep(for: Limits.IOThread.overloadPause)
     }
   }
 }

@@ -168,7 +168,7 @@ final class ThreadLink: VirtualLink {
     // These bytes are decrypted already. They may close the connection.
     if !isClosed, !kept.isEmpty { kept.withUnsafeBytes { socket?.linkReceived($0) } }
     guard !isClosed, let socket else {
-      Glibc.close(moved.descriptor)
+      localNetwork.value.close(moved.descriptor)
       return
     }
     socket.takeDescriptor(moved.descriptor)

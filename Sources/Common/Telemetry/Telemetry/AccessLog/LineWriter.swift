@@ -93,7 +93,9 @@ final class LineWriter {
     flush()
     tasks.close()
     let until = loop.clock + Limits.AccessLog.closeTime
-    while progress.waitingBytes.load(ordering: .acquiring) > 0, loop.clock < until { usleep(1_000) }
+    while progress.waitingBytes.load(ordering: .acquiring) > 0, loop.clock < until {
+      System.sleep(for: .milliseconds(1))
+    }
   }
 
   // MARK: On the thread

@@ -79,7 +79,7 @@ final class PasswordPool {
     self.completions = completions
   }
 
-  static let threadCount = max(1, min(Limits.Auth.passwordThreads, processorCount - 1))
+  static var threadCount: Int { max(1, min(Limits.Auth.passwordThreads, processorCount - 1)) }
 
   /// Does the work on another thread. `done` runs on the event loop, later, and not at all once `isCancelled` returns true.
   ///

@@ -1,5 +1,6 @@
 import CEtcdCrypt
 import EtcdBase
+import EtcdTLS
 import EtcdWire
 
 /// Password hashes as etcd stores them: bcrypt, `$2a$`, 60 bytes. They are slow on purpose, so they run on other threads. The
@@ -15,7 +16,8 @@ package enum Passwords {
     if bytes.count > longest { throw .passwordTooLong }
     if bytes.contains(0) { throw .passwordHoldsZero }
     var salt = [CChar](repeating: 0, count: Int(CRYPT_GENSALT_OUTPUT_SIZE))
-    guard crypt_gensalt_rn("$2b$", UInt(cost), nil, 0, &salt, Int32(salt.count)) != nil,
+    let entropy = secureRandomBytes(16).map { CChar(truncatingIfNeeded: $0) }
+    guard crypt_gensalt_rn("$2b$", UInt(cost), entropy, Int32(entropy.count), &salt, Int32(salt.count)) != nil,
       let hash = crypt(bytes, salt.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
     else { throw .unmapped("auth: the password cannot be hashed") }
     return "$2a$".bytes + hash.dropFirst(4)

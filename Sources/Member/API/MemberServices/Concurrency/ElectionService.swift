@@ -12,7 +12,7 @@ final class ElectionService: Service {
   private unowned let status: any ReplicaStatus
   private let dispatcher: LockDispatcher
   /// The open Observe calls. Bounded by the streams of all connections.
-  private var observing: [ObjectIdentifier: ServerCall] = [:]
+  private var observing: ObjectTable<ServerCall> = ObjectTable()
 
   init(status: any ReplicaStatus, dispatcher: LockDispatcher) {
     self.status = status

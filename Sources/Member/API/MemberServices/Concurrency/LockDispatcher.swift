@@ -5,6 +5,7 @@ import EtcdHTTP
 import EtcdInterfaces
 import EtcdMVCC
 import EtcdMonitoring
+import EtcdPlatform
 import EtcdServices
 import EtcdStateMachine
 import EtcdWatchers
@@ -147,7 +148,7 @@ final class LockDispatcher {
   /// Grants a lease for a call; `done` gets its ID, or the reason why there is none.
   func grantLease(_ seconds: Int64, for call: ServerCall, then done: @escaping (Int64, RPCStatus?) -> Void) {
     let request = LeaseGrantRequest(
-      ttl: seconds, id: call.exchange.headers.leaseIDs.map { Int64.random(in: $0) } ?? proposer.newLeaseID())
+      ttl: seconds, id: call.exchange.headers.leaseIDs.map { System.random(in: $0) } ?? proposer.newLeaseID())
     propose(.leaseGrant(request), for: call) { result in
       switch result {
       case .leaseGrant(let reply): done(reply.id, nil)

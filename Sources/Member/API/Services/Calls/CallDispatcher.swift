@@ -54,7 +54,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   /// Calls with a deadline. Bounded by the streams of all connections.
   private var timedCalls: [ServerCall] = []
   /// Streams whose clients want them to end while there is no leader. Bounded as all streams are.
-  private var leaderBoundCalls: [ObjectIdentifier: ServerCall] = [:]
+  private var leaderBoundCalls: ObjectTable<ServerCall> = ObjectTable()
 
   private struct Route {
     let method: EtcdWire.Method

@@ -74,7 +74,7 @@ struct CredentialProcess {
   private func wait(
     for child: pid_t, _ output: Int32, _ stop: AtomicFlag?, _ time: TimeSpan
   ) throws(BackupError) -> (printed: Bytes, status: Int32) {
-    let end: Int64 = cshim_monotonic_now() + time.nanoseconds
+    let end: Int64 = System.now.nanoseconds + time.nanoseconds
     var printed: Bytes = []
     var status: Int32 = 0
     while true {
@@ -85,7 +85,7 @@ struct CredentialProcess {
         throw failure("printed more than \(Limits.Backup.credentialsBytes) bytes")
       }
       if hasEnded { return (printed, status) }
-      if cshim_monotonic_now() >= end {
+      if System.now.nanoseconds >= end {
         throw failure("did not end within \(Int(time.seconds)) s, and was killed")
       }
       try pause(Limits.Backup.stopCheckTime, stop: stop)

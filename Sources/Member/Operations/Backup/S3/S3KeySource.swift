@@ -1,4 +1,3 @@
-import CEtcdShim
 import EtcdBase
 import EtcdPlatform
 import EtcdTLS
@@ -68,7 +67,7 @@ final class S3KeySource: Sendable {
       // As botocore: keys in the credentials file come before a process, keys in the config file after it.
       if let keys: S3Credentials = profile.keys, path == shared || profile.command == nil { return keys }
       if let command: String = profile.command {
-        return try keys(of: command, now: cshim_realtime_now()) { () throws(BackupError) in
+        return try keys(of: command, now: System.wallNanoseconds) { () throws(BackupError) in
           try CredentialProcess(command).run(stop: stop)
         }
       }

@@ -217,7 +217,7 @@ package final class S3Target: BackupTarget {
       case .failure(.cancelled): throw BackupError("the transfer was ended")
       }
       // Up to a quarter more, so that members that were refused together do not return together.
-      try pause(wait + TimeSpan(nanoseconds: .random(in: 0...wait.nanoseconds / 4)), stop: stop)
+      try pause(wait + TimeSpan(nanoseconds: System.random(in: 0...wait.nanoseconds / 4)), stop: stop)
       try beforeRetry()
     }
   }
@@ -261,8 +261,9 @@ package final class S3Target: BackupTarget {
     } else {
       request.stallTimeout = Limits.Backup.stallTime
     }
-    S3Signature(credentials: credentials, region: location.resolvedRegion, unixSeconds: time(nil)).sign(
-      &request)
+    S3Signature(credentials: credentials, region: location.resolvedRegion, unixSeconds: Int(System.wallSeconds))
+      .sign(
+        &request)
     return request
   }
 }

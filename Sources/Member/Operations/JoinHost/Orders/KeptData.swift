@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDisk
 import EtcdJoin
 import EtcdJoinSecret
+import EtcdPlatform
 import EtcdRecovery
 import EtcdWAL
 import EtcdWire
@@ -9,7 +10,7 @@ import Glibc
 
 /// Lists and deletes the copies in a data directory: data that was set aside, and the quarantine. It blocks on the disk.
 struct KeptData {
-  private let disk: SystemDisk = SystemDisk()
+  private let disk: any Disk = localDisk.value
   private let directory: DataDirectory
 
   init(_ directory: DataDirectory) { self.directory = directory }

@@ -129,7 +129,7 @@ final class OrderDispatcher {
     case .surveyCopies:
       survey(action, done) { [directory] in
         $0.sources = KeptData(directory).sources
-        $0.freeBytes = try? SystemDisk().freeBytes(at: directory.path)
+        $0.freeBytes = try? localDisk.value.freeBytes(at: directory.path)
       }
     case .surveyBackups:
       survey(action, done) { [backup, names = taker.roll.all.map(\.name), wall = loop.wallNanoseconds] in
@@ -205,7 +205,7 @@ final class OrderDispatcher {
     var handover = Handover(to: .lobby)
     (handover.setsDataAside, handover.leavesCluster) = (true, order.leavesCluster)
     let checkRoom: @Sendable (DataDirectory) throws -> [DataCopy] = {
-      try JoinFiles(SystemDisk(), $0).checkRoomForCopy()
+      try JoinFiles(localDisk.value, $0).checkRoomForCopy()
       return []
     }
     onDisk(checkRoom) { [unowned self] room in

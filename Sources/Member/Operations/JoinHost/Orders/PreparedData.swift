@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDisk
 import EtcdJoin
 import EtcdJoinSecret
+import EtcdPlatform
 
 /// The scratch space in which a restore builds a data directory, and the switch to that directory.
 ///
@@ -11,7 +12,7 @@ struct PreparedData {
   let scratch: String
   let directory: DataDirectory
   private let target: DataDirectory
-  private let disk: SystemDisk = SystemDisk()
+  private let disk: any Disk = localDisk.value
 
   init(_ target: DataDirectory) {
     self.target = target

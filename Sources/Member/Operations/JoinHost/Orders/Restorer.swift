@@ -32,7 +32,7 @@ package final class Restorer {
   private let settings: Settings
   private let loop: EventLoop
   private let log: Log
-  private let disk: SystemDisk = SystemDisk()
+  private let disk: any Disk = localDisk.value
   private let prepared: PreparedData
   private let isServing: Bool
   /// The command that owns the scratch space. Another command takes it over, so that an interrupted one can be repeated at once.
@@ -119,7 +119,7 @@ package final class Restorer {
     let variables = [
       Self.variable: prepared.scratch, "MEMBER_RESTORE_REVISION": "\(order.bump == nil ? firstRevision : 0)",
     ]
-    let key = UInt64.random(in: 1 ... .max)
+    let key = System.random(in: 1...UInt64.max)
     children[key] = try InstalledProgram.run(arguments.map(\.bytes), variables: variables, loop) {
       [unowned self] failure, _, errors in
       children[key] = nil
@@ -208,7 +208,7 @@ package final class Restorer {
       "--name=" + name,
       "--initial-cluster=" + InitialCluster.text(name: name, urls: settings.advertisePeerURLs),
       "--initial-advertise-peer-urls=" + settings.advertisePeerURLs.map(\.text).joined(separator: ","),
-      "--initial-cluster-token=" + hex16(UInt64.random(in: 1 ... .max)),
+      "--initial-cluster-token=" + hex16(System.random(in: 1...UInt64.max)),
     ]
   }
 

@@ -1,6 +1,6 @@
-import CEtcdShim
 import EtcdBase
 import EtcdDiagnosis
+import EtcdPlatform
 import Synchronization
 
 /// The phase of this process, and the progress of a store that it is receiving. Any thread may use it, because the main thread blocks while
@@ -20,7 +20,7 @@ package final class PhaseTracker: Sendable {
 
   package init(name: String = "", isWitness: Bool = false) { (self.name, self.isWitness) = (name, isWitness) }
 
-  private static var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
+  private static var clock: Instant { System.now }
 
   /// What is left of `Limits.Server.quietStartTime`.
   package var remainingQuietTime: TimeSpan { max(.zero, began + Limits.Server.quietStartTime - Self.clock) }
@@ -67,7 +67,7 @@ package final class PhaseTracker: Sendable {
     var status = replica
     (status.name, status.version, status.release) = (name, etcdVersion, projectVersion)
     status.isWitness = replica.isWitness || isWitness
-    status.clock = TimeSpan(nanoseconds: cshim_realtime_now())
+    status.clock = TimeSpan(nanoseconds: System.wallNanoseconds)
     (status.phase, status.phaseAge, status.activity) = (state.phase, now - state.since, state.activity)
     status.transfer = state.transfer?.progress
     status.transfer?.age = state.transfer.map { now - $0.at }

@@ -10,7 +10,7 @@ final class PeerPipeline {
   private let id: MemberID
   private let url: () -> EndpointURL
   private var waiting: [RaftMessage] = []
-  private var underWay: [ObjectIdentifier: PeerFetch] = [:]
+  private var underWay: ObjectTable<PeerFetch> = ObjectTable()
   private let failed: (String) -> Void
 
   /// - Parameter failed: called with the reason when a message is lost.
@@ -35,7 +35,7 @@ final class PeerPipeline {
   func stop() {
     waiting = []
     for fetch in underWay.values { fetch.cancel() }
-    underWay = [:]
+    underWay = ObjectTable()
   }
 
   private func postNext() {

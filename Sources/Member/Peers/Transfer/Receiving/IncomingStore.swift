@@ -1,7 +1,7 @@
-import CEtcdShim
 import EtcdBackend
 import EtcdBase
 import EtcdMonitoring
+import EtcdPlatform
 import EtcdStateMachine
 import EtcdV2Tree
 import EtcdWAL
@@ -32,7 +32,7 @@ final class IncomingStore {
   /// How long `finish` took to make the store durable, without its conversion and verification.
   private(set) var syncTime: TimeSpan = .zero
 
-  static var clock: Instant { Instant(nanoseconds: cshim_monotonic_now()) }
+  static var clock: Instant { System.now }
 
   /// The store is written to `SnapStore.databasePartPath`.
   ///

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
+import EtcdPlatform
 import EtcdTransport
 import EtcdWire
 import Glibc
@@ -37,7 +38,7 @@ package final class StorePull {
         }
         throw failure
       }
-      usleep(UInt32(Limits.Transfer.resumeInterval.milliseconds) * 1_000)
+      System.sleep(for: Limits.Transfer.resumeInterval)
     } while expectsParts
     guard let store = incoming?.store else { throw Self.unreadable }
     return try store.finish()

@@ -75,7 +75,7 @@ final class HistoryUpkeep {
 
   private func propose() {
     guard keeper.current == nil else { return }
-    replica.proposeHistory(now: loop.now, unixSeconds: loop.wallSeconds) { UInt64.random(in: 1 ... .max) }
+    replica.proposeHistory(now: loop.now, unixSeconds: loop.wallSeconds) { System.random(in: 1...UInt64.max) }
   }
 
   /// Call it about once a second.

@@ -12,9 +12,9 @@ import Glibc
 /// that has replaced or removed it does not take effect in the middle of a repair.
 ///
 /// The reason travels in the environment, not in a file. So a bug that looks like damage on all members does not outlast their next start.
-enum Restart {
+package enum Restart {
   /// Why the previous program of this process ended.
-  enum Reason: Equatable {
+  package enum Reason: Equatable {
     /// The code found stored data that breaks a rule.
     case damage(String)
     /// A memory fault or an abort, which either a damaged page or a bug can cause. The signal is 0 if the previous program did not record it.
@@ -65,7 +65,7 @@ enum Restart {
 
   /// Returns why the program was started again, or nil after an ordinary start, and records what the next restart needs. Call it once,
   /// before any thread but the log's starts, and before the store is opened.
-  static func takeReason() -> Reason? {
+  package static func takeReason() -> Reason? {
     defer { for name in [damageName, crashName, programName] { unsetenv(name) } }
     let reason: Reason? = Reason(damage: ProcessEnvironment[damageName], crash: ProcessEnvironment[crashName])
     let passed: Int32? = reason == nil ? nil : ProcessEnvironment[programName].flatMap { Int32($0) }

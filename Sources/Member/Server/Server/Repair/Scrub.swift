@@ -1,6 +1,7 @@
 import EtcdBackend
 import EtcdBase
 import EtcdDisk
+import EtcdPlatform
 import EtcdWAL
 import Glibc
 
@@ -26,14 +27,15 @@ struct Scrub: Sendable {
     verifyStore: () -> StoreVerdict, wal: String, end: WALEnd, snap: String, snapshotIndex: UInt64,
     isPaced: Bool
   ) {
-    let began: Int64 = Self.threadNanoseconds
+    let began = System.current.threadUsage.processorTime
     store = verifyStore()
     self.snapshotIndex = snapshotIndex
     do throws(WALError) {
-      let log: WALScrub = try WAL.scrub(SystemDisk(), in: wal, from: snapshotIndex, to: end, isPaced: isPaced)
+      let log: WALScrub = try WAL.scrub(
+        localDisk.value, in: wal, from: snapshotIndex, to: end, isPaced: isPaced)
       logBytes = log.bytes
       if log.recordsSnapshot {
-        finding = Self.check(SnapStore(SystemDisk(), directory: snap), at: snapshotIndex)
+        finding = Self.check(SnapStore(localDisk.value, directory: snap), at: snapshotIndex)
       }
     } catch {
       if case .disk(let failure) = error, failure.code != EIO {
@@ -42,18 +44,12 @@ struct Scrub: Sendable {
         finding = .log(error)
       }
     }
-    processorTime = TimeSpan(nanoseconds: Self.threadNanoseconds - began)
+    processorTime = System.current.threadUsage.processorTime - began
   }
 
   private static func check(_ snapshots: SnapStore, at index: UInt64) -> Finding? {
     if snapshots.hasSnapshot(from: index) == false { return .missingSnapshot(index: index) }
     return snapshots.damage(at: index).map { .snapshot($0) }
-  }
-
-  private static var threadNanoseconds: Int64 {
-    var time: timespec = timespec()
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
-    return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
   }
 }
 

@@ -1,4 +1,5 @@
 import EtcdDisk
+import EtcdPlatform
 import EtcdWAL
 import Glibc
 
@@ -7,14 +8,13 @@ import Glibc
 /// Writes and fsyncs still succeed after a file was unlinked or mounted over, so only its path shows that the data would be lost.
 struct FileInUse {
   let path: String
-  let device: dev_t
-  private let inode: ino_t
+  let device: UInt64
+  private let inode: UInt64
 
   /// Nil if there is no such file.
   init?(_ path: String) {
-    var status = stat()
-    guard stat(path, &status) == 0 else { return nil }
-    (self.path, device, inode) = (path, status.st_dev, status.st_ino)
+    guard let status = try? localDisk.value.status(of: path) else { return nil }
+    (self.path, device, inode) = (path, status.device, status.inode)
   }
 
   /// Nil while the path leads to the same file.
@@ -49,7 +49,7 @@ final class WALFileCheck {
   /// Returns false if the directory exists but cannot be listed, as for lack of descriptors.
   @discardableResult
   private func advance(through index: UInt64 = .max) -> Bool {
-    guard let names = try? SystemDisk().names(in: directory) else { return FileInUse(directory) == nil }
+    guard let names = try? localDisk.value.names(in: directory) else { return FileInUse(directory) == nil }
     // A name is SEQUENCE-FIRSTINDEX.wal.
     let name: String? = names.last { name in
       name.hasSuffix(".wal") && number(hex16: name.utf8.dropLast(4).suffix(16)).map { $0 <= index } == true

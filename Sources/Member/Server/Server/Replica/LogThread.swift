@@ -22,7 +22,7 @@ final class LogThread {
     wal: WAL, snapshots: SnapStore, disk: any Disk, log: Log, report: @escaping @Sendable (DiskReport) -> Void
   ) {
     let waitForSpace = { [stopFlag] in
-      usleep(UInt32(Limits.Store.fullDiskRetryInterval.milliseconds) * 1_000)
+      System.sleep(for: Limits.Store.fullDiskRetryInterval)
       return !stopFlag.isRaised
     }
     let purges: TransferBox<PurgeThread> = TransferBox(PurgeThread())

@@ -70,6 +70,7 @@ final class ReplicaDriver {
     options.prefersRevocations = settings.prefersRevocations
     options.catchUpEntries = UInt64(settings.snapshotCatchUpEntries)
     options.role = settings.role
+    if let keys = Knob.deletionSliceKeys.value { options.deletionSlice = keys }
     let requestIDs = RequestIDs(
       member: MemberID(start.node.id), unixMilliseconds: loop.wallNanoseconds / 1_000_000)
     var parts: ReplicaStart = ReplicaStart(
@@ -79,6 +80,7 @@ final class ReplicaDriver {
     parts.copy = start.copy
     quarantine = Quarantine(start.files.disk, settings.directory)
     replica = Replica(parts, options: options, log: log)
+    observeReplica.value?(replica)
     if start.storeDiffersFromLog { replica.replaceLogOnceApplied() }
     store = start.store
     store.reviewMemory()
@@ -390,6 +392,9 @@ final class ReplicaDriver {
     }
   }
 }
+
+/// Gets the replica of a member that is starting. The simulator reads its log, to learn the order in which writes were committed.
+package let observeReplica: PerProcess<((Replica) -> Void)?> = PerProcess { nil }
 
 /// From the thread that opens a received store.
 private enum InstallReport: Sendable {

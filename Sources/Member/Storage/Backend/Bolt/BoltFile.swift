@@ -1,5 +1,6 @@
-import CEtcdShim
 import EtcdBase
+import EtcdDisk
+import EtcdPlatform
 import Glibc
 
 /// The bytes of a bbolt file: mapped for reading, or a copy in memory.
@@ -9,16 +10,22 @@ package final class BoltFile: @unchecked Sendable {
   private let isMapped: Bool
 
   /// Maps the file. Nobody may shorten it while it is mapped.
-  package init(path: String) throws(BackendError) {
-    let descriptor = cshim_open(path, O_RDONLY, 0)
-    guard descriptor >= 0 else { throw .failed(call: "open", path: path, code: errno) }
-    defer { close(descriptor) }
-    var status = stat()
-    guard fstat(descriptor, &status) == 0 else { throw .failed(call: "stat", path: path, code: errno) }
-    guard status.st_size > 0 else { throw .foreign(path: path) }
-    let mapped = mmap(nil, status.st_size, PROT_READ, MAP_SHARED, descriptor, 0)
-    guard let mapped, mapped != MAP_FAILED else { throw .failed(call: "mmap", path: path, code: errno) }
-    bytes = UnsafeRawBufferPointer(start: mapped, count: status.st_size)
+  package convenience init(path: String) throws(BackendError) {
+    let file: any DiskFile = try BackendError.translating { () throws(DiskError) in
+      try localDisk.value.open(path, .read)
+    }
+    defer { file.close() }
+    let size = try BackendError.translating(file.size)
+    guard size > 0 else { throw .foreign(path: path) }
+    if let mapped = try BackendError.translating({ () throws(DiskError) in try file.map(size: size) }) {
+      self.init(mapped: mapped)
+    } else {
+      self.init(copying: try BackendError.translating(file.readAll))
+    }
+  }
+
+  private init(mapped: UnsafeRawBufferPointer) {
+    bytes = mapped
     isMapped = true
   }
 

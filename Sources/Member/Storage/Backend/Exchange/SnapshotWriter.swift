@@ -1,5 +1,5 @@
-import CEtcdShim
 import EtcdBase
+import EtcdDisk
 import EtcdPlatform
 import EtcdWire
 import Glibc
@@ -62,24 +62,31 @@ package final class SnapshotWriter {
 
   /// Writes the whole image to a new file and makes it durable. Replaces a file at `path`.
   package func write(to path: String, withDigest: Bool) throws(SnapshotError) {
-    let descriptor = cshim_open(path, O_WRONLY | O_CREAT | O_TRUNC, 0o600)
-    guard descriptor >= 0 else { throw .failed(call: "create", path: path, code: errno) }
-    defer { close(descriptor) }
+    let file: any DiskFile = try writing("create") { () throws(DiskError) in
+      let file = try localDisk.value.open(path, .create)
+      try file.truncate(to: 0)
+      return file
+    }
+    defer { file.close() }
+    var offset = 0
     while true {
       let chunk: Bytes?
       do throws(BoltError) { chunk = try nextChunk(bytes: Limits.Snapshot.fileChunkBytes) } catch {
         throw .damaged(path: path, error)
       }
       guard let chunk else { break }
-      try append(chunk, to: descriptor, path)
+      try writing("write") { () throws(DiskError) in try file.write(chunk, at: offset) }
+      offset += chunk.count
     }
-    if withDigest { try append(digest(), to: descriptor, path) }
-    if fsync(descriptor) != 0 { throw .failed(call: "sync", path: path, code: errno) }
+    if withDigest { try writing("write") { () throws(DiskError) in try file.write(digest(), at: offset) } }
+    try writing("sync", file.sync)
   }
 
-  private func append(_ bytes: Bytes, to descriptor: Int32, _ path: String) throws(SnapshotError) {
-    if let code: Int32 = BlockingIO.write(bytes, to: descriptor) {
-      throw .failed(call: "write", path: path, code: code)
+  private func writing<Value>(_ call: String, _ body: () throws(DiskError) -> Value) throws(SnapshotError)
+    -> Value
+  {
+    do throws(DiskError) { return try body() } catch {
+      throw .failed(call: call, path: error.path, code: error.code)
     }
   }
 }

@@ -13,7 +13,7 @@ package final class SharedWatches: AnswerSource {
   let link: ClusterLink
   /// Called when the last changes could not be compared with the cluster. Watches go on, as they would at a member.
   package var onUnverifiable: () -> Void = {}
-  private var clients: [ObjectIdentifier: DownstreamWatch] = [:]
+  private var clients: ObjectTable<DownstreamWatch> = ObjectTable()
   private(set) var table = WatchTable()
   private var owners: [WatchTable.WatcherID: any WatchOwner] = [:]
   /// One stream for watches that require a leader, one for the others.

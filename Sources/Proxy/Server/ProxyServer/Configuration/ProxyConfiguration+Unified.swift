@@ -1,9 +1,11 @@
 import EtcdBase
 import EtcdConfig
 import EtcdDiscovery
+import EtcdDisk
 import EtcdForwarding
 import EtcdHTTP
 import EtcdPipeline
+import EtcdPlatform
 import EtcdTLS
 import EtcdTransport
 import EtcdUpstream
@@ -112,6 +114,7 @@ extension UnifiedProxySettings {
       return found?.endpoints.isEmpty == false
     }
     // Peers that an earlier start has saved let the proxy start during a DNS outage.
-    return !exist(.clients) && (access(base.dataDirectory + "/cluster", F_OK) == 0 || exist(.members))
+    let hasRunBefore = (try? localDisk.value.exists(base.dataDirectory + "/cluster")) == true
+    return !exist(.clients) && (hasRunBefore || exist(.members))
   }
 }

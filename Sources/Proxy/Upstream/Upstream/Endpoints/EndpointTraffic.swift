@@ -13,7 +13,7 @@ package final class EndpointTraffic: Sendable {
     let isLate: Bool
   }
 
-  private let byThread: Mutex<[ObjectIdentifier: [Sample]]> = Mutex([:])
+  private let byThread: Mutex<ObjectTable<[Sample]>> = Mutex(ObjectTable())
 
   package func publish(_ members: UpstreamMembers) {
     let samples: [Sample] = members.pools.map { pool in

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDisk
 import EtcdEvent
 import EtcdPlatform
 import EtcdProxyHistory
@@ -53,8 +54,11 @@ package final class SavedState {
 
   /// A full disk or a crash can leave the directory without one. Only their names have no dot.
   private static func hasRecords(_ directory: String) -> Bool {
-    guard access(directory, R_OK) == 0 else { return errno != ENOENT }
-    return fileNames(inDirectory: directory).contains { !$0.contains(".") }
+    do throws(DiskError) {
+      return try localDisk.value.names(in: directory).contains { !$0.contains(".") }
+    } catch {
+      return !error.isMissing
+    }
   }
 
   private var historyFile: ClusterFile { ClusterFile(directory: directory, name: "history") }

@@ -37,7 +37,7 @@ package final class UpstreamHistory {
   private var held: [UpstreamConnection] = []
   private var timer: Timer?
   /// Connections of other proxies, which have checked this one and rely on the result.
-  private var downstream: [ObjectIdentifier: WeakConnection] = [:]
+  private var downstream: ObjectTable<WeakConnection> = ObjectTable()
   private struct WeakConnection { weak var connection: ServerConnection? }
 
   init(_ loop: EventLoop, _ log: EndpointLog) {
@@ -177,7 +177,7 @@ package final class UpstreamHistory {
     }
     if let connection = exchange.connection, downstream[ObjectIdentifier(connection)]?.connection == nil {
       // Removes closed connections whenever the table has doubled.
-      if downstream.count.nonzeroBitCount == 1 { downstream = downstream.filter { $0.value.connection != nil } }
+      if downstream.count.nonzeroBitCount == 1 { downstream.removeAll { $0.connection == nil } }
       downstream[ObjectIdentifier(connection)] = WeakConnection(connection: connection)
     }
     let body: Bytes = (decision.followed ?? ClusterIdentity()).json.serialized()
@@ -187,6 +187,6 @@ package final class UpstreamHistory {
 
   /// Their checks are outdated, so they must connect again.
   private func disconnectProxies() {
-    for entry in exchange(&downstream, with: [:]).values { entry.connection?.drain() }
+    for entry in exchange(&downstream, with: ObjectTable()).values { entry.connection?.drain() }
   }
 }

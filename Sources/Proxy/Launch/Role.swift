@@ -2,26 +2,27 @@ import EtcdBase
 import EtcdConfig
 import EtcdDisk
 import EtcdPeers
+import EtcdPlatform
 import EtcdWAL
 
 /// Whether `etcd` runs as a member or as the HTTP proxy. As in Go etcd, the data directory decides, and `--proxy` only if it is empty.
-struct Role {
+package struct Role {
   let use: DataDirectory.Use
-  let isProxy: Bool
+  package let isProxy: Bool
   /// Set if the directory overrides `--proxy`.
-  private(set) var warning: String?
+  package private(set) var warning: String?
 
   static let proxyBecomesMember: String =
     "the new configuration would turn this proxy into a member; check proxy and data-dir"
 
-  init(_ settings: Settings, use: DataDirectory.Use) {
+  package init(_ settings: Settings, use: DataDirectory.Use) {
     self.use = use
     isProxy = use == .proxy && !settings.isWitness || use == .nothing && settings.proxy != "off"
   }
 
   /// Throws if the directory cannot be read, or would make a readonly proxy a writable member.
-  init(_ settings: Settings) throws {
-    self.init(settings, use: try DataDirectory(settings.dataDirectory).use(SystemDisk()))
+  package init(_ settings: Settings) throws {
+    self.init(settings, use: try DataDirectory(settings.dataDirectory).use(localDisk.value))
     let cause = "\(settings.dataDirectory) contains the data of a \(use.rawValue)"
     let advice = "To run a proxy, give it a --data-dir of its own"
     switch (settings.proxy, isProxy) {
@@ -49,7 +50,7 @@ struct Role {
         "the data of this member is in \(running.dataDirectory), but the new data-dir is \(new.dataDirectory)"
     }
     let (wal, newWAL) = (running.directory.wal, new.directory.wal)
-    guard SystemDisk().hasWAL(in: wal), !SystemDisk().hasWAL(in: newWAL) else { return nil }
+    guard localDisk.value.hasWAL(in: wal), !localDisk.value.hasWAL(in: newWAL) else { return nil }
     return "the WAL of this member is in \(wal), but the new configuration expects it in \(newWAL)"
   }
 }

@@ -3,12 +3,16 @@ import EtcdConfig
 import EtcdDisk
 import EtcdJoinHost
 import EtcdLifecycle
+import EtcdPlatform
 import EtcdProxyServer
 import EtcdServer
 import EtcdTelemetry
 
 /// Runs a member or a proxy. As etcd 3.4: etcdmain/etcd.go, startEtcdOrProxyV2.
-func run(_ settings: Settings, _ configuration: LiveConfiguration, _ log: Log, seed: UInt64) -> ProgramEnd {
+func run(_ settings: Settings, _ configuration: LiveConfiguration, _ log: Log, in process: some ServerProcess)
+  -> ProgramEnd
+{
+  let seed = System.current.randomNumber()
   // The member checks its directory again, and then logs the details.
   let role: Role
   do {
@@ -30,7 +34,7 @@ func run(_ settings: Settings, _ configuration: LiveConfiguration, _ log: Log, s
     {
       return end
     }
-    return switch runMember(settings, configuration, log: log, seed: seed) {
+    return switch runMember(settings, configuration, log: log, seed: seed, after: process.prepareRestart()) {
     case .ended(let end): end
     case .clusterIsFull: proxy()
     }

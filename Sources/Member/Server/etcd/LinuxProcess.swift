@@ -1,0 +1,28 @@
+import EtcdBase
+import EtcdConfig
+import EtcdLaunch
+import EtcdPlatform
+import EtcdServer
+import EtcdTelemetry
+
+/// The process of the program `etcd`.
+struct LinuxProcess: ServerProcess {
+  func write(output: String) { _ = BlockingIO.write(output.bytes, to: 1) }
+  func write(errors: String) { _ = BlockingIO.write(errors.bytes, to: 2) }
+
+  func openLog(_ settings: Settings, notes: [ConfigNote]) throws(LogSinkFailure) -> Log {
+    // Only servers have a log, and only they run long enough to profit from this.
+    Allocator.reuseBlocks(upTo: Limits.Server.reusedBlockBytes)
+    let sink = try DescriptorLogSink(settings)
+    LogRelay.shared.start()
+    sink.write(notes)
+    return Log(sink, package: "etcdmain")
+  }
+
+  static func obstacles(to settings: any ProgramSettings) -> (found: [String], remarks: [String]) {
+    let obstacles = Obstacles(to: settings)
+    return (obstacles.found, obstacles.remarks)
+  }
+
+  func prepareRestart() -> Restart.Reason? { Restart.takeReason() }
+}
