@@ -81,8 +81,10 @@ class InstructionCounter:
         self.folder = pathlib.Path(scratch("callgrind"))
         self.folder.mkdir()
         script = self.folder / "etcd"
-        script.write_text('#!/bin/sh\nexec valgrind -q --tool=callgrind --instr-atstart=no --separate-threads=yes --vgdb-prefix=%s/vgdb '
-                          '--callgrind-out-file=%s/out %s "$@"\n' % (self.folder, self.folder, program))
+        # On some processors glibc copies with `rep movsb`, which Callgrind counts as one instruction for each byte.
+        tunables = "glibc.cpu.x86_rep_movsb_threshold=0x40000000:glibc.cpu.x86_rep_stosb_threshold=0x40000000"
+        script.write_text('#!/bin/sh\nGLIBC_TUNABLES=%s exec valgrind -q --tool=callgrind --instr-atstart=no --separate-threads=yes '
+                          '--vgdb-prefix=%s/vgdb --callgrind-out-file=%s/out %s "$@"\n' % (tunables, self.folder, self.folder, program))
         script.chmod(0o755)
         self.command = str(script)
 
