@@ -8,7 +8,8 @@ package final class PerProcess<Value>: Sendable {
   private let make: @Sendable () -> Value
 
   /// - Parameter make: returns the initial value. If several threads make it at once, all of them get the first one.
-  package init(_ make: @escaping @Sendable () -> Value) { self.make = make }
+  // Its address is its key. If the compiler could build the object statically, it would give each module a copy of its own.
+  @inline(never) package init(_ make: @escaping @Sendable () -> Value) { self.make = make }
 
   package var value: Value {
     get {
