@@ -95,6 +95,16 @@ private func goldenStore() throws -> TestStore {
   #expect(try test.hash(revision) == whole.hash)
 }
 
+@Test func `the hash of a store without keys does not depend on the progress of its compaction`() throws {
+  let test = TestStore()
+  for step in 0..<20 { test.put("k\(step % 3)", "\(step)") }
+  test.delete("", [0])
+  try test.store.compact(at: 15)
+  let unfinished = try test.hash()
+  test.store.finishCompactions()
+  #expect(try test.hash() == unfinished)
+}
+
 @Test func `a compaction between two slices begins the hash anew or ends it`() throws {
   let test = TestStore()
   for step in 0..<100 { test.put("k\(step % 10)", "\(step)") }

@@ -35,7 +35,7 @@ package final class HashComputation {
   private var contentCRC: CRC32C?
   /// Rows below this revision are hashed.
   private var next = Revision(main: 0)
-  /// True if any key exists at the revision. Nil while unknown. If none exists, no row is skipped.
+  /// True if any key exists at the revision. Nil while unknown. If none exists, every row that the last compaction keeps is hashed.
   private var keepsAny: Bool?
   private var searched: Bytes = []
   /// The rows up to `compactRevision` that later ones up to `revision` replace. With it, old rows need no search in the index, which is
@@ -188,6 +188,10 @@ package final class HashComputation {
       if isTombstone || replaced.contains(row) { return false }
     } else if keepsAny {
       let kept = store.index.state(StoredRecord(record).summary.key, at: revision)
+      if kept?.modified != row { return false }
+    } else if !record.isEmpty {
+      // The result must not depend on how far the last compaction has got.
+      let kept = store.index.state(StoredRecord(record).summary.key, at: compactRevision)
       if kept?.modified != row { return false }
     }
     return !(isTombstone && row.main == compactRevision)
