@@ -1,6 +1,7 @@
-/// A size that no flag sets, and that the simulator makes small so that rare paths become common.
+/// A size or an interval that no flag sets, and that the simulator makes small so that rare paths become common.
 package enum Knob: CaseIterable, Sendable {
-  case walSegmentBytes, raftMessageBytes, inflightMessages, deletionSliceKeys, watchSliceRows
+  case walSegmentBytes, raftMessageBytes, inflightMessages, deletionSliceKeys, watchSliceRows,
+    leaseCheckpointSeconds
 
   package static let settings: PerProcess<[Knob: Int]> = PerProcess { [:] }
 

@@ -366,6 +366,9 @@ package struct Bootstrap {
     options.lessor = LessorOptions(
       minimumTTL: minimumLeaseTTL, checkpoints: settings.leaseCheckpoint,
       persistsCheckpoints: settings.leaseCheckpointPersist)
+    if let seconds = Knob.leaseCheckpointSeconds.value {
+      options.lessor.checkpointInterval = .seconds(Int64(seconds))
+    }
     if settings.watchProgressInterval > .zero {
       options.watchProgressInterval = max(settings.watchProgressInterval, .milliseconds(100))
     }

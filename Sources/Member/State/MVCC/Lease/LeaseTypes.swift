@@ -23,6 +23,7 @@ package struct LessorOptions: Sendable {
   package var checkpoints: Bool
   /// `--experimental-enable-lease-checkpoint-persist`.
   package var persistsCheckpoints: Bool
+  package var checkpointInterval: TimeSpan = Limits.Lease.checkpointInterval
 
   package init(minimumTTL: Int64 = 2, checkpoints: Bool = false, persistsCheckpoints: Bool = false) {
     self.minimumTTL = minimumTTL

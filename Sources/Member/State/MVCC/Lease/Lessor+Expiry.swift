@@ -81,7 +81,7 @@ extension Lessor {
   }
 
   func scheduleCheckpoint(_ id: LeaseID, now: Instant) {
-    guard options.checkpoints, leases[id]?.isLong == true else { return }
-    checkpoints.push(Due(at: now + Limits.Lease.checkpointInterval, id: id))
+    guard options.checkpoints, leases[id].map(isLong) == true else { return }
+    checkpoints.push(Due(at: now + options.checkpointInterval, id: id))
   }
 }

@@ -30,8 +30,7 @@ package final class Lessor {
     var queuedAt: Instant = Instant(nanoseconds: 0)
 
     var effectiveTTL: Int64 { remainingTTL > 0 ? remainingTTL : grantedTTL }
-    /// Shorter leases get no checkpoints.
-    var isLong: Bool { grantedTTL > Limits.Lease.checkpointInterval.nanoseconds / 1_000_000_000 }
+
   }
 
   /// The last time that this member became the leader. Leases get their deadlines over the following turns: there may be a million.
@@ -153,7 +152,7 @@ package final class Lessor {
   /// - Parameter areAllStored: every member stores its checkpoints, so none can have one that this member has lost.
   package func mayHaveCheckpoint(_ id: LeaseID, areAllStored: Bool) -> Bool {
     guard let lease = leases[id] else { return false }
-    return lease.remainingTTL > 0 || !areAllStored && lease.isLoaded && lease.isLong
+    return lease.remainingTTL > 0 || !areAllStored && lease.isLoaded && isLong(lease)
   }
 
   // MARK: Requests answered from memory
@@ -213,6 +212,11 @@ package final class Lessor {
   }
 
   // MARK: Small parts
+
+  /// Shorter leases get no checkpoints.
+  func isLong(_ lease: Lease) -> Bool {
+    lease.grantedTTL > options.checkpointInterval.nanoseconds / 1_000_000_000
+  }
 
   /// Converts a time to the clock of the deadlines.
   func leaseTime(_ now: Instant) -> Instant { now - promotion.stoppedTime }
