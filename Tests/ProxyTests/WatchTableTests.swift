@@ -142,6 +142,15 @@ import Testing
     #expect(effects == [.open(3, start: 31)])
   }
 
+  @Test func `a compaction below the proven position of a quiet watch does not end it`() {
+    var table = WatchTable()
+    let (watcher, _) = table.add(key, start: 0, wantsProgress: false)
+    _ = table.created(1, at: 10)
+    _ = table.advance(1, to: 30)
+    #expect(table.position(of: watcher) == 30)
+    #expect(table.ended(1, compacted: 25) == [.open(2, start: 31)])
+  }
+
   @Test func `only a group that a member has confirmed is opened anew`() {
     var table = WatchTable()
     for key in ["a", "b"] {

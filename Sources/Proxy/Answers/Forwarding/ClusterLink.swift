@@ -71,5 +71,7 @@ extension Client {
 }
 
 extension RPCStatus {
-  package var isLackOfRights: Bool { [Self.permissionDenied, .userEmpty].contains { $0.message == message } }
+  package var isLackOfRights: Bool {
+    code == .permissionDenied || [Self.permissionDenied, .userEmpty].contains { $0.message == message }
+  }
 }

@@ -5,11 +5,11 @@ import EtcdStateMachine
 import EtcdUpstream
 import EtcdWire
 
-/// What the mirror must know of each member: whether it leads, and whether it replies to progress requests in order.
+/// What the mirror and shared watches must know of each member: whether it leads, and whether it replies to progress requests in order.
 ///
 /// Before 3.4.25 and 3.5.8, Go members send the reply before events that they still owe. A mirror of some prefixes would then take
 /// its state for newer than it is.
-final class MemberStates {
+package final class MemberStates {
   /// Called after each status of a member. True: every member that has been reached replies in order.
   var onStatus: (_ allOrderProgress: Bool) -> Void = { _ in }
   private let members: UpstreamMembers
@@ -22,12 +22,13 @@ final class MemberStates {
   private var term: UInt64 = 0
   private var timer: Timer?
 
-  init(_ members: UpstreamMembers, _ settings: ClientSettings) {
+  package init(_ members: UpstreamMembers, _ settings: ClientSettings) {
     self.members = members
     self.settings = settings
   }
 
-  func start() {
+  package func start() {
+    guard timer == nil else { return }
     timer = Timer(members.loop, every: Limits.Mirror.versionInterval) { [unowned self] in check() }
     check()
   }
@@ -66,8 +67,12 @@ final class MemberStates {
     check()
   }
 
-  /// Asks the members that are connected.
-  func check() {
+  /// False while it is not known.
+  package func ordersProgress(_ member: EndpointTable.ID) -> Bool { states[member]?.ordersProgress == true }
+
+  /// Asks the members that are connected. Does nothing before `start`.
+  package func check() {
+    guard timer != nil else { return }
     states = states.filter { id, _ in members.pools.contains { $0.id == id } }
     for id in members.pools.map(\.id) where members.isConnected(id) {
       let client: Client =

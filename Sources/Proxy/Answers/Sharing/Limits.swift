@@ -6,6 +6,8 @@ extension Limits.GRPCProxy {
   static var streamRetryInterval: TimeSpan { .milliseconds(100) }
   /// A progress request without a reply for this long is repeated.
   static var progressReplyTime: TimeSpan { .milliseconds(500) }
+  /// How often the positions of quiet watches are advanced. If a watch moves to another member, a compaction beyond its position ends it.
+  static var positionInterval: TimeSpan { .seconds(1) }
   /// Progress requests of one stream that wait. Further ones share their replies.
   static var owedProgressReplies: Int { 1_024 }
   /// Memory of a watch without its keys.

@@ -112,6 +112,7 @@ package final class AnswerSources {
   package func start() {
     mirrorHost?.start()
     tenants?.tick(at: link.loop.now)
+    watches?.start()
     authentication?.start()
     memberList.start()
     leasing?.start()

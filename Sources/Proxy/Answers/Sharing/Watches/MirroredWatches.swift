@@ -79,7 +79,7 @@ final class MirroredWatches {
 
   /// Members go on with these watches.
   func move(_ isMoving: (WatchTable.Range) -> Bool) {
-    deliver()
+    refreshPositions()
     let moved = groups.filter { isMoving($0.value) }.keys.sorted()
     for group in moved { cancel(group) }
     hub.move(moved)
@@ -88,9 +88,17 @@ final class MirroredWatches {
   /// Brings the mirror up to date. Then `done` gets the revision up to which everything has been delivered; nil while watchers are behind.
   func requestProgress(_ done: @escaping (ResponseHeader?) -> Void) {
     host.confirm(0) { [unowned self] _ in
-      deliver()
-      done(isDelivering || mirror.hub.hasCatchingUp || !mirror.hub.output.isEmpty ? nil : mirror.header)
+      done(refreshPositions() ? mirror.header : nil)
     }
+  }
+
+  /// Advances all watches to the mirror's revision. Returns false if some of them are still behind it.
+  @discardableResult
+  func refreshPositions() -> Bool {
+    deliver()
+    guard !isDelivering, !mirror.hub.hasCatchingUp, mirror.hub.output.isEmpty else { return false }
+    hub.advance(groups.keys, to: mirror.header.revision)
+    return true
   }
 
   /// Passes on the events that the mirror has gathered.

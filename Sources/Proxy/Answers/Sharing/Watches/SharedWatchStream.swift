@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdForwarding
 import EtcdMirror
+import EtcdMirroring
 import EtcdPolicy
 import EtcdUpstream
 import EtcdWire
@@ -17,6 +18,8 @@ final class SharedWatchStream: SharedStream {
   /// Callers that wait for the progress reply under way, and for the one after it.
   private var waitingForProgress: [(ResponseHeader?) -> Void] = []
   private var waitingForNextProgress: [(ResponseHeader?) -> Void] = []
+  /// The watches that the member had confirmed when that request was sent. Its reply says nothing about later ones.
+  private var covered: Set<WatchTable.GroupID> = []
   /// Go members drop a progress request while a watcher is behind. Its callers then get nil.
   private lazy var progressTimer: Timer = Timer(link.loop) { [weak self] in self?.progressed(nil) }
 
@@ -53,10 +56,18 @@ final class SharedWatchStream: SharedStream {
     isOpen ? sendProgressRequest() : openStream()
   }
 
+  /// Finds out how far the quiet watches are.
+  func refreshPositions() {
+    if isOpen, !groups.isEmpty, waitingForProgress.isEmpty, trustsProgress { requestProgress { _ in } }
+  }
+
+  private var trustsProgress: Bool { route?.pool.map { hub.members.ordersProgress($0.id) } ?? false }
+
   /// One request at a time: replies to it carry nothing that would tell two apart.
   private func sendProgressRequest() {
     guard waitingForProgress.isEmpty, !waitingForNextProgress.isEmpty else { return }
     swap(&waitingForProgress, &waitingForNextProgress)
+    covered = groups.subtracting(unconfirmed).subtracting(unsent.lazy.map(\.group))
     progressTimer.once(after: Limits.GRPCProxy.progressReplyTime)
     send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
   }
@@ -66,6 +77,7 @@ final class SharedWatchStream: SharedStream {
   override var isNeeded: Bool { !groups.isEmpty || !waitingForNextProgress.isEmpty }
 
   override func opened() {
+    hub.members.start()
     unconfirmed = []
     unsent = hub.table.openings(requiresLeader: requiresLeader)[...]
     drained()
@@ -88,9 +100,9 @@ final class SharedWatchStream: SharedStream {
     case .disconnected: broke()
     case .ended(let status):
       broke()
-      // Clients that require a leader learn that there is none, as from the member itself.
-      if requiresLeader, status.message == RPCStatus.noLeader.message {
-        hub.failed(requiresLeader: true, status)
+      // Clients learn of a missing leader or a refusal as they would from the member itself.
+      if requiresLeader && status.message == RPCStatus.noLeader.message || status.isLackOfRights {
+        hub.failed(requiresLeader: requiresLeader, status)
       }
     }
   }
@@ -99,6 +111,7 @@ final class SharedWatchStream: SharedStream {
     progressTimer.cancel()
     waitingForNextProgress = waitingForProgress + waitingForNextProgress
     waitingForProgress = []
+    covered = []
     hub.verifyHistory()
     hub.lost(requiresLeader: requiresLeader)
     if isNeeded { openStreamLater() }
@@ -134,6 +147,8 @@ final class SharedWatchStream: SharedStream {
 
   private func progressed(_ header: ResponseHeader?) {
     progressTimer.cancel()
+    let proven: Set<WatchTable.GroupID> = exchange(&covered, with: []).intersection(groups)
+    if let header, trustsProgress { hub.advance(proven, to: header.revision) }
     for done in exchange(&waitingForProgress, with: []) { done(header) }
     sendProgressRequest()
   }

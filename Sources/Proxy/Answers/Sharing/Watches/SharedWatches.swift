@@ -1,6 +1,8 @@
 import EtcdBase
 import EtcdDownstream
+import EtcdEvent
 import EtcdForwarding
+import EtcdInternalClient
 import EtcdMirror
 import EtcdMirroring
 import EtcdPolicy
@@ -37,10 +39,21 @@ package final class SharedWatches: AnswerSource {
   private(set) lazy var resumeCheck: ResumeCheck = ResumeCheck(
     link.client, facts: { [unowned self] in facts }, onOutcome: { [unowned self] in historyChecked($0) })
 
+  let members: MemberStates
+  private var positionTimer: Timer?
+
   package init(_ link: ClusterLink, mirror: MirrorHost?) {
     self.link = link
+    members = MemberStates(link.members, link.client.settings)
     mirrored = mirror.map { MirroredWatches(self, $0) }
     link.order.onRegression = { [weak self] in if self?.isVerifying == false { self?.verifyHistory() } }
+  }
+
+  package func start() {
+    positionTimer = Timer(link.loop, every: Limits.GRPCProxy.positionInterval) { [unowned self] in
+      mirrored?.refreshPositions()
+      for stream in streams { stream.refreshPositions() }
+    }
   }
 
   private func stream(_ requiresLeader: Bool) -> SharedWatchStream { streams[requiresLeader ? 1 : 0] }
@@ -132,6 +145,7 @@ package final class SharedWatches: AnswerSource {
 
   /// A member got connected, or the members have changed. Streams at members that have left the cluster move to another one.
   package func memberConnected() {
+    members.check()
     verifyHistory()
     for stream in streams { stream.leaveFormerMember() }
   }
@@ -240,6 +254,11 @@ package final class SharedWatches: AnswerSource {
     let shared = effects.count { if case .deliver = $0 { true } else { false } }
     if shared > 1 { coalescedEvents += UInt64(shared - 1) }
     perform(effects, delivery: SharedEvents(reply))
+  }
+
+  /// These watches have delivered every event up to the revision.
+  func advance(_ groups: some Sequence<WatchTable.GroupID>, to revision: Int64) {
+    for group in groups.sorted() { perform(table.advance(group, to: revision)) }
   }
 
   func lost(requiresLeader: Bool) {

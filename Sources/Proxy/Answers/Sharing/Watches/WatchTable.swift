@@ -35,7 +35,7 @@ package struct WatchTable {
 
   private struct Watcher {
     var range: Range
-    /// The lowest revision that it has not received; 0 until its group knows the current one.
+    /// It needs no revision below this one; 0 until its group knows the current one. In a group, `position` can be further.
     var next: Int64
     var group: GroupID?
     var wasCreated = false
@@ -129,9 +129,16 @@ package struct WatchTable {
 
   private mutating func leave(_ id: WatcherID) -> [Effect] {
     guard let group = watchers[id]?.group else { return [] }
-    watchers[id]?.group = nil
+    detach(id)
     groups[group]?.watchers.remove(id)
     return groups[group]?.watchers.isEmpty == true ? drop(group) : []
+  }
+
+  /// The watcher keeps the position that its group has reached.
+  private mutating func detach(_ id: WatcherID) {
+    let next: Int64 = position(of: id) &+ 1
+    if watchers[id]?.next != 0 { watchers[id]?.next = next }
+    watchers[id]?.group = nil
   }
 
   private mutating func drop(_ id: GroupID) -> [Effect] {
@@ -165,7 +172,10 @@ package struct WatchTable {
   }
 
   /// The revision before the first one that the watcher still needs.
-  func position(of id: WatcherID) -> Int64 { (watchers[id]?.next ?? 0) &- 1 }
+  func position(of id: WatcherID) -> Int64 {
+    guard let watcher = watchers[id] else { return -1 }
+    return max(watcher.next, watcher.group.flatMap { groups[$0]?.next } ?? .min) &- 1
+  }
 
   // MARK: Events of members
 
@@ -188,11 +198,11 @@ package struct WatchTable {
   /// event go on in another group.
   mutating func ended(_ id: GroupID, compacted revision: Int64) -> [Effect] {
     guard let group = groups[id] else { return [] }
+    for watcher in group.watchers { detach(watcher) }
     _ = drop(id)
     var effects: [Effect] = []
     for id in group.watchers.sorted() {
       guard let watcher = watchers[id] else { continue }
-      watchers[id]?.group = nil
       if revision > 0, watcher.next >= revision {
         effects += place(id)
       } else if revision > 1, watcher.next == revision - 1, watcher.range.hasPreviousPairs,
@@ -224,16 +234,21 @@ package struct WatchTable {
     return effects + merge(id)
   }
 
-  /// The member has sent every event up to `revision`.
+  /// The member has sent a progress notification for this watch.
   mutating func progressed(_ id: GroupID, to revision: Int64) -> [Effect] {
-    guard let group = groups[id] else { return [] }
+    let wanting = groups[id]?.watchers.sorted().filter {
+      watchers[$0]?.wantsProgress == true && position(of: $0) <= revision
+    }
+    return (wanting ?? []).map { .progress($0) } + advance(id, to: revision)
+  }
+
+  /// Every event up to `revision` has been delivered, so a compaction up to there no longer ends the watchers.
+  mutating func advance(_ id: GroupID, to revision: Int64) -> [Effect] {
+    guard let group = groups[id], group.isCreated else { return [] }
     groups[id]?.next = max(group.next, revision &+ 1)
     groups[id]?.shown = max(group.shown, revision)
     groups[id]?.isCurrent = true
-    let wanting = group.watchers.sorted().filter {
-      watchers[$0]?.wantsProgress == true && position(of: $0) <= revision
-    }
-    return wanting.map { .progress($0) } + merge(id)
+    return merge(id)
   }
 
   /// Merges a group that has caught up into an older one of its range.
@@ -242,7 +257,10 @@ package struct WatchTable {
       let older = byRange[group.range]?.first(where: { $0 != id && groups[$0]?.isCurrent == true }),
       let into = groups[older], into.isCreated, into.next <= group.next, older < id
     else { return [] }
-    for watcher in group.watchers { watchers[watcher]?.group = older }
+    for watcher in group.watchers {
+      detach(watcher)
+      watchers[watcher]?.group = older
+    }
     groups[older]?.watchers.formUnion(group.watchers)
     return drop(id)
   }
