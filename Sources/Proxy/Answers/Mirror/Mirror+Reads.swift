@@ -118,8 +118,7 @@ extension Mirror {
     if isVerifying { return verify(now: now) }
     let number = nextNumber()
     let revision = reads.begin(number, shownRevision: store.currentRevision, now: now)
-    var range = RangeRequest(key: options.coverage.ranges[0].key, revision: revision)
-    range.countOnly = true
+    let range = RangeRequest(probing: options.coverage.ranges[0].key, revision: revision)
     effects.append(.confirm(range, number: number))
   }
 

@@ -277,6 +277,9 @@ package final class MirrorHost {
   ) {
     if isClosed { return }
     switch result {
+    case .success(let reply) where reply.header?.staleSeconds ?? 0 > 0:
+      // The endpoint is another mirror, which has lost the cluster.
+      mirror.callFailed(.noLeader, number: number, now: loop.now)
     case .success(let reply):
       if logged.refusal.take() != nil { log(.info, "the mirror may read the keys again") }
       mirror.receive(reply, for: number, contactSince: contact?.since, now: loop.now)
@@ -404,8 +407,8 @@ package final class MirrorHost {
       && mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now))
   }
 
-  /// For replies while the cluster cannot be reached; otherwise 0.
-  var staleSeconds: UInt64 { mirror.isClusterAway ? max(1, ageSeconds) : 0 }
+  /// The age, rounded up, for replies while the cluster cannot be reached; otherwise 0.
+  var staleSeconds: UInt64 { mirror.isClusterAway ? ageSeconds + 1 : 0 }
 
   /// The header of the mirror's replies.
   var header: ResponseHeader {

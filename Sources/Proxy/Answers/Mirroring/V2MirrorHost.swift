@@ -56,8 +56,8 @@ final class V2MirrorHost {
     performEffects()
   }
 
-  /// For replies while the cluster cannot be reached.
-  var staleSeconds: UInt64 { UInt64(max(1, mirror.age(now: now).nanoseconds / 1_000_000_000)) }
+  /// The age, rounded up, for replies while the cluster cannot be reached.
+  var staleSeconds: UInt64 { UInt64(max(0, mirror.age(now: now).nanoseconds / 1_000_000_000)) + 1 }
 
   // MARK: Effects
 

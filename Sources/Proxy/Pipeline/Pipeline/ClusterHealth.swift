@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdDownstream
 import EtcdForwarding
+import EtcdMirror
 import EtcdMirroring
 import EtcdTenancy
 import EtcdUpstream
@@ -22,7 +23,7 @@ package struct ClusterHealth {
 
   /// A linearizable read. A refusal for lack of permissions shows a healthy cluster too. As etcd 3.4: proxy/grpcproxy/health.go.
   package func checkCluster(_ done: @escaping (String?) -> Void) {
-    link.client.probe(RangeRequest(key: "a".bytes), timeout: Limits.Page.healthTimeout) { failure in
+    link.client.probe(RangeRequest(probing: "a".bytes), timeout: Limits.Page.healthTimeout) { failure in
       guard let failure, !failure.isLackOfRights else { return done(nil) }
       if let problem = link.members.history.decision.problem { return done(problem) }
       guard failure.code == .deadlineExceeded, !servesDuringOutage, !link.members.servesOnlyGRPC else {

@@ -134,22 +134,28 @@ final class ProxyEngine: ProxyProgram {
   }
 
   /// Reads the cluster's revision if reads are ordered, so that no reply is older than one from before a restart. Then calls `done`.
-  private func recoverOrdering(_ done: @escaping () -> Void) {
+  private func recoverOrdering(isRefused: Bool = false, _ done: @escaping () -> Void) {
     let link = pipeline.sources.link
     guard link.order.isEnforced else { return done() }
     log(.info, "waiting for linearized read from cluster to recover ordering")
-    link.client.callOnce(
-      "/etcdserverpb.KV/Range", RangeRequest(key: "_".bytes, keysOnly: true),
-      timeout: Limits.GRPCProxy.connectWaitTime
-    ) { [self] result in
+    let finish: (Result<Bytes, RPCStatus>) -> Void = { [self] result in
       switch result {
       case .success(let reply):
         link.order.saw(reply.withUnsafeBytes(ReplyHeader.revision) ?? 0)
         done()
+      case .failure(let status) where status.isLackOfRights && !isRefused:
+        recoverOrdering(isRefused: true, done)
       case .failure(let status):
         log(.warning, "ordering recovery failed, retrying in 1s", LogField("error", status.message))
         retryTimer = Timer(loop, after: .seconds(1)) { [self] in recoverOrdering(done) }
       }
+    }
+    let timeout: TimeSpan = Limits.GRPCProxy.connectWaitTime
+    if isRefused {
+      // An empty transaction needs no permission. It is the second choice, because Go members answer it from their local state.
+      link.client.callOnce("/etcdserverpb.KV/Txn", TxnRequest(), timeout: timeout, finish)
+    } else {
+      link.client.callOnce("/etcdserverpb.KV/Range", RangeRequest(probing: "_".bytes), timeout: timeout, finish)
     }
   }
 
