@@ -14,13 +14,14 @@ BUILT := $(if $(OPTIMIZED),.build-optimized/programs,.build/release)
 DATA ?= ./default.etcd
 SECONDS_PER_FUZZ ?= 600
 # Of the simulator: `make simulate SEEDS=1-1000`, or SECONDS=600 for fresh seeds until the time is over.
-SEEDS ?= 30001-30600
-# Those with proxies that mirror the keys. Ten thousand take about ten minutes.
-PROXY_SEEDS ?= 1-1000
+SEEDS ?= 1-600
+# Those with three proxies.
+PROXY_SEEDS ?= 1001-1200
+SCENE_SEEDS ?= 1-68
 ACCIDENT_SEEDS ?= 1-150
 JOIN_SEEDS ?= 1-200
 # `make proof` runs the first of these seeds, and `make soak` all of them.
-PROOF_SEEDS := SEEDS=30001-30150 PROXY_SEEDS=1-150 ACCIDENT_SEEDS=1-40 JOIN_SEEDS=1-50
+PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-17 ACCIDENT_SEEDS=1-16 JOIN_SEEDS=1-50
 SECONDS ?=
 # How long `make soak` runs. For `make simulate`, the simulated time of each seed.
 MINUTES ?=
@@ -197,7 +198,8 @@ conformance: debug go-etcd
 simulate: simulators
 	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(or $(MINUTES),1) && \
 	  SIMULATOR=simulate-join $(SIMULATE) --seeds $(JOIN_SEEDS),\
-	  $(SIMULATE) --scenes --seeds 1-40 --minutes 2 && $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) --minutes 0.5 && \
+	  $(SIMULATE) --twice --proxies 2 --seeds 1-8 --minutes 0.5 && $(SIMULATE) --scenes --seeds $(SCENE_SEEDS) && \
+	  $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) && \
 	  $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)
 
 simulators: libraries

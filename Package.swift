@@ -119,9 +119,10 @@ let testing: [Target] = [
   support("Support/MemoryMember", uses: "MemberServices", "MemoryNetwork"),
   support("Fuzz/Targets", name: "FuzzTargets", uses: "Discovery", "KeyIndexCheck", "MemoryStore"),
   tester("Fuzz/Program", name: "Fuzzer", uses: "FuzzTargets"),
+  .target(name: prefixed("CFibers"), path: "Tests/Support/CFibers"),
   tester(
-    "Simulate", name: "Simulator", uses: "Replica", "ProxyHistory", "Mirror", "MemoryStore",
-    exclude: ["Mutations", "run.sh", "mutants.sh"]),
+    "Simulate", name: "Simulator", uses: "Launch", "OfflineCommands", "MemoryStore", "CFibers",
+    exclude: ["Mutations", "UndrawnFlags.txt", "run.sh", "mutants.sh"], hasOneThread: true),
   tester("SimulateJoin", name: "JoinSimulator", uses: "Join"),
 
   tests("BackupTests", uses: "Backup"),
@@ -347,10 +348,14 @@ func support(_ path: String, name: String? = nil, uses: String...) -> Target {
 }
 
 /// A test that is a program of its own.
-func tester(_ path: String, name: String, uses: String..., exclude: [String] = []) -> Target {
+///
+/// - Parameter hasOneThread: turns off the checks for data races, which would reject its global variables.
+func tester(_ path: String, name: String, uses: String..., exclude: [String] = [], hasOneThread: Bool = false)
+  -> Target
+{
   .executableTarget(
     name: prefixed(name), dependencies: dependencies(uses), path: "Tests/" + path, exclude: exclude,
-    swiftSettings: settings())
+    swiftSettings: settings() + (hasOneThread ? [.swiftLanguageMode(.v5)] : []))
 }
 
 func tests(_ path: String, uses: String...) -> Target {

@@ -17,11 +17,13 @@ import limit_rules
 import module_rules
 import mutation_rules
 import route_rules
+import simulator_rules
 import text_rules
 import type_rules
 from source_tree import MissingFile, Tree
 
-RULE_MODULES = [boundary_rules, code_rules, doc_rules, limit_rules, module_rules, mutation_rules, route_rules, text_rules, type_rules]
+RULE_MODULES = [
+    boundary_rules, code_rules, doc_rules, limit_rules, module_rules, mutation_rules, route_rules, simulator_rules, text_rules, type_rules]
 RULES = [rule for module in RULE_MODULES for name, rule in vars(module).items() if name.startswith("check_")]
 
 

@@ -1,122 +1,93 @@
-// The simulator: whole clusters on one thread, in simulated time, under faults that follow from a seed.
-//
-//   simulate --seeds 1-1000 [--minutes M]    runs them all; stops at the first finding
-//   simulate --seed 77 [--minutes M] --loud  one of them again, with what happens
-//   simulate --seconds 60                    fresh seeds until the time is over
-//   simulate --proxies 3 --seeds 1-1000      each seed has proxies in front of the members, which mirror their keys
-//   simulate --accidents --seeds 1-1000      an operator empties, rolls back, restores and forces; also with --proxies
-//   simulate --scenes --seeds 1-40           each seed plays one of the scenes of World/Director, in turn
+import CEtcdFibers
 import EtcdBase
 import Glibc
 
+// The simulator: unchanged members and proxies on a simulated operating system, under faults that follow from a seed. See
+// docs/simulation.md.
 @main enum Simulate {
   static func main() {
-    // Dictionaries must have the same order in each run of a seed.
-    if getenv("SWIFT_DETERMINISTIC_HASHING") == nil {
-      setenv("SWIFT_DETERMINISTIC_HASHING", "1", 1)
-      execv("/proc/self/exe", CommandLine.unsafeArgv)
-    }
+    restartWithFixedEnvironment()
     let arguments = Arguments()
-    SeedReporter.install(arguments)
-    var summary = Summary()
-    let began = seconds()
-    for seed in arguments.seeds {
-      if let limit = arguments.seconds, seconds() - began >= limit { break }
-      SeedReporter.seed = seed
-      let scene = arguments.playsScenes ? Scene.allCases[Int(seed % UInt64(Scene.allCases.count))] : nil
-      let run = SimulatedRun(
-        seed: seed, scene: scene, proxies: arguments.proxies, hasAccidents: arguments.hasAccidents,
-        minutes: arguments.minutes,
-        isLoud: arguments.isLoud)
-      run.go()
-      summary.add(run)
-      if arguments.isVerbose { print(run.line) }
-      fflush(nil)
+    _ = Certificate.files
+    var total = Report()
+    var seedCount = 0
+    let began = realSeconds()
+    for seed in arguments.seeds where arguments.seconds.map({ realSeconds() - began < $0 }) ?? true {
+      guard let report = run(seed, arguments) else { continue }
+      if arguments.runsTwice, run(seed, arguments)?.trace != report.trace {
+        print("two runs of the same seed have different traces")
+        fail(seed, arguments)
+      }
+      total.add(report)
+      seedCount += 1
     }
-    summary.show(seconds: seconds() - began, arguments)
+    summarize(total, seedCount: seedCount, seconds: realSeconds() - began, arguments)
+    exit(failureCount == 0 ? 0 : 1)
   }
 
-  static func seconds() -> Double {
+  private static var failureCount: Int = 0
+
+  /// Dictionaries must have the same order in every run, and servers must not see this machine's variables.
+  private static func restartWithFixedEnvironment() {
+    guard getenv("SIMULATOR_STARTED") == nil else { return }
+    let kept = ["MUTANT", "LLVM_PROFILE_FILE", "PATH"].compactMap { (name: String) in
+      getenv(name).map { "\(name)=\(String(cString: $0))" }
+    }
+    let environment = kept + ["SIMULATOR_STARTED=1", "SWIFT_DETERMINISTIC_HASHING=1", "TZ=UTC"]
+    execve("/proc/self/exe", CommandLine.unsafeArgv, environment.map { strdup($0) } + [nil])
+    broken("the simulator cannot execute itself")
+  }
+
+  /// Runs a seed in a child process, so that it finds no state of earlier seeds and its crash can be reported. Nil after a finding.
+  private static func run(_ seed: UInt64, _ arguments: Arguments) -> Report? {
+    var ends: [Int32] = [0, 0]
+    invariant(pipe(&ends) == 0, "no pipe for a seed")
+    fflush(nil)
+    let child = fork_process()
+    invariant(child >= 0, "no process for a seed")
+    if child == 0 {
+      // Ends a thread that never blocks.
+      alarm(UInt32(300 + arguments.minutes * 60))
+      let text = World.run(seed: seed, arguments).text
+      _ = write(ends[1], text, text.utf8.count)
+      exit(0)
+    }
+    close(ends[1])
+    defer { close(ends[0]) }
+    var status: Int32 = 0
+    waitpid(child, &status, 0)
+    guard status == 0 else {
+      if status & 0x7F != 0 {
+        print("the run has ended with the signal \(String(cString: strsignal(status & 0x7F)))")
+      }
+      fail(seed, arguments)
+      return nil
+    }
+    var bytes = Bytes(repeating: 0, count: 1 << 16)
+    let count = read(ends[0], &bytes, bytes.count)
+    return Report(text: String(utf8: bytes.prefix(max(0, count))))
+  }
+
+  private static func fail(_ seed: UInt64, _ arguments: Arguments) {
+    print(
+      "FINDING: seed \(seed); replay it with: \(CommandLine.arguments[0]) --seed \(seed) \(arguments.replayOptions) --loud"
+    )
+    failureCount += 1
+    if !arguments.keepsGoing { exit(1) }
+  }
+
+  private static func summarize(_ total: Report, seedCount: Int, seconds: Double, _ arguments: Arguments) {
+    print(total.counts.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", "))
+    let simulated = Double(total.counts[Report.simulatedSeconds] ?? 0)
+    print(
+      "\(seedCount) seeds from \(arguments.seeds.lowerBound) passed in \(Int(seconds)) s, at \(Int(simulated / seconds)) times real time, on commit \(arguments.commit)"
+    )
+    print(failureCount == 0 ? "no findings" : "\(failureCount) findings")
+  }
+
+  private static func realSeconds() -> Double {
     var time = timespec()
     clock_gettime(CLOCK_MONOTONIC, &time)
     return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
-  }
-}
-
-struct Arguments {
-  var seeds: ClosedRange<UInt64> = 1...20
-  /// Simulated minutes of faults in each run.
-  var minutes = 10.0
-  var proxies = 0
-  var seconds: Double?
-  var isLoud = false
-  var isVerbose = false
-  var playsScenes = false
-  var hasAccidents = false
-  var commit = "unknown"
-
-  init() {
-    var rest = CommandLine.arguments.dropFirst()
-    var hasSeeds = false
-    while let name = rest.popFirst() {
-      switch name {
-      case "--loud": isLoud = true
-      case "--verbose": isVerbose = true
-      case "--scenes": playsScenes = true
-      case "--accidents": hasAccidents = true
-      case "--seed", "--seeds":
-        hasSeeds = true
-        let ends = (rest.popFirst() ?? "").split(separator: "-").compactMap { UInt64($0) }
-        guard let first = ends.first, let last = ends.last, first <= last else { usage() }
-        seeds = first...last
-      case "--minutes":
-        guard let number = Double(rest.popFirst() ?? "") else { usage() }
-        minutes = number
-      case "--proxies":
-        guard let number = Int(rest.popFirst() ?? "") else { usage() }
-        proxies = number
-      case "--seconds":
-        guard let number = Double(rest.popFirst() ?? "") else { usage() }
-        seconds = number
-      case "--commit": commit = rest.popFirst() ?? commit
-      default: usage()
-      }
-    }
-    if seconds != nil, !hasSeeds {
-      var time = timespec()
-      clock_gettime(CLOCK_REALTIME, &time)
-      let first = UInt64(time.tv_sec) * 1_000
-      seeds = first...first + 1_000_000
-    }
-  }
-
-  private func usage() -> Never {
-    print(
-      "usage: simulate [--seed N | --seeds A-B] [--minutes M] [--seconds S] [--scenes] [--accidents] [--proxies N] [--commit C] [--verbose] [--loud]"
-    )
-    exit(2)
-  }
-}
-
-/// Prints how to see a run again when the process dies in it.
-enum SeedReporter {
-  nonisolated(unsafe) static var seed: UInt64 = 0
-  nonisolated(unsafe) private static var options = ""
-
-  static func install(_ arguments: Arguments) {
-    options = "--minutes \(arguments.minutes)"
-    if arguments.playsScenes { options += " --scenes" }
-    if arguments.hasAccidents { options += " --accidents" }
-    if arguments.proxies > 0 { options += " --proxies \(arguments.proxies)" }
-    for number in [SIGABRT, SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGFPE] {
-      signal(number) { SeedReporter.tell($0) }
-    }
-  }
-
-  private static func tell(_ number: Int32) {
-    fflush(nil)
-    var line = "FINDING: seed \(seed); again with: simulate --seed \(seed) \(options) --loud\n"
-    line.withUTF8 { _ = write(2, $0.baseAddress, $0.count) }
-    _exit(1)
   }
 }

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Shows that the simulator finds mistakes: a copy of the source gets all of Mutations/*.patch, each behind a switch, is built
-# once, and is run with one mistake at a time until that is found: first in the scenes of World/Director, which are made for the
-# rare ones, then on up to SEEDS seeds. Mistakes of the mirror (mirror-…) are looked for with proxies, and those about histories
-# (accident-…) with accidents. Those of --join (join-…) have a simulator of their own. Without any mistake, nothing may be found.
+# Shows that the simulator finds bugs. A copy of the source gets all of Mutations/*.patch, each behind a switch, and is built once. It then
+# runs with one mutant at a time until that is found: on ordinary seeds, and in the scenes, which are made for rare bugs. Mutants
+# named mirror-* and proxy-* run with three proxies, accident-* with accidents, and join-* in their own simulator. Without a mutant, nothing
+# may be found.
 #
-#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-168 MINUTES=2 SCRATCH=…
-#   mutants.sh none       only the run without a mistake
+#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-170 MINUTES=1 SCRATCH=…
+#   mutants.sh none       only the run without a mutant
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 seeds=${SEEDS:-1-600}
-scenes=${SCENES:-1-168}
-minutes=${MINUTES:-2}
+scenes=${SCENES:-1-170}
+minutes=${MINUTES:-1}
 scratch=$(realpath -m "${SCRATCH:-.build-mutants}")
 mutations=Tests/Simulate/Mutations
 
@@ -26,7 +26,7 @@ prepare() {
     patch -d "$fresh" -p1 -s --no-backup-if-mismatch < "$file" || { echo "$file does not apply"; exit 1; }
   done
   # The switch is in Base, which not every file imports.
-  grep -rl 'isMutant' "$fresh/Sources/Member" "$fresh/Sources/Proxy" | while read -r file; do
+  grep -rl 'isMutant("' "$fresh/Sources" | while read -r file; do
     grep -qx 'import EtcdBase' "$file" || sed -i '1i import EtcdBase' "$file"
   done
   (cd "$source" && find . -path ./.build -prune -o -type f -print) | while read -r file; do
@@ -48,12 +48,15 @@ simulate_join=$(build simulate-join)
 if printf '%s\n' "$@" | grep -qv '^join-'; then simulate=$(build simulate); fi
 
 # What it prints goes to the file; fails where something was found.
-play_proxies() { "$simulate" --proxies 3 --seeds "$seeds" --minutes 0.5 > "$1" 2>&1; }
-play_accidents() { "$simulate" --accidents --proxies 1 --seeds "$seeds" --minutes "$minutes" > "$1" 2>&1; }
+play_proxies() { "$simulate" --proxies 3 --seeds "$seeds" --minutes "$minutes" > "$1" 2>&1; }
+play_accidents() { "$simulate" --accidents --proxies 1 --seeds "$seeds" --minutes 2 > "$1" 2>&1; }
 play_join() { "$simulate_join" --seeds "${JOIN_SEEDS:-$seeds}" > "$1" 2>&1; }
 play() {
-  "$simulate" --scenes --seeds "$scenes" --minutes "$minutes" > "$1" 2>&1 &&
-    "$simulate" --seeds "$seeds" --minutes "$minutes" >> "$1" 2>&1
+  local first=${seeds%-*} last=${seeds#*-} middle
+  middle=$((first + (last - first) / 10))
+  "$simulate" --seeds "$first-$middle" --minutes "$minutes" > "$1" 2>&1 &&
+    "$simulate" --scenes --seeds "$scenes" --minutes "$minutes" > "$1" 2>&1 &&
+    "$simulate" --seeds "$middle-$last" --minutes "$minutes" > "$1" 2>&1
 }
 
 names=("$@")
@@ -69,14 +72,14 @@ fi
 missed=0
 for name in "${names[@]}"; do
   how=play
-  [[ $name = mirror-* ]] && how=play_proxies
+  [[ $name = mirror-* || $name = proxy-* ]] && how=play_proxies
   [[ $name = accident-* ]] && how=play_accidents
   [[ $name = join-* ]] && how=play_join
   if MUTANT=$name $how "$scratch/$name.log" || ! grep -q '^FINDING' "$scratch/$name.log"; then
     echo "MISSED  $name"; missed=$((missed + 1))
   else
     how=$(sed -n 's/^FINDING: seed \([0-9]*\);.*--scenes.*/scene of seed \1/p; s/^FINDING: seed \([0-9]*\);.*/seed \1/p' "$scratch/$name.log" | head -1)
-    echo "found   $name at ${how:-?}: $(grep -m1 'invariant broken' "$scratch/$name.log" | cut -c19-140)"
+    echo "found   $name at ${how:-?}: $(head -1 "$scratch/$name.log" | cut -c1-140)"
   fi
 done
 echo "$((${#names[@]} - missed)) of ${#names[@]} mistakes found"

@@ -1,75 +1,61 @@
 import EtcdBase
 
-/// What clients were promised of their leases' lives. Times are the world's, in nanoseconds.
-struct LeaseTruth {
+/// Checks that no lease expires before the time that its client was told, not counting time without a quorum.
+final class LeaseTruth {
   private struct Promise {
-    /// When the promising member said so, and for how long.
-    var at: Int64
-    var ttl: Int64
-    var by: String
+    let sentAt: Instant
+    let ttl: Int64
+    let source: String
   }
 
-  private var promises: [Int64: [Promise]] = [:]
-  private var createdAt: [Int64: Int64] = [:]
-  private var revokedAt: [Int64: Int64] = [:]
-  /// Requests by which members end leases that have expired, and when they were made.
-  private var expiries: [UInt64: (at: Int64, by: String)] = [:]
-  private(set) var expired = 0
-  private(set) var renewed = 0
-  /// Clocks of members run this much faster or slower at most.
-  static let drift = 0.02
+  // These two are by the index of the grant.
+  private var promises: [Int: [Promise]] = [:]
+  private var expiries: [Int: Instant] = [:]
+  /// By ID: the revocations that clients have sent, and that may still be executed.
+  private var pendingRevocations: [Int64: Int] = [:]
+  /// Periods in which certainly no quorum existed, without the part that may count against a lease.
+  private var outages: [Range<Instant>] = []
 
-  /// A keep-alive is answered with a TTL that counts from `start`.
-  mutating func renewed(_ id: Int64, ttl: Int64, asked: Int64, from start: Int64, by name: String) {
-    found(id, asked: asked, by: name)
-    renewed += 1
-    promises[id, default: []].append(Promise(at: start, ttl: ttl, by: name))
+  func willRevoke(_ id: Int64) { pendingRevocations[id, default: 0] += 1 }
+  /// A revocation can no longer be executed.
+  func revocationEnded(_ id: Int64) { pendingRevocations[id, default: 0] -= 1 }
+  func isBeingRevoked(_ id: Int64) -> Bool { pendingRevocations[id, default: 0] > 0 }
+
+  func noteOutage(_ period: Range<Instant>) {
+    if outages.last?.lowerBound == period.lowerBound { outages.removeLast() }
+    outages.append(period)
   }
 
-  /// A member reports that a lease exists.
-  func found(_ id: Int64, asked: Int64, by name: String) {
-    guard let revoked = revokedAt[id] else { return }
+  /// A grant or a renewal has succeeded.
+  func promised(_ id: Int64, ttl: Int64, to attempt: Attempt, in window: ClosedRange<Int>) {
+    // If the ID was granted again during the call, the reply may be about either lease.
+    let candidates = Set(window.compactMap { truth.steps[$0].state.leases[id]?.grantIndex })
     expect(
-      revoked >= asked,
-      "\(name) reports lease \(id), which was revoked \((asked - revoked) / 1_000_000) ms before it was asked")
+      !candidates.isEmpty,
+      "\(attempt) gets a TTL for lease \(id), which does not exist in \(truth.describe(window))")
+    guard candidates.count == 1, let lease = candidates.first else { return }
+    let promise = Promise(sentAt: attempt.sentAt, ttl: ttl, source: "\(attempt)")
+    promises[lease, default: []].append(promise)
+    // A proxy that shares renewals can report a lease that a client has revoked, but not one that has expired.
+    if let expiry = expiries[lease] { check(promise, of: id, expiry: expiry) }
   }
 
-  /// A member reports that a lease does not exist.
-  func missed(_ id: Int64, asked: Int64, by name: String) {
+  func ended(_ id: Int64, _ lease: State.Lease) {
+    say("lease \(id) ends")
+    guard !isBeingRevoked(id) else { return }
+    counts.add("expired leases")
+    expiries[lease.grantIndex] = now
+    for promise in promises[lease.grantIndex] ?? [] { check(promise, of: id, expiry: now) }
+  }
+
+  private func check(_ promise: Promise, of id: Int64, expiry: Instant) {
+    var elapsed = expiry - promise.sentAt
+    for outage in outages where outage.upperBound > promise.sentAt && outage.lowerBound < expiry {
+      elapsed = elapsed - (min(outage.upperBound, expiry) - max(outage.lowerBound, promise.sentAt))
+    }
     expect(
-      createdAt[id] ?? asked >= asked || revokedAt[id] != nil,
-      "\(name) reports that the live lease \(id) is gone")
-  }
-
-  /// A grant is applied for the first time.
-  mutating func created(_ id: Int64, at now: Int64) {
-    createdAt[id] = now
-    revokedAt[id] = nil
-  }
-
-  mutating func granted(_ id: Int64, ttl: Int64, asked: Int64, by name: String) {
-    promises[id, default: []].append(Promise(at: asked, ttl: ttl, by: name))
-  }
-
-  /// A member proposes to end a lease since its time is over.
-  mutating func proposed(_ requestID: UInt64, at now: Int64, by name: String) {
-    expiries[requestID] = (now, name)
-  }
-
-  /// A revocation is applied for the first time.
-  mutating func revoked(_ id: Int64, by requestID: UInt64, _ ttl: Int64, at now: Int64) {
-    revokedAt[id] = now
-    guard let expiry = expiries.removeValue(forKey: requestID) else {
-      promises[id] = nil
-      return
-    }
-    expired += 1
-    for promise in promises.removeValue(forKey: id) ?? [] {
-      let member = Int64(Double(promise.ttl) * 1e9 * (1 - Self.drift))
-      expect(
-        expiry.at >= promise.at + member,
-        "lease \(id): \(promise.by) promised \(promise.ttl) s, \(expiry.by) ended it "
-          + "\((expiry.at - promise.at) / 1_000_000) ms later")
-    }
+      elapsed >= TimeSpan.seconds(promise.ttl).withoutDrift,
+      "lease \(id) has expired after \(elapsed.text) with a quorum, but \(promise.source) got a TTL of \(promise.ttl) s"
+    )
   }
 }

@@ -1,130 +1,66 @@
 import EtcdBase
+import EtcdMemoryStore
 import EtcdRaft
 import EtcdReplica
-import EtcdStateMachine
-import EtcdV2Tree
-import EtcdWAL
 import EtcdWire
 
-/// Checks the rules for witnesses and priorities on one process. It keeps its own account of the messages, apart from the node's.
+/// Checks the rules for witnesses and priorities on one process, from how its view of the other members changes between turns.
 struct RoleChecker {
-  /// By member: the tick of its last message. On a leader: of its last progress.
-  private var heardAt: [UInt64: Int] = [:]
-  /// Members that were silent for an election timeout under this leader, and have not had its whole log since.
-  private var lagging: Set<UInt64> = []
-  /// The term of `lagging`.
   private var term: UInt64 = 0
-  /// An append may leave a tick after the node has made it.
-  private var mayRelyThroughTick: Int = 1
-  private var wasRelying: Bool = false
-  /// When this process last handed over for a priority, or was told to take over.
+  /// By follower: its match index, and when that last grew.
+  private var advances: [UInt64: (match: UInt64, time: Instant)] = [:]
+  /// Followers that may have been silent for an election timeout, and have not had the whole log since.
+  private var lagging: Set<UInt64> = []
+  private var voters: (ids: [UInt64], since: Instant) = ([], now)
+  private var transferee: UInt64 = 0
   private var transferredAt: Instant?
 
-  /// Nil unless `member` leads.
-  static func match(of peer: UInt64, at member: SimulatedMember) -> UInt64? {
-    member.isLeader ? member.node.progress.first { $0.id == peer }?.match : nil
+  mutating func observe(_ host: MemberHost, _ replica: Replica) {
+    guard replica.isLeader else { return }
+    if world.plan.hasWitness { checkReliance(host, replica) }
+    if exchange(&transferee, with: replica.node.transferee) != transferee, transferee != 0 {
+      checkTransfer(host, replica)
+    }
   }
 
-  mutating func received(
-    _ message: RaftMessage, by member: SimulatedMember, wasLeader: Bool, formerMatch: UInt64?
-  ) {
-    if message.type == .timeoutNow, member.node.role == .candidate, member.node.term == message.term + 1,
-      term <= message.term
-    {
-      (transferredAt, term, lagging) = (member.now, member.node.term, [])
+  private mutating func checkReliance(_ host: MemberHost, _ replica: Replica) {
+    if exchange(&term, with: replica.node.term) != term { advances = [:] }
+    let silence = (world.plan.electionTimeout - world.plan.heartbeatInterval * 2).withoutDrift
+    for progress in replica.node.progress where progress.id != replica.id.rawValue {
+      let last = advances[progress.id]
+      if last.map({ now - $0.time > silence }) ?? true { lagging.insert(progress.id) }
+      guard progress.match > last?.match ?? 0 else { continue }
+      advances[progress.id] = (progress.match, now)
+      if progress.match == replica.node.log.lastIndex { lagging.remove(progress.id) }
     }
-    guard member.world.plan.hasWitness, message.type != .prop else { return }
-    guard wasLeader else {
-      heardAt[message.from] = member.ticks
-      if member.isLeader { checkReliance(member) }
-      return
-    }
-    guard message.term == member.node.term, let formerMatch,
-      let match: UInt64 = Self.match(of: message.from, at: member)
-    else { return }
-    let hasAll: Bool = match == member.node.log.lastIndex
-    guard match > formerMatch || message.type == .heartbeatResp && hasAll else { return }
-    heardAt[message.from] = member.ticks
-    if hasAll { lagging.remove(message.from) }
-  }
-
-  mutating func ticked(_ member: SimulatedMember, formerTransferee: UInt64) {
-    if member.node.transferee != 0, member.node.transferee != formerTransferee { checkHandOver(member) }
-    if member.world.plan.hasWitness { checkReliance(member) }
-  }
-
-  // MARK: The witness
-
-  private mutating func checkReliance(_ member: SimulatedMember) {
-    if term != member.node.term { (term, lagging) = (member.node.term, []) }
-    for progress in member.node.progress
-    where progress.id != member.node.id && member.ticks - heardAt[progress.id, default: 0] > World.electionTicks
-    {
-      lagging.insert(progress.id)
-    }
-    let isNeeded: Bool = member.isLeader && needsWitness(member)
-    if isNeeded || member.node.witness == 0 { mayRelyThroughTick = member.ticks + 1 }
-    let relies: Bool = member.node.reliesOnWitness
-    expect(!relies || member.node.witness != 0, "\(member.name) relies on a witness and has none")
+    // The leader reviews its reliance with each heartbeat.
+    if voters.ids != replica.confState.voters { voters = (replica.confState.voters, now) }
+    guard replica.node.reliesOnWitness, now - voters.since > world.plan.heartbeatInterval * 2 else { return }
+    counts.add("turns that relied on the witness")
+    let voters = voters.ids
+    let keepingUp = voters.count { world.member(withID: $0)?.isWitness == false && !lagging.contains($0) }
     expect(
-      !relies || isNeeded,
-      wasRelying
-        ? "\(member.name) still relies on the witness, and the members with data have caught up"
-        : "\(member.name) relies on the witness before a member with data was silent for an election timeout")
-    if relies, !wasRelying { member.world.count(.witnessReliedOn) }
-    wasRelying = relies
+      keepingUp <= voters.count / 2, "\(host.name) relies on the witness, although the data members keep up")
   }
 
-  private func needsWitness(_ member: SimulatedMember) -> Bool {
-    let voters: [UInt64] = member.node.confState.voters
-    let keepingUp: Int = voters.count { $0 != member.node.witness && !lagging.contains($0) }
-    return keepingUp <= voters.count / 2
-  }
-
-  func sent(toWitness append: RaftMessage, by member: SimulatedMember) {
-    for entry in append.entries { Self.checkHasNoKey(entry, "\(member.name) sends the witness") }
-    guard let last: UInt64 = append.entries.last?.index, last > append.commit else { return }
+  /// Unless the operator has caused it, only a priority or an impairment begins a transfer.
+  private mutating func checkTransfer(_ host: MemberHost, _ replica: Replica) {
+    counts.add("leadership transfers")
+    guard replica.impairment == nil, !host.isStopping, !world.isOperatorActive else { return }
     expect(
-      member.ticks <= mayRelyThroughTick || needsWitness(member),
-      "\(member.name) sends the witness the uncommitted entry \(last), and the members with data keep up")
-  }
-
-  static func checkKeepsNoKeys(_ task: DiskTask, of witness: String) {
-    switch task {
-    case .write(_, let entries, _, _, let snapshot):
-      for entry in entries { checkHasNoKey(entry, "the witness \(witness) writes") }
-      if let snapshot { checkKeepsNoKeys(.snapshot(snapshot), of: witness) }
-    case .snapshot(let snapshot):
-      let tree: V2Store = V2Store()
+      world.member(withID: transferee)?.priority ?? -1 > host.priority,
+      "\(host.name) transfers leadership to a member without a higher priority")
+    if host.priority > 0, let last = exchange(&transferredAt, with: now) {
       expect(
-        (try? tree.recover(snapshot.data ?? [])) != nil && !tree.hasClientKeys,
-        "the witness \(witness) saves a snapshot with keys at \(snapshot.metadata.index)")
-    default: break
+        now - last >= TimeSpan.seconds(60).withoutDrift,
+        "\(host.name) transfers leadership twice within a minute")
     }
   }
 
-  /// The members and the cluster version are below `/0` in the v2 tree.
-  private static func checkHasNoKey(_ entry: Entry, _ who: @autoclosure () -> String) {
-    guard entry.type == .normal, let data: Bytes = entry.data, !data.isEmpty else { return }
-    expect(
-      (try? V2Request(decoding: data))?.path.hasPrefix("/0/") == true, "\(who()) the data of \(entry.index)")
-  }
-
-  // MARK: Priorities
-
-  /// Only a priority or an impairment makes a tick begin a transfer.
-  private mutating func checkHandOver(_ member: SimulatedMember) {
-    guard member.replica.impairment == nil else { return member.world.count(.handedOver) }
-    let own: Int = member.host.role.leaderPriority
-    let successor: Host? = member.world.hosts.first { $0.record.id.rawValue == member.node.transferee }
-    expect(
-      successor?.role.leaderPriority ?? -1 > own,
-      "\(member.name) hands over to a member without a higher priority")
-    if own > 0, let transferredAt {
-      expect(
-        member.now - transferredAt >= .seconds(60), "\(member.name) hands over within a minute of a transfer")
+  /// Call it while the witness is not running.
+  static func checkHasNoKeys(_ witness: MemberHost) {
+    for (path, file) in witness.machine.drive.content.files(suffix: "") {
+      expect(file.content.firstRange(of: Keys.root) == nil, "the witness \(witness.name) has a key in \(path)")
     }
-    transferredAt = member.now
-    member.world.count(.handedOver)
   }
 }

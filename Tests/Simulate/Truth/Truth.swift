@@ -1,170 +1,141 @@
 import EtcdBase
-import EtcdMVCC
-import EtcdStateMachine
 import EtcdWire
 
-/// What really happened: the log's entries in their order, as they are first applied anywhere, run through the model.
+let truth: Truth = Truth()
+
+/// What really happened: the committed log, replayed in the reference model.
 ///
-/// Members and clients are held against it at every moment. Writes: applied at most once, answered as the model answers
-/// at that place of the log, and behind everything that was applied before they were asked. Reads: the state of one
-/// revision, not older than anything applied before they were asked (none but serializable ones may be).
+/// The log is the only thing that the checks of clients take from the servers. It spares them the search for an order of the operations:
+/// a reply is linearizable if it matches a state that was current at some time during its call.
 final class Truth {
-  struct Applied {
-    var outcome: Model.Outcome
-    var index: UInt64
+  struct Step {
+    let state: State
+    /// The changes by which this entry led to the state.
+    let events: [KVEvent]
+    /// When a member first knew that the entry is committed.
+    let time: Instant
   }
 
-  private(set) var model: Model
-  /// Highest index applied anywhere.
-  private(set) var index: UInt64 = 0
-  /// When each revision was first seen anywhere.
-  private var times: [Int64] = [0, 0]
-  /// The store's revision after each entry, by index.
-  private var revisions: [Int64] = [1]
-  /// What each request answered, until its client has been answered.
-  private var outcomes: [UInt64: Applied] = [:]
+  /// By log index.
+  private(set) var steps: [Step] = [Step(state: State(), events: [], time: now)]
+  let leases: LeaseTruth = LeaseTruth()
+  let locks: LockTruth = LockTruth()
+  var minimumTTL: Int64 = 2
+  /// The values of each v2 key in order, with nil for a deletion.
+  private(set) var v2History: [String: [String?]] = [:]
+  /// The index of the entry that made each revision.
+  private var revisionIndexes: [Int] = [0, 0]
   private var requestIDs: Set<UInt64> = []
-  /// Requests that were refused with a promise that they have no effect.
-  private var refused: Set<UInt64> = []
-  /// Changes of members, by index: whether they were accepted.
-  private var verdicts: [UInt64: Bool] = [:]
-  private var hashes: [HashPlace: UInt32] = [:]
-  private var digests: [UInt64: [StateDigest.Part: UInt64]] = [:]
-  private(set) var leases = LeaseTruth()
-  private(set) var writesChecked = 0
-  private(set) var readsChecked = 0
-  private(set) var hashesCompared = 0
+  private var writtenValues: Set<Bytes> = []
+  /// Values of writes whose error has told the client that they were not executed, with that error.
+  private var refusedValues: [Bytes: String] = [:]
 
-  private struct HashPlace: Hashable {
-    var revision: Int64
-    var compacted: Int64
+  var index: Int { steps.count - 1 }
+  var state: State { steps[index].state }
+
+  func index(ofRevision revision: Int64) -> Int { revisionIndexes[Int(revision)] }
+  func pairs(atRevision revision: Int64) -> [KeyValue] { steps[index(ofRevision: revision)].state.pairs }
+  /// The last entry that was committed at that time.
+  func index(at time: Instant) -> Int { steps.lastIndex { $0.time <= time } ?? 0 }
+
+  /// Clients never use a value twice, so a write can be recognized by it.
+  func refuse(_ values: [Bytes], because error: String) {
+    for value in values where !value.isEmpty {
+      expect(
+        !writtenValues.contains(value),
+        "a write was executed, but its error means that it can be sent again: \(error)")
+      refusedValues[value] = error
+    }
   }
-
-  init(minimumTTL: Int64) { model = Model(minimumTTL: minimumTTL) }
 
   // MARK: Entries
 
-  /// A member is about to apply an entry. `watch` of the Raft rules has compared it with others of its index.
-  func applying(_ entry: Entry, at now: Int64) {
-    if entry.index <= index { return }
-    expect(entry.index == index + 1, "entry \(entry.index) is applied and nobody applied \(index + 1)")
-    index = entry.index
-    if entry.type == .normal, let data = entry.data, !data.isEmpty { apply(data, now) }
-    revisions.append(model.revision)
-    while times.count <= Int(model.revision) { times.append(now) }
+  func append(_ entry: Entry) {
+    var next = state
+    var events: [KVEvent] = []
+    if entry.type == .normal, let data = entry.data, !data.isEmpty {
+      if let request = try? InternalRaftRequest(decoding: data), let body = request.body {
+        events = apply(body, request.header ?? RequestHeader(), to: &next)
+      } else if let request = try? V2Request(decoding: data) {
+        apply(request, to: &next)
+      }
+    }
+    if next.revision > state.revision { revisionIndexes.append(steps.count) }
+    steps.append(Step(state: next, events: events, time: now))
+    for event in events {
+      say(
+        "committed at \(index): \(event.type == .put ? "put" : "delete") \(String(utf8: event.kv?.key ?? [])), revision \(next.revision)"
+      )
+      locks.changed(event)
+    }
   }
 
-  private func apply(_ data: Bytes, _ now: Int64) {
-    guard let request = try? InternalRaftRequest(decoding: data), let header = request.header, header.id != 0
-    else {
+  private func apply(_ body: InternalRaftRequest.Body, _ header: RequestHeader, to state: inout State)
+    -> [KVEvent]
+  {
+    expect(
+      header.id == 0 || requestIDs.insert(header.id).inserted, "request \(hex16(header.id)) is in the log twice"
+    )
+    let isCurrent = !state.access.isEnabled || header.authRevision >= state.access.revision
+    func run(_ txn: TxnRequest) -> [KVEvent] {
+      guard isCurrent, state.permits(header.username, txn), state.fullMembers.isEmpty || txn.putValues.isEmpty,
+        let (_, events) = try? state.run(txn, past: pairs(atRevision:))
+      else { return [] }
+      noteWrites(of: txn.putValues.filter { value in events.contains { $0.kv?.value == value } })
+      return events
+    }
+    switch body {
+    case .put(let put): return run(TxnRequest(only: .requestPut(put)))
+    case .deleteRange(let delete): return run(TxnRequest(only: .requestDeleteRange(delete)))
+    case .txn(let txn): return run(txn)
+    case .compaction(let compaction): try? state.compact(at: compaction.revision)
+    case .v2(let request): apply(request, to: &state)
+    case .leaseGrant(let grant) where state.leases[grant.id] == nil && state.fullMembers.isEmpty:
+      state.leases[grant.id] = State.Lease(ttl: max(grant.ttl, minimumTTL), grantIndex: steps.count)
+    case .leaseRevoke(let revoke):
+      let needsNoPermission = state.keys(of: revoke.id).isEmpty || state.access.isRoot(header.username)
+      guard let lease = state.leases[revoke.id],
+        needsNoPermission || isCurrent && state.permits(header.username, toUse: revoke.id)
+      else { break }
+      leases.ended(revoke.id, lease)
+      return (try? state.revoke(revoke.id)) ?? []
+    case .alarm(let alarm) where alarm.action == .activate:
+      expect(
+        alarm.alarm == .nospace || world.hasOddMember, "a member has raised CORRUPT, but no store is damaged")
+      if alarm.alarm == .nospace { state.fullMembers.insert(alarm.memberID) }
+    case .alarm(let alarm) where alarm.action == .deactivate && alarm.alarm == .nospace:
+      state.fullMembers.remove(alarm.memberID)
+    default:
+      if !state.access.isEnabled || state.access.isRoot(header.username) {
+        state.access.apply(body, at: steps.count)
+      }
+    }
+    return []
+  }
+
+  private func apply(_ request: V2Request, to state: inout State) {
+    guard request.path.hasPrefix("/1/app/"), request.method == "PUT" || request.method == "DELETE" else {
       return
     }
-    let id = header.id
-    expect(requestIDs.insert(id).inserted, "request \(hex16(id)) is in the log twice")
-    expect(!refused.contains(id), "request \(hex16(id)) was refused and is in the log")
-    if case .leaseRevoke(let revoke)? = request.body {
-      if let lease = model.leases[revoke.id] { leases.revoked(revoke.id, by: id, lease.ttl, at: now) }
-    }
-    if case .leaseGrant(let grant)? = request.body, model.leases[grant.id] == nil {
-      leases.created(grant.id, at: now)
-    }
-    outcomes[id] = Applied(outcome: model.apply(request.body), index: index)
+    let key = String(request.path.dropFirst("/1/app/".count))
+    expect(requestIDs.insert(request.id).inserted, "v2 request \(hex16(request.id)) is in the log twice")
+    let value = request.method == "PUT" ? request.val : nil
+    guard request.prevValue.isEmpty || request.prevValue == state.v2Values[key],
+      value != state.v2Values[key] || value != nil
+    else { return }
+    noteWrites(of: value.map { [$0.bytes] } ?? [])
+    state.v2Values[key] = value
+    v2History[key, default: []].append(value)
   }
 
-  /// A member has applied an entry: its store must be where the model was.
-  func applied(_ entry: Entry, revision: Int64, by name: String) {
-    let expected = revisions[Int(entry.index)]
-    expect(
-      revision == expected, "\(name) is at revision \(revision) after entry \(entry.index), not \(expected)")
-  }
-
-  func revision(afterIndex index: UInt64) -> Int64 { revisions[Int(index)] }
-
-  /// The newest revision at that time.
-  func revision(at time: Int64) -> Int64 {
-    var (low, high) = (1, times.count)
-    while high - low > 1 {
-      let middle = (low + high) / 2
-      if times[middle] <= time { low = middle } else { high = middle }
-    }
-    return Int64(low)
-  }
-
-  func verdict(_ isAccepted: Bool, at index: UInt64, by name: String) {
-    if let known = verdicts[index] {
-      expect(known == isAccepted, "\(name) judges the change of members at \(index) differently")
-    } else {
-      verdicts[index] = isAccepted
-    }
-  }
-
-  // MARK: Clients
-
-  func refused(_ requestID: UInt64) {
-    expect(!requestIDs.contains(requestID), "request \(hex16(requestID)) is in the log and is refused")
-    refused.insert(requestID)
-  }
-
-  /// A write is answered.
-  func answered(_ requestID: UInt64, _ outcome: Model.Outcome, floor: UInt64, by name: String) {
-    guard let applied = outcomes.removeValue(forKey: requestID) else {
-      finding("\(name) acknowledges request \(hex16(requestID)), which is not in the log")
-    }
-    expect(
-      applied.index > floor,
-      "request \(hex16(requestID)) stands at \(applied.index), asked after \(floor) had been applied")
-    expect(
-      applied.outcome == outcome,
-      "request \(hex16(requestID)) at \(applied.index): \(name) answers \(outcome), not \(applied.outcome)")
-    writesChecked += 1
-  }
-
-  func answered(_ range: RangeRequest, _ response: RangeResponse, floor: Int64?, by name: String) {
-    let at = response.header?.revision ?? 0
-    check(at, floor, name, "range")
-    let expected = model.range(range, at: at)
-    expect(
-      response.kvs == expected.kvs && response.count == expected.count && response.more == expected.more,
-      "\(name) answers a range at \(at) wrongly: \(response.kvs) \(response.count) \(response.more), "
-        + "not \(expected.kvs) \(expected.count) \(expected.more)")
-  }
-
-  func answered(_ txn: TxnRequest, _ response: TxnResponse, floor: Int64?, by name: String) {
-    let at = response.header?.revision ?? 0
-    check(at, floor, name, "transaction")
-    var expected = model.read(txn, at: at)
-    expected.header = response.header
-    expect(response == expected, "\(name) answers a transaction at \(at) with \(response), not \(expected)")
-  }
-
-  private func check(_ at: Int64, _ floor: Int64?, _ name: String, _ what: String) {
-    readsChecked += 1
-    expect(at <= model.revision, "\(name) answers a \(what) at \(at); \(model.revision) is the newest there is")
-    guard let floor else { return }
-    expect(
-      at >= floor, "\(name) answers a \(what) at \(at), asked after \(floor) had been applied: a stale read")
-  }
-
-  func hashed(_ hash: KVHash, by name: String) {
-    let place = HashPlace(revision: hash.hashRevision, compacted: hash.compactRevision)
-    if let known = hashes[place] {
-      hashesCompared += 1
-      expect(known == hash.hash, "\(name) has another hash at revision \(place.revision)")
-    } else {
-      hashes[place] = hash.hash
-    }
-  }
-
-  /// A difference between undamaged members would be a false alarm. Returns true if there was another digest to compare with.
-  func digested(_ digest: StateDigest, by name: String) -> Bool {
-    let known: [StateDigest.Part: UInt64] = digests[digest.index] ?? [:]
-    for (part, hash) in digest.parts {
+  private func noteWrites(of values: [Bytes]) {
+    for value in values where value.first == Values.mark {
       expect(
-        known[part] ?? hash == hash, "\(name) has another digest of its \(part.rawValue) at \(digest.index)")
+        writtenValues.insert(value).inserted,
+        "the write of \(String(utf8: value.prefix(20))) was executed twice")
+      if let error = refusedValues[value] {
+        finding("a write was executed after an error that means that it can be sent again: \(error)")
+      }
     }
-    digests[digest.index] = known.merging(digest.parts) { first, _ in first }
-    return !known.isEmpty
   }
-
-  func editLeases(_ body: (inout LeaseTruth) -> Void) { body(&leases) }
 }

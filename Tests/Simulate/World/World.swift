@@ -1,323 +1,190 @@
 import EtcdBase
-import EtcdMVCC
+import EtcdCLI
 import EtcdRaft
-import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
 import EtcdWire
 
-/// A cluster and everything around it, on one thread, in simulated time. All that happens follows from the seed.
+private(set) var world: World!
+
+/// The servers, clients and operator of one run.
 final class World {
-  static let tickNanoseconds: Int64 = 100_000_000
-  static let electionTicks = 10
-  static let minimumTTL: Int64 = 2
-
-  let seed: UInt64
-  var random: SeededRandom
   let plan: Plan
-  let isLoud: Bool
-  var agenda = Agenda()
-  /// Nanoseconds since the beginning.
-  private(set) var now: Int64 = 0
-  private(set) var steps = 0
-  private(set) var counts = Counts()
-
-  let clusterID: ClusterID
-  var hosts: [Host] = []
-  let network: Network
-  private(set) var truth = Truth(minimumTTL: World.minimumTTL)
-  var watch = ClusterChecker()
-  private var turns = 0
-
-  var operations: [Operation] = []
-  var clients: [Client] = []
-  var watchers: [Watcher] = []
-  private(set) var proxies: [SimulatedProxy] = []
-  var deliveries = Slab<Delivery>()
-  private(set) var admin: Admin!
-  private(set) var nemesis: Nemesis!
-  private(set) var director: Director?
+  let nemesis: Nemesis = Nemesis()
+  let raft: RaftChecker = RaftChecker()
+  /// Set if the run has many histories, which `truth` cannot judge.
   private(set) var accidents: Accidents?
-  /// A member was made to differ from the others at some time.
-  var hasOddMember = false
-  /// All copies of a cluster have had that difference, so it is no longer wrong.
-  private(set) var hasOddConsensus = false
-  var isHealing = false
-  var nextStream = 0
+  private(set) var members: [MemberHost] = []
+  private(set) var proxies: [ProxyHost] = []
+  private(set) var watchClients: [WatchClient] = []
+  /// Faults never reach the operator's machine.
+  let operatorProcess: SimulatedProcess = SimulatedProcess(on: Machine("operator"))
+  let clientProcess: SimulatedProcess = SimulatedProcess(on: Machine("clients"))
+  /// Clients and the operator send requests. Watches continue until the run is over.
+  var hasTraffic: Bool = true
+  var isOver: Bool = false
+  var removedIDs: [UInt64] = []
+  var recentLeases: [Int64] = []
+  var hasOddMember: Bool = false
+  /// Is called after every turn of a member.
+  var afterTurn: (() -> Void)?
+  private var disturbedAt: Instant = now
+  private var operatorActedAt: Instant?
+  private var leaderTerm: UInt64 = 0
+  /// The peer URLs of the members, as the latest leader has applied them.
+  private var listedURLs: [String]?
 
-  init(seed: UInt64, scene: Scene? = nil, proxies: Int = 0, hasAccidents: Bool = false, isLoud: Bool = false) {
-    self.seed = seed
-    self.isLoud = isLoud
-    random = SeededRandom(seed: seed)
-    var plan = Plan(&random)
-    scene?.arrange(&plan)
-    if hasAccidents { plan.makeRoomForAccidents(&random) }
-    self.plan = plan
-    network = Network(plan)
-    let records = (0..<plan.members).map { World.record($0) }
-    clusterID = MemberRecord.clusterID(of: records.map(\.id))
-    for (place, record) in records.enumerated() {
-      addHost(record, founders: records, isWitness: plan.hasWitness && place == records.count - 1)
+  private init(_ plan: Plan) { self.plan = plan }
+
+  /// Returns only if the seed has no finding.
+  static func run(seed: UInt64, _ arguments: Arguments) -> Report {
+    chance = SeededRandom(seed: seed)
+    let scene = arguments.mode == .scenes ? Scene.allCases[Int(seed % UInt64(Scene.allCases.count))] : nil
+    world = World(Plan(arguments, scene: scene))
+    say("\(world.plan)")
+    onDamage = { finding("a server takes its intact store for damaged: \($0)") }
+    Output.destination = { bytes, _ in say(String(utf8: bytes)) }
+    var hasEnded = false
+    world.operatorProcess.spawn {
+      world.build(hasAccidents: arguments.mode == .accidents)
+      world.play(scene, for: .milliseconds(Int64(arguments.minutes * 60_000)))
+      hasEnded = true
     }
-    admin = Admin(self)
-    nemesis = Nemesis(self)
-    if hasAccidents { accidents = Accidents(self) }
-    director = scene.map { Director(self, $0) }
-    clients = (0..<plan.clients).map { Client(number: $0, world: self) }
-    self.proxies = (0..<proxies).map { SimulatedProxy(number: $0, world: self) }
-    watchers = (0..<plan.watchers).map { Watcher(number: $0, world: self) }
+    scheduler.run { hasEnded }
+    counts.trace = scheduler.trace
+    counts.add(Report.simulatedSeconds, Int(now.nanoseconds / 1_000_000_000))
+    return counts
   }
 
-  static func record(_ place: Int) -> MemberRecord {
-    MemberRecord(
-      name: "m\(place)", peerURLs: ["http://10.0.0.\(place + 1):2380"], clusterToken: "simulation")
+  private func build(hasAccidents: Bool) {
+    fabric.latency = .microseconds(chance.among(100, 500, 3_000))
+    fabric.windowBytes = chance.among(4 << 10, 64 << 10, 1 << 20, 1 << 20)
+    if plan.hasGoMembers { fabric.rewrite = Self.hideRelease }
+    truth.minimumTTL = (plan.electionTimeout.nanoseconds * 3 / 2 + 999_999_999) / 1_000_000_000
+    for number in 1...plan.memberCount { addMember(isWitness: plan.hasWitness && number == plan.memberCount) }
+    for member in members { member.founders = members }
+    for number in 0..<plan.proxyCount {
+      let drawn = ProxyPlan(
+        behind: proxies.last, mustLease: plan.usesLeasing && number < 2, mustMirror: hasAccidents)
+      proxies.append(ProxyHost("p\(number)", drawn))
+    }
+    if hasAccidents { accidents = Accidents() }
+    for host in servers { scheduler.after(chance.span(upTo: .milliseconds(500)), host.start) }
   }
 
-  func addHost(_ record: MemberRecord, founders: [MemberRecord]?, isWitness: Bool) {
-    var role: MemberRole = isWitness ? .witness : .usual
-    if !isWitness, plan.hasPriorities, !plan.hasGoMembers { role = .data(priority: random.below(4)) }
-    hosts.append(Host(place: hosts.count, record: record, role: role, founders: founders))
-    hosts[hosts.count - 1].clusterID = clusterID
-    if isWitness { watch.witnesses.insert(record.id.rawValue) }
+  private func play(_ scene: Scene?, for span: TimeSpan) {
+    let end = now + span
+    if let accidents { return accidents.play(until: end) }
+    startClients()
+    operatorProcess.spawn(OutageMonitor().run)
+    if let scene {
+      Director(scene).play(until: end)
+    } else {
+      startOperators()
+      nemesis.strike(until: end)
+    }
+    Ending().run()
   }
 
-  /// `Truth` judges this run.
-  var hasOneHistory: Bool { accidents == nil }
-
-  func host(of id: MemberID) -> Host? { hosts.first { $0.record.id == id } }
-
-  /// The hosts that clients, watchers and proxies know.
-  var dataHosts: [Host] { hosts.filter { !$0.isWitness } }
-
-  // MARK: Running
-
-  /// The safety phase: faults until the time is over.
-  func runFaults(seconds: Int) {
-    for host in hosts { start(host) }
-    for proxy in proxies { proxy.start() }
-    for client in clients { agenda.add(.client(client.number), at: Int64(random.below(2_000_000_000))) }
-    for watcher in watchers { agenda.add(.watcher(watcher.number), at: Int64(random.below(3_000_000_000))) }
-    agenda.add(.strike, at: 2_000_000_000)
-    if let accidents { accidents.start() } else { agenda.add(.audit, at: 3_000_000_000) }
-    if plan.changesMembers { agenda.add(.admin, at: 4_000_000_000) }
-    run(until: now + Int64(seconds) * 1_000_000_000) { false }
+  private func startClients() {
+    func start(_ count: Int, _ kind: String, _ run: @escaping (String, Int) -> Void) {
+      for number in 0..<count { clientProcess.spawn { run("\(kind) \(number)", number) } }
+    }
+    start(plan.keyClients, "client") { name, _ in KeyClient(name).run() }
+    start(plan.leaseClients, "lease client") { LeaseClient($0, number: $1).run() }
+    start(plan.lockClients, "lock client") { name, _ in LockClient(name).run() }
+    start(plan.v2Clients, "v2 client") { name, _ in V2Client(name).run() }
+    start(proxies.contains(where: \.traits.servesKV) && !plan.usesLeasing ? 2 : 0, "poller") { name, _ in
+      PollingClient(name).run()
+    }
+    start(plan.watchClients, "watcher") { [self] name, _ in
+      let client = WatchClient(name)
+      watchClients.append(client)
+      client.run()
+    }
   }
 
-  /// Runs until `isDone` or the time; answers whether it was done. `isDone` is asked about ten times a second.
+  private func startOperators() {
+    operatorProcess.spawn { MaintenanceOperator().run() }
+    if plan.usesAuthentication { operatorProcess.spawn { UserOperator().run() } }
+    if plan.changesMembers { operatorProcess.spawn { MembershipOperator().run() } }
+  }
+
+  /// Renames the headers by which members tell each other that they are not Go etcd.
+  private static func hideRelease(_ route: Route, _ bytes: inout Bytes) {
+    guard route.port == 2380 else { return }
+    for name in ["rotocol-level", "rotocol-Level", "ember-role", "ember-Role"] {
+      if let found = bytes.firstRange(of: name.utf8) { bytes[found.lowerBound] = UInt8(ascii: "x") }
+    }
+  }
+
+  // MARK: Servers
+
+  var servers: [ServerHost] { members + proxies }
+  var leader: MemberHost? {
+    members.filter(\.isLeader).max { $0.replica?.node.term ?? 0 < $1.replica?.node.term ?? 0 }
+  }
+  /// What `etcdctl member list` would show.
+  var listedMembers: [MemberHost] {
+    members.filter { listedURLs?.contains($0.peerURL) ?? ($0.founders != nil) }
+  }
+
+  func member(withID id: UInt64) -> MemberHost? { members.first { $0.id == id } }
+
   @discardableResult
-  func run(until end: Int64, _ isDone: () -> Bool) -> Bool {
-    var nextLook = now
-    while let at = agenda.next, at <= end {
-      if at >= nextLook {
-        if isDone() { return true }
-        nextLook = at + World.tickNanoseconds
-      }
-      guard let (at, event) = agenda.take() else { break }
-      now = max(now, at)
-      steps += 1
-      handle(event)
+  func addMember(isWitness: Bool) -> MemberHost {
+    members.append(MemberHost("m\(members.count)", isWitness: isWitness))
+    return members[members.count - 1]
+  }
+
+  /// Proxies are chosen more often than members. If `accepts` rejects all servers, a member is returned.
+  func pickEndpoint(where accepts: (ServerHost) -> Bool) -> ServerHost {
+    let dataMembers: [ServerHost] = listedMembers.filter { !$0.isWitness }
+    return chance.pick((dataMembers + proxies + proxies).filter(accepts)) ?? chance.pick(dataMembers)
+      ?? members[0]
+  }
+
+  func memberTurned(_ host: MemberHost, _ replica: Replica) {
+    if replica.isLeader, replica.node.term >= leaderTerm, replica.node.appliedIndex == truth.index {
+      noteLeader(replica)
     }
-    now = max(now, end)
-    return isDone()
+    afterTurn?()
   }
 
-  private func member(_ host: Int, _ process: UInt32, _ event: Event) -> SimulatedMember? {
-    guard let member = hosts[host].member, member.process == process else { return nil }
-    if hosts[host].pausedUntil != nil {
-      hosts[host].waiting.append(event)
-      return nil
-    }
-    return member
+  func noteLeader(_ replica: Replica) {
+    if exchange(&leaderTerm, with: replica.node.term) != leaderTerm { noteDisturbance() }
+    listedURLs = replica.stateMachine.membership.members.flatMap(\.peerURLs)
   }
 
-  private func handle(_ event: Event) {
-    switch event {
-    case .tick(let host, let process):
-      guard let member = member(host, process, event) else { return }
-      agenda.add(event, at: now + hosts[host].span(World.tickNanoseconds))
-      member.tick()
-      if member.ticks % 10 == 0, hosts[host].isUp { minds(removalOf: hosts[host], member) }
-    case .turn(let host, let process):
-      if let member = member(host, process, event) { member.turn() }
-    case .diskDone(let host, let process):
-      if let member = member(host, process, event) { member.finishDiskWork() }
-    case .commitDone(let host, let process):
-      if let member = member(host, process, event) { member.commitDone() }
-    case .seal(let host, let process):
-      if let member = member(host, process, event) { member.sealDue() }
-    case .kill(let host, let process):
-      if member(host, process, event) != nil {
-        kill(hosts[host], losesPower: random.below(2) == 0, downFor: 100_000_000)
-      }
-    case .repair(let host, let process): if hosts[host].processes == process { hosts[host].repair?.step() }
-    case .refusal(let host, let process, let peer):
-      guard let member = member(host, process, event) else { return }
-      member.replica.reportGone(hosts[peer].record.id)
-      member.scheduleTurn(after: 0)
-    case .message(let slot): arrive(slot, event)
-    case .request(let number): requestArrives(number, event)
-    case .reply(let number): clients[operations[number].client].replied(number)
-    case .timeout(let number): clients[operations[number].client].timedOut(number)
-    case .client(let number): clients[number].act()
-    case .watchBatch(let watcher, let stream): watchers[watcher].receive(stream)
-    case .watcher(let number): watchers[number].act()
-    case .admin: admin.act()
-    case .audit: audit()
-    case .strike: nemesis.strike()
-    case .cease(let number): nemesis.cease(number)
-    case .restart(let host): if !hosts[host].isRetired { start(hosts[host]) }
-    case .resume(let host): resume(hosts[host])
-    case .delivery(let slot): deliver(slot, event)
-    }
+  var summary: String {
+    (members.map(\.summary) + servers.filter { !$0.isRetired }.flatMap { $0.lines.suffix(4) }).joined(
+      separator: "\n")
   }
 
-  func count(_ fault: Fault) { counts.add(fault) }
+  // MARK: Circumstances
 
-  func say(_ text: @autoclosure () -> String) {
-    if isLoud { print("\(String(now / 1_000_000)) ms  \(text())") }
+  /// The user whom a client should be next. Clients keep a deleted user for a while.
+  func user(replacing former: String?) -> String? {
+    guard plan.usesAuthentication,
+      former == nil || chance.oneIn(truth.state.access.users[former ?? ""] == nil ? 10 : 200)
+    else { return former }
+    return chance.pick(truth.state.access.users.keys.sorted())
   }
 
-  // MARK: Processes
-
-  func start(_ host: Host) {
-    guard host.member == nil, host.repair == nil, !host.isRetired else { return }
-    if let damage: Damage = host.damage { return RepairProcess(world: self, host: host, damage).begin() }
-    do {
-      let member = try Starter(world: self, host: host).start()
-      host.member = member
-      say("\(host.name) starts at applied \(member.node.appliedIndex), last \(member.node.log.lastIndex)")
-      let first = now + Int64(random.below(Int(World.tickNanoseconds)))
-      agenda.add(.tick(host: host.place, process: member.process), at: first)
-    } catch {
-      count(.startRefused)
-      agenda.add(.restart(host: host.place), at: now + 1_000_000_000)
-    }
+  /// Simple tokens expire, and a member loses them when it restarts or installs a snapshot.
+  func mayHaveLostToken(issuedAfter time: Instant) -> Bool {
+    guard !plan.usesJWT else { return false }
+    let lifetime = TimeSpan.seconds(plan.memberOptions["auth-token-ttl"].flatMap { Int64($0) } ?? 300)
+    return now - time >= lifetime.withoutDrift || members.contains { $0.storeReplacedAt >= time }
   }
 
-  /// Ends a process; another starts after a while.
-  func kill(_ host: Host, losesPower: Bool, downFor: Int64? = nil) {
-    guard host.isUp else { return }
-    say("\(host.name) is killed\(losesPower ? ", its power cut" : "")")
-    host.kill(losesPower: losesPower, &random)
-    if !losesPower { refuse(hosts, at: host) }
-    let pause =
-      downFor ?? Int64(50_000_000 + random.below(random.below(4) == 0 ? 30_000_000_000 : 3_000_000_000))
-    agenda.add(.restart(host: host.place), at: now + pause)
+  func noteDisturbance() { disturbedAt = now }
+
+  func isCalm(since time: Instant) -> Bool {
+    nemesis.isIdle && !isOperatorActive && disturbedAt + .seconds(10) < time
   }
 
-  /// A removed member ends: it has applied its removal, or a peer it can reach refuses it.
-  private func minds(removalOf host: Host, _ member: SimulatedMember) {
-    if plan.changesMembers, !member.isRemoved {
-      for other in hosts where other.isRunning && other !== host {
-        guard let peer = other.member, peer.stateMachine.membership.isRemoved(member.id) else { continue }
-        if network.isCut(host.place, other.place) || network.isCut(other.place, host.place) { continue }
-        count(.toldOfRemoval)
-        member.isRemoved = true
-        break
-      }
-    }
-    // One that stops as soon as it has applied its own removal may leave a cluster that cannot learn of it: of two members
-    // the last one would wait for its vote for ever. The operator stops it when another one knows.
-    guard member.isRemoved else { return }
-    guard
-      hosts.contains(where: { $0 !== host && $0.member?.stateMachine.membership.isRemoved(member.id) == true })
-    else {
-      host.removalKnownSince = nil
-      return
-    }
-    // A second later what they know is on their disks.
-    let since = host.removalKnownSince ?? now
-    host.removalKnownSince = since
-    if now - since > 1_000_000_000 { retire(host) }
-  }
-
-  func retire(_ host: Host) {
-    say("\(host.name) leaves for good")
-    host.isRetired = true
-    host.kill(losesPower: false, &random)
-  }
-
-  /// A process has ended: who was connected to it notices.
-  func ended(_ member: SimulatedMember) {
-    watch.restarted(member.id.rawValue)
-    member.watches.breakAll()
-    accidents?.traffic.ended(member)
-  }
-
-  func pause(_ host: Host, for span: Int64) {
-    guard host.isRunning else { return }
-    say("\(host.name) pauses for \(span / 1_000_000) ms")
-    host.pausedUntil = now + span
-    agenda.add(.resume(host: host.place), at: now + span)
-  }
-
-  func resume(_ host: Host) {
-    guard let until = host.pausedUntil, until <= now || isHealing else { return }
-    host.pausedUntil = nil
-    say("\(host.name) goes on")
-    var waiting: [Event] = []
-    swap(&waiting, &host.waiting)
-    // Everything at once, in any order between the kinds: sockets, timers and letters are looked at as they come.
-    if random.below(2) == 0 { waiting.reverse() }
-    for event in waiting { agenda.add(event, at: now) }
-  }
-
-  var leader: Host? {
-    hosts.filter { $0.isRunning && $0.member?.isLeader == true }
-      .max { ($0.member?.node.hardState.term ?? 0) < ($1.member?.node.hardState.term ?? 0) }
-  }
-
-  /// The wall clock of a host, which may be set.
-  func wall(_ host: Host) -> Int64 { 1_700_000_000_000_000_000 + now + nemesis.wallOffset(host.place) }
-
-  // MARK: Rules
-
-  func look(at member: SimulatedMember) {
-    guard hasOneHistory else { return noteOddConsensus(around: member) }
-    turns += 1
-    watch.check([member.node], thoroughly: turns % 64 == 0)
-    if turns % 256 == 0 { watch.check(hosts.compactMap { $0.member?.node }, thoroughly: true) }
-    director?.look()
-  }
-
-  private func noteOddConsensus(around member: SimulatedMember) {
-    guard hasOddMember, !hasOddConsensus, member.isLeader, member.host.isOdd else { return }
-    hasOddConsensus = member.replica.releases.dataVoters.allSatisfy { host(of: $0)?.isOdd == true }
-  }
-
-  /// Now and then a member hashes its keys at a revision of its choice.
-  private func audit() {
-    agenda.add(.audit, at: now + Int64(500_000_000 + random.below(6_000_000_000)))
-    guard let host = pick(dataHosts.filter(\.isRunning)), let member = host.member else { return }
-    let newest = member.stateMachine.store.currentRevision
-    let revision = max(1, newest - Int64(random.below(random.below(3) == 0 ? 200 : 4)))
-    hash(member, at: revision)
-  }
-
-  func hash(_ member: SimulatedMember, at revision: Int64) {
-    do throws(RPCStatus) {
-      let computation = try HashComputation(store: member.stateMachine.store, revision: revision)
-      // Nil while the member writes a deletion.
-      if let hash: KVHash = try computation.step(budgetRows: .max) { truth.hashed(hash, by: member.name) }
-    } catch {}
-  }
-
-  /// Members delete one key in a step, and clients delete more ranges. No simulated deletion reaches the usual bound.
-  var slicesDeletions: Bool { seed % 2 == 1 && director == nil && hasOneHistory }
-
-  func pick<T>(_ some: [T]) -> T? { some.isEmpty ? nil : some[random.below(some.count)] }
-
-  /// The cluster in a few lines.
-  var state: String {
-    hosts.map { host in
-      guard let node = host.member?.node else {
-        return "\(host.name): \(host.isRetired ? "gone" : host.damage == nil ? "down" : "damaged")"
-      }
-      return
-        "\(host.name) \(host.role) \(String(node.id, radix: 16)): \(node.role) term \(node.hardState.term) lead "
-        + "\(String(node.lead, radix: 16)) last \(node.log.lastIndex) stable \(node.stableIndex) "
-        + "committed \(node.log.committed) applied \(node.appliedIndex) \(node.membership.described)"
-        + node.progress.map { "\n    \(String($0.id, radix: 16)): \($0)" }.joined()
-    }.joined(separator: "\n")
-  }
+  /// Call it before a request that changes the members or the leader.
+  func noteOperatorAction() { operatorActedAt = now }
+  var isOperatorActive: Bool { operatorActedAt.map { now - $0 < .seconds(40) } ?? false }
 }

@@ -10,7 +10,42 @@ package final class MemoryStore: DurableStore {
     case onDemand
   }
 
-  private typealias Write = (MemoryBackend) -> Void
+  package enum Write {
+    case appendRow(Revision, isTombstone: Bool, record: Bytes)
+    case deleteRow(Revision, isTombstone: Bool)
+    case put(Bucket, key: Bytes, value: Bytes)
+    case delete(Bucket, key: Bytes)
+
+    package func apply(to backend: MemoryBackend) {
+      switch self {
+      case .appendRow(let revision, let isTombstone, let record):
+        backend.appendRow(revision, isTombstone: isTombstone, record: record)
+      case .deleteRow(let revision, let isTombstone): backend.deleteRow(revision, isTombstone: isTombstone)
+      case .put(let bucket, let key, let value): backend.put(bucket, key, value)
+      case .delete(let bucket, let key): backend.delete(bucket, key)
+      }
+    }
+
+    /// The write that stores a pair of a `FrozenView`.
+    package init(_ bucket: Bucket, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) {
+      if bucket == .key, let (revision, isTombstone) = RevisionKey.decode(key) {
+        self = .appendRow(revision, isTombstone: isTombstone, record: Bytes(value))
+      } else {
+        self = .put(bucket, key: Bytes(key), value: Bytes(value))
+      }
+    }
+  }
+
+  /// Takes the place of the commit thread.
+  package protocol Committer: AnyObject {
+    /// Makes the writes durable in the background, and then calls `completeCommit`.
+    func begin(_ writes: [Write], of store: MemoryStore)
+    /// Blocks until the commit in progress is complete. A store that is closing does not wait for disk space.
+    func awaitCommit(isClosing: Bool)
+    func close()
+  }
+
+  package var committer: (any Committer)?
 
   private let mode: Commits
   private let onCommitted: @Sendable () -> Void
@@ -40,7 +75,7 @@ package final class MemoryStore: DurableStore {
   /// The current commit becomes durable, as if a commit thread had reported it.
   package func completeCommit() {
     guard let sealed, !isReported, shortage == nil else { return }
-    for write in sealed { write(durable) }
+    for write in sealed { write.apply(to: durable) }
     isReported = true
     onCommitted()
   }
@@ -68,11 +103,7 @@ package final class MemoryStore: DurableStore {
     let copy: MemoryBackend = MemoryBackend()
     for bucket in Bucket.allCases {
       view.scan(bucket) { key, value in
-        if bucket != .key {
-          copy.put(bucket, Bytes(key), Bytes(value))
-        } else if let (revision, isTombstone) = RevisionKey.decode(key) {
-          copy.appendRow(revision, isTombstone: isTombstone, record: Bytes(value))
-        }
+        Write(bucket, key, value).apply(to: copy)
         return true
       }
     }
@@ -81,30 +112,34 @@ package final class MemoryStore: DurableStore {
 
   // MARK: Writes
 
-  private func write(bytes: Int = 0, _ write: @escaping Write) {
+  private func write(bytes: Int = 0, _ write: Write) {
     invariant(!isClosed, "the store is written after it was closed")
-    write(written)
+    write.apply(to: written)
     running.append(write)
     pendingBytes += bytes
   }
 
   package func appendRow(_ revision: Revision, isTombstone: Bool, record: Bytes) {
-    write(bytes: record.count) { $0.appendRow(revision, isTombstone: isTombstone, record: record) }
+    write(bytes: record.count, .appendRow(revision, isTombstone: isTombstone, record: record))
   }
 
   package func deleteRow(_ revision: Revision, isTombstone: Bool) {
-    write { $0.deleteRow(revision, isTombstone: isTombstone) }
+    write(.deleteRow(revision, isTombstone: isTombstone))
   }
 
   package func put(_ bucket: Bucket, _ key: Bytes, _ value: Bytes) {
-    write(bytes: key.count + value.count) { $0.put(bucket, key, value) }
+    write(bytes: key.count + value.count, .put(bucket, key: key, value: value))
   }
 
-  package func delete(_ bucket: Bucket, _ key: Bytes) { write { $0.delete(bucket, key) } }
+  package func delete(_ bucket: Bucket, _ key: Bytes) { write(.delete(bucket, key: key)) }
 
   package var consistentIndex: UInt64 {
     get { written.consistentIndex }
-    set { if newValue != consistentIndex { write { $0.consistentIndex = newValue } } }
+    set {
+      invariant(newValue >= consistentIndex, "consistent index \(newValue) below \(consistentIndex)")
+      guard newValue > consistentIndex else { return }
+      write(.put(.meta, key: MetaKey.consistentIndex.bytes, value: MetaKey.encode(newValue)))
+    }
   }
 
   package func renumber(consistentIndex: UInt64) {
@@ -143,7 +178,11 @@ package final class MemoryStore: DurableStore {
     if isCommitting || holdsCommits { return false }
     if running.isEmpty { return true }
     (sealed, running, pendingBytes) = (running, [], 0)
-    if mode == .immediately { completeCommit() }
+    if let committer, let sealed {
+      committer.begin(sealed, of: self)
+    } else if mode == .immediately {
+      completeCommit()
+    }
     return true
   }
 
@@ -154,12 +193,17 @@ package final class MemoryStore: DurableStore {
     commits += 1
   }
 
-  package func commitAndWait() {
-    completeCommit()
-    reapCommit()
+  package func commitAndWait() { commitAndWait(isClosing: false) }
+
+  private func commitAndWait(isClosing: Bool) {
+    func finishCommit() {
+      committer?.awaitCommit(isClosing: isClosing)
+      completeCommit()
+      reapCommit()
+    }
+    finishCommit()
     seal()
-    completeCommit()
-    reapCommit()
+    finishCommit()
   }
 
   package func beginDefragment() -> Bool {
@@ -172,7 +216,8 @@ package final class MemoryStore: DurableStore {
   package func takeDefragmentResult() -> Result<Void, BackendError>? { defragmentResult.take() }
 
   package func close() {
-    commitAndWait()
+    commitAndWait(isClosing: true)
+    committer?.close()
     isClosed = true
   }
 }

@@ -1,0 +1,47 @@
+import EtcdBase
+import EtcdHTTP
+import EtcdWire
+
+/// Follows a key or a prefix through `/kv/` of a proxy, with `If-None-Match` and `wait`.
+final class PollingClient {
+  private let caller: Caller
+  private let key: Bytes? = chance.oneIn(3) ? nil : Keys.random()
+  /// The tag of the last result, and its values.
+  private var known: (tag: String, values: [Bytes])?
+
+  init(_ name: String) { caller = Caller(name, user: "root") { $0.traits.servesKV } }
+
+  func run() {
+    while world.hasTraffic {
+      let wait = chance.among(0, 1, 5)
+      let path =
+        "/kv/?key=\(String(utf8: caller.local(key ?? Keys.all.start)))" + (key == nil ? "&prefix" : "")
+        + (wait > 0 ? "&wait=\(wait)s" : "")
+      let stream = caller.fetch(
+        "GET", path, headers: known.map { ["if-none-match": $0.tag] } ?? [:], timeout: .seconds(Int64(wait + 8))
+      )
+      if stream.failure == nil, [200, 304, 404].contains(stream.status), caller.endpoint.traits.servesKV {
+        check(stream)
+      } else if stream.status != 401 || !caller.authenticate() {
+        caller.recover(from: Failure(.broken))
+      }
+      caller.wait(atMost: chance.span(upTo: world.plan.clientPause * 2))
+    }
+    caller.disconnect()
+  }
+
+  private func check(_ stream: Stream) {
+    let listed =
+      (try? JSONValue(parsing: stream.body))?["kvs"]?.array?.compactMap { $0["value"]?.string?.bytes } ?? []
+    let values =
+      stream.status == 304
+      ? known?.values ?? [] : stream.status == 404 ? [] : key == nil ? listed : [stream.body]
+    let range = key.map { KeyRange($0) } ?? KeyRange(Keys.all.start, Keys.all.end)
+    let window = truth.window(of: stream.attempt, staleSeconds: stream.staleSeconds)
+    expect(
+      truth.explains(window) { $0.pairs.filter { range.contains($0.key) }.map(\.value) == values },
+      "\(stream.attempt): no state in \(truth.describe(window)) explains the response \(stream.status) of /kv/")
+    counts.add("polls")
+    known = stream.headers["etag"].map { ($0, values) }
+  }
+}

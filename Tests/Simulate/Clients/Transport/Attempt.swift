@@ -1,0 +1,56 @@
+import EtcdBase
+
+/// The circumstances of one request, which decide what its reply may be.
+final class Attempt: CustomStringConvertible {
+  let client: String
+  let endpoint: ServerHost
+  let sentAt: Instant = now
+  let timeout: TimeSpan?
+  /// The last entry that was committed when the request was sent.
+  let floor: Int = truth.index
+  /// The newest revision that this process of the endpoint had returned by then: in any read, and in one from its mirror.
+  let returned: (any: Int64, mirrored: Int64)
+  var isAnsweredByMember: Bool = false
+  private let token: Token?
+  let starts: Int
+
+  init(by client: String, at endpoint: ServerHost, token: Token?, timeout: TimeSpan?) {
+    self.client = client
+    self.endpoint = endpoint
+    self.token = token
+    self.timeout = timeout
+    returned = endpoint.returned
+    starts = endpoint.starts
+  }
+
+  /// Empty without a token.
+  var user: String { token?.user ?? "" }
+  var tokenRequestedAt: Instant { token?.requestedAt ?? now }
+
+  func isTokenRevoked(in state: State) -> Bool {
+    token.map { state.access.tokensRevokedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? true
+  }
+  func isUserDeleted(in state: State) -> Bool {
+    token.map { state.access.deletedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? false
+  }
+
+  /// Any change of users or roles outdates a JWT.
+  func mayTokenBeRevoked(in state: State) -> Bool {
+    if world.plan.usesJWT, let token {
+      return state.access.revision > truth.steps[token.entries.lowerBound].state.access.revision
+    }
+    return token.map { state.access.tokensRevokedAt[$0.user] ?? 0 > $0.entries.lowerBound } ?? false
+  }
+
+  var description: String {
+    "\(client)\(user.isEmpty ? "" : " as \(user)") at \(endpoint.name) (sent at \(sentAt.text))"
+  }
+}
+
+struct Token {
+  let text: String
+  let user: String
+  let requestedAt: Instant
+  /// One of these has created it.
+  let entries: ClosedRange<Int>
+}

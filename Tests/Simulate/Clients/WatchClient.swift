@@ -1,0 +1,132 @@
+import EtcdBase
+import EtcdWire
+
+/// Keeps a few watches on one stream, and resumes them elsewhere if the stream ends. It never leaves a stream because it is quiet, so a watch
+/// that goes silent stays incomplete.
+final class WatchClient {
+  private let caller: Caller
+  private let watches: [WatchTruth] = (0...chance.below(3)).map { _ in WatchTruth(WatchClient.randomWatch()) }
+  /// The watches of the present stream by their IDs, from their creation requests on.
+  private var requested: [Int64: WatchTruth] = [:]
+  private var unanswered: [Int64] = []
+  private var lastID: Int64 = 0
+  private var stream: Stream?
+
+  init(_ name: String) {
+    caller = Caller(name)
+    caller.requiresLeader = chance.oneIn(3)
+  }
+
+  /// Nil if all events have arrived.
+  var gap: String? {
+    watches.first { !$0.isComplete }.map {
+      "\(caller.name) at \(caller.endpoint.name) \($0.isCreated ? "waits" : "is not served") at revision \($0.next ?? 0) of \(truth.state.revision): \(shown($0.request))"
+    }
+  }
+
+  private static func randomWatch() -> WatchCreateRequest {
+    var request = WatchCreateRequest(
+      key: Keys.random(), progressNotify: chance.oneIn(2), prevKv: chance.oneIn(3), fragment: chance.oneIn(3))
+    if !chance.oneIn(3) {
+      (request.key, request.rangeEnd) = chance.oneIn(3) ? (Keys.all.start, Keys.key(5)) : Keys.all
+    }
+    if chance.oneIn(3) { request.filters = [chance.among(.noput, .nodelete)] }
+    if chance.oneIn(3) { request.startRevision = max(1, truth.state.revision - Int64(chance.below(50))) }
+    return request
+  }
+
+  func run() {
+    while !world.isOver {
+      caller.user = world.hasTraffic ? world.user(replacing: caller.user) : "root"
+      let stream = caller.open("Watch/Watch")
+      self.stream = stream
+      let failure = serve(stream)
+      say("\(stream.attempt): the watch stream ends: \(failure)")
+      stream.cancel()
+      for watch in watches { watch.streamEnded() }
+      requested = [:]
+      unanswered = []
+      caller.recover(from: failure)
+      caller.wait(atMost: chance.span(upTo: chance.oneIn(10) ? .seconds(3) : .milliseconds(100)))
+    }
+    caller.disconnect()
+  }
+
+  private func serve(_ stream: Stream) -> Failure {
+    var nextWhim = now
+    while !world.isOver {
+      for watch in watches where !requested.values.contains(where: { $0 === watch }) {
+        create(watch, on: stream)
+      }
+      caller.wait(atMost: .milliseconds(300)) { stream.hasMessage || stream.isOver }
+      while let response: WatchResponse = stream.takeMessage() {
+        if let failure = receive(response, of: stream.attempt) { return failure }
+      }
+      if stream.isOver { return stream.failure ?? Failure(.broken) }
+      guard now >= nextWhim else { continue }
+      nextWhim = now + chance.span(upTo: .seconds(2))
+      if world.hasTraffic, chance.oneIn(40) { break }
+      actOnWhim(stream)
+    }
+    return Failure(.gaveUp)
+  }
+
+  private func actOnWhim(_ stream: Stream) {
+    stream.isReading = !world.hasTraffic || chance.oneIn(10) != stream.isReading
+    guard world.hasTraffic else { return }
+    switch chance.below(24) {
+    case ..<4 where unanswered.isEmpty:
+      stream.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
+    case 4:
+      if let id = chance.pick(requested.keys.sorted()) {
+        stream.send(WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: id))))
+      }
+    // The socket is not read meanwhile.
+    case 5: sleep(chance.span(upTo: .seconds(4)))
+    default: break
+    }
+  }
+
+  private func create(_ watch: WatchTruth, on stream: Stream) {
+    lastID += 1
+    requested[lastID] = watch
+    unanswered.append(lastID)
+    var request = watch.request
+    request.key = caller.local(request.key)
+    request.rangeEnd = caller.local(request.rangeEnd)
+    request.startRevision = watch.next ?? 0
+    request.watchID = lastID
+    stream.send(WatchRequest(requestUnion: .createRequest(request)))
+  }
+
+  /// Returns a failure if the client must begin a new stream.
+  private func receive(_ response: WatchResponse, of attempt: Attempt) -> Failure? {
+    say("\(attempt): \(shown(response).prefix(400))")
+    if response.canceled, response.compactRevision == 0, !response.cancelReason.isEmpty {
+      let known = [Failure.invalidToken, Failure.userEmpty, Failure.oldToken].first {
+        response.cancelReason.hasSuffix($0)
+      }
+      return Failure(
+        code: 14,
+        known
+          ?? (response.cancelReason.hasSuffix(Failure.permissionDenied)
+            ? Failure.userEmpty : response.cancelReason),
+        attempt)
+    }
+    if response.created {
+      expect(
+        !unanswered.isEmpty && unanswered.removeFirst() == response.watchID,
+        "\(attempt) gets another watch ID than it has chosen")
+    }
+    if response.watchID == -1 {
+      counts.add("progress replies")
+      for watch in watches where watch.isCreated { watch.advance(to: response.header?.revision ?? 0, attempt) }
+    } else if let watch = requested[response.watchID] {
+      watch.receive(response, of: attempt)
+      if !watch.isCreated { requested[response.watchID] = nil }
+    } else {
+      expect(response.events.isEmpty, "\(attempt) gets events of a watch that has ended")
+    }
+    return nil
+  }
+}

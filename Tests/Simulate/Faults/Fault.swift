@@ -1,0 +1,18 @@
+/// What the `Nemesis` can do.
+enum Fault: CaseIterable {
+  // Routes
+  case loss, slowNetwork, slowLink, narrowLink, oneWayCut, cutLink, isolatedServer, isolatedLeader, briefOutage,
+    partition, bridge, flapping
+  case cutClients
+  // Connections
+  case refusedLink, refusedLeader, resetConnections, resetStorm, halfOpenConnections
+  case lateNames, failingNames, partialNames
+  // Processes
+  case kill, killLeader, powerCut, powerCutOfLeader, powerCutOfAll, killDuringSync, restartLoop, gracefulStop
+  case pause, pauseLeader, reload
+  // Disks
+  case slowDisk, slowDisks, hangingDisk, ioError, ioErrorAtStart, fullDisk, bitRot, lostLog, damagedStore,
+    emptiedProxy
+  // Clocks
+  case drift, wallClockJump
+}

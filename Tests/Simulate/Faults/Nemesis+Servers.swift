@@ -1,0 +1,80 @@
+import EtcdBase
+import EtcdMemoryStore
+import Glibc
+
+extension Nemesis {
+  /// Faults of processes, disks and clocks.
+  func beginAtServer(_ fault: Fault, at host: ServerHost, _ member: MemberHost) -> Bool {
+    let leader = world.leader ?? member
+    switch fault {
+    case .kill, .powerCut: host.kill(losesPower: fault == .powerCut)
+    case .killLeader, .powerCutOfLeader: leader.kill(losesPower: fault == .powerCutOfLeader)
+    case .powerCutOfAll: for host in world.servers { host.kill(losesPower: true) }
+    case .killDuringSync:
+      poll(atMost: .seconds(1), every: .microseconds(200)) { member.machine.drive.syncsInProgress > 0 }
+      member.kill(losesPower: !chance.oneIn(3))
+    case .restartLoop: restartAgainAndAgain(host, times: 5)
+    case .gracefulStop: chance.among(host, leader).stop()
+    case .pause: pause(host)
+    case .pauseLeader: pause(leader)
+    case .reload: return chance.pick(world.proxies)?.reload() != nil
+    case .emptiedProxy:
+      guard let proxy = chance.pick(world.proxies) else { return false }
+      proxy.kill(losesPower: true)
+      proxy.machine.drive.content = DiskContent(directories: ["/var"])
+    case .drift:
+      host.machine.drift(by: Machine.largestDrift * Double(chance.below(21) - 10) / 10)
+    case .wallClockJump:
+      host.machine.wallError = host.machine.wallError + chance.span(upTo: .seconds(7_200)) - .seconds(3_600)
+    default: return beginAtDisk(fault, of: chance.among(host, leader), member)
+    }
+    return true
+  }
+
+  private func beginAtDisk(_ fault: Fault, of host: ServerHost, _ member: MemberHost) -> Bool {
+    let drive = host.machine.drive
+    switch fault {
+    case .slowDisk: slow(drive)
+    case .slowDisks: for member in world.members { slow(member.machine.drive) }
+    case .hangingDisk:
+      drive.isHanging = true
+      later(within: .seconds(20)) { drive.isHanging = false }
+    case .fullDisk:
+      drive.isFull = true
+      later(within: .seconds(20)) { drive.isFull = false }
+    case .ioError: drive.failure = (after: chance.below(6), code: EIO)
+    case .ioErrorAtStart:
+      host.kill(losesPower: chance.oneIn(2))
+      drive.failure = (after: chance.below(20), code: EIO)
+    case .bitRot: return BitRot(host: member).strike()
+    case .lostLog where canSpare(member): member.loseLog()
+    case .damagedStore where canSpare(member) && !member.isWitness: member.damageStore()
+    default: return false
+    }
+    return true
+  }
+
+  private func slow(_ drive: Drive) {
+    drive.slowness = Int64(20 + chance.below(300))
+    later(within: .seconds(20)) { drive.slowness = 1 }
+  }
+
+  private func pause(_ host: ServerHost) {
+    guard let process = host.process else { return }
+    process.pause()
+    later(within: .seconds(chance.among(1, 4, 4, 30)), process.resume)
+  }
+
+  private func restartAgainAndAgain(_ host: ServerHost, times: Int) {
+    guard times > 0, !isHealed else { return }
+    host.kill(losesPower: chance.oneIn(2), downFor: .milliseconds(10))
+    later(within: .seconds(chance.among(0, 2))) { self.restartAgainAndAgain(host, times: times - 1) }
+  }
+
+  /// A repair ends only if the other members can elect a leader without this one.
+  private func canSpare(_ member: MemberHost) -> Bool {
+    !world.plan.hasGoMembers && !world.plan.changesMembers
+      && world.members.allSatisfy { $0.canRepair && !$0.isDamaged }
+      && world.members.count { $0 !== member && !$0.isWitness } > world.members.count / 2
+  }
+}

@@ -1,0 +1,67 @@
+import EtcdBase
+
+/// Injects faults, several at a time, and ends each of them after a while.
+final class Nemesis {
+  private var pending: [Int: () -> Void] = [:]
+  private var lastNumber: Int = 0
+  /// While the faults are held steady: what has become due.
+  private var postponed: [Int]?
+  private(set) var isHealed: Bool = false
+
+  /// No fault is in effect.
+  var isIdle: Bool { pending.isEmpty }
+
+  func strike(until end: Instant) {
+    while true {
+      sleep(min(chance.span(upTo: world.plan.faultPause * 2), end - now))
+      guard now < end else { return }
+      guard let fault = chance.pick(world.plan.faults), begin(fault) else { continue }
+      say("fault: \(fault)")
+      counts.add("\(fault)")
+      world.noteDisturbance()
+      if chance.oneIn(10), world.accidents == nil, SteadyFaults.isDecidable { holdSteady() }
+    }
+  }
+
+  private func holdSteady() {
+    say("the faults are held steady")
+    postponed = []
+    sleep(SteadyFaults.adaptationTime)
+    SteadyFaults().run()
+    for number in postponed.take() ?? [] { run(number) }
+  }
+
+  /// Schedules the end or the next step of a fault.
+  func later(_ delay: TimeSpan, _ step: @escaping () -> Void) {
+    lastNumber += 1
+    pending[lastNumber] = step
+    scheduler.after(isHealed ? min(delay, .seconds(1)) : delay) { [number = lastNumber] in self.run(number) }
+  }
+
+  func later(within longest: TimeSpan, _ step: @escaping () -> Void) {
+    later(.milliseconds(50) + chance.span(upTo: longest), step)
+  }
+
+  private func run(_ number: Int) {
+    guard postponed == nil else { return postponed?.append(number) ?? () }
+    guard let step = pending.removeValue(forKey: number) else { return }
+    world.noteDisturbance()
+    step()
+  }
+
+  func heal() {
+    isHealed = true
+    while let number = pending.keys.min() { run(number) }
+    fabric.heal()
+    for host in world.servers { host.machine.drive.heal() }
+  }
+
+  /// Returns false if the fault is not possible now.
+  private func begin(_ fault: Fault) -> Bool {
+    let running = world.servers.filter(\.isRunning)
+    guard let host = chance.pick(running), let member = chance.pick(world.members.filter(\.isRunning)) else {
+      return false
+    }
+    return beginInNetwork(fault, at: host, member) ?? beginAtServer(fault, at: host, member)
+  }
+}

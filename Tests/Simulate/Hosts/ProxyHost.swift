@@ -1,0 +1,67 @@
+import EtcdBase
+import Glibc
+
+/// The machine of a proxy.
+final class ProxyHost: ServerHost {
+  private static let configurationPath: String = "/etc/proxy.yml"
+
+  private(set) var plan: ProxyPlan
+  /// The members that its configuration names.
+  private var configuredMembers: [MemberHost] = []
+
+  init(_ name: String, _ plan: ProxyPlan) {
+    self.plan = plan
+    super.init(name)
+  }
+
+  override var traits: Traits { plan.traits }
+  /// Without a saved list of members, `etcd --proxy` needs one of them to start. A TCP gateway needs DNS.
+  override var mayExit: Bool {
+    let needsOthers =
+      plan.command == .http || world.plan.usesNames && (plan.command == .gateway || plan.options["tcp"] != nil)
+    return needsOthers && now - startedAt < .seconds(60) && !world.isCalm(since: startedAt)
+  }
+
+  override var arguments: [String] {
+    let options = configure()
+    return switch plan.command {
+    case .unified: ["proxy", "--config-file", Self.configurationPath]
+    case .http: options.arguments
+    case .grpc: ["grpc-proxy", "start"] + options.arguments
+    case .gateway: ["gateway", "start"] + options.arguments
+    }
+  }
+
+  /// A proxy cannot find a cluster if all the members that it has known are gone.
+  func restartIfOutdated() {
+    if configuredMembers.map(\.name) != world.listedMembers.filter({ !$0.isWitness }).map(\.name) { stop() }
+  }
+
+  /// Changes settings in the file and sends SIGHUP.
+  func reload() {
+    guard plan.command == .unified else { return }
+    plan.options.drawReloadable()
+    plan.drawTenants()
+    configure()
+    _ = process?.network.raise(signal: SIGHUP)
+  }
+
+  @discardableResult
+  private func configure() -> Options {
+    configuredMembers = world.listedMembers.filter { !$0.isWitness }
+    var options = plan.options
+    if plan.command != .gateway { options["data-dir"] = "/var/proxy" }
+    if plan.command == .http {
+      options["initial-cluster"] = MemberHost.initialCluster(of: configuredMembers)
+      options["listen-client-urls"] = "http://" + address
+    } else {
+      options["endpoints"] = (plan.upstream.map { [$0] } ?? configuredMembers as [ServerHost]).map(\.proxiedURL)
+        .joined(separator: ",")
+      options["listen-addr"] = address
+    }
+    machine.files[Self.configurationPath] = options.yaml
+    machine.files[ProxyPlan.tenantsPath] = plan.tenants
+    say("\(name) has the settings \(options.arguments.joined(separator: " "))")
+    return options
+  }
+}

@@ -1,0 +1,49 @@
+import EtcdBase
+import EtcdReplica
+import EtcdStateMachine
+import EtcdWire
+
+/// Adds, promotes and removes members through the API, and starts a member once it is listed.
+final class MembershipOperator {
+  private static let mostMachines: Int = 12
+
+  private let caller: Caller = Caller("the cluster operator", user: "root") { $0 is MemberHost }
+
+  func run() {
+    while world.hasTraffic, !world.nemesis.isHealed {
+      for host in world.listedMembers where host.starts == 0 { host.start() }
+      caller.wait(atMost: chance.span(upTo: .seconds(4)))
+      guard chance.oneIn(2), !world.nemesis.isHealed,
+        let records = world.leader?.replica?.stateMachine.membership.members
+      else { continue }
+      caller.failOver()
+      if truth.state.access.isEnabled { caller.authenticate() }
+      world.noteOperatorAction()
+      change(records)
+    }
+    caller.disconnect()
+  }
+
+  private func change(_ records: [MemberRecord]) {
+    let voterCount = records.count { !$0.isLearner }
+    if let learner = records.first(where: \.isLearner), !chance.oneIn(3) {
+      send("MemberPromote", MemberPromoteRequest(id: learner.id.rawValue))
+    } else if chance.oneIn(2), voterCount > 1, let record = chance.pick(records) {
+      send("MemberRemove", MemberRemoveRequest(id: record.id.rawValue))
+    } else if chance.oneIn(8), let record = chance.pick(records) {
+      send("MemberUpdate", MemberUpdateRequest(id: record.id.rawValue, peerURLs: record.peerURLs))
+    } else if voterCount < 5, world.members.count < Self.mostMachines {
+      let isWitness = world.plan.hasWitness && !world.members.contains { $0.isWitness && !$0.isRemoved }
+      let host = world.addMember(isWitness: isWitness)
+      send(
+        "MemberAdd",
+        MemberAddRequest(
+          peerURLs: [host.peerURL], isLearner: !isWitness && !chance.oneIn(3), isWitness: isWitness))
+    }
+  }
+
+  private func send(_ method: String, _ request: some WireMessage) {
+    let (reply, _): (Reply<AuthEnableResponse>, _) = caller.call("Cluster/" + method, request)
+    if reply.failure == nil { counts.add(method) }
+  }
+}

@@ -1,0 +1,98 @@
+import EtcdBase
+import EtcdPlatform
+
+/// What a seed draws before its run begins.
+struct Plan {
+  var memberCount: Int = chance.among(1, 3, 3, 3, 3, 3, 5)
+  /// The last founder is a witness, and the operator may replace it.
+  var hasWitness: Bool = chance.oneIn(4)
+  var hasPriorities: Bool = chance.oneIn(5)
+  /// The members take each other for Go etcd, because the network hides their protocol levels and roles.
+  var hasGoMembers: Bool = chance.oneIn(6)
+  var changesMembers: Bool = chance.oneIn(4)
+  var usesAuthentication: Bool = chance.oneIn(3)
+  /// The proxies next to the members serve tenants, and reach the members over TLS.
+  var hasTenants: Bool = chance.oneIn(4)
+  /// URLs have host names instead of addresses.
+  var usesNames: Bool = chance.oneIn(3)
+  /// Writers of keys use only leasing proxies.
+  var usesLeasing: Bool = chance.oneIn(10)
+  var heartbeatInterval: TimeSpan = .milliseconds(chance.among(50, 100, 100, 100, 300))
+  var memberOptions: Options = .drawnForMembers()
+  var knobs: [Knob: Int] = Plan.drawKnobs()
+  var proxyCount: Int = chance.among(0, 0, 1, 2, 2, 3)
+
+  var keyClients: Int = 1 + chance.below(4)
+  var leaseClients: Int = chance.below(4)
+  var lockClients: Int = chance.among(0, 2, 3)
+  var watchClients: Int = 1 + chance.below(4)
+  var v2Clients: Int = chance.among(0, 0, 2)
+  var keyCount: Int = 2 + chance.below(9)
+  var longestValue: Int = chance.among(3_000, 3_000, 40_000)
+  /// The mean time between two requests of a client.
+  var clientPause: TimeSpan = .milliseconds(chance.among(30, 100, 400))
+
+  var faults: [Fault] = Plan.drawFaults()
+  /// The mean time between two faults.
+  var faultPause: TimeSpan = .seconds(chance.among(1, 3, 8))
+
+  var usesJWT: Bool { memberOptions["auth-token"] != nil }
+  var electionTimeout: TimeSpan { heartbeatInterval * 10 }
+
+  init(_ arguments: Arguments, scene: Scene?) {
+    proxyCount = arguments.proxies ?? proxyCount
+    switch arguments.mode {
+    case .faults: break
+    case .scenes: scene?.arrange(&self)
+    case .accidents: arrangeForAccidents(proxyCount: arguments.proxies ?? 1)
+    case .benchmark: arrangeForBenchmark()
+    }
+    hasWitness = hasWitness && memberCount > 1
+    usesLeasing = usesLeasing && proxyCount > 0 && !usesAuthentication
+    hasTenants = hasTenants && proxyCount > 0 && usesAuthentication && !hasGoMembers
+    if hasGoMembers { (hasPriorities, changesMembers) = (false, false) }
+  }
+
+  /// Some runs meet only a few kinds of faults, so that one kind does not hide what another would show.
+  private static func drawFaults() -> [Fault] {
+    let percent = chance.among(10, 30, 60, 100)
+    return Fault.allCases.filter { _ in chance.below(100) < percent }
+  }
+
+  private static func drawKnobs() -> [Knob: Int] {
+    // A power cut copies the whole file, so segments are always small.
+    var knobs: [Knob: Int] = [.walSegmentBytes: chance.among(4, 16, 64) * 1_024]
+    if chance.oneIn(2) { knobs[.raftMessageBytes] = chance.among(200, 2_000) }
+    if chance.oneIn(2) { knobs[.inflightMessages] = chance.among(2, 8) }
+    if chance.oneIn(2) { knobs[.deletionSliceKeys] = 1 }
+    if chance.oneIn(2) { knobs[.watchSliceRows] = chance.among(1, 5) }
+    if !chance.oneIn(4) { knobs[.leaseCheckpointSeconds] = 1 }
+    return knobs
+  }
+
+  /// Three members with default settings, and nothing else that could disturb them.
+  mutating func simplify() {
+    (memberCount, proxyCount, heartbeatInterval, faults) = (3, 0, .milliseconds(100), [])
+    (hasWitness, hasPriorities, hasGoMembers, changesMembers, usesAuthentication, usesLeasing) = (
+      false, false, false, false, false, false
+    )
+    memberOptions = Options()
+    knobs = knobs.filter { $0.key == .walSegmentBytes }
+  }
+
+  private mutating func arrangeForAccidents(proxyCount: Int) {
+    self.proxyCount = proxyCount
+    (hasGoMembers, changesMembers, usesAuthentication, usesLeasing) = (false, false, false, false)
+    if memberCount == 3, !hasWitness, chance.oneIn(4) { memberCount = 2 }
+    memberOptions.keep(
+      only: "snapshot-count", "snapshot-catchup-entries", "pre-vote", "max-wals", "max-snapshots")
+    faults.removeAll { [.lostLog, .damagedStore, .bitRot].contains($0) }
+    faultPause = .seconds(chance.among(6, 15, 30))
+  }
+
+  private mutating func arrangeForBenchmark() {
+    simplify()
+    (proxyCount, keyClients, leaseClients, lockClients, watchClients, v2Clients) = (2, 4, 2, 2, 4, 1)
+    clientPause = .milliseconds(30)
+  }
+}

@@ -1,0 +1,159 @@
+import EtcdBase
+
+/// What the manual says of an endpoint. A proxy inherits the traits of a proxy behind it.
+struct Traits {
+  var namespace: Bytes = []
+  var isIsolated: Bool = false
+  /// It serves only users, and none while authentication is off.
+  var hasTenants: Bool = false
+  var isReadOnly: Bool = false
+  /// The JSON API, the v2 API and `/health`.
+  var servesHTTP: Bool = true
+  var servesKV: Bool = false
+  var shares: Bool = false
+  var usesLeasing: Bool = false
+  /// `--stale`; nil for `never`.
+  var staleLimit: TimeSpan?
+  var maxStaleness: TimeSpan = .zero
+  // These two are not inherited.
+  var hasMirror: Bool = false
+  var ordersReads: Bool = false
+}
+
+/// The command line of one proxy.
+struct ProxyPlan {
+  enum Command {
+    /// `etcd proxy`, with a configuration file.
+    case unified
+    /// `etcd --proxy on`.
+    case http
+    case grpc, gateway
+  }
+
+  static let tenantsPath: String = "/etc/simulated/tenants.yml"
+
+  private(set) var command: Command = chance.oneIn(5) ? chance.among(.http, .grpc, .gateway) : .unified
+  var options: Options = Options()
+  private(set) var traits: Traits
+  /// The text of the tenants file.
+  private(set) var tenants: String = ""
+  /// Nil if it connects to the members.
+  let upstream: ProxyHost?
+
+  /// - Parameter mustLease: leasing needs all writers of a key to take part.
+  init(behind candidate: ProxyHost?, mustLease: Bool, mustMirror: Bool) {
+    if mustLease || mustMirror || world.plan.hasTenants { command = .unified }
+    let canChain =
+      command != .http && candidate?.plan.options["advertise-self"] != nil && !mustLease && !mustMirror
+    upstream = canChain && !chance.oneIn(3) ? candidate : nil
+    traits = upstream?.traits ?? Traits()
+    (traits.hasMirror, traits.ordersReads) = (false, false)
+    switch command {
+    case .gateway: options.draw("retry-delay", "1s", "10s", odds: 1)
+    case .http: drawHTTPProxy()
+    case .grpc: drawGRPCProxy()
+    case .unified where mustMirror: drawMirror(coversAll: true)
+    case .unified:
+      drawUnifiedProxy(mustLease: mustLease, servesTenants: world.plan.hasTenants && upstream == nil)
+    }
+    guard world.plan.hasTenants, upstream == nil else { return }
+    options["cert"] = Certificate.path
+    options["key"] = Certificate.keyPath
+
+    options["insecure-skip-tls-verify"] = "true"
+  }
+
+  private mutating func drawHTTPProxy() {
+    traits.isReadOnly = chance.oneIn(4)
+    options["proxy"] = traits.isReadOnly ? "readonly" : "on"
+    options.draw("proxy-failure-wait", "500")
+    options.draw("proxy-refresh-interval", "2000")
+    options.draw("proxy-dial-timeout", "300")
+    options.draw("proxy-write-timeout", "1000")
+    options.draw("proxy-read-timeout", "20000", odds: 6)
+  }
+
+  private mutating func drawGRPCProxy() {
+    (traits.shares, traits.servesHTTP, traits.servesKV) = (true, false, false)
+    options.draw("endpoints-auto-sync-interval", "3s")
+    drawNamespace()
+  }
+
+  /// All users are in one tenant, or in a second one with the same keys.
+  mutating func drawTenants() {
+    let limit = chance.among(
+      "max-keys: 3", "max-bytes: 5000", "max-leases: 2", "max-watches: 100", "write-bytes-per-second: 20000")
+    tenants = """
+      tenants:
+        - {name: first, users: [root, user0], prefix: \(String(utf8: Keys.root)), \(limit)}
+        - {name: second, users: [user1, user2], same-keys-as: first, weight: \(1 + chance.below(5))}
+
+      """
+  }
+
+  private mutating func drawUnifiedProxy(mustLease: Bool, servesTenants: Bool) {
+    options.drawReloadable()
+    options.draw("threads", "1", "2")
+    guard mustLease || world.plan.hasTenants || !chance.oneIn(10) else { return options["tcp"] = "true" }
+    traits.servesKV = true
+    options.drawClientPort()
+    options.draw("write-timeout", "1s")
+    options.draw("read-timeout", "20s", odds: 6)
+    options.draw("permit-without-stream", "true")
+    options.draw("max-response-bytes", "2000000")
+    options.draw("metrics-addr", "0.0.0.0:9379")
+    options.draw("dial-keepalive-time", "10s")
+    options.draw("dial-keepalive-timeout", "5s")
+    options.draw("advertise-self", "true", odds: 2)
+    if mustLease {
+      options["leasing-prefix"] = "/owners/"
+      (traits.shares, traits.usesLeasing) = (true, true)
+      return
+    }
+    if chance.oneIn(5) { (options["readonly"], traits.isReadOnly) = ("true", true) }
+    if chance.oneIn(4) { (options["share"], traits.shares) = ("true", true) }
+    // Behind a proxy with tenants, it would need a certificate to read its first revision.
+    if chance.oneIn(6), !traits.hasTenants {
+      (options["serializable-ordering"], traits.shares, traits.ordersReads) = ("true", true, true)
+    }
+    if servesTenants { addTenants() } else { drawNamespace() }
+    if chance.oneIn(2) { drawMirror(coversAll: chance.oneIn(2)) }
+  }
+
+  private mutating func addTenants() {
+    options["tenants-file"] = Self.tenantsPath
+    (traits.hasTenants, traits.isIsolated, traits.shares, traits.namespace) = (true, true, true, Keys.root)
+    drawTenants()
+  }
+
+  private mutating func drawNamespace() {
+    let rest = Keys.root.dropFirst(traits.namespace.count)
+    guard !rest.isEmpty, chance.oneIn(4) else { return }
+    let added = rest.prefix(chance.among(2, rest.count))
+    options["namespace"] = String(utf8: added)
+    traits.namespace += added
+    traits.shares = true
+    if !traits.isIsolated, chance.oneIn(3) {
+      (options["namespace-isolation"], traits.isIsolated) = ("true", true)
+    }
+  }
+
+  private mutating func drawMirror(coversAll: Bool) {
+    let prefixes = chance.among([Keys.all.start], [Keys.key(0), Keys.key(1), Keys.key(3)])
+    options["mirror"] =
+      coversAll
+      ? "all"
+      : prefixes.map { String(utf8: $0.dropFirst(options["tenants-file"] == nil ? traits.namespace.count : 0)) }
+        .joined(separator: ",")
+    (traits.shares, traits.hasMirror) = (true, true)
+    if world.plan.usesAuthentication, !chance.oneIn(4) { options["mirror-user"] = "root:root" }
+    options.draw("mirror-max-bytes", "100000", odds: 10)
+    let maxStaleness: Int64 = chance.among(1, 10)
+    options["max-staleness"] = "\(maxStaleness)s"
+    traits.maxStaleness = max(traits.maxStaleness, .seconds(maxStaleness))
+    guard chance.oneIn(2) else { return }
+    let limit: Int64 = chance.among(5, 20, 3_600)
+    options["stale"] = "\(limit)s"
+    traits.staleLimit = max(traits.staleLimit ?? .zero, .seconds(limit))
+  }
+}

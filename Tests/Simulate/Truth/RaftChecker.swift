@@ -1,0 +1,150 @@
+import EtcdBase
+import EtcdRaft
+import EtcdReplica
+import EtcdWire
+
+/// Checks the safety properties of the Raft paper, and that a crash takes back nothing that another member relies on. It passes each newly
+/// committed entry to `truth`.
+final class RaftChecker {
+  /// What a member has told a leader about its disk.
+  private struct Promise {
+    let term: UInt64
+    let vote: UInt64
+    var lastIndex: UInt64
+  }
+
+  /// What was last seen of a member's process.
+  private struct View {
+    var state: HardState = HardState()
+    var checkedIndex: UInt64 = 0
+    var proposedIndex: UInt64 = 0
+  }
+
+  private var leaders: [UInt64: UInt64] = [:]
+  /// From index 1 on.
+  private var committed: [Entry] = []
+  /// The entries of leaders, by index. One turn can commit an entry and drop it from the log.
+  private var proposed: [UInt64: Entry] = [:]
+  private var promises: [UInt64: Promise] = [:]
+  private var views: [UInt64: View] = [:]
+
+  /// A member has opened its data.
+  func started(_ host: MemberHost, _ replica: Replica) {
+    let node = replica.node
+    views[node.id] = View(state: node.hardState)
+    guard let promise = promises[node.id] else { return }
+    expect(
+      node.term >= promise.term,
+      "\(host.name) has acknowledged entries of term \(promise.term), and restarts in term \(node.term)")
+    // A repaired log need not have entries that were never committed, and its vote is lost.
+    let needed = host.hasLostLog ? min(promise.lastIndex, UInt64(committed.count)) : promise.lastIndex
+    guard node.term == promise.term || host.hasLostLog && committed[Int(needed) - 1].term == promise.term else {
+      return
+    }
+    expect(
+      node.log.lastIndex >= needed,
+      "\(host.name) has acknowledged entry \(needed), and restarts with \(node.log.lastIndex)")
+    expect(
+      promise.vote == 0 || node.hardState.vote == promise.vote || host.hasLostLog,
+      "\(host.name) has forgotten its vote in term \(promise.term)")
+  }
+
+  func observe(_ host: MemberHost, _ replica: Replica) {
+    let id = replica.id.rawValue
+    let state = replica.node.hardState
+    var view = views[id] ?? View()
+    expect(
+      state.term >= view.state.term && state.commit >= view.state.commit,
+      "the term or the commit index of \(host.name) has fallen")
+    expect(
+      state.term > view.state.term || view.state.vote == 0 || state.vote == view.state.vote,
+      "\(host.name) votes twice in term \(state.term)")
+    view.state = state
+    if replica.isLeader { checkLeader(host, replica) }
+    view.proposedIndex = replica.isLeader ? noteProposed(replica, after: view.proposedIndex) : 0
+    if state.commit > view.checkedIndex {
+      checkCommitted(host, replica, after: exchange(&view.checkedIndex, with: state.commit))
+    }
+    views[id] = view
+  }
+
+  private func noteProposed(_ replica: Replica, after noted: UInt64) -> UInt64 {
+    let (first, last) = (max(noted, replica.node.log.committed) + 1, replica.node.log.lastIndex)
+    guard first <= last, replica.node.term >= leaders.keys.max() ?? 0 else { return noted }
+    for entry in replica.node.log.entries(first..<last + 1, maxBytes: .max) ?? [] {
+      proposed[entry.index] = entry
+    }
+    return last
+  }
+
+  private func checkLeader(_ host: MemberHost, _ replica: Replica) {
+    let term = replica.node.term
+    expect(!host.isWitness, "the witness \(host.name) leads")
+    if let known = leaders.updateValue(replica.id.rawValue, forKey: term) {
+      expect(known == replica.id.rawValue, "term \(term) has two leaders")
+    } else if let last = committed.last(where: { $0.term < term }), last.index >= replica.node.log.firstIndex {
+      expect(
+        replica.node.log.term(at: last.index) == last.term,
+        "\(host.name) leads term \(term) without the committed entry \(last.index)")
+    }
+    for progress in replica.node.progress where progress.match > 0 {
+      guard promises[progress.id].map({ ($0.term, $0.lastIndex) < (term, progress.match) }) ?? true else {
+        continue
+      }
+      let view = views[progress.id]?.state
+      promises[progress.id] = Promise(
+        term: term, vote: view?.term == term ? view?.vote ?? 0 : 0, lastIndex: progress.match)
+      guard let other = world.member(withID: progress.id), let follower = other.replica,
+        follower.node.term == term
+      else { continue }
+      expect(
+        follower.node.stableIndex >= progress.match,
+        "\(host.name) counts entry \(progress.match) before \(other.name) has it on disk")
+    }
+  }
+
+  private func checkCommitted(_ host: MemberHost, _ replica: Replica, after checked: UInt64) {
+    let first = max(checked + 1, replica.node.log.firstIndex)
+    while replica.isLeader, committed.count + 1 < first, let entry = proposed[UInt64(committed.count + 1)] {
+      commit(entry)
+    }
+    guard first <= replica.node.log.committed else { return }
+    for entry in replica.node.log.entries(first..<replica.node.log.committed + 1, maxBytes: .max) ?? [] {
+      if entry.index <= committed.count {
+        let known = committed[Int(entry.index) - 1]
+        expect(
+          host.isWitness ? (entry.term, entry.type) == (known.term, known.type) : entry == known,
+          "\(host.name) commits another entry at \(entry.index)")
+      } else {
+        // Every founder commits the first entries by itself.
+        expect(
+          entry.index == committed.count + 1 && (entry.term == 1 || !host.isWitness),
+          "only \(host.name) has committed \(entry.index)")
+        commit(entry)
+      }
+    }
+  }
+
+  private func commit(_ entry: Entry) {
+    committed.append(entry)
+    truth.append(entry)
+  }
+
+  /// Two logs that have the same term at an index agree on everything before it. This takes long.
+  func compareLogs(of hosts: [MemberHost]) {
+    let logs = hosts.compactMap { host in host.replica.map { (host: host, log: $0.node.log) } }
+    for (place, one) in logs.enumerated() {
+      for other in logs[(place + 1)...] {
+        let first = max(one.log.firstIndex, other.log.firstIndex)
+        var last = min(one.log.lastIndex, other.log.lastIndex)
+        while last >= first, one.log.term(at: last) != other.log.term(at: last) { last -= 1 }
+        guard last >= first else { continue }
+        let entries = [one, other].map { $0.log.entries(first..<last + 1, maxBytes: .max) ?? [] }
+        expect(
+          one.host.isWitness || other.host.isWitness
+            ? entries[0].map(\.term) == entries[1].map(\.term) : entries[0] == entries[1],
+          "the logs of \(one.host.name) and \(other.host.name) agree at \(last), but not before it")
+      }
+    }
+  }
+}

@@ -1,0 +1,59 @@
+import EtcdBase
+import EtcdWire
+
+/// Tries what one endpoint can do. Each method returns the reason of its failure.
+struct Probe {
+  private let caller: Caller
+  private let host: ServerHost
+
+  init(_ caller: Caller, at host: ServerHost) {
+    self.caller = caller
+    self.host = host
+    caller.use(host)
+  }
+
+  /// Nil if the endpoint serves everything.
+  func problem() -> String? {
+    guard !host.traits.hasTenants || truth.state.access.isEnabled else { return nil }
+    let writes = !host.traits.isReadOnly && host.traits.usesLeasing == world.plan.usesLeasing
+    return (read() ?? (writes ? write() : nil) ?? (host.traits.servesHTTP ? health() : nil)).map {
+      "\(host.name) \($0)"
+    }
+  }
+
+  /// A refusal for lack of a token counts as a result, because authenticating needs a write.
+  func read() -> String? {
+    // No client writes this key, so no leasing proxy can have an old value of it.
+    let reply = run { .requestRange(RangeRequest(key: Keys.root + "unused".bytes)) }
+    if let failure = reply.failure { return failure.needsToken ? nil : "fails a read: \(failure)" }
+    return reply.value?.header?.staleSeconds == 0 ? nil : "serves stale data"
+  }
+
+  func write() -> String? {
+    run { .requestPut(PutRequest(key: Keys.random(), value: Values.next())) }.failure.map {
+      "fails a write: \($0)"
+    }
+  }
+
+  /// Lease IDs are never negative, so a reply says that the lease is gone. Only the leader can say that.
+  func renewal() -> String? {
+    var stream: Stream?
+    defer { stream?.cancel() }
+    return caller.renew(-1, on: &stream, timeout: .seconds(8)).failure.map { "fails a renewal: \($0)" }
+  }
+
+  func health(_ path: String = "/health") -> String? {
+    let stream = caller.fetch("GET", path)
+    return stream.failure == nil && stream.status == 200
+      ? nil : "fails \(path): \(stream.status) \(String(utf8: stream.body))"
+  }
+
+  private func run(_ request: () -> RequestOp.Request) -> Reply<TxnResponse> {
+    let reply = caller.run(TxnRequest(only: request()), timeout: .seconds(8))
+    if reply.failure?.needsToken == true, caller.authenticate() {
+      return caller.run(TxnRequest(only: request()), timeout: .seconds(8))
+    }
+    if reply.failure?.blamesEndpoint == true { caller.disconnect() }
+    return reply
+  }
+}

@@ -1,0 +1,85 @@
+import EtcdBase
+
+/// Checks liveness while faults last. They have not changed for a while, and will not until the check ends.
+struct SteadyFaults {
+  /// The time that a cluster gets to adapt to the faults.
+  static var adaptationTime: TimeSpan { .seconds(12) + world.plan.electionTimeout * 8 }
+
+  private let caller: Caller = Caller("the liveness check", user: "root")
+
+  /// A slow link or disk may delay requests for any time, and a membership change may need a member that is down.
+  static var isDecidable: Bool {
+    fabric.nameFault == nil && delay <= .milliseconds(600)
+      && world.members.allSatisfy {
+        $0.machine.drive.slowness == 1 && $0.machine.drive.failure == nil && !$0.isDamaged
+      }
+      && !world.plan.changesMembers && !world.plan.usesLeasing
+      && world.plan.memberOptions["quota-backend-bytes"] == nil
+  }
+
+  /// The most that the faults can delay a packet which arrives.
+  private static var delay: TimeSpan {
+    fabric.impairments.reduce(.zero) { sum, impairment in
+      switch impairment.kind {
+      case .blackHole, .refusal: sum
+      case .delay(let delay): sum + delay
+      case .loss, .bandwidth: sum + .seconds(60)
+      }
+    }
+  }
+
+  func run() {
+    counts.add("liveness checks")
+    let dataMembers = world.members.filter { !$0.isWitness && $0.isRunning }
+    if hasConnectedQuorum, Self.delay * 8 < world.plan.electionTimeout {
+      expectOnce {
+        dataMembers.contains { Probe(caller, at: $0).write() == nil }
+          ? nil : "a quorum is connected, but no member accepts a write"
+      }
+    }
+    for host in dataMembers where !world.plan.hasGoMembers {
+      let probe = Probe(caller, at: host)
+      expectOnce {
+        probe.write() == nil
+          ? (probe.renewal() ?? probe.read()).map { "\(host.name) accepts writes, but \($0)" } : nil
+      }
+    }
+    for host in dataMembers + world.proxies as [ServerHost]
+    where host.isRunning && host.traits.servesHTTP && host.traits.staleLimit == nil {
+      let (probe, path) = (Probe(caller, at: host), chance.among("/health", "/readyz"))
+      expectOnce {
+        probe.health(path) == nil ? probe.read().map { "\(host.name) passes \(path), but \($0)" } : nil
+      }
+    }
+    caller.disconnect()
+  }
+
+  /// One request may meet an election, so only a problem that persists counts.
+  private func expectOnce(_ problem: () -> String?) {
+    var last: String?
+    for _ in 0..<4 {
+      last = problem()
+      guard last != nil, truth.state.fullMembers.isEmpty else { return }
+      sleep(.seconds(1))
+    }
+    finding("\(last ?? "")\n\(world.summary)")
+  }
+
+  /// Without pre-vote, a member with a broken link can disrupt the others. A witness cannot vote for a data member that lacks entries.
+  private var hasConnectedQuorum: Bool {
+    guard world.plan.memberOptions["pre-vote"] == nil || fabric.impairments.isEmpty else { return false }
+    var connected: [MemberHost] = []
+    for host in world.members
+    where !host.isWitness && host.isRunning && !host.isStopping && host.replica != nil
+      && host.machine.drive.isHealthy
+    {
+      let isLinked = connected.allSatisfy { other in
+        let route = Route(from: host.machine, to: other.machine, port: 2380)
+        return host.reaches(other) && !fabric.has(.refusal, on: route)
+          && !fabric.has(.refusal, on: route.reversed)
+      }
+      if isLinked { connected.append(host) }
+    }
+    return connected.count > world.members.count / 2
+  }
+}
