@@ -4,6 +4,7 @@
 // their versions. Nothing is reported as durable before the disk has confirmed it.
 
 import EtcdPlatform
+import Glibc
 
 /// The file system as the log, the snapshots and the data directory use it.
 ///
@@ -106,8 +107,12 @@ extension Disk {
   /// durable in its parent before the next step.
   @discardableResult
   package func makeDirectories(_ path: String) throws(DiskError) -> Bool {
-    if try exists(path) { return false }
     let parent = parentPath(of: path)
+    if try exists(path) {
+      // The process that created it may have been killed before this fsync. The parent may also be one that this process cannot read.
+      do throws(DiskError) { try syncDirectory(parent) } catch { if error.code == EIO { throw error } }
+      return false
+    }
     if parent != path { try makeDirectories(parent) }
     try makeDirectory(path)
     try syncDirectory(parent)
