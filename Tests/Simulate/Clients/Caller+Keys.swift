@@ -56,9 +56,9 @@ extension Caller {
     return reply
   }
 
-  func compact(at revision: Int64) -> Failure? {
+  func compact(at revision: Int64, timeout: TimeSpan = .seconds(5)) -> Failure? {
     let (reply, attempt): (Reply<CompactionResponse>, _) = call(
-      "KV/Compact", CompactionRequest(revision: revision, physical: chance.oneIn(3)))
+      "KV/Compact", CompactionRequest(revision: revision, physical: chance.oneIn(3)), timeout: timeout)
     let window = truth.window(of: attempt)
     guard case .failure(let failure) = reply else {
       expect(

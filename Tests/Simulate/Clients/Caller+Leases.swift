@@ -66,7 +66,11 @@ extension Caller {
     // A shared renewal can be a third of the longest TTL old.
     let first =
       endpoint.traits.shares ? truth.index(at: now - .seconds(LeaseClient.longestTTL / 3 + 1)) : attempt.floor
-    truth.leases.promised(id, ttl: response.ttl, to: attempt, in: min(first, attempt.floor)...truth.index)
+    let window = min(first, attempt.floor)...truth.index
+    truth.leases.promised(id, ttl: response.ttl, to: attempt, in: window)
+    expect(
+      truth.explains(window) { $0.leases[id]?.hasCheckpoint == false },
+      "\(attempt) renews lease \(id), which keeps its checkpoint")
     counts.add("renewals")
     return .success(true)
   }

@@ -41,7 +41,8 @@ final class KeyClient {
     let request = traits.isReadOnly && !chance.oneIn(30) ? requests.read() : requests.any()
     let timeout =
       chance.oneIn(30)
-      ? chance.span(upTo: .milliseconds(10)) : .milliseconds(500) + chance.span(upTo: .seconds(9))
+      ? chance.span(upTo: .milliseconds(10))
+      : .milliseconds(500) + chance.span(upTo: .seconds(chance.among(5, 25)))
     let reply = caller.run(request, asJSON: usesJSON && traits.servesHTTP, timeout: timeout)
     expect(
       request.onlyReads || !traits.isReadOnly || reply.value == nil,

@@ -19,6 +19,13 @@ final class LockClient {
     caller = Caller(name, user: "root", accepts: accepts)
   }
 
+  static func isCleanup(_ txn: TxnRequest) -> Bool {
+    guard txn.compare.first?.target == .mod, case .requestDeleteRange(let delete) = txn.leaves.first else {
+      return false
+    }
+    return delete.key.starts(with: lockName) || delete.key.starts(with: electionName)
+  }
+
   func run() {
     while world.hasTraffic {
       switch session.grant(ttl: 5) {

@@ -2,10 +2,11 @@
 enum Fault: CaseIterable {
   // Routes
   case loss, slowNetwork, slowLink, narrowLink, oneWayCut, cutLink, isolatedServer, isolatedLeader, briefOutage,
+    outage,
     partition, bridge, flapping
   case cutClients
   // Connections
-  case refusedLink, refusedLeader, resetConnections, resetStorm, halfOpenConnections
+  case refusedLink, refusedLeader, resetConnections, resetStorm, lostResponses, halfOpenConnections
   case lateNames, failingNames, partialNames
   // Processes
   case kill, killLeader, powerCut, powerCutOfLeader, powerCutOfAll, killDuringSync, restartLoop, gracefulStop

@@ -30,6 +30,7 @@ extension Nemesis {
     case .isolatedLeader: impair(isolation(of: leader), for: .seconds(20))
     case .briefOutage:
       impair(both(.blackHole, machines, machines, port: 2380), for: world.plan.electionTimeout * 2)
+    case .outage: impair(both(.blackHole, machines, machines, port: 2380), for: .seconds(20))
     case .partition: partition(around: nil)
     case .bridge: partition(around: member.machine)
     case .flapping: flap(chance.among(isolation(of: host), both(.blackHole, from, to)), times: 8)
@@ -38,6 +39,8 @@ extension Nemesis {
     case .refusedLeader: refuse(from: machines, to: [leader.machine], port: 2380)
     case .resetConnections: for socket in sockets(of: host) where chance.oneIn(2) { socket.reset() }
     case .resetStorm: resetAgainAndAgain(host, times: 60)
+    case .lostResponses:
+      impair(both(.resets(percent: chance.among(5, 30)), from, to, port: port), for: .seconds(15))
     case .halfOpenConnections: for socket in sockets(of: host) where chance.oneIn(3) { socket.silence() }
     case .lateNames: return breakNames(.late(chance.span(upTo: .seconds(8))))
     case .failingNames: return breakNames(.unreachable)

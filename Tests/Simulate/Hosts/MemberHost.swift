@@ -32,6 +32,7 @@ final class MemberHost: ServerHost {
     self.isWitness = isWitness
     priority = world.plan.hasPriorities && !isWitness ? chance.below(4) : 1
     super.init(name)
+    if world.plan.hasRemoteMembers, chance.oneIn(3) { machine.distance = chance.span(upTo: .milliseconds(20)) }
   }
 
   var peerURL: String { "http://\(hostName):2380" }

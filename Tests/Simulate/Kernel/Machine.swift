@@ -17,6 +17,8 @@ final class Machine {
   let longestWakeDelay: TimeSpan = chance.among(.microseconds(100), .milliseconds(5), .milliseconds(20))
   /// On average, one of this many readings of the clock takes milliseconds.
   let readsPerStall: Int = chance.among(300, 3_000, 100_000)
+  /// Added to the time that packets to and from its peers travel.
+  var distance: TimeSpan = .zero
   var wallError: TimeSpan = .zero
   private var rate: Double = 1
   /// A reading of the clock, and the true time of that reading.

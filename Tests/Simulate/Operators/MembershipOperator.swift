@@ -9,6 +9,9 @@ final class MembershipOperator {
 
   private let caller: Caller = Caller("the cluster operator", user: "root") { $0 is MemberHost }
 
+  /// A removal that has timed out can still be applied.
+  private var leaving: Set<MemberID> = []
+
   func run() {
     while world.hasTraffic, !world.nemesis.isHealed {
       for host in world.listedMembers where host.starts == 0 { host.start() }
@@ -28,8 +31,16 @@ final class MembershipOperator {
     let voterCount = records.count { !$0.isLearner }
     if let learner = records.first(where: \.isLearner), !chance.oneIn(3) {
       send("MemberPromote", MemberPromoteRequest(id: learner.id.rawValue))
-    } else if chance.oneIn(2), voterCount > 1, let record = chance.pick(records) {
-      send("MemberRemove", MemberRemoveRequest(id: record.id.rawValue))
+    } else if chance.oneIn(2), let record = chance.pick(records),
+      // Under faults, the removal of one of two voters can lose the quorum: see docs/resize-cluster.md.
+      records.count(where: { !$0.isLearner && $0.id != record.id && !leaving.contains($0.id) }) >= 2
+    {
+      let wasLeaving = !leaving.insert(record.id).inserted
+      if send("MemberRemove", MemberRemoveRequest(id: record.id.rawValue))?.message
+        == "etcdserver: unhealthy cluster", !wasLeaving
+      {
+        leaving.remove(record.id)
+      }
     } else if chance.oneIn(8), let record = chance.pick(records) {
       send("MemberUpdate", MemberUpdateRequest(id: record.id.rawValue, peerURLs: record.peerURLs))
     } else if voterCount < 5, world.members.count < Self.mostMachines {
@@ -42,8 +53,10 @@ final class MembershipOperator {
     }
   }
 
-  private func send(_ method: String, _ request: some WireMessage) {
+  @discardableResult
+  private func send(_ method: String, _ request: some WireMessage) -> Failure? {
     let (reply, _): (Reply<AuthEnableResponse>, _) = caller.call("Cluster/" + method, request)
     if reply.failure == nil { counts.add(method) }
+    return reply.failure
   }
 }

@@ -7,15 +7,23 @@ final class UserOperator {
     !$0.traits.isReadOnly && $0.traits.namespace.isEmpty
   }
 
+  private let tokens: TokenClient = TokenClient()
+
   func run() {
     while world.hasTraffic, !world.nemesis.isHealed {
       if !setUp() {
-        caller.wait(atMost: chance.span(upTo: .seconds(2)))
+        for _ in 0...chance.below(12) {
+          caller.wait(atMost: chance.span(upTo: .milliseconds(100)))
+          tokens.step()
+        }
         change()
+        // The endpoint may not know of the change yet.
+        tokens.repeatRequest()
       }
       caller.wait(atMost: .milliseconds(20))
     }
     caller.disconnect()
+    tokens.disconnect()
   }
 
   private var access: Access { truth.state.access }
@@ -63,20 +71,23 @@ final class UserOperator {
   private func change() {
     guard let user = chance.pick(access.users.keys.sorted().filter { $0 != "root" }) else { return }
     guard access.isEnabled || chance.oneIn(2) else { return send("AuthEnable", AuthEnableRequest()) }
+    if let role = ["all", "some"].first(where: { access.roles[$0]?.isEmpty == true }), chance.oneIn(2) {
+      return grantPermission(to: role)
+    }
     let role = chance.among("all", "some")
-    switch chance.below(40) {
+    switch chance.below(50) {
     case ..<6: send("UserDelete", AuthUserDeleteRequest(name: user))
     case ..<12: send("UserChangePassword", AuthUserChangePasswordRequest(name: user, password: user))
     case ..<14: send("UserChangePassword", AuthUserChangePasswordRequest(name: "root", password: "root"))
     case ..<20: send("UserGrantRole", AuthUserGrantRoleRequest(user: user, role: role))
     case ..<23: send("UserRevokeRole", AuthUserRevokeRoleRequest(name: user, role: role))
     case ..<31: grantPermission(to: role)
-    case ..<33:
+    case ..<33, 44...:
       send(
         "RoleRevokePermission",
         AuthRoleRevokePermissionRequest(role: role, key: range(of: role).start, rangeEnd: range(of: role).end))
     case 33: send("RoleDelete", AuthRoleDeleteRequest(role: role))
-    case 34: send("AuthDisable", AuthDisableRequest())
+    case 34, 40..<44: send("AuthDisable", AuthDisableRequest())
     case 35: send("UserGet", AuthUserGetRequest(name: user))
     case 36: send("RoleGet", AuthRoleGetRequest(role: role))
     case 37: send("UserList", AuthUserListRequest())

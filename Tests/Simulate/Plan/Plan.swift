@@ -10,11 +10,13 @@ struct Plan {
   /// The members take each other for Go etcd, because the network hides their protocol levels and roles.
   var hasGoMembers: Bool = chance.oneIn(6)
   var changesMembers: Bool = chance.oneIn(4)
-  var usesAuthentication: Bool = chance.oneIn(3)
+  var usesAuthentication: Bool = chance.oneIn(2)
   /// The proxies next to the members serve tenants, and reach the members over TLS.
   var hasTenants: Bool = chance.oneIn(4)
   /// URLs have host names instead of addresses.
   var usesNames: Bool = chance.oneIn(3)
+  /// Some members are far from their peers, so clients often know more than they do.
+  var hasRemoteMembers: Bool = chance.oneIn(2)
   /// Writers of keys use only leasing proxies.
   var usesLeasing: Bool = chance.oneIn(10)
   var heartbeatInterval: TimeSpan = .milliseconds(chance.among(50, 100, 100, 100, 300))
@@ -66,6 +68,7 @@ struct Plan {
     if chance.oneIn(2) { knobs[.inflightMessages] = chance.among(2, 8) }
     if chance.oneIn(2) { knobs[.deletionSliceKeys] = 1 }
     if chance.oneIn(2) { knobs[.watchSliceRows] = chance.among(1, 5) }
+    if chance.oneIn(2) { knobs[.watchFragmentBytes] = chance.among(1, 200) }
     if !chance.oneIn(4) { knobs[.leaseCheckpointSeconds] = 1 }
     return knobs
   }
@@ -76,6 +79,7 @@ struct Plan {
     (hasWitness, hasPriorities, hasGoMembers, changesMembers, usesAuthentication, usesLeasing) = (
       false, false, false, false, false, false
     )
+    hasRemoteMembers = false
     memberOptions = Options()
     knobs = knobs.filter { $0.key == .walSegmentBytes }
   }

@@ -33,7 +33,10 @@ extension Director {
     guard let host = chance.pick(world.members),
       let oldest = host.machine.drive.content.files(suffix: ".wal").first?.path
     else { throw Miss() }
-    try until(atMost: .seconds(40)) { host.machine.drive.content.inodes[oldest] == nil }
+    // No write follows the snapshot, so none brings the commit index in the WAL up to date.
+    guard
+      keepWriting(at: [host], atMost: .seconds(40), until: { host.machine.drive.content.inodes[oldest] == nil })
+    else { throw Miss() }
     host.kill(losesPower: true, downFor: .milliseconds(300))
   }
 

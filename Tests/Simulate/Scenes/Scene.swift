@@ -53,7 +53,7 @@ enum Scene: CaseIterable {
         plan.memberOptions["snapshot-count"], plan.memberOptions["max-wals"],
         plan.memberOptions["max-snapshots"]
       ) = ("20", "1", "1")
-      (plan.knobs[.walSegmentBytes], plan.clientPause) = (4 << 10, .milliseconds(30))
+      (plan.knobs[.walSegmentBytes], plan.keyClients) = (4 << 10, 0)
     case .lostMachine, .returningMember, .staleMember, .slowWitnessDisk:
       (plan.hasWitness, plan.hasGoMembers) = (true, hasGoMembers)
     case .hangingDiskBesideWitness: plan.hasWitness = true

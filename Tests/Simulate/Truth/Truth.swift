@@ -78,6 +78,10 @@ final class Truth {
     )
     let isCurrent = !state.access.isEnabled || header.authRevision >= state.access.revision
     func run(_ txn: TxnRequest) -> [KVEvent] {
+      // No client deletes a lock's key with a transaction. A member retries an entry that has no user.
+      expect(
+        isCurrent || header.username.isEmpty || !LockClient.isCleanup(txn),
+        "the cleanup of a canceled call is refused, because users have changed")
       guard isCurrent, state.permits(header.username, txn), state.fullMembers.isEmpty || txn.putValues.isEmpty,
         let (_, events) = try? state.run(txn, past: pairs(atRevision:))
       else { return [] }
@@ -92,6 +96,8 @@ final class Truth {
     case .v2(let request): apply(request, to: &state)
     case .leaseGrant(let grant) where state.leases[grant.id] == nil && state.fullMembers.isEmpty:
       state.leases[grant.id] = State.Lease(ttl: max(grant.ttl, minimumTTL), grantIndex: steps.count)
+    case .leaseCheckpoint(let request):
+      for point in request.checkpoints { state.leases[point.id]?.hasCheckpoint = point.remainingTTL > 0 }
     case .leaseRevoke(let revoke):
       let needsNoPermission = state.keys(of: revoke.id).isEmpty || state.access.isRoot(header.username)
       guard let lease = state.leases[revoke.id],

@@ -9,7 +9,7 @@ final class OutageMonitor {
     var outageStart: Instant?
     while true {
       sleep(.milliseconds(20))
-      if fabric.impairments.contains(where: { $0.kind != .blackHole && $0.kind != .refusal }) {
+      if fabric.impairments.contains(where: { $0.kind.delays }) {
         delayedAt = now
       }
       outageStart = mayHaveQuorum || now - delayedAt < .seconds(5) ? nil : outageStart ?? now

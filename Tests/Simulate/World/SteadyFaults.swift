@@ -23,7 +23,7 @@ struct SteadyFaults {
       switch impairment.kind {
       case .blackHole, .refusal: sum
       case .delay(let delay): sum + delay
-      case .loss, .bandwidth: sum + .seconds(60)
+      case .loss, .bandwidth, .resets: sum + .seconds(60)
       }
     }
   }

@@ -4,6 +4,7 @@ import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
 import EtcdMonitoring
+import EtcdPlatform
 import EtcdServices
 import EtcdStateMachine
 import EtcdWire
@@ -43,7 +44,7 @@ package final class ClientServices {
     deferredMessages = DeferredMessages(member, authorizer)
     watch = WatchService(
       store: state.store, hub: state.hub, rights: rights, status: member.status, loop: member.loop,
-      messageLimit: messageLimit, readIndex: member.proposer.awaitReadIndex)
+      messageLimit: Knob.watchFragmentBytes.value ?? messageLimit, readIndex: member.proposer.awaitReadIndex)
     renewals = LeaseRenewals(member, leader)
     locks = LockDispatcher(member, requests, authorizer, renewals, watch.internalWatches)
     elections = ElectionService(status: member.status, dispatcher: locks)

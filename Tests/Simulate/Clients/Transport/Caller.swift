@@ -16,7 +16,7 @@ final class Caller: ChannelOwner {
   private let resolver: Resolver
   private var channels: [ClientConnection.Version: Channel] = [:]
   private var isConnecting: Bool = false
-  private var token: Token?
+  var token: Token?
 
   /// - Parameter accepts: selects the endpoints to fail over to.
   init(_ name: String, user: String? = nil, accepts: @escaping (ServerHost) -> Bool = { _ in true }) {
@@ -184,11 +184,11 @@ final class Caller: ChannelOwner {
 
   /// Every user's password is the user's name.
   @discardableResult
-  func authenticate() -> Bool {
+  func authenticate(timeout: TimeSpan = .seconds(5)) -> Bool {
     token = nil
     guard let user else { return false }
     let (reply, attempt): (Reply<AuthenticateResponse>, _) = call(
-      "Auth/Authenticate", AuthenticateRequest(name: user, password: user))
+      "Auth/Authenticate", AuthenticateRequest(name: user, password: user), timeout: timeout)
     guard case .success(let response) = reply else { return false }
     token = Token(
       text: response.token, user: user, requestedAt: attempt.sentAt, entries: attempt.floor...truth.index)

@@ -20,10 +20,19 @@ final class Impairment {
     case blackHole
     /// New connections are refused, and open ones continue.
     case refusal
+    /// A connection is reset right after it has delivered bytes, so a request can arrive without its response.
+    case resets(percent: Int)
     case delay(TimeSpan)
     /// Packets are lost and retransmitted.
     case loss(percent: Int)
     case bandwidth(bytesPerSecond: Int)
+
+    var delays: Bool {
+      switch self {
+      case .blackHole, .refusal, .resets: false
+      case .delay, .loss, .bandwidth: true
+      }
+    }
   }
 
   let kind: Kind
@@ -84,9 +93,20 @@ final class Fabric {
 
   func isCut(_ route: Route) -> Bool { !route.to.hasPower || has(.blackHole, on: route) }
 
+  func resets(_ route: Route) -> Bool {
+    impairments.contains { impairment in
+      if case .resets(let percent) = impairment.kind, impairment.covers(route) {
+        chance.below(100) < percent
+      } else {
+        false
+      }
+    }
+  }
+
   /// The time that a packet travels, and the time for which it occupies the link before that.
   func timing(of byteCount: Int, on route: Route) -> (travel: TimeSpan, transmission: TimeSpan) {
     var travel = latency + chance.span(upTo: latency)
+    if route.port == 2380 { travel = travel + route.from.distance + route.to.distance }
     var transmission = TimeSpan.zero
     for impairment in impairments where impairment.covers(route) {
       switch impairment.kind {
@@ -95,7 +115,7 @@ final class Fabric {
         if chance.below(100) < percent { travel = travel + .milliseconds(chance.among(200, 200, 600)) }
       case .bandwidth(let rate):
         transmission = transmission + .microseconds(Int64(byteCount * 1_000_000 / rate))
-      case .blackHole, .refusal: break
+      case .blackHole, .refusal, .resets: break
       }
     }
     return (travel, transmission)

@@ -176,6 +176,7 @@ final class SimulatedSocket: Descriptor {
       return scheduler.after(backoff) { self.deliver(stalledFor: stall + backoff) }
     }
     while let next = flight.first, next.arrival <= now { peer.accept(flight.removeFirst().payload, from: self) }
+    if fabric.resets(route), !isClosed, error == 0 { return reset() }
     if let next = flight.first { scheduler.at(next.arrival) { self.deliver(stalledFor: .zero) } }
   }
 

@@ -7,6 +7,7 @@ struct State {
     let ttl: Int64
     /// The index of its grant, which tells leases with the same ID apart.
     let grantIndex: Int
+    var hasCheckpoint: Bool = false
   }
 
   /// An error that follows from the state, with the text that clients get.
