@@ -146,9 +146,20 @@ import Testing
     var table = WatchTable()
     let (watcher, _) = table.add(key, start: 0, wantsProgress: false)
     _ = table.created(1, at: 10)
-    _ = table.advance(1, to: 30)
+    table.advance(1, to: 30)
     #expect(table.position(of: watcher) == 30)
     #expect(table.ended(1, compacted: 25) == [.open(2, start: 31)])
+  }
+
+  @Test func `a progress reply that overtakes the history of a watch loses no event`() {
+    var table = WatchTable()
+    _ = table.add(key, start: 0, wantsProgress: false)
+    _ = table.created(1, at: 10)
+    let (late, _) = table.add(key, start: 2, wantsProgress: false)
+    _ = table.created(2, at: 10)
+    #expect(!table.wasCreated(2, before: 10))
+    table.advance(2, to: 11)
+    #expect(table.events(2, at: [5]) == [.deliver(late, first: 0)])
   }
 
   @Test func `only a group that a member has confirmed is opened anew`() {

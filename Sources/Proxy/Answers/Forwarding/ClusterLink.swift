@@ -72,6 +72,6 @@ extension Client {
 
 extension RPCStatus {
   package var isLackOfRights: Bool {
-    code == .permissionDenied || [Self.permissionDenied, .userEmpty].contains { $0.message == message }
+    [Self.permissionDenied, .userEmpty].contains { $0.message == message }
   }
 }

@@ -14,6 +14,7 @@ package final class MemberStates {
   var onStatus: (_ allOrderProgress: Bool) -> Void = { _ in }
   private let members: UpstreamMembers
   private let settings: ClientSettings
+  private let lane: Lane
   /// Each calls one member. `ordersProgress` is nil until it has replied.
   private var states: [EndpointTable.ID: (client: Client, ordersProgress: Bool?)] = [:]
   /// Nil until it is known.
@@ -22,7 +23,8 @@ package final class MemberStates {
   private var term: UInt64 = 0
   private var timer: Timer?
 
-  package init(_ members: UpstreamMembers, _ settings: ClientSettings) {
+  package init(_ members: UpstreamMembers, _ settings: ClientSettings, lane: Lane) {
+    self.lane = lane
     self.members = members
     self.settings = settings
   }
@@ -77,7 +79,7 @@ package final class MemberStates {
     for id in members.pools.map(\.id) where members.isConnected(id) {
       let client: Client =
         states[id]?.client
-        ?? Client(OwnCalls(members, settings, lane: .mirror, onlyMember: id), contact: Contact())
+        ?? Client(OwnCalls(members, settings, lane: lane, onlyMember: id), contact: Contact())
       states[id] = (client, states[id]?.ordersProgress)
       client.call(EtcdRPC.status, StatusRequest(), deadline: members.now + Limits.Mirror.confirmationTimeout) {
         [weak self] result in

@@ -64,7 +64,7 @@ package final class MirrorHost {
     var own: ClientSettings = judging.settings
     if let both = settings.user.cut(at: ":") { (own.user, own.password) = both }
     own.receiveBytes = Limits.Client.receiveBytes
-    self.members = MemberStates(members, own)
+    self.members = MemberStates(members, own, lane: .mirror)
     // The mirror must notice soon that the members are gone.
     own.connectWait = .init(longest: Limits.Mirror.connectWaitTime, duringOutage: .zero)
     client = Client(OwnCalls(members, own, lane: .mirror))

@@ -18,8 +18,9 @@ final class SharedWatchStream: SharedStream {
   /// Callers that wait for the progress reply under way, and for the one after it.
   private var waitingForProgress: [(ResponseHeader?) -> Void] = []
   private var waitingForNextProgress: [(ResponseHeader?) -> Void] = []
-  /// The watches that the member had confirmed when that request was sent. Its reply says nothing about later ones.
-  private var covered: Set<WatchTable.GroupID> = []
+  /// Go's gRPC proxy answers no progress request, and logs an error for each.
+  private var unansweredRequests: Backoff = Backoff(
+    from: Limits.GRPCProxy.positionInterval, upTo: Limits.GRPCProxy.longestPositionInterval)
   /// Go members drop a progress request while a watcher is behind. Its callers then get nil.
   private lazy var progressTimer: Timer = Timer(link.loop) { [weak self] in self?.progressed(nil) }
 
@@ -56,9 +57,13 @@ final class SharedWatchStream: SharedStream {
     isOpen ? sendProgressRequest() : openStream()
   }
 
-  /// Finds out how far the quiet watches are.
+  /// Finds out how far the quiet watches are. Another proxy is not asked, because it would move watches from its mirror to a member.
   func refreshPositions() {
-    if isOpen, !groups.isEmpty, waitingForProgress.isEmpty, trustsProgress { requestProgress { _ in } }
+    guard isOpen, !groups.isEmpty, waitingForProgress.isEmpty, trustsProgress,
+      route?.connection?.leadsToProxy == false,
+      !unansweredRequests.isPausing(at: link.loop.now)
+    else { return }
+    requestProgress { _ in }
   }
 
   private var trustsProgress: Bool { route?.pool.map { hub.members.ordersProgress($0.id) } ?? false }
@@ -67,7 +72,7 @@ final class SharedWatchStream: SharedStream {
   private func sendProgressRequest() {
     guard waitingForProgress.isEmpty, !waitingForNextProgress.isEmpty else { return }
     swap(&waitingForProgress, &waitingForNextProgress)
-    covered = groups.subtracting(unconfirmed).subtracting(unsent.lazy.map(\.group))
+
     progressTimer.once(after: Limits.GRPCProxy.progressReplyTime)
     send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
   }
@@ -101,7 +106,7 @@ final class SharedWatchStream: SharedStream {
     case .ended(let status):
       broke()
       // Clients learn of a missing leader or a refusal as they would from the member itself.
-      if requiresLeader && status.message == RPCStatus.noLeader.message || status.isLackOfRights {
+      if requiresLeader && status.message == RPCStatus.noLeader.message || status.code == .permissionDenied {
         hub.failed(requiresLeader: requiresLeader, status)
       }
     }
@@ -111,7 +116,7 @@ final class SharedWatchStream: SharedStream {
     progressTimer.cancel()
     waitingForNextProgress = waitingForProgress + waitingForNextProgress
     waitingForProgress = []
-    covered = []
+    unansweredRequests.reset()
     hub.verifyHistory()
     hub.lost(requiresLeader: requiresLeader)
     if isNeeded { openStreamLater() }
@@ -147,8 +152,8 @@ final class SharedWatchStream: SharedStream {
 
   private func progressed(_ header: ResponseHeader?) {
     progressTimer.cancel()
-    let proven: Set<WatchTable.GroupID> = exchange(&covered, with: []).intersection(groups)
-    if let header, trustsProgress { hub.advance(proven, to: header.revision) }
+    if header == nil { _ = unansweredRequests.failed(at: link.loop.now) } else { unansweredRequests.reset() }
+    if let header, trustsProgress { hub.progressed(groups, header) }
     for done in exchange(&waitingForProgress, with: []) { done(header) }
     sendProgressRequest()
   }

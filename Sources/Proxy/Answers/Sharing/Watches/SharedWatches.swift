@@ -44,7 +44,7 @@ package final class SharedWatches: AnswerSource {
 
   package init(_ link: ClusterLink, mirror: MirrorHost?) {
     self.link = link
-    members = MemberStates(link.members, link.client.settings)
+    members = MemberStates(link.members, link.client.settings, lane: .calls)
     mirrored = mirror.map { MirroredWatches(self, $0) }
     link.order.onRegression = { [weak self] in if self?.isVerifying == false { self?.verifyHistory() } }
   }
@@ -256,9 +256,17 @@ package final class SharedWatches: AnswerSource {
     perform(effects, delivery: SharedEvents(reply))
   }
 
+  /// A member has replied to a progress request for the stream of these watches.
+  func progressed(_ groups: Set<WatchTable.GroupID>, _ header: ResponseHeader) {
+    // The next history check must verify this revision, because the watches resume from it.
+    remember(header)
+    // A reply can be older than a watch: Go members confirm new watches ahead of the replies that they have queued.
+    advance(groups.filter { table.wasCreated($0, before: header.revision) }, to: header.revision)
+  }
+
   /// These watches have delivered every event up to the revision.
   func advance(_ groups: some Sequence<WatchTable.GroupID>, to revision: Int64) {
-    for group in groups.sorted() { perform(table.advance(group, to: revision)) }
+    for group in groups { table.advance(group, to: revision) }
   }
 
   func lost(requiresLeader: Bool) {

@@ -239,16 +239,22 @@ package struct WatchTable {
     let wanting = groups[id]?.watchers.sorted().filter {
       watchers[$0]?.wantsProgress == true && position(of: $0) <= revision
     }
-    return (wanting ?? []).map { .progress($0) } + advance(id, to: revision)
+    advance(id, to: revision)
+    groups[id]?.isCurrent = true
+    return (wanting ?? []).map { .progress($0) } + merge(id)
   }
 
   /// Every event up to `revision` has been delivered, so a compaction up to there no longer ends the watchers.
-  mutating func advance(_ id: GroupID, to revision: Int64) -> [Effect] {
-    guard let group = groups[id], group.isCreated else { return [] }
+  ///
+  /// The group does not merge because of this. If the member was wrong, its watchers therefore still get the events that follow.
+  mutating func advance(_ id: GroupID, to revision: Int64) {
+    guard let group = groups[id], group.isCreated else { return }
     groups[id]?.next = max(group.next, revision &+ 1)
     groups[id]?.shown = max(group.shown, revision)
-    groups[id]?.isCurrent = true
-    return merge(id)
+  }
+
+  func wasCreated(_ id: GroupID, before revision: Int64) -> Bool {
+    groups[id].map { $0.createdAt < revision } ?? false
   }
 
   /// Merges a group that has caught up into an older one of its range.

@@ -18,6 +18,8 @@ struct ConnectionCheck {
   var identity: ClusterIdentity = ClusterIdentity()
   /// `GET /history` has given the identity.
   private(set) var isFromPage: Bool = false
+  /// An etcd-swift proxy has answered.
+  private(set) var isProxy: Bool = false
   /// A later answer on the same connection may differ: a proxy has answered, or a member that has no history yet.
   private(set) var mayChange: Bool = false
   /// The connection also carries requests that are no gRPC. Without TLS, a Go member knows only gRPC over HTTP/2.
@@ -42,7 +44,7 @@ struct ConnectionCheck {
       json["cluster"] != nil || headers.contains(Self.field)
     else { return }
     (identity, isFromPage, servesPages) = (ClusterIdentity(json: json), true, true)
-    let isProxy: Bool = [Self.field, ConnectionPool.memberField].contains { headers.contains($0) }
+    isProxy = [Self.field, ConnectionPool.memberField].contains { headers.contains($0) }
     mayChange = identity.history == nil || isProxy
     func id(_ json: JSONValue?) -> MemberID? {
       json?.string.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
