@@ -9,6 +9,7 @@ final class WatchClient {
   /// The watches of the present stream by their IDs, from their creation requests on.
   private var requested: [Int64: WatchTruth] = [:]
   private var unanswered: [Int64] = []
+  private var canceled: Set<Int64> = []
   private var lastID: Int64 = 0
   private var stream: Stream?
 
@@ -78,9 +79,9 @@ final class WatchClient {
     case ..<4 where unanswered.isEmpty:
       stream.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
     case 4:
-      if let id = chance.pick(requested.keys.sorted()) {
-        stream.send(WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: id))))
-      }
+      guard let id = chance.pick(requested.keys.sorted()) else { break }
+      canceled.insert(id)
+      stream.send(WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: id))))
     // The socket is not read meanwhile.
     case 5: sleep(chance.span(upTo: .seconds(4)))
     default: break
@@ -113,6 +114,9 @@ final class WatchClient {
             ? Failure.userEmpty : response.cancelReason),
         attempt)
     }
+    expect(
+      !response.canceled || response.compactRevision != 0 || canceled.contains(response.watchID),
+      "\(attempt) has a watch canceled without a reason")
     if response.created {
       expect(
         !unanswered.isEmpty && unanswered.removeFirst() == response.watchID,

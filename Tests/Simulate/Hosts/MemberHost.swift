@@ -2,8 +2,10 @@ import EtcdBackend
 import EtcdBase
 import EtcdDisk
 import EtcdMVCC
+import EtcdMemoryStore
 import EtcdPlatform
 import EtcdRaft
+import EtcdRecovery
 import EtcdReplica
 import EtcdServer
 import EtcdStateMachine
@@ -20,7 +22,8 @@ final class MemberHost: ServerHost {
   private(set) var id: UInt64?
   private(set) var storeReplacedAt: Instant = now
   /// Its data was damaged, and it has not repaired it yet.
-  var isDamaged: Bool = false
+  var isDamaged: Bool = false { didSet { wasEverDamaged = wasEverDamaged || isDamaged } }
+  private var wasEverDamaged: Bool = false
   var hasLostLog: Bool = false
   /// The next start has `--force-new-cluster`.
   var isForced: Bool = false
@@ -101,6 +104,11 @@ final class MemberHost: ServerHost {
       } else {
         world.raft.started(self, replica)
       }
+      // A repair would otherwise hide a bug that has made the member's own files unreadable.
+      expect(
+        wasEverDamaged || world.accidents != nil
+          || Quarantine(MemoryDisk(machine.drive.content), directory).copies.allSatisfy { $0.kind != .damaged },
+        "\(name) has repaired itself, although no fault has damaged its data\n\(lines.joined(separator: "\n"))")
       isDamaged = isDamaged && isOdd
       hasCheckedStore = false
       thread.onBlocked = { [unowned self, weak replica] isBetweenTurns in

@@ -33,10 +33,17 @@ extension Director {
     guard let host = chance.pick(world.members),
       let oldest = host.machine.drive.content.files(suffix: ".wal").first?.path
     else { throw Miss() }
+    func newestSnapshot() -> String? { host.machine.drive.content.files(suffix: ".snap").last?.path }
+    put(100, at: host)
+    sleep(.seconds(1))
     // No write follows the snapshot, so none brings the commit index in the WAL up to date.
-    guard
-      keepWriting(at: [host], atMost: .seconds(40), until: { host.machine.drive.content.inodes[oldest] == nil })
-    else { throw Miss() }
+    let former = newestSnapshot()
+    for _ in 0..<30 where newestSnapshot() == former {
+      put(1, at: host)
+      sleep(.milliseconds(200))
+    }
+    try until(atMost: .seconds(40)) { host.machine.drive.content.inodes[oldest] == nil }
+    sleep(.milliseconds(100))
     host.kill(losesPower: true, downFor: .milliseconds(300))
   }
 

@@ -87,7 +87,11 @@ final class RaftChecker {
         replica.node.log.term(at: last.index) == last.term,
         "\(host.name) leads term \(term) without the committed entry \(last.index)")
     }
-    for progress in replica.node.progress where progress.match > 0 {
+    // A leader that is the only voter may not have written its term yet.
+    for progress in replica.node.progress
+    where progress.match > 0
+      && (progress.id != replica.id.rawValue || replica.node.log.term(at: progress.match) == term)
+    {
       guard promises[progress.id].map({ ($0.term, $0.lastIndex) < (term, progress.match) }) ?? true else {
         continue
       }

@@ -26,6 +26,9 @@ final class WatchTruth {
     let revision = response.header?.revision ?? 0
     if response.created, !response.canceled {
       expect(!isCreated, "\(attempt) has a watch created twice")
+      expect(
+        revision <= truth.state.revision,
+        "\(attempt) has a watch created at revision \(revision), which does not exist yet")
       isCreated = true
       next = next ?? revision + 1
     } else if response.compactRevision != 0 {

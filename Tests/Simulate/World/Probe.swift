@@ -15,8 +15,11 @@ struct Probe {
   /// Nil if the endpoint serves everything.
   func problem() -> String? {
     guard !host.traits.hasTenants || truth.state.access.isEnabled else { return nil }
+    // Behind a proxy with tenants, the health check has no certificate and belongs to no tenant.
+    let reportsHealth =
+      host.traits.servesHTTP && !(host.traits.hasTenants && (host as? ProxyHost)?.plan.upstream != nil)
     let writes = !host.traits.isReadOnly && host.traits.usesLeasing == world.plan.usesLeasing
-    return (read() ?? (writes ? write() : nil) ?? (host.traits.servesHTTP ? health() : nil)).map {
+    return (read() ?? (writes ? write() : nil) ?? (reportsHealth ? health() : nil)).map {
       "\(host.name) \($0)"
     }
   }
