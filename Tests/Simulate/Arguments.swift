@@ -43,7 +43,7 @@ struct Arguments {
       case "--minutes": minutes = value()
       case "--proxies": proxies = value() as Int
       case "--commit": commit = value()
-      case "--twice": runsTwice = true
+      case "--twice": (runsTwice, showsTrace) = (true, true)
       case "--keep-going": keepsGoing = true
       case "--loud": isLoud = true
       default:
@@ -56,7 +56,10 @@ struct Arguments {
   }
 
   var replayOptions: String {
-    ["--minutes \(minutes)", mode.rawValue, proxies.map { "--proxies \($0)" } ?? ""].filter { !$0.isEmpty }
+    [
+      "--minutes \(minutes)", mode.rawValue, proxies.map { "--proxies \($0)" } ?? "",
+      runsTwice ? "--twice" : "",
+    ].filter { !$0.isEmpty }
       .joined(separator: " ")
   }
 

@@ -19,6 +19,7 @@ import Testing
     "tokens": [{ $0.tokens = .signed }, { $0.tokens = .none }, { $0.tokens = .simple(ttl: .zero) }],
     "hashPassword": [{ $0.hashPassword = { "hash of \($0)".bytes } }],
     "lessor.minimumTTL": [{ $0.lessor.minimumTTL = 1 }, { $0.lessor.minimumTTL = 5_000 }],
+    "lessor.checkpointInterval": [{ $0.lessor.checkpointInterval = .seconds(1) }],
     "lessor.checkpoints": [{ $0.lessor.checkpoints = true }],
     "lessor.persistsCheckpoints": [{ $0.lessor.persistsCheckpoints = true }],
   ]

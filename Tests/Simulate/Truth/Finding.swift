@@ -15,6 +15,9 @@ func expect(_ holds: Bool, _ what: @autoclosure () -> String) {
 /// Whether the run prints its steps and the servers' logs.
 var isLoud: Bool = false
 
+/// Whether a loud run also prints all bytes that are sent, which shows where two runs part.
+var showsTrace: Bool = false
+
 func say(_ text: @autoclosure () -> String) {
   if isLoud { print("\(now.text)  \(text())") }
 }

@@ -1,16 +1,21 @@
 import CEtcdShim
 import EtcdBase
 import EtcdEvent
+import EtcdPlatform
 import Glibc
 
 /// Facts about this process, from the kernel.
 package enum ProcessFacts {
-  /// The limit of open descriptors; 0 if the kernel gives none.
+  /// The servers of the simulator share one process, whose usage differs from run to run. They report none.
+  private static var isSimulated: Bool { System.replacement != nil }
+
+  /// The limit of open descriptors;; 0 if the kernel gives none.
   package static var descriptorLimit: UInt64 { softLimit(of: RLIMIT_NOFILE) ?? 0 }
   package static var addressSpaceLimit: UInt64 { softLimit(of: RLIMIT_AS) ?? 0 }
 
   /// Since Linux 6.2 the directory's size is the number of descriptors. On older kernels its entries are counted.
   package static var openDescriptors: Int {
+    if isSimulated { return 0 }
     var facts = stat()
     if stat("/proc/self/fd", &facts) == 0, facts.st_size > 0 { return Int(facts.st_size) }
     guard let directory = opendir("/proc/self/fd") else { return probeOpenDescriptors().count }
@@ -21,10 +26,16 @@ package enum ProcessFacts {
   }
 
   package static var cpuSeconds: Double {
+    if isSimulated { return 0 }
     var usage = rusage()
     getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage)
     return Double(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec)
       + Double(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6
+  }
+
+  /// Memory of the C allocator.
+  package static var heap: cshim_heap {
+    isSimulated ? cshim_heap(used: 0, free: 0, arenas: 0, mapped: 0) : cshim_heap()
   }
 
   package struct Memory {
@@ -40,7 +51,7 @@ package enum ProcessFacts {
   private static func withStart<Value>(
     of path: String, byteCount: Int, _ body: (UnsafeRawBufferPointer) -> Value
   ) -> Value {
-    let descriptor: Int32 = cshim_open(path, O_RDONLY, 0)
+    let descriptor: Int32 = isSimulated ? -1 : cshim_open(path, O_RDONLY, 0)
     defer { if descriptor >= 0 { close(descriptor) } }
     return withUnsafeTemporaryAllocation(byteCount: byteCount, alignment: 1) { buffer in
       body(

@@ -23,6 +23,8 @@ final class SimulatedSocket: Descriptor {
   private var isClosed: Bool = false
   /// A firewall has forgotten the connection, and drops its packets.
   private var isSilenced: Bool = false
+  /// It has sent a TLS handshake, so its bytes depend on the random numbers of OpenSSL.
+  private var usesTLS: Bool = false
   private var inbox: Bytes = []
   private var hasPeerFinished: Bool = false
   private var flight: [(arrival: Instant, payload: Payload)] = []
@@ -89,8 +91,9 @@ final class SimulatedSocket: Descriptor {
     guard space > 0 else { return failure(EAGAIN) }
     var bytes = Bytes(buffer.prefix(space))
     fabric.rewrite?(route, &bytes)
-    scheduler.record(
-      route.port == Certificate.port ? UInt64(bytes.count) : bytes.reduce(0) { $0 &* 31 &+ UInt64($1) })
+    usesTLS = usesTLS || bytes.starts(with: [0x16, 0x03])
+    scheduler.record(usesTLS ? UInt64(bytes.count) : bytes.reduce(0) { $0 &* 31 &+ UInt64($1) })
+    if showsTrace, !usesTLS { say("\(route.from.name) sends to \(route.to.name): \(hex(bytes))") }
     unacknowledgedBytes += bytes.count
     // The receiver must cope with a message that is cut at any byte.
     let cut = chance.oneIn(16) ? chance.below(bytes.count) : 0

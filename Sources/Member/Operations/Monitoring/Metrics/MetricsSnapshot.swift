@@ -98,7 +98,7 @@ package struct MetricsSnapshot {
   package var startedWall: Int64 = 0
   package var wall: Int64 = 0
   /// Memory of the C allocator.
-  let heap = cshim_heap()
+  let heap = ProcessFacts.heap
 
   package init(counters: Metrics) { self.counters = counters }
 
