@@ -77,6 +77,10 @@ final class World {
     if let accidents { return accidents.play(until: end) }
     startClients()
     operatorProcess.spawn(OutageMonitor().run)
+    // A mirror that has lost its permission falls behind the compactions.
+    for proxy in proxies where proxy.traits.hasMirror && !plan.usesAuthentication {
+      operatorProcess.spawn(MirrorMonitor(proxy: proxy).run)
+    }
     if let scene {
       Director(scene).play(until: end)
     } else {
