@@ -21,8 +21,8 @@ need("/usr/bin/strace", "strace")
 
 # Instructions are those of the main thread on x86-64, as compiled by Swift 6.3. All other counts cover every thread.
 CEILINGS = {
-    "list of 1,000 keys": {"instructions": 1_220_000, "allocations": 14, "allocated bytes": 350_000, "copies": 1_075, "copied bytes": 590_000},
-    "page of 100 keys": {"instructions": 150_000, "allocations": 11, "allocated bytes": 7_000, "copies": 131, "copied bytes": 61_000},
+    "list of 1,000 keys": {"instructions": 960_000, "allocations": 14, "allocated bytes": 350_000, "copies": 1_075, "copied bytes": 590_000},
+    "page of 100 keys": {"instructions": 125_000, "allocations": 11, "allocated bytes": 7_000, "copies": 131, "copied bytes": 61_000},
     "watch event": {"instructions": 4_650, "allocations": 1.3, "allocated bytes": 200, "copies": 2.8, "copied bytes": 1_200},
     "replicated put": {"system calls": 49, "fsyncs": 3.1, "allocations": 130, "allocated bytes": 25_000, "copies": 560, "copied bytes": 75_000},
     "loaded member": {"anonymous MiB": 40, "resident MiB": 60},
@@ -97,8 +97,14 @@ def instructions(score):
         return print("SKIPPED: the ceilings on instructions are for x86-64")
     need("/usr/bin/valgrind", "valgrind")
     counter = InstructionCounter(OURS)
-    for name, work, operations in read_workloads(Server(counter.command, stored_keys(), FLAGS + FEW_TIMERS)):
-        check(score, name, lowest(lambda work: {"instructions": counter.by_thread(work)[0]}, work, operations))
+    member = Server(counter.command, stored_keys(), FLAGS + FEW_TIMERS)
+
+    def count(work):
+        # For some seconds after any major page fault, the member checks whether each row is in memory. That adds half to a list.
+        assert until(lambda: member.metric("etcd_disk_store_cold") == 0), "the store stays cold"
+        return {"instructions": counter.by_thread(work)[0]}
+    for name, work, operations in read_workloads(member):
+        check(score, name, lowest(count, work, operations))
 
 
 def replicated_put(score):
