@@ -51,7 +51,8 @@ package struct ThreadUsage {
 /// The operating system of the calling process.
 package enum System {
   /// Nil in every program but the simulator, which has a single thread and sets it whenever another simulated process runs.
-  package nonisolated(unsafe) static var replacement: (any OperatingSystem)?
+  /// It is a reference, so that the test for nil copies nothing.
+  package nonisolated(unsafe) static var replacement: (any OperatingSystem & AnyObject)?
 
   package static var current: any OperatingSystem { replacement ?? LinuxSystem() }
 

@@ -118,7 +118,9 @@ package final class Socket {
   private func readable() {
     let scratch = loop.scratch
     let count = network.receive(
-      descriptor, into: UnsafeMutableRawBufferPointer(rebasing: scratch.prefix(readBytes)), peeks: false)
+      descriptor,
+      into: UnsafeMutableRawBufferPointer(start: scratch.baseAddress, count: min(scratch.count, readBytes)),
+      peeks: false)
     if count > 0 {
       received(UnsafeRawBufferPointer(rebasing: scratch[..<count]))
     } else if count == 0 {
