@@ -134,10 +134,11 @@ final class MirroredWatches {
     hub.move([group])
   }
 
-  /// Nil if the pair before the change is compacted.
+  /// Nil if the pair before the change is compacted, or if the mirror has dropped its keys since the change.
   private func event(_ change: Change) -> KVEvent? {
     guard let previous = mirror.store.previousRecord(of: change),
-      let pair = try? KeyValue(decoding: change.record)
+      let pair = try? KeyValue(decoding: change.record),
+      !previous.isEmpty || !change.isDelete && pair.version == 1
     else { return nil }
     var event: KVEvent = KVEvent(type: change.isDelete ? .delete : .put, kv: pair)
     if !previous.isEmpty { event.prevKv = try? KeyValue(decoding: previous) }
