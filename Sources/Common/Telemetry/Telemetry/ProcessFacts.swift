@@ -6,10 +6,10 @@ import Glibc
 
 /// Facts about this process, from the kernel.
 package enum ProcessFacts {
-  /// The servers of the simulator share one process, whose usage differs from run to run. They report none.
+  /// The servers of the simulator share one process, whose usage differs from run to run. They report zeros instead.
   private static var isSimulated: Bool { System.replacement != nil }
 
-  /// The limit of open descriptors;; 0 if the kernel gives none.
+  /// The limit of open descriptors; 0 if the kernel gives none.
   package static var descriptorLimit: UInt64 { softLimit(of: RLIMIT_NOFILE) ?? 0 }
   package static var addressSpaceLimit: UInt64 { softLimit(of: RLIMIT_AS) ?? 0 }
 

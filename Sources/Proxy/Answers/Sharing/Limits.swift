@@ -8,7 +8,7 @@ extension Limits.GRPCProxy {
   static var progressReplyTime: TimeSpan { .milliseconds(500) }
   /// How often the positions of quiet watches are advanced. If a watch moves to another member, a compaction beyond its position ends it.
   static var positionInterval: TimeSpan { .seconds(1) }
-  /// The same after many requests without a reply.
+  /// The limit of the exponential backoff while progress requests get no reply.
   static var longestPositionInterval: TimeSpan { .seconds(300) }
   /// Progress requests of one stream that wait. Further ones share their replies.
   static var owedProgressReplies: Int { 1_024 }

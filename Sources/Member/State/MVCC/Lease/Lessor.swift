@@ -30,7 +30,6 @@ package final class Lessor {
     var queuedAt: Instant = Instant(nanoseconds: 0)
 
     var effectiveTTL: Int64 { remainingTTL > 0 ? remainingTTL : grantedTTL }
-
   }
 
   /// The last time that this member became the leader. Leases get their deadlines over the following turns: there may be a million.

@@ -246,7 +246,7 @@ package struct WatchTable {
 
   /// Every event up to `revision` has been delivered, so a compaction up to there no longer ends the watchers.
   ///
-  /// The group does not merge because of this. If the member was wrong, its watchers therefore still get the events that follow.
+  /// This never merges the group, so its watchers still get their events if the member has reported progress too early.
   mutating func advance(_ id: GroupID, to revision: Int64) {
     guard let group = groups[id], group.isCreated else { return }
     groups[id]?.next = max(group.next, revision &+ 1)
