@@ -26,6 +26,20 @@ import Testing
     #expect(heard == [.allowed, .passOn])
   }
 
+  @Test func `a failed probe does not renew an earlier permission`() {
+    let rights = ReadRights()
+    rights.remembers = true
+    var now = Instant(nanoseconds: 0)
+    var heard: [ReadRights.Verdict] = []
+    for status in [RPCStatus.futureRevision, RPCStatus.noLeader] {
+      now = now + .seconds(2)
+      _ = rights.check("a".bytes, [], token: "token".bytes, now: now, Caller { heard.append($0) })
+      for probe in rights.removeProbes() { rights.replied(status, to: probe.number, now: now) }
+    }
+    #expect(heard == [.allowed, .remembered])
+    #expect(rights.check("a".bytes, [], token: "token".bytes, now: now, Caller { _ in }) == nil)
+  }
+
   @Test func `a certificate user's verdict is not shared with other users or with a token of the same text`() {
     let (rights, now) = (ReadRights(), Instant(nanoseconds: 0))
     func read(token: String = "", user: String = "") -> ReadRights.Verdict? {
@@ -89,8 +103,8 @@ import Testing
 
     rights.isOutage = true
     #expect(read("ann", "lost") == .passOn)
-    #expect(read("ann", "kept") == .allowed)
-    #expect((0..<500).allSatisfy { read("busy", "k\($0)") == .allowed })
+    #expect(read("ann", "kept") == .remembered)
+    #expect((0..<500).allSatisfy { read("busy", "k\($0)") == .remembered })
     #expect(tick().isEmpty)
 
     rights.isOutage = false

@@ -20,6 +20,8 @@ package final class ReadRights {
     case refused(RPCStatus)
     /// No member has decided. One must answer the read itself.
     case passOn
+    /// No member has decided, but one allowed the read earlier. That counts only if the whole cluster is silent.
+    case remembered
   }
 
   /// A request for the owner to send, with this token as the client would. Then it calls `replied`.
@@ -115,7 +117,7 @@ package final class ReadRights {
   ) -> Verdict? {
     if allowEverything(now: now) { return .allowed }
     let read = Read(token: token, user: user, key: key, rangeEnd: rangeEnd)
-    if isOutage, remembers { return isRemembered(read) ? .allowed : .passOn }
+    if isOutage, remembers { return isRemembered(read) ? .remembered : .passOn }
     if let verdict = verdictOrProbe(read, now: now) { return verdict }
     checks[read]?.callers.append(caller())
     return nil
@@ -159,7 +161,7 @@ package final class ReadRights {
     let verdict = verdict(status, on: read, isLate: now - check.probedAt >= Limits.Mirror.rightTime)
     let callers: [any RightsCaller] = exchange(&check.callers, with: [])
     check.verdict = verdict
-    if verdict == .passOn { removeCheck(of: read) } else { checks[read] = check }
+    if verdict == .passOn || verdict == .remembered { removeCheck(of: read) } else { checks[read] = check }
     if read == .open, verdict == .allowed { openUntil = check.probedAt + Limits.Mirror.rightTime }
     for caller in callers { caller.rightsReplied(verdict) }
   }
@@ -180,8 +182,7 @@ package final class ReadRights {
     // No member accepts forwarded users any more, so a revocation would go unnoticed.
     case .passOn where !read.user.isEmpty && status?.code == .failedPrecondition:
       remembered.noteDenial(of: read)
-    // The member may be out of reach: what it said last holds until the mirror knows more.
-    case .passOn: return remembers && isRemembered(read) ? .allowed : .passOn
+    case .passOn, .remembered: return remembers && isRemembered(read) ? .remembered : .passOn
     }
     // Too late to count: the right may be gone.
     return isLate ? .passOn : verdict

@@ -377,9 +377,19 @@ package final class MirrorHost {
 
   /// Whether a client without a name may read these keys.
   package func checkRight(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (ReadRights.Verdict) -> Void) {
+    func decide(_ verdict: ReadRights.Verdict) {
+      verdict == .remembered ? checkSilence { done($0 ? .allowed : .passOn) } : done(verdict)
+    }
     let verdict: ReadRights.Verdict? = rights.check(
-      key, rangeEnd, token: [], now: loop.now, RightsCallback(done))
-    if let verdict { done(verdict) } else { sendProbes() }
+      key, rangeEnd, token: [], now: loop.now, RightsCallback(decide))
+    if let verdict { decide(verdict) } else { sendProbes() }
+  }
+
+  /// Calls `done` with true unless the cluster confirms the mirror. One member that fails a probe is no outage.
+  func checkSilence(_ done: @escaping (Bool) -> Void) {
+    guard !mirror.isClusterAway else { return done(true) }
+    mirror.wait(ConfirmationCallback { done($0 != .current) }, revision: 0, now: loop.now)
+    performEffects()
   }
 
   /// As `checkRight`, but always with a new probe.

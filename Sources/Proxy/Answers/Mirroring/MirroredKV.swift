@@ -95,6 +95,15 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   fileprivate func continueRead(_ call: ProxyCall, _ verdict: ReadRights.Verdict) {
     switch (verdict, call.server.query) {
     case (.allowed, let query?): read(call, access(to: query))
+    case (.remembered, let query?):
+      host.checkSilence { [weak self] isSilent in
+        guard let self, call.answer === self else { return }
+        if isSilent, case .now(let isOld) = access(to: query) {
+          read(call, .now(isOld: isOld))
+        } else {
+          passOn(call)
+        }
+      }
     case (.refused, .range(let range)?) where call.head.isAnonymous:
       // A member can give a probe another status than a forwarded JSON call, and clients of a mirror rely on the former.
       host.askAgain(range.key, range.rangeEnd) { [weak self] verdict in

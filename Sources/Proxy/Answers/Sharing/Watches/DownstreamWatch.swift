@@ -141,7 +141,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
       switch verdict {
       case .allowed: watchAllowed(create, range)
       case .refused(let refusal): refuse(refusal.message)
-      case .passOn:
+      case .passOn, .remembered:
         // Clients never repeat a refused watch. This one waits for a member, as the open ones do.
         checkTimer = Timer(hub.link.loop, after: Limits.GRPCProxy.streamRetryInterval) { [weak self] in
           self?.check(create, range)
