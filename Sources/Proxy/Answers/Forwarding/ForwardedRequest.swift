@@ -507,7 +507,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     if let length = reply.gauge.firstLength { context.onReplyBegins.take()?(length) }
     guard !isOver else { return }
     if reader.expectation != nil {
-      switch reader.checkOrder(bytes, forwarder.order, context) {
+      switch reader.checkOrder(bytes, forwarder.order, context, head: call.headers) {
       case .waiting: return
       case .stale: return readElsewhere()
       case .accepted(let start):

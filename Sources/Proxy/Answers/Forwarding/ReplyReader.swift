@@ -34,9 +34,9 @@ struct ReplyReader {
   }
 
   /// Reads the revision at the beginning of the reply. Nothing goes to the client before that.
-  mutating func checkOrder(_ bytes: UnsafeRawBufferPointer, _ order: RevisionOrder, _ call: ProxyCall)
-    -> Progress
-  {
+  mutating func checkOrder(
+    _ bytes: UnsafeRawBufferPointer, _ order: RevisionOrder, _ call: ProxyCall, head: HeaderList
+  ) -> Progress {
     // The first piece nearly always has the revision, and is not copied then.
     let start: Bytes? = held.isEmpty ? nil : exchange(&held, with: []) + bytes
     let found = if let start { start.withUnsafeBytes(Self.summary) } else { Self.summary(of: bytes) }
@@ -44,7 +44,10 @@ struct ReplyReader {
       held = start ?? Bytes(bytes)
       return .waiting
     }
-    guard order.accepts(revision, expectation.take() ?? .anyRevision) else { return .stale }
+    let isAccepted = order.accepts(revision, expectation.take() ?? .anyRevision) {
+      head.contains("etcd-stale-seconds")
+    }
+    guard isAccepted else { return .stale }
     call.onRevision?(revision)
     if length > Limits.GRPCProxy.cachedReplyBytes { call.onReply = nil }
     return .accepted(start)

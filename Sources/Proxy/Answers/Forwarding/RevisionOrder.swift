@@ -27,11 +27,14 @@ package final class RevisionOrder: ProxyState {
   package func saw(_ revision: Int64) { newest = max(newest, revision) }
 
   /// Returns false if the client must not see a reply with this revision.
-  func accepts(_ revision: Int64, _ expectation: Expectation) -> Bool {
+  ///
+  /// - Parameter isMarkedStale: a mirror has served the reply during an outage, so it is no better than a serializable one.
+  func accepts(_ revision: Int64, _ expectation: Expectation, isMarkedStale: () -> Bool) -> Bool {
     guard revision > 0 else { return true }
     switch expectation {
     case .serializable where revision < floor: return false
     case .linearizable(let seen) where revision < min(seen, newest):
+      if isMarkedStale() { return !isEnforced }
       regressedTo = revision
       onRegression()
     default: saw(revision)
