@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdHTTP
+import EtcdPlatform
 import EtcdRecovery
 import EtcdStateMachine
 import EtcdTLS
@@ -15,6 +16,12 @@ package struct RemoteClusterClient {
   package struct Found {
     package var members: [MemberRecord]
     package var clusterID: ClusterID
+  }
+
+  package struct Copy: Sendable {
+    package let member: MemberID
+    package var statement: CopyStatement?
+    package var hash: PeerHash?
   }
 
   private let tls: TLSContext?
@@ -62,9 +69,36 @@ package struct RemoteClusterClient {
     }
   }
 
-  /// The hash of a member's keys at a revision.
-  package func hash(from url: EndpointURL, revision: Int64, timeout: TimeSpan) -> CallOutcome<PeerHash> {
-    fetch(PeerHash.page(revision: revision, timeout: timeout), at: url).outcome.read(PeerHash.init)
+  /// What each member states about its copy, and the hash of its keys at a revision. The members are asked at the same time, so that
+  /// silent ones cost one timeout together.
+  package func hashes(of members: [MemberRecord], revision: Int64, timeout: TimeSpan) -> [Copy] {
+    let (client, copies) = (TransferBox(self), Mailbox<Copy>())
+    let threads = members.map { member in
+      Thread(name: "etcd-hash-check") {
+        copies.post(client.value.copy(of: member, revision: revision, timeout: timeout))
+      }
+    }
+    for thread in threads { thread.join() }
+    return copies.takeAll()
+  }
+
+  private func copy(of member: MemberRecord, revision: Int64, timeout: TimeSpan) -> Copy {
+    var copy = Copy(member: member.id)
+    var isSilent = false
+    switch statement(of: member, timeout: timeout) {
+    case .answered(let statement): copy.statement = statement
+    case .noAnswer: isSilent = true
+    case .refused, .notUnderstood: break
+    }
+    for url in member.peerEndpoints where copy.hash == nil {
+      let page = PeerHash.page(revision: revision, timeout: timeout)
+      if !isSilent, case .answered(let hash) = fetch(page, at: url).outcome.read(PeerHash.init) {
+        copy.hash = hash
+      } else {
+        log(.warning, "cannot check the hash of peer(\(url.text)) at revision \(revision)")
+      }
+    }
+    return copy
   }
 
   /// What a member states about its copy, at the first of its addresses that replies.

@@ -172,25 +172,16 @@ final class CorruptionCheck {
     )
     let hash = try HashComputation(store: stateMachine.store, revision: 0).finish()
     var told: [MemberID: UInt64] = [status.id: UInt64(hash.hash)]
-    for other in locate(proposer.releases.members) where other.id != status.id && !other.isWitness {
+    let others = locate(proposer.releases.members).filter { $0.id != status.id && !$0.isWitness }
+    for copy in remoteCluster.hashes(of: others, revision: hash.hashRevision, timeout: proposer.requestTimeout)
+    {
       // A member of another history has no say. The conflict is reported as soon as this member runs.
-      if case .answered(let statement) = remoteCluster.statement(of: other, timeout: proposer.requestTimeout),
-        statement.member == other.id, history.hear(statement) != nil
-      {
+      if let statement = copy.statement, statement.member == copy.member, history.hear(statement) != nil {
         continue
       }
-      for url in other.peerEndpoints {
-        guard
-          case .answered(let found) = remoteCluster.hash(
-            from: url, revision: hash.hashRevision, timeout: proposer.requestTimeout)
-        else {
-          log(.warning, "cannot check the hash of peer(\(url.text)) at revision \(hash.hashRevision)")
-          continue
-        }
-        if found.differs(from: hash) { log(.error, difference(hash, found, other.id)) }
-        if found.compactRevision == hash.compactRevision { told[other.id] = UInt64(found.hash) }
-        break
-      }
+      guard let found = copy.hash else { continue }
+      if found.differs(from: hash) { log(.error, difference(hash, found, copy.member)) }
+      if found.compactRevision == hash.compactRevision { told[copy.member] = UInt64(found.hash) }
     }
     switch verdict(on: told) {
     case .agreed: break
