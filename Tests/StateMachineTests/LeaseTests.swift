@@ -181,9 +181,9 @@ extension Lessor {
     #expect(second.state(of: LeaseID(1), now: at(400))?.remaining == 701)
     second.renew(LeaseID(1), now: at(401))
     #expect(second.state(of: LeaseID(1), now: at(401))?.remaining == 1_000)
-    #expect(second.mayHaveCheckpoint(LeaseID(1), areAllStored: true))
+    #expect(second.mayHaveCheckpoint(LeaseID(1)))
     second.checkpoint(LeaseID(1), remainingTTL: 0)
-    #expect(!second.mayHaveCheckpoint(LeaseID(1), areAllStored: false))
+    #expect(!second.mayHaveCheckpoint(LeaseID(1)))
   }
 
   @Test func `checkpoints stay in memory without the option`() throws {
@@ -192,8 +192,7 @@ extension Lessor {
     lessor.checkpoint(LeaseID(1), remainingTTL: 700)
     #expect(hex(backend.pairs(.lease)[0].value) == "080110e807")
     let restarted = self.lessor()
-    #expect(restarted.mayHaveCheckpoint(LeaseID(1), areAllStored: false), "other members may still have it")
-    #expect(!restarted.mayHaveCheckpoint(LeaseID(1), areAllStored: true))
+    #expect(restarted.mayHaveCheckpoint(LeaseID(1)), "other members may still have it")
   }
 
   @Test func `leases are listed by their deadline`() throws {

@@ -83,7 +83,6 @@ extension Replica {
   package func answer(_ queries: [LeaseQuery], now: Instant) -> [LeaseAnswer] {
     guard isLeader, lessor.isPrimary else { return queries.map { _ in .unknown } }
     leases.unapplied.update(from: node.log)
-    let areCheckpointsStored: Bool = isAlone || stateMachine.membership.isAtLeast(.v36)
     var cleared: [LeaseCheckpoint] = []
     let answers: [LeaseAnswer] = queries.map { query in
       if query.renews { lessor.renew(query.id, now: now) }
@@ -91,7 +90,7 @@ extension Replica {
         return leases.unapplied.isBeingGranted(query.id) ? .unknown : .gone
       }
       if leases.unapplied.isBeingChanged(query.id) { return .unknown }
-      if query.renews, lessor.mayHaveCheckpoint(query.id, areAllStored: areCheckpointsStored) {
+      if query.renews, lessor.mayHaveCheckpoint(query.id) {
         cleared.append(LeaseCheckpoint(id: query.id.rawValue, remainingTTL: 0))
         return .unknown
       }

@@ -146,12 +146,11 @@ package final class Lessor {
     }
   }
 
-  /// True if the next leader might give the lease less than its full TTL. That does not depend on this member's options.
-  ///
-  /// - Parameter areAllStored: every member stores its checkpoints, so none can have one that this member has lost.
-  package func mayHaveCheckpoint(_ id: LeaseID, areAllStored: Bool) -> Bool {
+  /// True if the next leader might give the lease less than its full TTL. That does not depend on this member's options, or on
+  /// the cluster version: another member, even one that joins later, can get a checkpoint from the log that this one has not stored.
+  package func mayHaveCheckpoint(_ id: LeaseID) -> Bool {
     guard let lease = leases[id] else { return false }
-    return lease.remainingTTL > 0 || !areAllStored && lease.isLoaded && isLong(lease)
+    return lease.remainingTTL > 0 || lease.isLoaded && isLong(lease)
   }
 
   // MARK: Requests answered from memory
