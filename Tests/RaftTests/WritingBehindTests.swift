@@ -42,6 +42,23 @@ import Testing
       try node.nextReady().messages.filter { $0.to == 2 }.map { $0.entries.map(\.index) } == [[5], [6], [7]])
   }
 
+  @Test func `an unanswered probe is repeated without its entries`() throws {
+    var node = makeNode(writing: .behind)
+    node.campaign()
+    try node.step(RaftMessage(type: .voteResp, to: 1, from: 2, term: 1))
+    node.stable(through: try #require(try node.nextReady().batch))
+    func appends(after message: RaftMessage) throws -> [[UInt64]] {
+      _ = node.ready()
+      try node.step(message)
+      return try node.nextReady().messages.filter { $0.to == 2 }.map { $0.entries.map(\.index) }
+    }
+    for _ in 0..<2 {
+      #expect(try appends(after: RaftMessage(type: .heartbeatResp, to: 1, from: 2, term: 1)) == [[]])
+    }
+    // The first probe was lost.
+    #expect(try appends(after: RaftMessage(type: .appResp, to: 1, from: 2, term: 1, index: 0)) == [[1]])
+  }
+
   @Test func `a read on a lone voter waits until it knows what its predecessors committed`() throws {
     // Entry 2 was acknowledged before the crash. The commit index on disk is older.
     var node = makeNode(voters: [1], terms: [1, 1], commit: 1, writing: .behind)

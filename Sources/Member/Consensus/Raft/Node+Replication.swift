@@ -179,7 +179,11 @@ extension Node {
       return
     }
     let wasPaused = tracker.members[place].isPaused
-    guard tracker.members[place].acknowledge(m.index) else { return }
+    // The response to a probe without entries may only repeat what is known.
+    guard
+      tracker.members[place].acknowledge(m.index)
+        || awaitsProbeResponse(at: place) && m.index == tracker.members[place].match
+    else { return }
     noteProgress(at: place)
     let progress = tracker.members[place]
     switch progress.state {
@@ -223,6 +227,7 @@ extension Node {
   }
 
   mutating func handleHeartbeatResponse(_ m: RaftMessage, at place: Int) {
+    let awaitsProbe: Bool = awaitsProbeResponse(at: place)
     tracker.members[place].isRecentlyActive = true
     tracker.members[place].isProbeSent = false
     tracker.members[place].isFit = m.rejectHint == 0
@@ -233,10 +238,19 @@ extension Node {
       noteProgress(at: place)
     } else if m.from == witness {
       feedWitness(evenIfEmpty: true)
+    } else if awaitsProbe, tracker.members[place].next >= log.firstIndex {
+      _ = sendEntries(at: place, through: tracker.members[place].next - 1, evenIfEmpty: true)
+      tracker.members[place].isProbeSent = true
     } else {
       sendAppend(at: place, evenIfEmpty: true)
     }
     confirmRead(m)
+  }
+
+  /// With `.behind`, such a probe is repeated without its entries, which may still be on their way. Every read causes a heartbeat, so
+  /// copies of them could occupy a slow link for minutes.
+  private func awaitsProbeResponse(at place: Int) -> Bool {
+    writesBehind && tracker.members[place].isProbeSent && tracker.members[place].id != witness
   }
 
   mutating func handleUnreachable(at place: Int) {
