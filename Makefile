@@ -17,11 +17,11 @@ SECONDS_PER_FUZZ ?= 600
 SEEDS ?= 1-600
 # Those with three proxies.
 PROXY_SEEDS ?= 1001-1200
-SCENE_SEEDS ?= 1-68
+SCENE_SEEDS ?= 1-72
 ACCIDENT_SEEDS ?= 1-150
 JOIN_SEEDS ?= 1-200
 # `make proof` runs the first of these seeds, and `make soak` all of them.
-PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-17 ACCIDENT_SEEDS=1-16 JOIN_SEEDS=1-50
+PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-18 ACCIDENT_SEEDS=1-16 JOIN_SEEDS=1-50
 SECONDS ?=
 # How long `make soak` runs. For `make simulate`, the simulated time of each seed.
 MINUTES ?=
@@ -178,12 +178,12 @@ $(OWN_RUFF):
 debug: libraries
 	$(DEBUG_TARGETS) bash -o pipefail -c "$(SWIFT) build $(DEBUG) --build-tests 2>&1 | $(QUIET)"
 
-# The log has thousands of lines. This prints the skipped tests, or after a failure the end of the log and the failed tests.
+# The log has thousands of lines. This prints the skipped tests, or after a failure the end of the log, the failed tests and the stack of a crash.
 unit: debug go-etcd
 ifneq ($(if $(ONLY),$(UNIT_TARGETS),all),)
 	eval "export $$($(ORIGINALS) --variables)" && \
 	  $(DEBUG_PROGRAMS)/etcd-swiftPackageTests.xctest --testing-library swift-testing $(if $(ONLY),--filter '(?i)$(ONLY)') > $(UNIT_LOG) 2>&1 || \
-	  { tail -n 100 $(UNIT_LOG); grep -a -A 3 '✘' $(UNIT_LOG); exit 1; }
+	  { tail -n 100 $(UNIT_LOG); grep -a -A 3 '✘' $(UNIT_LOG); grep -a -A 20 '^Thread .* crashed' $(UNIT_LOG); exit 1; }
 	@grep -a -e '➜' -e 'Test run with' $(UNIT_LOG)
 	@case "$$CI" in ''|false|0) ;; *) ! grep -aq '➜' $(UNIT_LOG) || { echo 'FAILED: CI allows no skipped test'; exit 1; } ;; esac
 else
