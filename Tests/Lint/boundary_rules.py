@@ -14,6 +14,7 @@ DIRECT_USES = [
     (r"SystemRandomNumberGenerator|RAND_bytes|(?<!System)\.(?:random|randomElement|shuffled|shuffle)\((?!.*using:)",
      "use `System.random`, a `SeededRandom` or `secureRandomBytes`"),
     (CALL % "getaddrinfo|getnameinfo|accept4|cshim_accept|setsockopt|getsockopt|eventfd|cshim_dns_search" + r"|\bsocket\(AF_", "use `Network`"),
+    (CALL % "gethostname", "use `System.current.hostName`"),
     (r"\bSystemDisk\(\)", "use `localDisk`"),
     (r"nonisolated\(unsafe\)(?: static)? var|^(?:\w+ )?let \w+.*\b(?:Mutex|Atomic)\b|static let \w+.*\b(?:Mutex|Atomic)\b|static let shared\b",
      "all servers in the simulator would share this state: use `PerProcess`"),

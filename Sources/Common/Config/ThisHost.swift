@@ -1,13 +1,10 @@
 import EtcdBase
+import EtcdPlatform
 import Glibc
 
 /// The facts about this machine from which `--join` derives its defaults.
 enum ThisHost {
-  static var name: String? {
-    var buffer = [CChar](repeating: 0, count: 256)
-    guard gethostname(&buffer, buffer.count - 1) == 0, buffer[0] != 0 else { return nil }
-    return String(utf8: buffer.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)))
-  }
+  static var name: String? { System.current.hostName.isEmpty ? nil : System.current.hostName }
 
   /// For a host without an IPv4 default route: its only IPv4 address, or else its only IPv6 address. Loopback and link-local addresses do
   /// not count. Nil if the choice would be a guess.

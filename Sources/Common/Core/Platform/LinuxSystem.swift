@@ -59,6 +59,12 @@ struct LinuxSystem: OperatingSystem {
 
   // MARK: The rest
 
+  var hostName: String {
+    var name = [CChar](repeating: 0, count: 256)
+    guard gethostname(&name, name.count - 1) == 0 else { return "" }
+    return String(utf8: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
+  }
+
   func randomNumber() -> UInt64 {
     var source = SystemRandomNumberGenerator()
     return source.next()

@@ -26,6 +26,8 @@ package protocol OperatingSystem: Sendable {
   /// What the calling thread has used since its start.
   var threadUsage: ThreadUsage { get }
 
+  /// Empty if the machine has none.
+  var hostName: String { get }
   /// Not for secrets: see `secureRandomBytes`.
   func randomNumber() -> UInt64
   /// Reads a configuration file or a file of the kernel to its end, or until there are at least `limit` bytes. `failure` is Go's text for

@@ -32,7 +32,7 @@ struct DebugPages {
   }
 
   private static var memory: JSONValue {
-    let heap = cshim_heap()
+    let heap = ProcessFacts.heap
     let fields: [(String, Int)] = [
       ("Alloc", heap.used), ("Sys", heap.arenas + heap.mapped), ("HeapAlloc", heap.used),
       ("HeapSys", heap.arenas + heap.mapped), ("HeapIdle", heap.free), ("HeapInuse", heap.used),

@@ -19,6 +19,8 @@ struct CompactionWork {
 
   /// Position in the index. Nil if no compaction is in progress.
   var cursor: KeyIndex.CompactionCursor?
+  /// The last compaction that this process ran to its end. A store from elsewhere may have rows that its compaction left behind.
+  var cleanRevision: Int64?
   private var waiting: [Int64] = []
   /// Rows to remove. Each slice has its own array: one large array would be copied as it grows, which takes
   /// milliseconds for a million rows.

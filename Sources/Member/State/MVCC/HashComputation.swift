@@ -75,7 +75,7 @@ package final class HashComputation {
     self.compactRevision = compactRevision
     precedesCompaction = true
     crc.update(Bucket.key.name.bytes)
-    if store.cleanRevision == compactRevision, !store.isCopy {
+    if store.compaction.cleanRevision == compactRevision, !store.isCopy {
       (replaced, nextReplacing) = ([], Revision(main: compactRevision + 1))
     }
   }
@@ -186,12 +186,9 @@ package final class HashComputation {
     if row.main > compactRevision { return true }
     if keepsAny, let replaced {
       if isTombstone || replaced.contains(row) { return false }
-    } else if keepsAny {
-      let kept = store.index.state(StoredRecord(record).summary.key, at: revision)
-      if kept?.modified != row { return false }
-    } else if !record.isEmpty {
-      // The result must not depend on how far the last compaction has got.
-      let kept = store.index.state(StoredRecord(record).summary.key, at: compactRevision)
+    } else if keepsAny || !record.isEmpty {
+      // Without any key, the result must still not depend on how far the last compaction has got.
+      let kept = store.index.state(StoredRecord(record).summary.key, at: keepsAny ? revision : compactRevision)
       if kept?.modified != row { return false }
     }
     return !(isTombstone && row.main == compactRevision)

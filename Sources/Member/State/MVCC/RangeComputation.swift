@@ -230,7 +230,7 @@ package final class RangeComputation: SlicedReply {
   /// when the final chunk is complete. That chunk has the header, the last row if there is one, `more` and the count.
   package func writeChunk(bytes: Int, wait: DiskWait? = nil, to output: inout ByteWriter) -> Bool {
     if !isInRow, !hasEarlierRows { begin(&output) }
-    let rows: Int = didBegin ? 1 : min(Limits.Range.sliceRows, plan.hits.count - 1 - done)
+    let rows: Int = didBegin ? 1 : min(store.sliceRows, plan.hits.count - 1 - done)
     let slice: Slice = Slice(rows: rows, end: output.count + bytes, splitsRows: true, wait: wait)
     if let (hit, written) = split {
       write(hit, from: written, slice, to: &output)
@@ -312,7 +312,7 @@ package final class RangeComputation: SlicedReply {
   private func fetchAhead(from key: Bytes, rows: Int, _ wait: DiskWait?) {
     let rows: Int = min(rows, Limits.DiskReads.aheadRows)
     var hits: [RangePlan.Hit] = []
-    _ = store.index.forEach(range.from(key), at: revision, keyBudget: Limits.Range.sliceRows) { found in
+    _ = store.index.forEach(range.from(key), at: revision, keyBudget: store.sliceRows) { found in
       if request.passes(found.state) { hits.append(RangePlan.Hit(found)) }
       return hits.count < rows
     }
@@ -492,12 +492,11 @@ extension Store {
     let range = KeyRange(request.key, request.rangeEnd)
     let isNow = request.revision <= 0 || request.revision == currentRevision
     if isNow, request.countOnly { return false }
-    if isNow, request.limit > 0, request.limit <= Limits.Range.sliceRows, request.isPlain || request.isLastPage
-    {
+    if isNow, request.limit > 0, request.limit <= sliceRows, request.isPlain || request.isLastPage {
       return false
     }
     // A past revision is read key by key, including deleted keys.
-    if (isNow ? index.countLive(range) : index.keyCount) > Limits.Range.sliceRows { return true }
+    if (isNow ? index.countLive(range) : index.keyCount) > sliceRows { return true }
     // Sorting copies all values, however short the reply is.
     return request.sortTarget == .value
       && rowBytes(request, below: Limits.Range.sliceBytes) > Limits.Range.sliceBytes

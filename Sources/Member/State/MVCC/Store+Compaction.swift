@@ -119,7 +119,7 @@ extension Store {
   private func finishCompaction(_ revision: Int64) -> CompactionProgress {
     backend.put(.meta, CompactionKey.finished, RevisionKey.encode(Revision(main: revision), isTombstone: false))
     compaction.cursor = nil
-    cleanRevision = revision
+    compaction.cleanRevision = revision
     return .finished(revision)
   }
 }

@@ -63,7 +63,7 @@ extension Store {
     switch body {
     case .put(let put): return hasRows(of: put, wait)
     case .deleteRange(let delete):
-      return hasRows(of: delete, previousRows: needsReply ? Limits.Range.sliceRows : 0, wait)
+      return hasRows(of: delete, previousRows: needsReply ? sliceRows : 0, wait)
     case .leaseRevoke(let revoke): return hasWatchedRows(of: LeaseID(revoke.id), wait)
     case .range(let range): return hasRows(of: range, wait)
     case .txn(let txn):

@@ -43,7 +43,7 @@ extension Store {
   {
     let wantsRecords: Bool = needsReply && request.prevKv
     let fits: Bool =
-      wantsRecords && index.countLive(KeyRange(request.key, request.rangeEnd)) <= Limits.Range.sliceRows
+      wantsRecords && index.countLive(KeyRange(request.key, request.rangeEnd)) <= sliceRows
     var result: DeleteResult = deleteInTxn(
       request, previousBytes: fits ? Limits.Range.sliceBytes : 0, into: &changes)
     if wantsRecords, result.previous.count < result.deleted {

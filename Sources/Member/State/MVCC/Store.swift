@@ -34,9 +34,9 @@ package final class Store {
   var pins = Slab<Int64>()
   /// Rows that only readers below this revision need may be gone: the compaction there has started.
   var removedBelow: Int64 = -1
-  /// The last compaction that this process ran to its end. A store from elsewhere may have rows that its compaction left behind.
-  var cleanRevision: Int64?
 
+  /// A read of more rows is answered in slices: see `RangeComputation`.
+  package var sliceRows: Int = Limits.Range.sliceRows
   /// A deletion of more keys is deferred: see `Store+Deletion`. Only an owner that calls `continueDeletions` may lower it.
   package var deletionSlice: Int = .max
   /// True while rows of a deferred deletion, or rows behind it, are not written.
@@ -68,7 +68,7 @@ package final class Store {
     swap(&leasedKeys, &other.leasedKeys)
     swap(&waitingRows, &other.waitingRows)
     isDeleting = false
-    cleanRevision = nil
+    compaction.cleanRevision = nil
     compaction = other.compaction
     copiedRevision = other.copiedRevision
     currentRevision = other.currentRevision

@@ -45,7 +45,7 @@ extension Store {
 
   /// True if a `TxnComputation` should run this read-only transaction.
   package func isLarge(_ request: TxnRequest) -> Bool {
-    replyRows(request, limit: Limits.Range.sliceRows) > Limits.Range.sliceRows
+    replyRows(request, limit: sliceRows) > sliceRows
   }
 
   /// Bytes of the rows that a range returns or sorts by, counted until they exceed `bound`.

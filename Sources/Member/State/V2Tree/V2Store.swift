@@ -11,6 +11,8 @@ package final class V2Store {
   package internal(set) var stats = V2Stats()
   /// The wall clock in nanoseconds since 1970. The caller sets it. TTLs in replies are computed from it.
   package var unixNow: Int64 = 0
+  /// A directory with more nodes is printed on a thread.
+  package var listedNodes: Int = Limits.V2.listedNodes
   /// Of the last deletion or expiry.
   package internal(set) var lastRemovedFiles: Int = 0
 

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdHTTP
+import EtcdPlatform
 import EtcdUpstream
 
 /// Where clients reach a proxy.
@@ -22,7 +23,7 @@ package struct AdvertisedURLs: Sendable {
     }
     return listening.map {
       $0.isWildcard
-        ? EndpointURL(scheme: $0.scheme, host: hostName(), port: $0.port).text : $0.text
+        ? EndpointURL(scheme: $0.scheme, host: System.current.hostName, port: $0.port).text : $0.text
     }
   }
 

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdForwarding
 import EtcdHTTP
+import EtcdPlatform
 import EtcdProxyHistory
 import EtcdServices
 import EtcdUpstream
@@ -66,7 +67,9 @@ final class ProxyMemberList: AnswerSource {
   private func members(for exchange: Exchange) -> [ClusterMember] {
     var proxies = (registration?.proxies ?? []).map { (name: $0.name, urls: [$0.address]) }
     if proxies.isEmpty {
-      proxies = [(hostName(), hidesMembers ? advertised.urls(for: exchange) : [advertised.address])]
+      proxies = [
+        (System.current.hostName, hidesMembers ? advertised.urls(for: exchange) : [advertised.address])
+      ]
     }
     return proxies.map { name, urls in
       ClusterMember(

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInternalClient
+import EtcdPlatform
 import EtcdUpstream
 import EtcdWire
 
@@ -93,7 +94,7 @@ final class Registration {
 
   /// The form of clientv3/naming.
   private var value: String {
-    let name = "{\"name\":\(goQuoted(hostName()))}"
+    let name = "{\"name\":\(goQuoted(System.current.hostName))}"
     return "{\"Op\":0,\"Addr\":\(goQuoted(address)),\"Metadata\":\(goQuoted(name))}"
   }
 

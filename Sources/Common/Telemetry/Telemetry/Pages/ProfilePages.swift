@@ -94,7 +94,7 @@ package final class ProfilePages {
 
   /// The first line has the format that pprof reads. Single allocations are not sampled, so none are listed.
   private func heap(_ request: PageRequest) {
-    let heap = cshim_heap()
+    let heap = ProcessFacts.heap
     PlainText.reply(
       request.exchange, 200,
       """

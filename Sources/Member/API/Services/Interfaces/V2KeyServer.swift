@@ -30,7 +30,7 @@ extension V2KeyServer {
   ) {
     tree.unixNow = loop.wallNanoseconds
     do throws(V2Error) {
-      let limit = isLarge == nil ? Int.max : Limits.V2.listedNodes
+      let limit = isLarge == nil ? Int.max : tree.listedNodes
       guard let event = try tree.get(request.path, recursive: request.recursive, nodeLimit: limit) else {
         isLarge?()
         return

@@ -60,7 +60,7 @@ final class RangeSender: ResponseSender {
   }
 
   private func measure() throws(RPCStatus) -> SendProgress {
-    guard let count = try computation.measure(rows: Limits.Range.stepRows, wait: wait) else { return .ready }
+    guard let count = try computation.measure(rows: stepRows, wait: wait) else { return .ready }
     try store.requireIntactReads(since: damagedReads)
     guard count <= Limits.Request.replyBytes else { throw .sendTooLarge(count) }
     byteCount = count
@@ -75,7 +75,7 @@ final class RangeSender: ResponseSender {
       let start: Int = output.count
       defer { discardIfDamaged(&output, from: start) }
       isComplete = try computation.write(
-        rows: Limits.Range.stepRows, bytes: stepBytes, splitsRows: call.json == nil, wait: wait, to: &output)
+        rows: stepRows, bytes: stepBytes, splitsRows: call.json == nil, wait: wait, to: &output)
     }
     try store.requireIntactReads(since: damagedReads)
     guard isComplete else { return .ready }
@@ -85,7 +85,7 @@ final class RangeSender: ResponseSender {
 
   private func sendChunk(of range: RangeComputation) throws(RPCStatus) -> SendProgress {
     guard call.exchange.canSend else { return .blocked }
-    guard try range.prepareChunk(rows: Limits.Range.stepRows, wait: wait) else { return .ready }
+    guard try range.prepareChunk(rows: stepRows, wait: wait) else { return .ready }
     let bytes: Int = stepBytes
     var isLast: Bool = false
     if range.isInRow {
@@ -113,6 +113,8 @@ final class RangeSender: ResponseSender {
   private func discardIfDamaged(_ output: inout ByteWriter, from start: Int) {
     if store.damagedReads != damagedReads { output.truncate(to: start) }
   }
+
+  private var stepRows: Int { min(Limits.Range.stepRows, store.sliceRows) }
 
   private var stepBytes: Int {
     call.exchange.isCrowded ? Limits.Connection.crowdedReplyBytes : Limits.Range.stepBytes
