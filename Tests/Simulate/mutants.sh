@@ -4,12 +4,12 @@
 # named mirror-* and proxy-* run with three proxies, accident-* with accidents, and join-* in their own simulator. Without a mutant, nothing
 # may be found.
 #
-#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-170 MINUTES=1 SCRATCH=…
+#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-180 MINUTES=1 SCRATCH=…
 #   mutants.sh none       only the run without a mutant
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 seeds=${SEEDS:-1-600}
-scenes=${SCENES:-1-170}
+scenes=${SCENES:-1-180}
 minutes=${MINUTES:-1}
 scratch=$(realpath -m "${SCRATCH:-.build-mutants}")
 mutations=Tests/Simulate/Mutations
@@ -48,15 +48,15 @@ simulate_join=$(build simulate-join)
 if printf '%s\n' "$@" | grep -qv '^join-'; then simulate=$(build simulate); fi
 
 # What it prints goes to the file; fails where something was found.
-play_proxies() { "$simulate" --proxies 3 --seeds "$seeds" --minutes "$minutes" > "$1" 2>&1; }
 play_accidents() { "$simulate" --accidents --proxies 1 --seeds "$seeds" --minutes 2 > "$1" 2>&1; }
 play_join() { "$simulate_join" --seeds "${JOIN_SEEDS:-$seeds}" > "$1" 2>&1; }
+play_proxies() { play "$1" --proxies 3; }
 play() {
   local first=${seeds%-*} last=${seeds#*-} middle
   middle=$((first + (last - first) / 10))
-  "$simulate" --seeds "$first-$middle" --minutes "$minutes" > "$1" 2>&1 &&
+  "$simulate" "${@:2}" --seeds "$first-$middle" --minutes "$minutes" > "$1" 2>&1 &&
     "$simulate" --scenes --seeds "$scenes" --minutes "$minutes" > "$1" 2>&1 &&
-    "$simulate" --seeds "$middle-$last" --minutes "$minutes" > "$1" 2>&1
+    "$simulate" "${@:2}" --seeds "$middle-$last" --minutes "$minutes" > "$1" 2>&1
 }
 
 names=("$@")

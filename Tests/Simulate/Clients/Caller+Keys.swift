@@ -44,6 +44,7 @@ extension Caller {
     sent.key = local(range.key)
     sent.rangeEnd = local(range.rangeEnd)
     let stream = start("KV/RangeStream", sent, timeout: .seconds(5))
+    stream.attempt.isRangeStream = true
     if !wait(atMost: .seconds(5), until: { stream.isOver }) { stream.cancel() }
     var whole = RangeResponse()
     while let part = (stream.takeMessage() as RangeStreamResponse?)?.rangeResponse {
@@ -77,7 +78,7 @@ extension Caller {
 }
 
 extension TxnResponse {
-  fileprivate init(_ header: ResponseHeader?, _ only: ResponseOp.Response) {
+  init(_ header: ResponseHeader?, _ only: ResponseOp.Response) {
     self.init(header: header, succeeded: true, responses: [ResponseOp(response: only)])
   }
 }

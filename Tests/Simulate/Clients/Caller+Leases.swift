@@ -16,7 +16,8 @@ extension Caller {
       expect(
         truth.explains(window) { $0.leases[response.id]?.grantIndex ?? 0 > attempt.floor },
         "\(attempt) gets a lease that was not granted")
-      truth.leases.promised(response.id, ttl: response.ttl, to: attempt, in: window)
+      let granted = window.first { truth.steps[$0].state.leases[response.id]?.grantIndex ?? 0 > attempt.floor }
+      truth.leases.promised(response.id, ttl: response.ttl, to: attempt, in: (granted ?? 0)...window.upperBound)
     case .failure(let failure):
       truth.checkRefusal(failure, of: attempt, in: window) { state throws(State.Refusal) in
         if state.leases[id] != nil { throw .leaseExists }
@@ -45,6 +46,16 @@ extension Caller {
     return failure
   }
 
+  /// Revokes a lease, and grants its ID again without waiting. A leader appends both in this order, so nothing may end the new lease early.
+  func replace(_ id: Int64, ttl: Int64) {
+    truth.leases.willReplace(id)
+    let revocation = start("Lease/LeaseRevoke", LeaseRevokeRequest(id: id), timeout: .seconds(5))
+    _ = grant(ttl: ttl, id: id)
+    if (finish(revocation) as Reply<LeaseRevokeResponse>).failure?.blamesEndpoint == true {
+      truth.leases.willRevoke(id)
+    }
+  }
+
   /// Renews a lease on a keep-alive stream, which is opened if necessary. Returns false if the lease is gone.
   func renew(_ id: Int64, on stream: inout Stream?, timeout: TimeSpan) -> Reply<Bool> {
     let open = stream.flatMap { $0.isOver ? nil : $0 } ?? open("Lease/LeaseKeepAlive")
@@ -60,7 +71,7 @@ extension Caller {
     say("\(attempt): the renewal of \(id) returns \(response.ttl)")
     expect(response.id == id, "\(attempt) renews lease \(id), and gets a reply for \(response.id)")
     guard response.ttl > 0 else {
-      checkGone(id, attempt)
+      truth.checkGone(id, attempt)
       return .success(false)
     }
     // A shared renewal can be a third of the longest TTL old.
@@ -78,18 +89,8 @@ extension Caller {
   func inspect(_ id: Int64) -> Failure? {
     let (reply, attempt): (Reply<LeaseTimeToLiveResponse>, _) = call(
       "Lease/LeaseTimeToLive", LeaseTimeToLiveRequest(id: id, keys: true))
-    guard let response = reply.value else { return reply.failure }
-    guard response.grantedTTL > 0 else {
-      checkGone(id, attempt)
-      return nil
-    }
-    let window = truth.window(of: attempt)
-    let keys = Set(response.keys.map { endpoint.traits.namespace + $0 })
-    expect(
-      truth.explains(window) { $0.leases[id]?.ttl == response.grantedTTL }
-        && truth.explains(window) { Set($0.keys(of: id)) == keys },
-      "\(attempt): no state in \(truth.describe(window)) explains \(shown(response))")
-    return nil
+    if let response = reply.value { truth.check(response, ofLease: id, attempt) }
+    return reply.failure
   }
 
   func listLeases() -> Failure? {
@@ -107,9 +108,4 @@ extension Caller {
     return nil
   }
 
-  private func checkGone(_ id: Int64, _ attempt: Attempt) {
-    expect(
-      truth.explains(truth.window(of: attempt)) { $0.leases[id] == nil },
-      "\(attempt) is told that the live lease \(id) is gone")
-  }
 }

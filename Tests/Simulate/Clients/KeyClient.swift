@@ -36,9 +36,13 @@ final class KeyClient {
           serializable: chance.oneIn(3))
       ).failure
     }
+
     // The expiry of a lease would bypass the leasing protocol.
     let requests = RandomRequests(leases: traits.isIsolated || traits.usesLeasing ? [] : world.recentLeases)
-    let request = traits.isReadOnly && !chance.oneIn(30) ? requests.read() : requests.any()
+    let request =
+      traits.hasMirror && chance.oneIn(4)
+      ? requests.serializableTransaction()
+      : traits.isReadOnly && !chance.oneIn(30) ? requests.read() : requests.any()
     let timeout =
       chance.oneIn(30)
       ? chance.span(upTo: .milliseconds(10))
@@ -49,4 +53,5 @@ final class KeyClient {
       "the readonly proxy \(caller.endpoint.name) accepts a write")
     return reply.failure
   }
+
 }

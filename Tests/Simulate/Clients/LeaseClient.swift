@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdWire
 
 /// Grants a lease, renews it for a while, and then revokes or abandons it. Some clients grant the same ID again and again, and some renew
 /// the leases of others.
@@ -8,6 +9,8 @@ final class LeaseClient {
   private let caller: Caller
   /// 0 if the cluster chooses.
   private var ownID: Int64
+  /// When its lease was last granted or renewed.
+  private var renewedAt: Instant = now
 
   init(_ name: String, number: Int) {
     caller = Caller(name, user: "root") { !$0.traits.isReadOnly && !$0.traits.isIsolated }
@@ -33,12 +36,16 @@ final class LeaseClient {
   }
 
   private func use(_ id: Int64, ttl: Int64) {
+    renewedAt = now
     world.recentLeases = world.recentLeases.suffix(3) + [id]
     if chance.oneIn(2), let failure = caller.inspect(id) { caller.recover(from: failure) }
-    keepAlive(id, ttl: ttl)
-    guard !chance.oneIn(3) else { return }
+    guard keepAlive(id, ttl: ttl), !chance.oneIn(3) else { return }
     // A revocation near the deadline races with the expiry.
-    if chance.oneIn(2) { caller.wait(atMost: .seconds(ttl) - chance.span(upTo: .milliseconds(300))) }
+    if chance.oneIn(2) {
+      caller.wait(
+        atMost: renewedAt + .seconds(ttl) + chance.span(upTo: .milliseconds(150)) - .milliseconds(50) - now)
+      if caller.endpoint === world.leader { return caller.replace(id, ttl: ttl) }
+    }
     if let failure = caller.revoke(id, timeout: chance.among(.milliseconds(20), .seconds(5))) {
       caller.recover(from: failure)
     }
@@ -46,7 +53,9 @@ final class LeaseClient {
     if chance.oneIn(2), let failure = caller.inspect(id) { caller.recover(from: failure) }
   }
 
-  private func keepAlive(_ id: Int64, ttl: Int64) {
+  /// Returns false if the client abandons the lease.
+  @discardableResult
+  private func keepAlive(_ id: Int64, ttl: Int64) -> Bool {
     var stream: Stream?
     defer { stream?.cancel() }
     var pause = TimeSpan.zero
@@ -55,13 +64,23 @@ final class LeaseClient {
       if chance.oneIn(5), let failure = chance.oneIn(3) ? caller.listLeases() : caller.inspect(id) {
         caller.recover(from: failure)
       }
+      // An unchecked renewal on the former stream may still be in progress.
+      let former = caller.endpoint.traits.shares || chance.oneIn(5) ? stream.take() : nil
+      defer { former?.cancel() }
+      former?.send(LeaseKeepAliveRequest(id: id))
+      let overlaps = !caller.wait(atMost: chance.span(upTo: .seconds(2))) { former?.hasMessage ?? true }
       switch caller.renew(id, on: &stream, timeout: .milliseconds(500) + chance.span(upTo: .seconds(4))) {
-      case .success(false): return
-      case .success(true): pause = chance.span(upTo: .milliseconds(ttl * chance.among(333, 333, 1_000)))
+      case .success(false): return true
+      // Only an expiry shows whether the TTL of such a reply was right.
+      case .success(true) where overlaps: return false
+      case .success(true):
+        renewedAt = now
+        pause = chance.span(upTo: .milliseconds(ttl * chance.among(333, 333, 1_000)))
       case .failure(let failure):
         caller.recover(from: failure)
         pause = .zero
       }
     }
+    return true
   }
 }

@@ -5,6 +5,7 @@ import EtcdWire
 /// Follows a key or a prefix through `/kv/` of a proxy, with `If-None-Match` and `wait`.
 final class PollingClient {
   private let caller: Caller
+  private let sendsPassword: Bool = chance.oneIn(2)
   private let key: Bytes? = chance.oneIn(3) ? nil : Keys.random()
   /// The tag of the last result, and its values.
   private var known: (tag: String, values: [Bytes])?
@@ -17,12 +18,12 @@ final class PollingClient {
       let path =
         "/kv/?key=\(String(utf8: caller.local(key ?? Keys.all.start)))" + (key == nil ? "&prefix" : "")
         + (wait > 0 ? "&wait=\(wait)s" : "")
-      let stream = caller.fetch(
-        "GET", path, headers: known.map { ["if-none-match": $0.tag] } ?? [:], timeout: .seconds(Int64(wait + 8))
-      )
+      var headers = sendsPassword ? basicAuthentication(as: "root") : [:]
+      if let known { headers.add("if-none-match", known.tag) }
+      let stream = caller.fetch("GET", path, headers: headers, timeout: .seconds(Int64(wait + 8)))
       if stream.failure == nil, [200, 304, 404].contains(stream.status), caller.endpoint.traits.servesKV {
         check(stream)
-      } else if stream.status != 401 || !caller.authenticate() {
+      } else if stream.status != 401 || sendsPassword || !caller.authenticate() {
         caller.recover(from: Failure(.broken))
       }
       caller.wait(atMost: chance.span(upTo: world.plan.clientPause * 2))

@@ -7,7 +7,8 @@ struct RandomRequests {
   var leases: [Int64] = []
 
   func any() -> TxnRequest {
-    switch chance.below(100) {
+    if world.plan.hasChurn, chance.oneIn(2) { return churn() }
+    return switch chance.below(100) {
     case ..<40: TxnRequest(only: .requestPut(put()))
     case ..<80: read()
     case ..<86: TxnRequest(only: .requestDeleteRange(deletion()))
@@ -30,6 +31,21 @@ struct RandomRequests {
       }
     }
     return TxnRequest(compare: [comparison()], success: ranges(), failure: ranges())
+  }
+
+  private func churn() -> TxnRequest {
+    guard truth.state.pair(Keys.key(0)) == nil else {
+      return TxnRequest(
+        only: .requestDeleteRange(DeleteRangeRequest(key: Keys.all.start, rangeEnd: Keys.all.end)))
+    }
+    let puts = (0..<world.plan.keyCount).map { PutRequest(key: Keys.key($0), value: Values.next()) }
+    return TxnRequest(success: puts.map { RequestOp(request: .requestPut($0)) })
+  }
+
+  /// No cache of a proxy answers it, so its age shows that of a mirror.
+  func serializableTransaction() -> TxnRequest {
+    let ranges = [RequestOp(request: .requestRange(range(isSerializable: true, mayBePast: false)))]
+    return TxnRequest(compare: [comparison()], success: ranges, failure: ranges)
   }
 
   /// Mostly the newest revision, which is the one that a lagging member does not have yet.

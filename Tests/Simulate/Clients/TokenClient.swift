@@ -11,6 +11,11 @@ final class TokenClient {
 
   func step() {
     if chance.oneIn(2) { caller.failOver() }
+    if chance.oneIn(4),
+      let mirror = chance.pick(world.proxies.filter { $0.traits.hasMirror && !$0.traits.isIsolated })
+    {
+      caller.use(mirror)
+    }
     if truth.state.access.isEnabled, chance.oneIn(8) {
       caller.user = chance.pick(truth.state.access.users.keys.sorted())
       if caller.authenticate(timeout: .seconds(1)), let token = caller.token {
@@ -23,7 +28,7 @@ final class TokenClient {
   }
 
   func repeatRequest() {
-    let timeout = TimeSpan.milliseconds(300)
+    let timeout = TimeSpan.milliseconds(caller.endpoint.traits.hasMirror ? chance.among(300, 2_000) : 300)
     switch kind {
     case .read: caller.run(TxnRequest(only: .requestRange(RangeRequest(key: Keys.key(0)))), timeout: timeout)
     case .write:

@@ -10,7 +10,7 @@ final class V2Client {
   func run() {
     while world.hasTraffic {
       let key = "k\(chance.below(3))"
-      let stream = chance.oneIn(2) ? write(key) : read(key)
+      let stream = chance.oneIn(2) ? write(key) : chance.oneIn(4) ? list() : read(key)
       if stream.failure != nil || stream.status >= 500 || chance.oneIn(40) {
         caller.recover(from: stream.failure ?? Failure(.broken))
       }
@@ -64,6 +64,22 @@ final class V2Client {
     guard chance.oneIn(3), let value, let index = json["node"]?["modifiedIndex"]?.uint64 else { return stream }
     if chance.oneIn(4) { caller.failOver() }
     return awaitChange(of: key, from: value, after: index)
+  }
+
+  private func list() -> Stream {
+    let isQuorum = chance.oneIn(2)
+    let stream = caller.fetch("GET", "/v2/keys/app?recursive=true&quorum=\(isQuorum)")
+    guard stream.failure == nil, stream.status == 200 else { return stream }
+    var values: [String: String] = [:]
+    for node in (try? JSONValue(parsing: stream.body))?["node"]?["nodes"]?.array ?? [] {
+      values[String(node["key"]?.string?.dropFirst("/app/".count) ?? "")] = node["value"]?.string
+    }
+    let window = truth.window(of: stream.attempt, mayBeStale: !isQuorum, staleSeconds: stream.staleSeconds)
+    expect(
+      truth.explains(window) { $0.v2Values == values },
+      "\(stream.attempt): no state in \(truth.describe(window)) explains the v2 directory")
+    counts.add("v2 reads")
+    return stream
   }
 
   private func awaitChange(of key: String, from value: String, after index: UInt64) -> Stream {

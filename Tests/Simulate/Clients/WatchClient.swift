@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdHTTP
 import EtcdWire
 
 /// Keeps a few watches on one stream, and resumes them elsewhere if the stream ends. It never leaves a stream because it is quiet, so a watch
@@ -11,7 +12,7 @@ final class WatchClient {
   private var unanswered: [Int64] = []
   private var canceled: Set<Int64> = []
   private var lastID: Int64 = 0
-  private var stream: Stream?
+  private let usesJSON: Bool = chance.oneIn(4)
 
   init(_ name: String) {
     caller = Caller(name)
@@ -28,7 +29,9 @@ final class WatchClient {
   private static func randomWatch() -> WatchCreateRequest {
     var request = WatchCreateRequest(
       key: Keys.random(), progressNotify: chance.oneIn(2), prevKv: chance.oneIn(3), fragment: chance.oneIn(3))
-    if !chance.oneIn(3) {
+    if chance.oneIn(6) {
+      request.key = Keys.all.start + "quiet".bytes
+    } else if !chance.oneIn(3) {
       (request.key, request.rangeEnd) = chance.oneIn(3) ? (Keys.all.start, Keys.key(5)) : Keys.all
     }
     if chance.oneIn(3) { request.filters = [chance.among(.noput, .nodelete)] }
@@ -39,8 +42,7 @@ final class WatchClient {
   func run() {
     while !world.isOver {
       caller.user = world.hasTraffic ? world.user(replacing: caller.user) : "root"
-      let stream = caller.open("Watch/Watch")
-      self.stream = stream
+      let stream = open()
       let failure = serve(stream)
       say("\(stream.attempt): the watch stream ends: \(failure)")
       stream.cancel()
@@ -53,14 +55,22 @@ final class WatchClient {
     caller.disconnect()
   }
 
+  /// A client of the JSON API sends all its requests at the start.
+  private func open() -> Stream {
+    guard usesJSON, caller.endpoint.traits.servesHTTP else { return caller.open("Watch/Watch") }
+    let body = watches.flatMap { creation(of: $0).json() }
+    return caller.begin("POST", "/v3/watch", body: body, version: .http2, timeout: nil)
+  }
+
   private func serve(_ stream: Stream) -> Failure {
     var nextWhim = now
     while !world.isOver {
       for watch in watches where !requested.values.contains(where: { $0 === watch }) {
-        create(watch, on: stream)
+        guard stream.isGRPC else { return Failure(.gaveUp) }
+        stream.send(creation(of: watch))
       }
       caller.wait(atMost: .milliseconds(300)) { stream.hasMessage || stream.isOver }
-      while let response: WatchResponse = stream.takeMessage() {
+      while let response: WatchResponse = stream.isGRPC ? stream.takeMessage() : stream.takeLine() {
         if let failure = receive(response, of: stream.attempt) { return failure }
       }
       if stream.isOver { return stream.failure ?? Failure(.broken) }
@@ -74,7 +84,7 @@ final class WatchClient {
 
   private func actOnWhim(_ stream: Stream) {
     stream.isReading = !world.hasTraffic || chance.oneIn(10) != stream.isReading
-    guard world.hasTraffic else { return }
+    guard world.hasTraffic, stream.isGRPC else { return }
     switch chance.below(24) {
     case ..<4 where unanswered.isEmpty:
       stream.send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
@@ -88,7 +98,7 @@ final class WatchClient {
     }
   }
 
-  private func create(_ watch: WatchTruth, on stream: Stream) {
+  private func creation(of watch: WatchTruth) -> WatchRequest {
     lastID += 1
     requested[lastID] = watch
     unanswered.append(lastID)
@@ -97,7 +107,7 @@ final class WatchClient {
     request.rangeEnd = caller.local(request.rangeEnd)
     request.startRevision = watch.next ?? 0
     request.watchID = lastID
-    stream.send(WatchRequest(requestUnion: .createRequest(request)))
+    return WatchRequest(requestUnion: .createRequest(request))
   }
 
   /// Returns a failure if the client must begin a new stream.

@@ -13,11 +13,16 @@ struct BitRot {
   func strike() -> Bool {
     guard host.replica != nil, host.machine.drive.syncsInProgress == 0, host.process?.disk.hasFailed == false
     else { return false }
-    let disk = host.machine.drive.content.copy()
-    guard let expected = read(disk) else { finding("\(host.name): its own log cannot be read ") }
-    let files = disk.files(suffix: ".wal") + disk.files(suffix: ".snap")
-    guard let file = chance.pick(files) else { return false }
-    let place = spoil(&file.inode.content)
+    guard let expected = read(host.machine.drive.content.copy()) else {
+      finding("\(host.name) cannot read its own log")
+    }
+    for _ in 0..<8 { flipBit(of: host.machine.drive.content.copy(), expecting: expected) }
+    return true
+  }
+
+  private func flipBit(of disk: DiskContent, expecting expected: Found) {
+    guard let file = chance.pick(disk.files(suffix: ".wal") + disk.files(suffix: ".snap")) else { return }
+    let place = spoil(&file.inode.content, isLog: file.path.hasSuffix(".wal"))
     if let found = read(disk) {
       // A snapshot that cannot be read gives way to an older one, with more of the log behind it.
       let behind = found.entries.drop { $0.index <= expected.snapshot }
@@ -29,13 +34,19 @@ struct BitRot {
           + "snapshot \(found.snapshot), \(found.entries.count) entries, \(found.state), not \(expected.snapshot), "
           + "\(expected.entries.count) entries, \(expected.state)")
     }
-    return true
   }
 
-  private func spoil(_ bytes: inout Bytes) -> Int {
+  private func spoil(_ bytes: inout Bytes, isLog: Bool) -> Int {
     // Somewhere in what was written, not in the room behind it.
     let end = (bytes.lastIndex { $0 != 0 } ?? 0) + 1
-    let place = chance.below(end)
+    // No checksum covers the length before each record, which is padded to eight bytes.
+    let lengths = sequence(first: 0) { [bytes] in
+      let next = $0 + 8 + (bytes[$0..<$0 + 4].reversed().reduce(0) { $0 << 8 | Int($1) } + 7) / 8 * 8
+      return next + 8 <= end ? next : nil
+    }
+    let place =
+      isLog && end > 8 && chance.oneIn(2)
+      ? (chance.pick(Array(lengths)) ?? 0) + chance.below(3) : chance.below(end)
     bytes[place] ^= 1 << UInt8(chance.below(8))
     return place
   }

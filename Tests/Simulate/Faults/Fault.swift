@@ -4,16 +4,19 @@ enum Fault: CaseIterable {
   case loss, slowNetwork, slowLink, narrowLink, oneWayCut, cutLink, isolatedServer, isolatedLeader, briefOutage,
     outage,
     partition, bridge, flapping
-  case cutClients
+  case cutClients, slowResponses
   // Connections
   case refusedLink, refusedLeader, resetConnections, resetStorm, lostResponses, halfOpenConnections
   case lateNames, failingNames, partialNames
   // Processes
   case kill, killLeader, powerCut, powerCutOfLeader, powerCutOfAll, killDuringSync, restartLoop, gracefulStop
-  case pause, pauseLeader, reload
+  case pause, pauseLeader, migratedLeader, reload
   // Disks
   case slowDisk, slowDisks, hangingDisk, ioError, ioErrorAtStart, fullDisk, bitRot, lostLog, damagedStore,
     emptiedProxy
   // Clocks
   case drift, wallClockJump
+
+  /// Some kinds of requests may work under it while others fail.
+  var isPartial: Bool { [.slowNetwork, .slowLink, .refusedLeader].contains(self) }
 }

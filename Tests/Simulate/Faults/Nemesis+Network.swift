@@ -19,7 +19,10 @@ extension Nemesis {
         for: .seconds(15))
     case .slowLink:
       impair(
-        [Impairment(.delay(chance.span(upTo: .seconds(3))), from: from, to: to, port: port)], for: .seconds(30))
+        [
+          Impairment(
+            .delay(chance.span(upTo: .milliseconds(chance.among(600, 3_000)))), from: from, to: to, port: port)
+        ], for: .seconds(30))
     case .narrowLink:
       impair(
         [Impairment(.bandwidth(bytesPerSecond: chance.among(5_000, 50_000)), from: from, to: to)],
@@ -35,6 +38,11 @@ extension Nemesis {
     case .bridge: partition(around: member.machine)
     case .flapping: flap(chance.among(isolation(of: host), both(.blackHole, from, to)), times: 8)
     case .cutClients: impair(both(.blackHole, [world.clientProcess.machine], [host.machine]), for: .seconds(20))
+    case .slowResponses:
+      let receiver = chance.pick(world.proxies)?.machine ?? world.clientProcess.machine
+      let sources = chance.among(world.members, [member]).map(\.machine)
+      impair(
+        [Impairment(.delay(chance.span(upTo: .seconds(3))), from: sources, to: [receiver])], for: .seconds(15))
     case .refusedLink: refuse(from: from, to: to, port: port)
     case .refusedLeader: refuse(from: machines, to: [leader.machine], port: 2380)
     case .resetConnections: for socket in sockets(of: host) where chance.oneIn(2) { socket.reset() }
@@ -54,7 +62,7 @@ extension Nemesis {
     later(within: longest, fabric.impair(impairments))
   }
 
-  private func both(_ kind: Impairment.Kind, _ some: [Machine], _ others: [Machine], port: UInt16? = nil)
+  func both(_ kind: Impairment.Kind, _ some: [Machine], _ others: [Machine], port: UInt16? = nil)
     -> [Impairment]
   {
     [

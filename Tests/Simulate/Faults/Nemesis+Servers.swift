@@ -17,6 +17,11 @@ extension Nemesis {
     case .gracefulStop: chance.among(host, leader).stop()
     case .pause: pause(host)
     case .pauseLeader: pause(leader)
+    case .migratedLeader:
+      // As after the migration of a virtual machine, the process continues before its peers can reach it.
+      let peers = world.members.map(\.machine)
+      let reconnect = fabric.impair(both(.blackHole, [leader.machine], peers, port: 2380))
+      pause(leader) { self.later(within: .seconds(1), reconnect) }
     case .reload: return chance.pick(world.proxies)?.reload() != nil
     case .emptiedProxy:
       guard let proxy = chance.pick(world.proxies) else { return false }
@@ -29,6 +34,14 @@ extension Nemesis {
     default: return beginAtDisk(fault, of: chance.among(host, leader), member)
     }
     return true
+  }
+
+  /// Kills a member while it creates its data directory.
+  func interruptFirstStart() {
+    let member = world.members[0]
+    poll(atMost: .seconds(1), every: .microseconds(100)) { member.machine.drive.syncsInProgress > 0 }
+    sleep(chance.span(upTo: .milliseconds(chance.among(0, 0, 30))))
+    member.kill(losesPower: chance.oneIn(4), downFor: .milliseconds(100))
   }
 
   private func beginAtDisk(_ fault: Fault, of host: ServerHost, _ member: MemberHost) -> Bool {
@@ -59,10 +72,13 @@ extension Nemesis {
     later(within: .seconds(20)) { drive.slowness = 1 }
   }
 
-  private func pause(_ host: ServerHost) {
-    guard let process = host.process else { return }
-    process.pause()
-    later(within: .seconds(chance.among(1, 4, 4, 30)), process.resume)
+  private func pause(_ host: ServerHost, then resumed: @escaping () -> Void = {}) {
+    guard let process = host.process else { return resumed() }
+    if chance.oneIn(2) { process.pause() } else { process.pausesInTurn = true }
+    later(within: .seconds(chance.among(1, 4, 4, 30))) {
+      process.resume()
+      resumed()
+    }
   }
 
   private func restartAgainAndAgain(_ host: ServerHost, times: Int) {

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdReplica
 
 /// Injects faults, several at a time, and ends each of them after a while.
 final class Nemesis {
@@ -15,11 +16,20 @@ final class Nemesis {
     while true {
       sleep(min(chance.span(upTo: world.plan.faultPause * 2), end - now))
       guard now < end else { return }
+      if chance.oneIn(2) {
+        poll(atMost: .milliseconds(300), every: .milliseconds(1)) {
+          world.leader?.replica?.hasWaitingCallers ?? true
+        }
+      }
       guard let fault = chance.pick(world.plan.faults), begin(fault) else { continue }
       say("fault: \(fault)")
       counts.add("\(fault)")
       world.noteDisturbance()
-      if chance.oneIn(10), world.accidents == nil, SteadyFaults.isDecidable { holdSteady() }
+      if chance.oneIn(fault.isPartial ? 2 : 12), world.accidents == nil,
+        SteadyFaults.isDecidable
+      {
+        holdSteady()
+      }
     }
   }
 

@@ -24,6 +24,7 @@ final class MemberHost: ServerHost {
   /// Its data was damaged, and it has not repaired it yet.
   var isDamaged: Bool = false { didSet { wasEverDamaged = wasEverDamaged || isDamaged } }
   private var wasEverDamaged: Bool = false
+  private var hasHadEntries: Bool = false
   var hasLostLog: Bool = false
   /// The next start has `--force-new-cluster`.
   var isForced: Bool = false
@@ -35,6 +36,9 @@ final class MemberHost: ServerHost {
     self.isWitness = isWitness
     priority = world.plan.hasPriorities && !isWitness ? chance.below(4) : 1
     super.init(name)
+    if world.plan.memberOptions["quota-backend-bytes"] == nil, chance.oneIn(2) {
+      machine.drive.fragmentedBytes = 2 << 20
+    }
     if world.plan.hasRemoteMembers, chance.oneIn(3) { machine.distance = chance.span(upTo: .milliseconds(20)) }
   }
 
@@ -90,8 +94,8 @@ final class MemberHost: ServerHost {
     options["identity-proxies"] = Certificate.commonName
   }
 
-  /// A first start needs DNS, and that of a joining member also needs the cluster.
-  override var mayExit: Bool { id == nil || isRemoved || isDamaged || world.accidents != nil }
+  /// A start with an empty log needs DNS, and that of a joining member also needs the cluster.
+  override var mayExit: Bool { !hasHadEntries || isRemoved || isDamaged || world.accidents != nil }
 
   override func prepare() {
     let thread = SimulatedThread.current
@@ -128,6 +132,7 @@ final class MemberHost: ServerHost {
   }
 
   private func observe(_ replica: Replica, isBetweenTurns: Bool) {
+    hasHadEntries = hasHadEntries || replica.node.stableIndex > 0
     let state = replica.stateMachine
     let isReplaced = state.backend !== backend
     if isReplaced {

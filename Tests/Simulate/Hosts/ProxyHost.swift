@@ -64,6 +64,7 @@ final class ProxyHost: ServerHost {
       options["endpoints"] = (plan.upstream.map { [$0] } ?? configuredMembers as [ServerHost]).map(\.proxiedURL)
         .joined(separator: ",")
       options["listen-addr"] = address
+      if options["resolver-prefix"] != nil { options["advertise-client-url"] = address }
     }
     machine.files[Self.configurationPath] = options.yaml
     machine.files[ProxyPlan.tenantsPath] = plan.tenants

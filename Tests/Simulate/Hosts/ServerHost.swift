@@ -30,6 +30,8 @@ class ServerHost {
 
   var name: String { machine.name }
   var isRunning: Bool { process?.isPaused == false }
+  /// It runs, and is not about to be paused.
+  var keepsRunning: Bool { isRunning && process?.pausesInTurn == false }
   var hostName: String { world.plan.usesNames ? machine.hostName : listenHost }
   var listenHost: String { addressText(machine.ip) }
   var address: String { listenHost + ":2379" }

@@ -16,6 +16,8 @@ final class SimulatedProcess: OperatingSystem, @unchecked Sendable {
   let disk: SimulatedDisk
   private(set) var isAlive: Bool = true
   private(set) var isPaused: Bool = false
+  /// It pauses as soon as one of its loops reads a second socket in one turn.
+  var pausesInTurn: Bool = false
   /// Called if the process exits by itself, with the reason.
   var onExit: (String) -> Void = { _ in }
   private var threads: [SimulatedThread] = []
@@ -69,7 +71,7 @@ final class SimulatedProcess: OperatingSystem, @unchecked Sendable {
   func pause() { isPaused = true }
 
   func resume() {
-    isPaused = false
+    (isPaused, pausesInTurn) = (false, false)
     for thread in exchange(&wokenInPause, with: []) {
       scheduler.after(chance.span(upTo: .microseconds(200)), thread.wakeAtOnce)
     }
@@ -114,6 +116,7 @@ final class SimulatedProcess: OperatingSystem, @unchecked Sendable {
     for thread in waiters.removeValue(forKey: ObjectIdentifier(condition)) ?? [] { thread.wake() }
   }
 
+  var hostName: String { machine.name }
   func randomNumber() -> UInt64 { chance.next() }
 
   func read(file path: String, limit: Int) -> (bytes: Bytes, failure: String?) {

@@ -15,6 +15,7 @@ final class SimulatedThread {
   /// Called whenever the thread has blocked or was killed while it ran. The argument is true between two turns of an event loop.
   var onBlocked: ((Bool) -> Void)?
   private var isBetweenTurns: Bool = false
+  private var hasReadInTurn: Bool = false
   private var fiber: OpaquePointer?
   private let body: () -> Void
   /// Counts the calls of `block`, so that the timeout of an earlier one is ignored.
@@ -41,7 +42,18 @@ final class SimulatedThread {
   func block(until deadline: Instant? = nil, isBetweenTurns: Bool = false) {
     if let deadline { scheduler.at(deadline) { [waits] in self.resume(from: waits) } }
     self.isBetweenTurns = isBetweenTurns
+    if isBetweenTurns { hasReadInTurn = false }
     fiber_suspend()
+  }
+
+  /// Call it before the thread reads a socket. If it is preempted or paused there, more bytes arrive in the middle of its turn.
+  func willRead() {
+    if exchange(&hasReadInTurn, with: true), exchange(&process.pausesInTurn, with: false) {
+      process.pause()
+      block(until: now)
+    } else if chance.oneIn(process.machine.readsPerPreemption) {
+      sleep(until: now + chance.span(upTo: process.machine.longestWakeDelay))
+    }
   }
 
   /// Schedules the thread after a seeded delay, as a kernel would.

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdHTTP
 import EtcdWire
 
 /// Moves the leader, defragments, compares hashes, raises and clears alarms, and reads the pages that monitoring reads.
@@ -6,7 +7,11 @@ final class MaintenanceOperator {
   private static let pages: [String] = [
     "/metrics", "/health", "/health?serializable=true", "/readyz?verbose", "/livez", "/version", "/diagnosis",
     "/diagnosis/cluster", "/history",
-    "/v2/members", "/v2/stats/self", "/v2/stats/leader", "/v2/stats/store", "/v2/keys/app?recursive=true",
+    "/v2/members", "/v2/stats/self", "/v2/stats/leader", "/v2/stats/store", "/v2/members/leader",
+    "/v2/machines", "/diagnosis/events", "/diagnosis/revision?revision=5",
+    "/diagnosis/revision?at=4000000010", "/console/activity", "/console/load", "/console/space",
+    "/console/locks",
+    "/console/clients?leases=1,2", "/console/deleted?key=L2FwcC9rMA==", "/console/user", "/debug/top",
   ]
 
   private let caller: Caller = Caller("the operator", user: "root")
@@ -27,7 +32,8 @@ final class MaintenanceOperator {
   private func act() {
     switch chance.below(30) {
     case ..<8: compareHash()
-    case ..<16: _ = caller.fetch("GET", chance.pick(Self.pages) ?? "/")
+    case ..<16: readPage()
+    case 24..<28 where world.plan.changesVersion: changeVersion()
     case 16: moveLeader()
     case 17:
       _ = caller.insist("Maintenance/Defragment", DefragmentRequest(), attempts: 1) as DefragmentResponse?
@@ -50,6 +56,20 @@ final class MaintenanceOperator {
       if !truth.state.fullMembers.isEmpty, let leader = world.leader {
         Self.reclaimSpace(with: caller, at: leader)
       }
+    }
+  }
+
+  private func readPage() {
+    let stream = caller.fetch("GET", chance.pick(Self.pages) ?? "/")
+    guard stream.failure == nil, stream.headers["content-type"] == "application/json" else { return }
+    expect((try? JSONValue(parsing: stream.body)) != nil, "\(stream.attempt) gets a page with invalid JSON")
+  }
+
+  private func changeVersion() {
+    let request = DowngradeRequest(
+      action: chance.among(.validate, .enable, .enable, .cancel), version: chance.among("3.4", "3.5", "3.6"))
+    if caller.insist("Maintenance/Downgrade", request, attempts: 1) as DowngradeResponse? != nil {
+      counts.add("downgrade requests")
     }
   }
 

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdHTTP
 import EtcdReplica
 import EtcdStateMachine
 import EtcdWire
@@ -36,21 +37,31 @@ final class MembershipOperator {
       records.count(where: { !$0.isLearner && $0.id != record.id && !leaving.contains($0.id) }) >= 2
     {
       let wasLeaving = !leaving.insert(record.id).inserted
+      if chance.oneIn(4) { return sendToV2("DELETE", "/" + record.id.hex) }
       if send("MemberRemove", MemberRemoveRequest(id: record.id.rawValue))?.message
         == "etcdserver: unhealthy cluster", !wasLeaving
       {
         leaving.remove(record.id)
       }
     } else if chance.oneIn(8), let record = chance.pick(records) {
+      if chance.oneIn(2) { return sendToV2("PUT", "/" + record.id.hex, peerURL: record.peerURLs[0]) }
       send("MemberUpdate", MemberUpdateRequest(id: record.id.rawValue, peerURLs: record.peerURLs))
     } else if voterCount < 5, world.members.count < Self.mostMachines {
       let isWitness = world.plan.hasWitness && !world.members.contains { $0.isWitness && !$0.isRemoved }
       let host = world.addMember(isWitness: isWitness)
+      if !isWitness, chance.oneIn(6) { return sendToV2("POST", "", peerURL: host.peerURL) }
       send(
         "MemberAdd",
         MemberAddRequest(
           peerURLs: [host.peerURL], isLearner: !isWitness && !chance.oneIn(3), isWitness: isWitness))
     }
+  }
+
+  private func sendToV2(_ method: String, _ path: String, peerURL: String? = nil) {
+    var headers = basicAuthentication(as: "root")
+    headers.add("content-type", "application/json")
+    let body = peerURL.map { #"{"peerURLs":["\#($0)"]}"#.bytes }
+    _ = caller.fetch(method, "/v2/members" + path, headers: headers, body: body)
   }
 
   @discardableResult

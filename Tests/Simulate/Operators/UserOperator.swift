@@ -44,15 +44,14 @@ final class UserOperator {
       send("RoleAdd", AuthRoleAddRequest(name: role))
       grantPermission(to: role)
     } else if access.users.count < 3 {
-      addUser()
+      addUser("user\(chance.below(3))")
     } else {
       return false
     }
     return true
   }
 
-  private func addUser() {
-    let name = "user\(chance.below(3))"
+  private func addUser(_ name: String) {
     send("UserAdd", AuthUserAddRequest(name: name, password: name))
     send("UserGrantRole", AuthUserGrantRoleRequest(user: name, role: chance.among("all", "all", "some")))
   }
@@ -76,7 +75,11 @@ final class UserOperator {
     }
     let role = chance.among("all", "some")
     switch chance.below(50) {
-    case ..<6: send("UserDelete", AuthUserDeleteRequest(name: user))
+    case 34 where world.plan.disablesAuthentication, 40..<44 where world.plan.disablesAuthentication:
+      send("AuthDisable", AuthDisableRequest())
+    case ..<6, 40..<44:
+      send("UserDelete", AuthUserDeleteRequest(name: user))
+      if chance.oneIn(2) { addUser(user) }
     case ..<12: send("UserChangePassword", AuthUserChangePasswordRequest(name: user, password: user))
     case ..<14: send("UserChangePassword", AuthUserChangePasswordRequest(name: "root", password: "root"))
     case ..<20: send("UserGrantRole", AuthUserGrantRoleRequest(user: user, role: role))
@@ -87,7 +90,7 @@ final class UserOperator {
         "RoleRevokePermission",
         AuthRoleRevokePermissionRequest(role: role, key: range(of: role).start, rangeEnd: range(of: role).end))
     case 33: send("RoleDelete", AuthRoleDeleteRequest(role: role))
-    case 34, 40..<44: send("AuthDisable", AuthDisableRequest())
+
     case 35: send("UserGet", AuthUserGetRequest(name: user))
     case 36: send("RoleGet", AuthRoleGetRequest(role: role))
     case 37: send("UserList", AuthUserListRequest())

@@ -19,7 +19,7 @@ enum Certificate {
     var bytes = Bytes(repeating: 0, count: 4_096)
     let count = fread(&bytes, 1, bytes.count, pipe)
     invariant(pclose(pipe) == 0, "the simulator needs the program openssl")
-    let start = bytes.firstRange(of: "-----BEGIN CERTIFICATE".utf8)?.lowerBound ?? 0
+    let start = bytes.offset(of: "-----BEGIN CERTIFICATE".bytes) ?? 0
     return [keyPath: String(utf8: bytes[..<start]), path: String(utf8: bytes[start..<count])]
   }()
 }

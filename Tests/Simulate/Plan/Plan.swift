@@ -11,6 +11,10 @@ struct Plan {
   var hasGoMembers: Bool = chance.oneIn(6)
   var changesMembers: Bool = chance.oneIn(4)
   var usesAuthentication: Bool = chance.oneIn(2)
+  var disablesAuthentication: Bool = chance.oneIn(2)
+  var hasV2Users: Bool = chance.oneIn(4)
+  /// The operator lowers the cluster version, and raises it again.
+  var changesVersion: Bool = chance.oneIn(5)
   /// The proxies next to the members serve tenants, and reach the members over TLS.
   var hasTenants: Bool = chance.oneIn(4)
   /// URLs have host names instead of addresses.
@@ -24,12 +28,17 @@ struct Plan {
   var knobs: [Knob: Int] = Plan.drawKnobs()
   var proxyCount: Int = chance.among(0, 0, 1, 2, 2, 3)
 
+  /// Every proxy has a mirror of all keys, and no other feature.
+  var mirrorsAll: Bool = false
   var keyClients: Int = 1 + chance.below(4)
+  var pipeliningClients: Int = chance.among(0, 1, 2)
   var leaseClients: Int = chance.below(4)
   var lockClients: Int = chance.among(0, 2, 3)
   var watchClients: Int = 1 + chance.below(4)
   var v2Clients: Int = chance.among(0, 0, 2)
   var keyCount: Int = 2 + chance.below(9)
+  /// Clients often write all keys at once, and delete them again.
+  var hasChurn: Bool = chance.oneIn(4)
   var longestValue: Int = chance.among(3_000, 3_000, 40_000)
   /// The mean time between two requests of a client.
   var clientPause: TimeSpan = .milliseconds(chance.among(30, 100, 400))
@@ -50,7 +59,9 @@ struct Plan {
     case .benchmark: arrangeForBenchmark()
     }
     hasWitness = hasWitness && memberCount > 1
-    usesLeasing = usesLeasing && proxyCount > 0 && !usesAuthentication
+    usesLeasing = usesLeasing && proxyCount > 0
+    usesAuthentication = usesAuthentication && !usesLeasing
+    hasV2Users = hasV2Users && !usesAuthentication
     hasTenants = hasTenants && proxyCount > 0 && usesAuthentication && !hasGoMembers
     if hasGoMembers { (hasPriorities, changesMembers) = (false, false) }
   }
@@ -69,6 +80,7 @@ struct Plan {
     if chance.oneIn(2) { knobs[.deletionSliceKeys] = 1 }
     if chance.oneIn(2) { knobs[.watchSliceRows] = chance.among(1, 5) }
     if chance.oneIn(2) { knobs[.watchFragmentBytes] = chance.among(1, 200) }
+    if chance.oneIn(2) { knobs[.readSliceRows] = chance.among(1, 3) }
     if !chance.oneIn(4) { knobs[.leaseCheckpointSeconds] = 1 }
     return knobs
   }
@@ -79,13 +91,15 @@ struct Plan {
     (hasWitness, hasPriorities, hasGoMembers, changesMembers, usesAuthentication, usesLeasing) = (
       false, false, false, false, false, false
     )
-    hasRemoteMembers = false
+    (hasRemoteMembers, hasV2Users, changesVersion, hasChurn, pipeliningClients) = (
+      false, false, false, false, 0
+    )
     memberOptions = Options()
     knobs = knobs.filter { $0.key == .walSegmentBytes }
   }
 
   private mutating func arrangeForAccidents(proxyCount: Int) {
-    self.proxyCount = proxyCount
+    (self.proxyCount, mirrorsAll) = (proxyCount, true)
     (hasGoMembers, changesMembers, usesAuthentication, usesLeasing) = (false, false, false, false)
     if memberCount == 3, !hasWitness, chance.oneIn(4) { memberCount = 2 }
     memberOptions.keep(

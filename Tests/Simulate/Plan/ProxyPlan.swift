@@ -30,6 +30,7 @@ struct ProxyPlan {
     case grpc, gateway
   }
 
+  static let registry: String = "/proxies"
   static let tenantsPath: String = "/etc/simulated/tenants.yml"
 
   private(set) var command: Command = chance.oneIn(5) ? chance.among(.http, .grpc, .gateway) : .unified
@@ -77,6 +78,10 @@ struct ProxyPlan {
     (traits.shares, traits.servesHTTP, traits.servesKV) = (true, false, false)
     options.draw("endpoints-auto-sync-interval", "3s")
     drawNamespace()
+    guard !world.plan.usesAuthentication, !traits.isReadOnly, !traits.isIsolated, chance.oneIn(2) else {
+      return
+    }
+    (options["resolver-prefix"], options["resolver-ttl"]) = (Self.registry, "5")
   }
 
   /// All users are in one tenant, or in a second one with the same keys.
@@ -106,7 +111,7 @@ struct ProxyPlan {
     options.draw("dial-keepalive-timeout", "5s")
     options.draw("advertise-self", "true", odds: 2)
     if mustLease {
-      options["leasing-prefix"] = "/owners/"
+      (options["leasing-prefix"], options["advertise-self"]) = ("/owners/", "true")
       (traits.shares, traits.usesLeasing) = (true, true)
       return
     }
@@ -147,7 +152,7 @@ struct ProxyPlan {
         .joined(separator: ",")
     (traits.shares, traits.hasMirror) = (true, true)
     if world.plan.usesAuthentication, !chance.oneIn(4) { options["mirror-user"] = "root:root" }
-    options.draw("mirror-max-bytes", "100000", odds: 10)
+    options.draw("mirror-max-bytes", "20000", "100000", odds: 6)
     let maxStaleness: Int64 = chance.among(1, 10)
     options["max-staleness"] = "\(maxStaleness)s"
     traits.maxStaleness = max(traits.maxStaleness, .seconds(maxStaleness))

@@ -44,6 +44,7 @@ final class Director {
     case .lostMachine, .returningMember: try lostMachine(leader, others[0])
     case .staleMember: try staleMember(leader, others[0])
     case .slowWitnessDisk: try slowWitnessDisk(leader, others[0], witness: others[1])
+    case .outdatedMirror: try outdatedMirror(leader, others[0])
     case .oddMember: try oddMember(leader, others[0])
     case .lostLog: try lostLog(leader, others[0], others[1])
     case .hangingDisk, .hangingDiskBesideWitness, .hangingDiskWithoutSuccessor: try hangingDisk(leader, others)

@@ -36,6 +36,9 @@ enum Scene: CaseIterable {
   /// The leader's disk hangs for longer than a lease lives. The others are short of space, so they replicate but do not take over.
   case hangingDiskWithoutSuccessor
 
+  /// A mirror misses a compaction and must load a new copy, while one member is seconds behind the others.
+  case outdatedMirror
+
   /// The scene is the only fault.
   func arrange(_ plan: inout Plan) {
     let hasGoMembers = chance.oneIn(3)
@@ -57,6 +60,7 @@ enum Scene: CaseIterable {
     case .lostMachine, .returningMember, .staleMember, .slowWitnessDisk:
       (plan.hasWitness, plan.hasGoMembers) = (true, hasGoMembers)
     case .hangingDiskBesideWitness: plan.hasWitness = true
+    case .outdatedMirror: (plan.proxyCount, plan.mirrorsAll) = (1, true)
     case .lostReadIndex, .slowLeaderDisk, .oddMember, .lostLog, .hangingDisk, .hangingDiskWithoutSuccessor:
       break
     }

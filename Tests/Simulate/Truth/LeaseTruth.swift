@@ -8,15 +8,21 @@ final class LeaseTruth {
     let source: String
   }
 
-  // These two are by the index of the grant.
+  // These three are by the index of the grant.
   private var promises: [Int: [Promise]] = [:]
   private var expiries: [Int: Instant] = [:]
+  private var replaced: Set<Int> = []
   /// By ID: the revocations that clients have sent, and that may still be executed.
   private var pendingRevocations: [Int64: Int] = [:]
   /// Periods in which certainly no quorum existed, without the part that may count against a lease.
   private var outages: [Range<Instant>] = []
 
   func willRevoke(_ id: Int64) { pendingRevocations[id, default: 0] += 1 }
+  /// A revocation can end the present lease with this ID, but no later one.
+  func willReplace(_ id: Int64) {
+    if let lease = truth.state.leases[id] { replaced.insert(lease.grantIndex) }
+  }
+
   /// A revocation can no longer be executed.
   func revocationEnded(_ id: Int64) { pendingRevocations[id, default: 0] -= 1 }
   func isBeingRevoked(_ id: Int64) -> Bool { pendingRevocations[id, default: 0] > 0 }
@@ -42,7 +48,7 @@ final class LeaseTruth {
 
   func ended(_ id: Int64, _ lease: State.Lease) {
     say("lease \(id) ends")
-    guard !isBeingRevoked(id) else { return }
+    guard !isBeingRevoked(id), !replaced.contains(lease.grantIndex) else { return }
     counts.add("expired leases")
     expiries[lease.grantIndex] = now
     for promise in promises[lease.grantIndex] ?? [] { check(promise, of: id, expiry: now) }

@@ -64,7 +64,9 @@ extension Truth {
       "\(attempt): no state in \(describe(window)) explains the reply \(shown(response)) to \(shown(txn))")
     counts.add(txn.onlyReads ? "reads" : "writes")
     if header.staleSeconds > 0 { counts.add("stale reads") }
-    if txn.onlyReads { attempt.endpoint.checkOrder(of: header.revision, isFromMirror: isFromMirror, attempt) }
+    if txn.onlyReads, !attempt.isRangeStream || header.staleSeconds == 0 || isFromMirror {
+      attempt.endpoint.checkOrder(of: header.revision, isFromMirror: isFromMirror, attempt)
+    }
     guard !txn.mayBeStale, header.staleSeconds == 0, txn.namesKeys else { return }
     // A mirror caches permissions for less than a second.
     let first =
@@ -80,6 +82,22 @@ extension Truth {
       state throws(State.Refusal) in
       _ = try state.run(txn, past: pairs(atRevision:))
     }
+  }
+
+  func check(_ response: LeaseTimeToLiveResponse, ofLease id: Int64, _ attempt: Attempt) {
+    guard response.grantedTTL > 0 else { return checkGone(id, attempt) }
+    let window = window(of: attempt)
+    let keys = Set(response.keys.map { attempt.endpoint.traits.namespace + $0 })
+    expect(
+      explains(window) { $0.leases[id]?.ttl == response.grantedTTL }
+        && explains(window) { Set($0.keys(of: id)) == keys },
+      "\(attempt): no state in \(describe(window)) explains \(shown(response))")
+  }
+
+  func checkGone(_ lease: Int64, _ attempt: Attempt) {
+    expect(
+      explains(window(of: attempt)) { $0.leases[lease] == nil },
+      "\(attempt) is told that the live lease \(lease) is gone")
   }
 
   /// A request has succeeded, so its user must have had a valid token and the permissions.

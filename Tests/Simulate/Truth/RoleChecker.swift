@@ -60,7 +60,7 @@ struct RoleChecker {
   /// Call it while the witness is not running.
   static func checkHasNoKeys(_ witness: MemberHost) {
     for (path, file) in witness.machine.drive.content.files(suffix: "") {
-      expect(file.content.firstRange(of: Keys.root) == nil, "the witness \(witness.name) has a key in \(path)")
+      expect(file.content.offset(of: Keys.root) == nil, "the witness \(witness.name) has a key in \(path)")
     }
   }
 }

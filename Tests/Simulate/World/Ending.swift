@@ -60,7 +60,8 @@ struct Ending {
 
   private func unsettled() -> String? {
     for host in world.listedMembers { host.start() }
-    if let lease = truth.state.leases.keys.min(), !world.plan.usesLeasing {
+    let registrations = truth.state.pairs.filter { $0.key.contains(ProxyPlan.registry.utf8) }.map(\.lease)
+    if let lease = Set(truth.state.leases.keys).subtracting(registrations).min(), !world.plan.usesLeasing {
       return "lease \(lease) does not expire"
     }
     if let lagging = world.listedMembers.first(where: { $0.replica?.node.appliedIndex ?? 0 < truth.index }) {

@@ -19,7 +19,7 @@ struct Probe {
     let reportsHealth =
       host.traits.servesHTTP && !(host.traits.hasTenants && (host as? ProxyHost)?.plan.upstream != nil)
     let writes = !host.traits.isReadOnly && host.traits.usesLeasing == world.plan.usesLeasing
-    return (read() ?? (writes ? write() : nil) ?? (reportsHealth ? health() : nil)).map {
+    return (read() ?? (writes ? write() : nil) ?? (reportsHealth ? health() : nil) ?? registration()).map {
       "\(host.name) \($0)"
     }
   }
@@ -49,6 +49,14 @@ struct Probe {
     let stream = caller.fetch("GET", path)
     return stream.failure == nil && stream.status == 200
       ? nil : "fails \(path): \(stream.status) \(String(utf8: stream.body))"
+  }
+
+  private func registration() -> String? {
+    guard (host as? ProxyHost)?.plan.options["resolver-prefix"] != nil else { return nil }
+    let list: MemberListResponse? = caller.call("Cluster/MemberList", MemberListRequest()).0.value
+    let isListed = list?.members.contains { $0.clientURLs == [host.address] } == true
+    return isListed && truth.state.pairs.contains { $0.key.contains(host.address.utf8) }
+      ? nil : "is not registered"
   }
 
   private func run(_ request: () -> RequestOp.Request) -> Reply<TxnResponse> {

@@ -30,7 +30,7 @@ struct SteadyFaults {
 
   func run() {
     counts.add("liveness checks")
-    let dataMembers = world.members.filter { !$0.isWitness && $0.isRunning }
+    let dataMembers = world.members.filter { !$0.isWitness && $0.keepsRunning }
     if hasConnectedQuorum, Self.delay * 8 < world.plan.electionTimeout {
       expectOnce {
         dataMembers.contains { Probe(caller, at: $0).write() == nil }
@@ -45,7 +45,7 @@ struct SteadyFaults {
       }
     }
     for host in dataMembers + world.proxies as [ServerHost]
-    where host.isRunning && host.traits.servesHTTP && host.traits.staleLimit == nil {
+    where host.keepsRunning && host.traits.servesHTTP && host.traits.staleLimit == nil {
       let (probe, path) = (Probe(caller, at: host), chance.among("/health", "/readyz"))
       expectOnce {
         probe.health(path) == nil ? probe.read().map { "\(host.name) passes \(path), but \($0)" } : nil
@@ -70,7 +70,7 @@ struct SteadyFaults {
     guard world.plan.memberOptions["pre-vote"] == nil || fabric.impairments.isEmpty else { return false }
     var connected: [MemberHost] = []
     for host in world.members
-    where !host.isWitness && host.isRunning && !host.isStopping && host.replica != nil
+    where !host.isWitness && host.keepsRunning && !host.isStopping && host.replica != nil
       && host.machine.drive.isHealthy
     {
       let isLinked = connected.allSatisfy { other in

@@ -65,10 +65,11 @@ final class World {
     for member in members { member.founders = members }
     for number in 0..<plan.proxyCount {
       let drawn = ProxyPlan(
-        behind: proxies.last, mustLease: plan.usesLeasing && number < 2, mustMirror: hasAccidents)
+        behind: proxies.last, mustLease: plan.usesLeasing && number < 2, mustMirror: plan.mirrorsAll)
       proxies.append(ProxyHost("p\(number)", drawn))
     }
     if hasAccidents { accidents = Accidents() }
+    if plan.faults.contains(.killDuringSync) { operatorProcess.spawn(nemesis.interruptFirstStart) }
     for host in servers { scheduler.after(chance.span(upTo: .milliseconds(500)), host.start) }
   }
 
@@ -95,6 +96,7 @@ final class World {
       for number in 0..<count { clientProcess.spawn { run("\(kind) \(number)", number) } }
     }
     start(plan.keyClients, "client") { name, _ in KeyClient(name).run() }
+    start(plan.pipeliningClients, "pipelining client") { name, _ in PipeliningClient(name).run() }
     start(plan.leaseClients, "lease client") { LeaseClient($0, number: $1).run() }
     start(plan.lockClients, "lock client") { name, _ in LockClient(name).run() }
     start(plan.v2Clients, "v2 client") { name, _ in V2Client(name).run() }
@@ -111,6 +113,7 @@ final class World {
   private func startOperators() {
     operatorProcess.spawn { MaintenanceOperator().run() }
     if plan.usesAuthentication { operatorProcess.spawn { UserOperator().run() } }
+    if plan.hasV2Users { operatorProcess.spawn { V2UserOperator().run() } }
     if plan.changesMembers { operatorProcess.spawn { MembershipOperator().run() } }
   }
 
@@ -118,7 +121,7 @@ final class World {
   private static func hideRelease(_ route: Route, _ bytes: inout Bytes) {
     guard route.port == 2380 else { return }
     for name in ["rotocol-level", "rotocol-Level", "ember-role", "ember-Role"] {
-      if let found = bytes.firstRange(of: name.utf8) { bytes[found.lowerBound] = UInt8(ascii: "x") }
+      if let found = bytes.offset(of: name.bytes) { bytes[found] = UInt8(ascii: "x") }
     }
   }
 

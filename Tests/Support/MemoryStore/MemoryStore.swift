@@ -62,6 +62,8 @@ package final class MemoryStore: DurableStore {
   package private(set) var isDefragmenting: Bool = false
   package private(set) var isClosed: Bool = false
   package var holdsCommits: Bool = false
+  /// What a defragmentation would free.
+  package var freeBytes: Int64 = 0
   /// Set it to act a full disk: no commit or defragmentation ends until it is nil again and `completeCommit` is called.
   package var shortage: BackendError?
 
@@ -163,7 +165,7 @@ package final class MemoryStore: DurableStore {
   package func frozenView() -> any FrozenView { durable.frozenView() }
   package func endTurn() {}
 
-  package var sizeBytes: Int64 { written.sizeBytes }
+  package var sizeBytes: Int64 { written.sizeBytes + freeBytes }
   package var sizeInUseBytes: Int64 { written.sizeInUseBytes }
   package var openReaders: Int { 0 }
 
@@ -187,7 +189,9 @@ package final class MemoryStore: DurableStore {
   }
 
   package func reapCommit() {
-    if isDefragmenting, shortage == nil { (isDefragmenting, defragmentResult) = (false, .success(())) }
+    if isDefragmenting, shortage == nil {
+      (isDefragmenting, defragmentResult, freeBytes) = (false, .success(()), 0)
+    }
     guard isReported else { return }
     (sealed, isReported) = (nil, false)
     commits += 1

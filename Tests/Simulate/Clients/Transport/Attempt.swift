@@ -11,6 +11,7 @@ final class Attempt: CustomStringConvertible {
   /// The newest revision that this process of the endpoint had returned by then: in any read, and in one from its mirror.
   let returned: (any: Int64, mirrored: Int64)
   var isAnsweredByMember: Bool = false
+  var isRangeStream: Bool = false
   private let token: Token?
   let starts: Int
 

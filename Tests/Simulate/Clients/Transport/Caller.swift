@@ -129,12 +129,13 @@ final class Caller: ChannelOwner {
     return nil
   }
 
-  /// Sends a request over HTTP/1.1, and waits for the whole response.
-  func fetch(
-    _ method: String, _ path: String, headers: HeaderList = [:], body: Bytes? = nil,
-    timeout: TimeSpan = .seconds(5)
+  /// Begins an HTTP request. Without a connection, the stream has failed already.
+  func begin(
+    _ method: String, _ path: String, headers: HeaderList = [:], body: Bytes?,
+    version: ClientConnection.Version,
+    timeout: TimeSpan?
   ) -> Stream {
-    let channel = connect(.http1)
+    let channel = connect(version)
     let stream = Stream(Attempt(by: name, at: endpoint, token: token, timeout: timeout), isGRPC: false)
     var headers = headers
     if let token, !path.hasPrefix("/v2") { headers.add("authorization", token.text) }
@@ -143,6 +144,15 @@ final class Caller: ChannelOwner {
         method, path, authority: endpoint.address, headers: headers, body: body.map { .bytes($0) } ?? .none),
       stream)
     if stream.call == nil { stream.end(Failure(.unsent)) }
+    return stream
+  }
+
+  /// Sends a request over HTTP/1.1, and waits for the whole response.
+  func fetch(
+    _ method: String, _ path: String, headers: HeaderList = [:], body: Bytes? = nil,
+    timeout: TimeSpan = .seconds(5)
+  ) -> Stream {
+    let stream = begin(method, path, headers: headers, body: body, version: .http1, timeout: timeout)
     if !wait(atMost: timeout, until: { stream.isOver }) { stream.cancel() }
     if stream.failure != nil { channels.removeValue(forKey: .http1)?.close() }
     say(
@@ -195,4 +205,9 @@ final class Caller: ChannelOwner {
     counts.add("tokens")
     return true
   }
+}
+
+/// The header of Basic authentication. Every user's password is the user's name.
+func basicAuthentication(as user: String) -> HeaderList {
+  ["authorization": "Basic " + Base64.encode("\(user):\(user)".bytes)]
 }

@@ -12,7 +12,7 @@ final class Stream: CallHandler {
   /// Nil while the stream is open, and after a complete response without a gRPC error.
   private(set) var failure: Failure?
   var call: Call?
-  private let isGRPC: Bool
+  let isGRPC: Bool
   private var withheldBytes: Int = 0
 
   /// A client that has stopped reading does not reopen the flow-control window.
@@ -27,7 +27,8 @@ final class Stream: CallHandler {
 
   func send(_ message: some WireMessage) { call?.sendMessage(message.encoded()) }
 
-  var hasMessage: Bool { body.count >= 5 && body.count >= 5 + messageLength }
+  /// A stream of the JSON API has a message in each line.
+  var hasMessage: Bool { isGRPC ? body.count >= 5 && body.count >= 5 + messageLength : body.contains(10) }
   private var messageLength: Int { body[1..<5].reduce(0) { $0 << 8 | Int($1) } }
 
   func takeMessage<Message: WireMessage>() -> Message? {
@@ -37,6 +38,22 @@ final class Stream: CallHandler {
       finding("\(attempt) gets a message that cannot be decoded")
     }
     body.removeFirst(end)
+    return message
+  }
+
+  /// Ends the stream if the line is an error.
+  func takeLine<Message: JSONMessage>() -> Message? {
+    guard let lineEnd = body.firstIndex(of: 10) else { return nil }
+    let line = Bytes(body[..<lineEnd])
+    body.removeFirst(lineEnd + 1)
+    guard status == 200, !line.starts(with: #"{"error""#.utf8) else {
+      let message = (try? JSONValue(parsing: line))?["error"]?["message"]?.string
+      end(Failure(code: 14, message ?? "HTTP \(status)", attempt))
+      return nil
+    }
+    guard let message = try? Message(json: Bytes(line.dropFirst(#"{"result":"#.count).dropLast())) else {
+      finding("\(attempt) gets invalid JSON: \(String(utf8: line.prefix(200)))")
+    }
     return message
   }
 

@@ -87,7 +87,8 @@ final class SimulatedNetwork: Network, @unchecked Sendable {
   func connectionError(_ descriptor: Int32) -> Int32 { socket(descriptor).error }
 
   func receive(_ descriptor: Int32, into buffer: UnsafeMutableRawBufferPointer, peeks: Bool) -> Int {
-    socket(descriptor).receive(into: buffer, peeks: peeks)
+    SimulatedThread.current.willRead()
+    return socket(descriptor).receive(into: buffer, peeks: peeks)
   }
 
   func send(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer) -> Int { socket(descriptor).send(bytes) }

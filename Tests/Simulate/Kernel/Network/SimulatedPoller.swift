@@ -83,7 +83,8 @@ final class SimulatedPoller: Poller {
 
   func poll(waits: Bool) {
     // Every turn takes time, so a loop that always has work cannot stop the clock.
-    SimulatedThread.current.block(until: now + .microseconds(Int64(5 + chance.below(30))), isBetweenTurns: true)
+    let duration = .microseconds(5) + chance.span(upTo: waits ? .microseconds(30) : machine.longestBusyTurn)
+    SimulatedThread.current.block(until: now + duration, isBetweenTurns: true)
     var due = dueEvents()
     while due.isEmpty, waits {
       for event in watches { event.descriptor?.observe(by: .current) }

@@ -12,6 +12,8 @@ final class Drive {
   var isFull: Bool = false
   /// What the file system reports while it is not full.
   var freeBytes: Int64 = 1 << 40
+  /// The unused part of each store when it is opened.
+  var fragmentedBytes: Int64 = 0
   /// One operation fails with this code, after that many have succeeded.
   var failure: (after: Int, code: Int32)?
   private(set) var syncsInProgress: Int = 0

@@ -57,6 +57,7 @@ struct SimulatedEngine: StoreEngine {
     let (content, length) = StoreJournal.replay(bytes)
     let store = MemoryStore(commits: .onDemand, onCommitted: onCommitted)
     store.load(content.frozenView())
+    store.freeBytes = SimulatedThread.current.process.machine.drive.fragmentedBytes
     store.committer = try BackendError.translating { () throws(DiskError) in
       let file = try localDisk.value.open(path, .write)
       // After a failed fsync, the page cache can hold records that no later fsync would write.
