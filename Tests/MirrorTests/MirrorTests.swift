@@ -266,6 +266,9 @@ import Testing
     }
     #expect(cluster.mirror.state == .stopped && cluster.usedBytesWhenStopped ?? 0 > 40_000)
     #expect(cluster.mirror.store.keyCount == 0)
+    let reader = Reader()
+    cluster.mirror.wait(reader, revision: 0, now: cluster.now)
+    #expect(reader.outcome == .passOn)
     #expect(
       cluster.mirror.access(to: RangeRequest(key: "a".bytes, serializable: true), now: cluster.now) == .passOn)
   }

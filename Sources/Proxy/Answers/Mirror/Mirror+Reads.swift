@@ -90,6 +90,7 @@ extension Mirror {
 
   /// Adds a linearizable read. `reader` hears when it may be answered.
   package func wait(_ reader: any MirrorReader, revision: Int64, now: Instant) {
+    guard state != .stopped else { return reader.mirrorReplied(.passOn) }
     reads.add(reader, revision: revision, now: now)
     confirmIfDue(now: now)
   }

@@ -387,6 +387,7 @@ package final class MirrorHost {
 
   /// Calls `done` with true unless the cluster confirms the mirror. One member that fails a probe is no outage.
   func checkSilence(_ done: @escaping (Bool) -> Void) {
+    guard mirror.state != .stopped else { return done(false) }
     guard !mirror.isClusterAway else { return done(true) }
     mirror.wait(ConfirmationCallback { done($0 != .current) }, revision: 0, now: loop.now)
     performEffects()
