@@ -38,11 +38,14 @@ package final class EventLoop {
   /// The monotonic clock, read once per turn.
   package var now: Instant {
     thread.assertIsCurrent()
-    if isNowStale {
-      cachedNow = System.now
-      isNowStale = false
-    }
+    if isNowStale { readClock() }
     return cachedNow
+  }
+
+  /// Separate, so that `now` stays small enough to be inlined.
+  @inline(never) private func readClock() {
+    cachedNow = System.now
+    isNowStale = false
   }
 
   /// The monotonic clock, read now. For work that limits how long it holds the loop.

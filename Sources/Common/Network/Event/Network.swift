@@ -5,7 +5,7 @@ import EtcdPlatform
 /// can pass a connection to another.
 ///
 /// A call that returns a count or a descriptor fails as the system call does, with -1 and the reason in `errno`.
-package protocol Network: Sendable {
+package protocol Network: AnyObject, Sendable {
   /// Makes the source of events for one loop.
   func makePoller() -> any Poller
 

@@ -3,7 +3,7 @@ import EtcdBase
 import Glibc
 
 /// The real network.
-struct LinuxNetwork: Network {
+final class LinuxNetwork: Network {
   func makePoller() -> any Poller { LibeventPoller() }
 
   // MARK: Connections
