@@ -91,6 +91,32 @@ import Testing
     #expect(bench.wait { if case .removed = bench.one.network.input.verdict { true } else { false } })
   }
 
+  @Test func `a member that relays the message of a removed member is not told to end`() throws {
+    let bench = try PeerBench()
+    try bench.two.state.stateMachine.membership.apply(ConfChange(type: .removeNode, nodeID: 3))
+    let fields = ["x-etcd-cluster-id: 7", "x-server-version: 3.5.0", "x-min-cluster-version: 3.0.0"]
+    let body = RaftMessage(type: .readIndex, to: 2, from: 3).encoded()
+    for (sender, status) in [(1, 204), (3, 403)] {
+      let reply = MemoryClient(bench.two.handler).request(
+        "POST", "/raft", fields + ["x-server-from: \(sender)"], body: body)
+      #expect(reply.status == status)
+    }
+  }
+
+  @Test(arguments: [1, 3] as [UInt64])
+  func `a member ends after a 403 only if the message was its own`(author: UInt64) throws {
+    let bench = try PeerBench()
+    try bench.two.state.stateMachine.membership.apply(ConfChange(type: .removeNode, nodeID: 1))
+    var failure: String?
+    let pipeline = PeerPipeline(
+      bench.one.transport, to: MemberID(2), url: { bench.two.transport.identity.urls[0] },
+      failed: { failure = $0 })
+    try #require(pipeline.send(RaftMessage(type: .readIndex, to: 2, from: author)))
+    try #require(bench.wait { failure?.contains("403") == true })
+    #expect((bench.one.network.input.verdict != nil) == (author == 1))
+    pipeline.stop()
+  }
+
   @Test func `a replica stops at once when its leader names entries that it has lost`() throws {
     let bench = try PeerBench()
     try #require(bench.link())

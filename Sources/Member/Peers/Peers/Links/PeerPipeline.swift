@@ -49,22 +49,25 @@ final class PeerPipeline {
     let body = message.encoded()
     transport.sent(body.count, to: id)
     let request = Request("POST", "/raft", at: url, headers: headers, body: .bytes(body))
+    let isOwn = MemberID(message.from) == transport.identity.id
     var key: ObjectIdentifier?
     let fetch = PeerFetch(transport.dialer, url, request, reusesConnection: true) { [weak self] result in
       guard let self else { return }
       if let key { underWay[key] = nil }
-      handle(result)
+      handle(result, isOwn: isOwn)
       postNext()
     }
     key = ObjectIdentifier(fetch)
     underWay[ObjectIdentifier(fetch)] = fetch
   }
 
-  private func handle(_ result: Result<PeerFetch.Reply, PeerFetchFailure>) {
+  /// - Parameter isOwn: false for a proposal or read that this member relays. Go etcd and earlier releases answer such a message with 403
+  ///   if its author was removed.
+  private func handle(_ result: Result<PeerFetch.Reply, PeerFetchFailure>, isOwn: Bool) {
     switch result {
     case .success(let reply) where reply.status == 204: break
     case .success(let reply):
-      if reply.status == 403, transport.identity.isOfCluster(reply.headers) {
+      if reply.status == 403, isOwn, transport.identity.isOfCluster(reply.headers) {
         transport.histories.noteRefusal(reply.headers, from: id)
         transport.input.peerSaysRemoved()
       }

@@ -275,7 +275,8 @@ package final class PeerPortHandler: ExchangeHandler {
     guard message.type != .snap else { return refuse(exchange, 400, "wrong raft message type") }
     let from = MemberID(message.from)
     transport.received(body.count, from: from)
-    if membership.isRemoved(from) {
+    // This reply makes the sender exit, so it must not get it for a message that it only relays.
+    if membership.isRemoved(exchange.claimedSender ?? from) {
       // 3.4 sends 500 here, although its code intends 403.
       return refuse(
         exchange, 403, "cannot process message from removed member",
