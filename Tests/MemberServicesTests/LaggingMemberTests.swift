@@ -96,6 +96,18 @@ import Testing
     #expect(output.matches(of: /"watch_id":"(-?\d)"/).map(\.1) == ["5", "-1", "7"])
   }
 
+  @Test func `a new watch does not release the events that follow another user's revocation`() {
+    addUsers()
+    permitUser()
+    let creation = #"{"create_request":{"key":"YQ=="}}"#.bytes
+    _ = client.request("POST", "/v3/watch", ["Authorization: user"], body: creation)
+    apply(.authUserRevokeRole(AuthUserRevokeRoleRequest(name: "user", role: "user")))
+    apply(.put(PutRequest(key: "a".bytes)))
+    _ = bench.client().request("POST", "/v3/watch", ["Authorization: root"], body: creation)
+    let output = catchUp()
+    #expect(output.contains("permission denied") && !output.contains("events"), "\(output)")
+  }
+
   @Test func `a keep-alive that waits for its permission is answered before its stream ends`() {
     apply(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 77)))
     apply(.put(PutRequest(key: "a".bytes, lease: 77)))

@@ -107,7 +107,6 @@ package final class ClientServices {
 
   /// Sends the events of this turn, after ending the calls that have lost their permission.
   package func deliverEvents() {
-    watch.cancelRevoked()
     if checkedGeneration != authorizer.stateMachine.auth.generation {
       checkedGeneration = authorizer.stateMachine.auth.generation
       elections.failRevoked()

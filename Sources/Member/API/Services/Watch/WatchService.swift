@@ -27,6 +27,8 @@ package final class WatchService: Service {
   private let messageLimit: Int
   /// Calls by the index of their stream in the hub.
   private var calls: [Int: ServerCall] = [:]
+  /// Ending a revoked stream calls `deliver` again.
+  private var isCancelingRevoked: Bool = false
 
   /// Calls back when everything is applied that was committed before, or with the reason for the failure.
   package typealias ReadIndex = (@escaping (RPCStatus?) -> Void) -> Void
@@ -72,6 +74,7 @@ package final class WatchService: Service {
   private func create(_ request: WatchCreateRequest, _ stream: StreamID, _ call: ServerCall) throws(RPCStatus) {
     // Earlier events go first: the header of the reply has a later revision.
     deliver()
+    guard !call.isFinished else { return }
     let began: Instant = loop.clock
     defer { times.creations.observe(loop.clock - began) }
     let header: ResponseHeader = status.header()
@@ -104,9 +107,11 @@ package final class WatchService: Service {
     call.send(WatchResponse(header: status.header(), watchID: watchID, canceled: true, cancelReason: reason))
   }
 
-  /// Cancels watchers whose user was deleted or has lost the permission. Call it after entries were applied, before `deliver`.
-  package func cancelRevoked() {
-    guard let review, review.isDue else { return }
+  /// Cancels watchers whose user was deleted or has lost the permission.
+  private func cancelRevoked() {
+    guard let review, review.isDue, !isCancelingRevoked else { return }
+    isCancelingRevoked = true
+    defer { isCancelingRevoked = false }
     for revoked in review.step(calls) {
       if revoked.reason == .userUncertain {
         // Clients resume the watchers of a stream that has failed, but not a watcher that was canceled.
@@ -131,8 +136,9 @@ package final class WatchService: Service {
 
   // MARK: Events
 
-  /// Sends the events that the hub has gathered, in order.
+  /// Sends the events that the hub has gathered, in order, except to users who have lost the permission. That can end any stream.
   package func deliver() {
+    cancelRevoked()
     guard !hub.output.isEmpty else { return }
     var output = WatchOutput()
     swap(&output, &hub.output)
@@ -193,9 +199,9 @@ package final class WatchService: Service {
   }
 
   package func cancelled(_ call: ServerCall) {
-    guard let stream = call.state as? WatchStreamState else { return }
     // The hub will use the index again: events of this stream must not reach the next one.
-    deliver()
+    if call.state != nil { deliver() }
+    guard let stream = call.state as? WatchStreamState else { return }
     calls[stream.id.index] = nil
     hub.closeStream(stream.id)
     call.state = nil
