@@ -42,6 +42,9 @@ package final class EventLoop {
     return cachedNow
   }
 
+  /// Reads the clock again, so that `now` is not earlier than any request of this turn, even if the process was paused meanwhile.
+  package func advanceNow() { readClock() }
+
   /// Separate, so that `now` stays small enough to be inlined.
   @inline(never) private func readClock() {
     cachedNow = System.now

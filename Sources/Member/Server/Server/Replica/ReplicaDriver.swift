@@ -107,9 +107,11 @@ final class ReplicaDriver {
   ///
   /// - Parameter apply: must call `Replica.applyNext` until that returns nil, and pause it after the deadline.
   func run(apply: (_ now: Instant, _ deadline: Instant) -> Void, _ handler: Handler) {
+    // A renewed lease counts from this time.
+    loop.advanceNow()
     let now = loop.now
     replica.beginTurn(now: now)
-    let deadline: Instant = loop.clock + Limits.Replica.applyTimePerTurn
+    let deadline: Instant = now + Limits.Replica.applyTimePerTurn
     while replica.advance(now: now) {
       carryOut(handler)
       traces?.committed(through: committedIndex)

@@ -83,7 +83,7 @@ final class OwnRequests: Proposer {
   func ask(_ queries: [LeaseQuery], _ done: @escaping ([LeaseAnswer]) -> Void) { replica.ask(queries, done) }
 
   func renewAlone(_ lease: LeaseID) -> LeaseAnswer {
-    replica.isOnlyVoter ? replica.answer([LeaseQuery(lease, renews: true)], now: loop.now)[0] : .unknown
+    replica.isOnlyVoter ? replica.answer([LeaseQuery(lease, renews: true)], now: loop.clock)[0] : .unknown
   }
 }
 

@@ -45,7 +45,8 @@ final class KeepAliveHub: SharedStream {
     guard table.leases.count < Limits.GRPCProxy.trackedLeases || table.leases[lease] != nil else {
       throw .tooManyRequests
     }
-    switch table.request(lease, by: stream, at: link.loop.now) {
+    // The time of the turn can be earlier than the client's request, which would make the remaining time too long.
+    switch table.request(lease, by: stream, at: link.loop.clock) {
     case .reply(let renewal):
       sharedCount += 1
       clients[stream]?.renewed(LeaseKeepAliveResponse(header: header, id: renewal.lease, ttl: renewal.ttl))
@@ -91,7 +92,7 @@ final class KeepAliveHub: SharedStream {
     route?.replyArrived()
     if unanswered > 0 { route?.expect(.renewal) }
     if let header = reply.header { self.header = header }
-    let answers = table.renewed(KeepAliveTable.Renewal(lease: reply.id, ttl: reply.ttl), at: link.loop.now)
+    let answers = table.renewed(KeepAliveTable.Renewal(lease: reply.id, ttl: reply.ttl), at: link.loop.clock)
     if table.leases[reply.id]?.isPending == true { sendRenewal(of: reply.id) }
     sharedCount += UInt64(answers.dropFirst().count)
     for answer in answers {
