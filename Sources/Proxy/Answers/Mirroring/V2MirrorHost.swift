@@ -122,7 +122,9 @@ final class V2MirrorHost {
     _ path: String, _ number: UInt64, timeout: TimeSpan, _ done: @escaping (V2ReplyHead, Bytes) -> Void
   ) {
     get(path, number, timeout: timeout) { [unowned self] reply in
-      switch reply.failure == nil ? Self.head(reply.status, reply.headers) : .failure(.unreachable) {
+      // A stale reply comes from another mirror, which has lost the cluster.
+      let isCurrent = reply.failure == nil && !reply.headers.contains("etcd-stale-seconds")
+      switch isCurrent ? Self.head(reply.status, reply.headers) : .failure(.unreachable) {
       case .success(let head): done(head, reply.body)
       case .failure(let reason): mirror.callFailed(reason, number: number, now: now)
       }
