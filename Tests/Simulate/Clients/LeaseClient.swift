@@ -39,7 +39,8 @@ final class LeaseClient {
     renewedAt = now
     world.recentLeases = world.recentLeases.suffix(3) + [id]
     if chance.oneIn(2), let failure = caller.inspect(id) { caller.recover(from: failure) }
-    guard keepAlive(id, ttl: ttl), !chance.oneIn(3) else { return }
+    keepAlive(id, ttl: ttl)
+    guard !chance.oneIn(3) else { return }
     // A revocation near the deadline races with the expiry.
     if chance.oneIn(2) {
       caller.wait(
@@ -53,9 +54,7 @@ final class LeaseClient {
     if chance.oneIn(2), let failure = caller.inspect(id) { caller.recover(from: failure) }
   }
 
-  /// Returns false if the client abandons the lease.
-  @discardableResult
-  private func keepAlive(_ id: Int64, ttl: Int64) -> Bool {
+  private func keepAlive(_ id: Int64, ttl: Int64) {
     var stream: Stream?
     defer { stream?.cancel() }
     var pause = TimeSpan.zero
@@ -68,11 +67,11 @@ final class LeaseClient {
       let former = caller.endpoint.traits.shares || chance.oneIn(5) ? stream.take() : nil
       defer { former?.cancel() }
       former?.send(LeaseKeepAliveRequest(id: id))
-      let overlaps = !caller.wait(atMost: chance.span(upTo: .seconds(2))) { former?.hasMessage ?? true }
+      caller.wait(atMost: chance.span(upTo: .milliseconds(chance.among(10, 50, 2_000)))) {
+        former?.hasMessage ?? true
+      }
       switch caller.renew(id, on: &stream, timeout: .milliseconds(500) + chance.span(upTo: .seconds(4))) {
-      case .success(false): return true
-      // Only an expiry shows whether the TTL of such a reply was right.
-      case .success(true) where overlaps: return false
+      case .success(false): return
       case .success(true):
         renewedAt = now
         pause = chance.span(upTo: .milliseconds(ttl * chance.among(333, 333, 1_000)))
@@ -81,6 +80,5 @@ final class LeaseClient {
         pause = .zero
       }
     }
-    return true
   }
 }

@@ -13,10 +13,13 @@ final class WatchClient {
   private var canceled: Set<Int64> = []
   private var lastID: Int64 = 0
   private let usesJSON: Bool = chance.oneIn(4)
+  private let fixedUser: String?
 
-  init(_ name: String) {
-    caller = Caller(name)
-    caller.requiresLeader = chance.oneIn(3)
+  /// - Parameter member: the client stays at this member, and is a user whom the operator keeps deleting. Other clients tend to end up as root.
+  init(_ name: String, at member: MemberHost? = nil) {
+    caller = Caller(name) { member == nil || $0 === member }
+    caller.requiresLeader = member == nil && chance.oneIn(3)
+    fixedUser = member.map { _ in "user\(chance.below(3))" }
   }
 
   /// Nil if all events have arrived.
@@ -41,7 +44,7 @@ final class WatchClient {
 
   func run() {
     while !world.isOver {
-      caller.user = world.hasTraffic ? world.user(replacing: caller.user) : "root"
+      caller.user = world.hasTraffic ? fixedUser ?? world.user(replacing: caller.user) : "root"
       let stream = open()
       let failure = serve(stream)
       say("\(stream.attempt): the watch stream ends: \(failure)")

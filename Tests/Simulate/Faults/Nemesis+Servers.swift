@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDisk
 import EtcdMemoryStore
 import Glibc
 
@@ -36,12 +37,18 @@ extension Nemesis {
     return true
   }
 
-  /// Kills a member while it creates its data directory.
+  /// Kills a member while it creates one of its directories. A later power failure shows whether the next start has made it durable.
   func interruptFirstStart() {
-    let member = world.members[0]
-    poll(atMost: .seconds(1), every: .microseconds(100)) { member.machine.drive.syncsInProgress > 0 }
+    guard let member = chance.pick(world.members) else { return }
+    let directory = chance.among(member.directory.path, member.directory.wal)
+    poll(atMost: .seconds(1), every: .microseconds(100)) {
+      member.machine.drive.content.inodes[directory] != nil
+    }
     sleep(chance.span(upTo: .milliseconds(chance.among(0, 0, 30))))
     member.kill(losesPower: chance.oneIn(4), downFor: .milliseconds(100))
+    later(within: .seconds(10)) {
+      member.kill(losesPower: true, downFor: .milliseconds(100))
+    }
   }
 
   private func beginAtDisk(_ fault: Fault, of host: ServerHost, _ member: MemberHost) -> Bool {

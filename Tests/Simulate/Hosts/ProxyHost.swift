@@ -15,6 +15,9 @@ final class ProxyHost: ServerHost {
   }
 
   override var traits: Traits { plan.traits }
+  override var mayMisjudgeAge: Bool {
+    traits.hasMirror && isRestartedAfterJump || plan.upstream?.mayMisjudgeAge == true
+  }
   /// Without a saved list of members, `etcd --proxy` needs one of them to start. A TCP gateway needs DNS.
   override var mayExit: Bool {
     let needsOthers =

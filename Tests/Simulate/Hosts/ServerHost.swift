@@ -17,6 +17,8 @@ class ServerHost {
   private(set) var isStopping: Bool = false
   /// It is not started again.
   var isRetired: Bool = false
+  /// It was restarted after its wall clock had jumped.
+  private(set) var isRestartedAfterJump: Bool = false
   /// See `Attempt.returned`.
   private(set) var returned: (any: Int64, mirrored: Int64) = (0, 0)
   /// The end of its log.
@@ -43,6 +45,8 @@ class ServerHost {
   var arguments: [String] { [] }
   /// Whether the manual lets the process exit by itself now, although its disk works.
   var mayExit: Bool { false }
+  /// The age of a mirror's copy after a restart depends on the wall clock.
+  var mayMisjudgeAge: Bool { false }
   /// Runs in the main thread of a new process.
   func prepare() {}
   func processEnded() {}
@@ -54,6 +58,7 @@ class ServerHost {
     machine.hasPower = true
     let process = SimulatedProcess(on: machine)
     self.process = process
+    isRestartedAfterJump = starts > 0 && machine.wallError != .zero
     (starts, startedAt, isStopping, returned) = (starts + 1, now, false, (0, 0))
     world.noteDisturbance()
     let arguments = arguments

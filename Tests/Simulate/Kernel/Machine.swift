@@ -18,7 +18,7 @@ final class Machine {
   /// On average, one of this many readings of the clock takes milliseconds.
   let readsPerStall: Int = chance.among(300, 3_000, 100_000)
   /// The most that a turn takes if the loop has more work, such as the next slice of a deletion.
-  let longestBusyTurn: TimeSpan = chance.among(.microseconds(30), .milliseconds(2))
+  let longestBusyTurn: TimeSpan = chance.among(.microseconds(30), .milliseconds(2), .milliseconds(10))
   /// On average, a thread is preempted before one of this many reads of a socket.
   let readsPerPreemption: Int = chance.among(30, 1_000, 100_000)
   /// Added to the time that packets to and from its peers travel.

@@ -28,7 +28,7 @@ struct Options {
     options.draw("snapshot-catchup-entries", "1", "10", "100", odds: 1)
     options.draw("max-snapshots", "1", "2")
     options.draw("max-wals", "1", "2", "0")
-    options.draw("wal-dir", "/var/wal", odds: 6)
+    options.draw("wal-dir", "/var/wal/etcd", odds: 4)
     options.draw("pre-vote", "false", odds: 5)
     options.draw("initial-election-tick-advance", "false")
     options.draw("strict-reconfig-check", "true")

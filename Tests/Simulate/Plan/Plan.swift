@@ -28,6 +28,8 @@ struct Plan {
   var knobs: [Knob: Int] = Plan.drawKnobs()
   var proxyCount: Int = chance.among(0, 0, 1, 2, 2, 3)
 
+  /// Each proxy has a mirror, and connects to the proxy before it.
+  var chainsMirrors: Bool = chance.oneIn(6)
   /// Every proxy has a mirror of all keys, and no other feature.
   var mirrorsAll: Bool = false
   var keyClients: Int = 1 + chance.below(4)
@@ -58,6 +60,7 @@ struct Plan {
     case .accidents: arrangeForAccidents(proxyCount: arguments.proxies ?? 1)
     case .benchmark: arrangeForBenchmark()
     }
+    if hasChurn { knobs[.deletionSliceKeys] = 1 }
     hasWitness = hasWitness && memberCount > 1
     usesLeasing = usesLeasing && proxyCount > 0
     usesAuthentication = usesAuthentication && !usesLeasing

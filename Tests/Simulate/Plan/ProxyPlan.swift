@@ -43,10 +43,10 @@ struct ProxyPlan {
 
   /// - Parameter mustLease: leasing needs all writers of a key to take part.
   init(behind candidate: ProxyHost?, mustLease: Bool, mustMirror: Bool) {
-    if mustLease || mustMirror || world.plan.hasTenants { command = .unified }
+    if mustLease || mustMirror || world.plan.hasTenants || world.plan.chainsMirrors { command = .unified }
     let canChain =
       command != .http && candidate?.plan.options["advertise-self"] != nil && !mustLease && !mustMirror
-    upstream = canChain && !chance.oneIn(3) ? candidate : nil
+    upstream = canChain && (world.plan.chainsMirrors || !chance.oneIn(3)) ? candidate : nil
     traits = upstream?.traits ?? Traits()
     (traits.hasMirror, traits.ordersReads) = (false, false)
     switch command {
@@ -109,7 +109,7 @@ struct ProxyPlan {
     options.draw("metrics-addr", "0.0.0.0:9379")
     options.draw("dial-keepalive-time", "10s")
     options.draw("dial-keepalive-timeout", "5s")
-    options.draw("advertise-self", "true", odds: 2)
+    options.draw("advertise-self", "true", odds: world.plan.chainsMirrors ? 1 : 2)
     if mustLease {
       (options["leasing-prefix"], options["advertise-self"]) = ("/owners/", "true")
       (traits.shares, traits.usesLeasing) = (true, true)
@@ -122,7 +122,7 @@ struct ProxyPlan {
       (options["serializable-ordering"], traits.shares, traits.ordersReads) = ("true", true, true)
     }
     if servesTenants { addTenants() } else { drawNamespace() }
-    if chance.oneIn(2) { drawMirror(coversAll: chance.oneIn(2)) }
+    if world.plan.chainsMirrors || chance.oneIn(2) { drawMirror(coversAll: chance.oneIn(2)) }
   }
 
   private mutating func addTenants() {

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMVCC
 
 /// Checks that no lease expires before the time that its client was told, not counting time without a quorum.
 final class LeaseTruth {
@@ -12,6 +13,8 @@ final class LeaseTruth {
   private var promises: [Int: [Promise]] = [:]
   private var expiries: [Int: Instant] = [:]
   private var replaced: Set<Int> = []
+  /// Promises that were not yet compared with the leader's deadline.
+  private var recent: [(id: Int64, grantIndex: Int, promise: Promise)] = []
   /// By ID: the revocations that clients have sent, and that may still be executed.
   private var pendingRevocations: [Int64: Int] = [:]
   /// Periods in which certainly no quorum existed, without the part that may count against a lease.
@@ -42,8 +45,23 @@ final class LeaseTruth {
     guard candidates.count == 1, let lease = candidates.first else { return }
     let promise = Promise(sentAt: attempt.sentAt, ttl: ttl, source: "\(attempt)")
     promises[lease, default: []].append(promise)
+    recent.append((id, lease, promise))
     // A proxy that shares renewals can report a lease that a client has revoked, but not one that has expired.
     if let expiry = expiries[lease] { check(promise, of: id, expiry: expiry) }
+  }
+
+  /// Most leases are renewed again or revoked, so an expiry seldom reveals a TTL that was too long. The leader's deadline does so at once.
+  ///
+  /// - Parameter lessor: that of a leader which has applied all committed entries.
+  func checkDeadlines(in lessor: Lessor, of host: MemberHost) {
+    for (id, grantIndex, promise) in exchange(&recent, with: [])
+    where truth.state.leases[id]?.grantIndex == grantIndex {
+      let start = host.machine.clock - (now - promise.sentAt).withDrift
+      expect(
+        lessor.state(of: LeaseID(id), now: start)?.remaining ?? .max >= promise.ttl,
+        "\(promise.source) got a TTL of \(promise.ttl) s for lease \(id), but its deadline at \(host.name) is earlier"
+      )
+    }
   }
 
   func ended(_ id: Int64, _ lease: State.Lease) {

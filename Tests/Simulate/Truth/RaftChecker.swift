@@ -66,6 +66,10 @@ final class RaftChecker {
       checkCommitted(host, replica, after: exchange(&view.checkedIndex, with: state.commit))
     }
     views[id] = view
+    guard (1..<committed.count + 1).contains(Int(state.commit)) else { return }
+    expect(
+      replica.node.log.term(at: state.commit) == committed[Int(state.commit) - 1].term,
+      "the log of \(host.name) has another term at its commit index \(state.commit)")
   }
 
   private func noteProposed(_ replica: Replica, after noted: UInt64) -> UInt64 {

@@ -20,7 +20,11 @@ extension Truth {
     expect(
       age <= limit + .seconds(1),
       "\(attempt) gets a reply that is \(staleSeconds) s old, which is above the limit")
-    return index(at: attempt.sentAt - age.withDrift)...index
+    return window(of: attempt, age: age)
+  }
+
+  private func window(of attempt: Attempt, age: TimeSpan) -> ClosedRange<Int> {
+    (attempt.endpoint.mayMisjudgeAge ? 0 : index(at: attempt.sentAt - age.withDrift))...index
   }
 
   /// Whether a state in the window explains a reply.
@@ -45,7 +49,7 @@ extension Truth {
       && (!txn.compare.isEmpty || header.staleSeconds > 0)
     var window = window(of: attempt, mayBeStale: txn.mayBeStale, staleSeconds: header.staleSeconds)
     if isFromMirror, txn.mayBeStale, header.staleSeconds == 0 {
-      window = index(at: attempt.sentAt - traits.maxStaleness.withDrift)...index
+      window = self.window(of: attempt, age: traits.maxStaleness)
     }
     let found = response.normalized(namespace: traits.namespace)
     let isExplained = window.reversed().contains { index in
@@ -87,10 +91,11 @@ extension Truth {
   func check(_ response: LeaseTimeToLiveResponse, ofLease id: Int64, _ attempt: Attempt) {
     guard response.grantedTTL > 0 else { return checkGone(id, attempt) }
     let window = window(of: attempt)
-    let keys = Set(response.keys.map { attempt.endpoint.traits.namespace + $0 })
+    let namespace = attempt.endpoint.traits.namespace
+    let keys = Set(response.keys.map { namespace + $0 })
     expect(
       explains(window) { $0.leases[id]?.ttl == response.grantedTTL }
-        && explains(window) { Set($0.keys(of: id)) == keys },
+        && explains(window) { Set($0.keys(of: id).filter { $0.starts(with: namespace) }) == keys },
       "\(attempt): no state in \(describe(window)) explains \(shown(response))")
   }
 

@@ -59,6 +59,12 @@ final class Truth {
       } else if let request = try? V2Request(decoding: data) {
         apply(request, to: &next)
       }
+    } else if entry.type == .confChange, let change = try? ConfChange(decoding: entry.data ?? []) {
+      if change.type == .removeNode {
+        next.memberIDs.remove(change.nodeID)
+      } else if change.type != .updateNode {
+        next.memberIDs.insert(change.nodeID)
+      }
     }
     if next.revision > state.revision { revisionIndexes.append(steps.count) }
     steps.append(Step(state: next, events: events, time: now))
@@ -83,7 +89,7 @@ final class Truth {
         isCurrent || header.username.isEmpty || !LockClient.isCleanup(txn),
         "the cleanup of a canceled call is refused, because users have changed")
       guard isCurrent, state.permits(header.username, txn), state.fullMembers.isEmpty || txn.putValues.isEmpty,
-        let (_, events) = try? state.run(txn, past: pairs(atRevision:))
+        let (_, events) = try? state.run(state.writingPart(of: txn), past: pairs(atRevision:))
       else { return [] }
       noteWrites(of: txn.putValues.filter { value in events.contains { $0.kv?.value == value } })
       return events
@@ -94,6 +100,7 @@ final class Truth {
     case .txn(let txn): return run(txn)
     case .compaction(let compaction): try? state.compact(at: compaction.revision)
     case .v2(let request): apply(request, to: &state)
+    case .clusterVersionSet(let request): state.clusterVersion = request.ver
     case .leaseGrant(let grant) where state.leases[grant.id] == nil && state.fullMembers.isEmpty:
       state.leases[grant.id] = State.Lease(ttl: max(grant.ttl, minimumTTL), grantIndex: steps.count)
     case .leaseCheckpoint(let request):
@@ -120,6 +127,7 @@ final class Truth {
   }
 
   private func apply(_ request: V2Request, to state: inout State) {
+    if request.path == "/0/version", request.method == "PUT" { state.clusterVersion = request.val }
     guard request.path.hasPrefix("/1/app/"), request.method == "PUT" || request.method == "DELETE" else {
       return
     }

@@ -103,11 +103,15 @@ final class World {
     start(proxies.contains(where: \.traits.servesKV) && !plan.usesLeasing ? 2 : 0, "poller") { name, _ in
       PollingClient(name).run()
     }
-    start(plan.watchClients, "watcher") { [self] name, _ in
-      let client = WatchClient(name)
-      watchClients.append(client)
-      client.run()
+    start(plan.watchClients, "watcher") { [self] name, _ in run(WatchClient(name)) }
+    start(plan.usesAuthentication ? members.count : 0, "resident watcher") { [self] in
+      run(WatchClient($0, at: members[$1]))
     }
+  }
+
+  private func run(_ client: WatchClient) {
+    watchClients.append(client)
+    client.run()
   }
 
   private func startOperators() {
@@ -154,6 +158,7 @@ final class World {
   func memberTurned(_ host: MemberHost, _ replica: Replica) {
     if replica.isLeader, replica.node.term >= leaderTerm, replica.node.appliedIndex == truth.index {
       noteLeader(replica)
+      truth.leases.checkDeadlines(in: replica.stateMachine.lessor, of: host)
     }
     afterTurn?()
   }

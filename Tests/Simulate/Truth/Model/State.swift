@@ -28,6 +28,8 @@ struct State {
   /// The members that have raised NOSPACE.
   var fullMembers: Set<UInt64> = []
   var v2Values: [String: String] = [:]
+  var clusterVersion: String = ""
+  var memberIDs: Set<UInt64> = []
 
   func pair(_ key: Bytes) -> KeyValue? { pairs.first { $0.key == key } }
   func keys(of lease: Int64) -> [Bytes] { pairs.filter { $0.lease == lease }.map(\.key) }
@@ -59,6 +61,17 @@ struct State {
     if !events.isEmpty { next.revision += 1 }
     self = next
     return (response, events)
+  }
+
+  /// The part of a transaction that decides its writes. Below cluster version 3.7, a range that fails does not stop them, unless it is
+  /// nested or the cluster has one member.
+  func writingPart(of txn: TxnRequest) -> TxnRequest {
+    guard memberIDs.count > 1, !clusterVersion.hasPrefix("3.7") else { return txn }
+    func isKept(_ operation: RequestOp) -> Bool {
+      if case .requestRange = operation.request { false } else { true }
+    }
+    return TxnRequest(
+      compare: txn.compare, success: txn.success.filter(isKept), failure: txn.failure.filter(isKept))
   }
 
   /// All comparisons, also nested ones, see the state before the transaction.
