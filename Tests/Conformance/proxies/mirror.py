@@ -317,6 +317,27 @@ def v2_rights():
         member.kill()
 
 
+def v2_chain():
+    """A mirror behind a mirror with `--stale` does not present its stale v2 replies as current."""
+    def start(upstream):
+        port = free_port()
+        return FrontProcess([OURS, "proxy", "--endpoints", upstream.endpoint, "--listen-addr", f"127.0.0.1:{port}", "--mirror", "all",
+                             "--data-dir", scratch("proxy"), "--advertise-self", "--stale", "10m"], port)
+
+    member = Server(OURS, flags=["--enable-v2"])
+    keys_v2(member.endpoint, "/first", "PUT", "value=1").read()
+    upstream = start(member)
+    front = start(upstream)
+    for each in (upstream, front):
+        assert until(lambda each=each: keys_v2(each.endpoint, "/first").read() and figure(each, "etcd_proxy_mirror_reads_total") > 0, 60), each.tail()
+    member.kill()
+    assert until(lambda: keys_v2(upstream.endpoint, "/first?quorum=true").headers["etcd-stale-seconds"], 60), upstream.tail()
+    reply = keys_v2(front.endpoint, "/first?quorum=true")
+    score.check("v2 chain: a quorum read is marked as stale", reply.status == 200 and reply.headers["etcd-stale-seconds"], reply.headers.items())
+    front.kill()
+    upstream.kill()
+
+
 def silent_outage():
     """The member stops answering but keeps its connections. The very first requests after that are served too."""
     member = Server(OURS)
@@ -364,5 +385,5 @@ def returning():
     score.check("returning: the member has one watcher again", member.watched(1), member.metric("etcd_debugging_mvcc_watcher_total"))
 
 
-PARTS = [reads, outage, silent_outage, returning, prefixes, rights, http_proxy, v2, v2_rights]
+PARTS = [reads, outage, silent_outage, returning, prefixes, rights, http_proxy, v2, v2_rights, v2_chain]
 score.run(PARTS)
