@@ -80,6 +80,10 @@ final class Accidents {
     for host in chance.oneIn(3) ? hosts : cluster {
       host.kill(losesPower: chance.oneIn(2), downFor: chance.span(upTo: .seconds(chance.among(1, 12))))
     }
+    // A proxy that returns late finds the new branch ahead of its copy.
+    for proxy in world.proxies where chance.oneIn(2) {
+      proxy.kill(losesPower: false, downFor: chance.span(upTo: .seconds(15)))
+    }
     for host in hosts {
       guard let content = volume(host) else { continue }
       host.machine.drive.content = content

@@ -62,7 +62,10 @@ extension Nemesis {
     case .fullDisk:
       drive.isFull = true
       later(within: .seconds(20)) { drive.isFull = false }
-    case .ioError: drive.failure = (after: chance.below(6), code: EIO)
+    case .ioError:
+      drive.failure = (after: chance.below(6), code: EIO)
+      // Only a power failure shows whether the restarted process has relied on pages that were never written.
+      if chance.oneIn(2) { later(.seconds(1) + chance.span(upTo: .seconds(3))) { host.kill(losesPower: true) } }
     case .ioErrorAtStart:
       host.kill(losesPower: chance.oneIn(2))
       drive.failure = (after: chance.below(20), code: EIO)

@@ -13,6 +13,8 @@ final class Nemesis {
   var isIdle: Bool { pending.isEmpty }
 
   func strike(until end: Instant) {
+    // Other faults mostly keep the liveness check from deciding, so the runs with the fewest faults begin with a partial fault alone.
+    var isOpening = world.plan.faultPause >= .seconds(8) && !world.plan.faults.isEmpty && world.accidents == nil
     while true {
       sleep(min(chance.span(upTo: world.plan.faultPause * 2), end - now))
       guard now < end else { return }
@@ -21,11 +23,14 @@ final class Nemesis {
           world.leader?.replica?.hasWaitingCallers ?? true
         }
       }
-      guard let fault = chance.pick(world.plan.faults), begin(fault) else { continue }
+      let isAlone = exchange(&isOpening, with: false)
+      guard let fault = chance.pick(isAlone ? Fault.allCases.filter(\.isPartial) : world.plan.faults),
+        begin(fault)
+      else { continue }
       say("fault: \(fault)")
       counts.add("\(fault)")
       world.noteDisturbance()
-      if chance.oneIn(fault.isPartial ? 2 : 12), world.accidents == nil,
+      if isAlone || chance.oneIn(fault.isPartial ? 2 : 12), world.accidents == nil,
         SteadyFaults.isDecidable
       {
         holdSteady()

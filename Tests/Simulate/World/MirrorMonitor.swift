@@ -9,6 +9,8 @@ struct MirrorMonitor {
     var known: [String] = []
     while !world.nemesis.isHealed {
       let checkedAt = now
+      // A half-open connection is a fault until both ends have noticed it.
+      if fabric.sockets.contains(where: \.isSilenced) { world.noteDisturbance() }
       sleep(.seconds(1))
       let files = proxy.machine.drive.content.files(suffix: ".db").map(\.path)
       expect(

@@ -22,7 +22,7 @@ final class SimulatedSocket: Descriptor {
   private var isConnected: Bool = false
   private var isClosed: Bool = false
   /// A firewall has forgotten the connection, and drops its packets.
-  private var isSilenced: Bool = false
+  private(set) var isSilenced: Bool = false
   /// It has sent a TLS handshake, so its bytes depend on the random numbers of OpenSSL.
   private var usesTLS: Bool = false
   private var inbox: Bytes = []
