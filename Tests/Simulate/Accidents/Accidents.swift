@@ -64,7 +64,14 @@ final class Accidents {
       counts.add("damaged")
       if chance.oneIn(2) { host.loseLog() } else { host.damageStore() }
     // Two odd copies could outvote the right one with good reason.
-    case (10, let host?) where !world.hasOddMember: host.makeOdd()
+    case (10, let host?) where !world.hasOddMember:
+      host.makeOdd()
+      // This member may fetch the odd copy, which must not give that copy a majority.
+      if let other = chance.pick(cluster.filter { $0 !== host && !$0.isWitness && $0.canRepair }),
+        chance.oneIn(2)
+      {
+        other.damageStore()
+      }
     default: grow()
     }
   }
@@ -81,8 +88,12 @@ final class Accidents {
       host.kill(losesPower: chance.oneIn(2), downFor: chance.span(upTo: .seconds(chance.among(1, 12))))
     }
     // A proxy that returns late finds the new branch ahead of its copy.
-    for proxy in world.proxies where chance.oneIn(2) {
-      proxy.kill(losesPower: false, downFor: chance.span(upTo: .seconds(15)))
+    for proxy in world.proxies where !chance.oneIn(4) {
+      let absence = chance.span(upTo: .seconds(20))
+      if chance.oneIn(4) { proxy.kill(losesPower: false, downFor: absence) }
+      guard let process = proxy.process else { continue }
+      process.pause()
+      world.nemesis.later(absence, process.resume)
     }
     for host in hosts {
       guard let content = volume(host) else { continue }
