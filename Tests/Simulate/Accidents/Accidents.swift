@@ -48,12 +48,8 @@ final class Accidents {
     if now - traffic.lastAcknowledgement > .seconds(15), chance.oneIn(2) { return recover() }
     let some = Array(cluster.shuffled(using: &chance).prefix(1 + chance.below(cluster.count)))
     let host = chance.pick(cluster.filter { !$0.isWitness && $0.replica?.history.current != nil })
-    switch (chance.below(14), host) {
-    case (0...2, _):
-      images =
-        images.suffix(2) + [
-          Dictionary(uniqueKeysWithValues: cluster.map { ($0.name, $0.machine.drive.content.copy()) })
-        ]
+    switch (chance.below(16), host) {
+    case (0...2, _): images = images.suffix(2) + [takeImage()]
     case (3, let host?): saveSnapshot(of: host)
     case (4, _): replaceVolumes(of: some, "emptied") { _ in DiskContent(directories: ["/var"]) }
     case (5...6, _):
@@ -72,6 +68,7 @@ final class Accidents {
       {
         other.damageStore()
       }
+    case (11...12, let host?): revert(watching: host)
     default: grow()
     }
   }
@@ -87,14 +84,6 @@ final class Accidents {
     for host in chance.oneIn(3) ? hosts : cluster {
       host.kill(losesPower: chance.oneIn(2), downFor: chance.span(upTo: .seconds(chance.among(1, 12))))
     }
-    // A proxy that returns late finds the new branch ahead of its copy.
-    for proxy in world.proxies where !chance.oneIn(4) {
-      let absence = chance.span(upTo: .seconds(20))
-      if chance.oneIn(4) { proxy.kill(losesPower: false, downFor: absence) }
-      guard let process = proxy.process else { continue }
-      process.pause()
-      world.nemesis.later(absence, process.resume)
-    }
     for host in hosts {
       guard let content = volume(host) else { continue }
       host.machine.drive.content = content
@@ -102,6 +91,24 @@ final class Accidents {
       writes.forget(host)
       scheduler.after(chance.span(upTo: .seconds(1)), host.start)
     }
+  }
+
+  private func takeImage() -> [String: DiskContent] {
+    Dictionary(uniqueKeysWithValues: cluster.map { ($0.name, $0.machine.drive.content.copy()) })
+  }
+
+  /// All machines return to a recent image, which no member can detect. The proxies are paused until the new branch is ahead of their
+  /// copies, so its revision does not reveal it either.
+  private func revert(watching host: MemberHost) {
+    var revision: Int64 { host.replica?.stateMachine.store.currentRevision ?? 0 }
+    let image = takeImage()
+    sleep(chance.span(upTo: .seconds(1)))
+    let former = revision
+    let processes = world.proxies.compactMap(\.process)
+    for process in processes { process.pause() }
+    replaceVolumes(of: cluster, "rolled back") { image[$0.name] }
+    poll(atMost: .seconds(10)) { revision >= former }
+    for process in processes { process.resume() }
   }
 
   private func saveSnapshot(of host: MemberHost) {
