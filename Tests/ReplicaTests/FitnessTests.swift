@@ -49,6 +49,19 @@ import Testing
     #expect(replica.stall == .diskHangs)
   }
 
+  @Test func `a follower that hears its leader but gets no response to its probes cannot serve`() throws {
+    _ = try lone.addLearner(2)
+    lone.run()
+    let heartbeat = RaftMessage(type: .heartbeat, to: 1, from: 2, term: replica.node.term + 1)
+    for number in 1...40 {
+      try replica.receive(heartbeat, now: time(number))
+      lone.write()
+      tick(number...number)
+      if number == 25 { #expect(replica.canServe) }
+    }
+    #expect(replica.node.lead == 2 && !replica.canServe && !replica.isFitToServe)
+  }
+
   @Test func `commits are stalled while an entry waits too long, but never in an idle cluster`() throws {
     tick(1...100)
     #expect(!replica.areCommitsStalled)

@@ -26,7 +26,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var isLearner = false
   var isWitness = false
   var isStopping = false
-  var isStalledFollower = false
+  var isLeftBehind = false
   var areCommitsStalled = false
   func hasSlowedReads(since start: Instant) -> Bool { false }
   var leaderID: UInt64 = 0x8e9e_05c5_2164_694d

@@ -60,7 +60,7 @@ final class ServiceBench {
       replica.responder?.scheduler.step()
       services.sendRenewals()
       services.deliverEvents()
-      services.settle(isImpaired: false)
+      services.settle(canServe: true)
       hashes.step()
     }
   }

@@ -119,12 +119,12 @@ package final class ClientServices {
 
   /// Gives locks to the next callers, and updates the health service.
   ///
-  /// Health checks fail while the disk is full or hangs, and with `--experimental-stop-grpc-service-on-defrag` during a
+  /// Health checks fail while the member cannot serve, and with `--experimental-stop-grpc-service-on-defrag` during a
   /// defragmentation. As etcd 3.5: etcdserver/api/v3rpc/health.go.
-  package func settle(isImpaired: Bool) {
+  package func settle(canServe: Bool) {
     locks.settle()
     let isServing: Bool =
-      !isImpaired && (member.metrics.defragmentsUnderWay == 0 || !member.settings.stopsServingToDefragment)
+      canServe && (member.metrics.defragmentsUnderWay == 0 || !member.settings.stopsServingToDefragment)
     guard health.set(isServing: isServing) else { return }
     member.log.named("etcdserver/api/v3rpc")(
       isServing ? .info : .warning, "grpc service status changed", LogField("service", ""),

@@ -3,6 +3,8 @@ import EtcdMVCC
 import EtcdWAL
 
 extension Limits.Fitness {
+  /// A member that has been cut off or catching up for this many election timeouts cannot serve. An election takes up to two.
+  static var unprovenFactor: Int { 3 }
   /// The WAL hangs after an election timeout without progress, but never sooner than this. After twice that time, a member that the
   /// cluster has left behind fails its requests.
   static var shortestHang: TimeSpan { .seconds(1) }

@@ -45,6 +45,7 @@ extension Replica {
     if applying.entries.isEmpty { finishApplying(through: entry.index, now: now) }
     if stateMachine.store.isSliceFull { pauseApplying(now: now) }
     let caller = applied.requestID == 0 ? nil : proposals.remove(applied.requestID)?.caller
+    if caller != nil { probes.noteProof() }
     return AppliedEntry(entry: entry, applied: applied, caller: caller, isFirstOfTerm: isFirstOfTerm)
   }
 

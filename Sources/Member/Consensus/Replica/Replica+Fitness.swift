@@ -48,7 +48,9 @@ struct Fitness {
 extension Replica {
   /// Nil while the member is fit to lead.
   package var impairment: Impairment? { fitness.impairment }
-  package var isFitToServe: Bool { node.lead != 0 && impairment?.preventsServing != true }
+  package var isFitToServe: Bool { node.lead != 0 && canServe }
+  /// Unlike `isFitToServe`, this stays true during an ordinary election.
+  package var canServe: Bool { isCurrent && impairment?.preventsServing != true }
 
   /// Entries have long been waiting for a quorum. Heartbeats need no disk, so reads can still succeed while the disks of a majority
   /// hang. For the exception, see `confirmsReads(of:)`.
@@ -87,7 +89,7 @@ extension Replica {
 
   /// Whether linearizable reads have recently been late only because of a slow, working disk. A quorum has confirmed such a read.
   package func hasSlowedReads(since start: Instant) -> Bool {
-    impairment?.preventsServing != true && fitness.readWaitedAt.map { $0 >= start } == true
+    canServe && fitness.readWaitedAt.map { $0 >= start } == true
   }
 
   private var isDiskProven: Bool { fitness.unprovenTicks < max(1, ticks(in: Limits.Fitness.provenTime)) }
@@ -139,7 +141,7 @@ extension Replica {
     }
   }
 
-  private func ticks(in span: TimeSpan) -> Int { Int(span.nanoseconds / options.heartbeatInterval.nanoseconds) }
+  func ticks(in span: TimeSpan) -> Int { Int(span.nanoseconds / options.heartbeatInterval.nanoseconds) }
   var hangTicks: Int { max(options.electionTicks, ticks(in: Limits.Fitness.shortestHang)) }
 
   private var allowanceForUnstableEntries: Int {

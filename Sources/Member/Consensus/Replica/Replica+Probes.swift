@@ -11,11 +11,15 @@ import EtcdWire
 // - A probe is a read index, which Go leaders serve too. Once that index is applied, the member is current as of the time of the request.
 // - The first entry of a leader was not committed before its election. This covers the time in which the cluster was down.
 // - The only voter acknowledges nothing that it has not applied.
+//
+// The same proofs decide whether the member can serve. See `Replica.isCurrent`.
 
 struct Probes {
   struct Probe {
     let context: Bytes
     let wall: Int64
+    /// `Probes.ticks` when it was sent.
+    let tick: Int
     /// Nil until the leader has responded.
     var index: UInt64?
   }
@@ -25,6 +29,25 @@ struct Probes {
   /// Nil: the next probe is due at once.
   var next: Instant?
   var election: (term: UInt64, wall: Int64)?
+  /// The age of a proof is counted in ticks, so that a pause of the process does not count.
+  private(set) var ticks: Int = 0
+  /// The member was current as of this tick.
+  private(set) var provenTick: Int = 0
+  /// The newest probe whose entries are all in the log, and the tick at which they were.
+  private(set) var received: (probe: Int, tick: Int) = (0, 0)
+
+  mutating func tick(lastIndex: UInt64) {
+    if let newest = pending.last(where: { $0.index ?? .max <= lastIndex }), newest.tick > received.probe {
+      received = (newest.tick, ticks)
+    }
+    ticks += 1
+  }
+
+  /// A request that succeeds has waited for less than the request timeout, so it counts as of now.
+  mutating func noteProof(sentAt tick: Int? = nil) {
+    provenTick = max(provenTick, tick ?? ticks)
+    received.tick = ticks
+  }
 
   mutating func add(_ probe: Probe) {
     if pending.count >= Limits.Times.pendingProbes {
@@ -42,6 +65,16 @@ struct Probes {
 }
 
 extension Replica {
+  /// False if requests that need the cluster would time out here. Every health interface depends on this.
+  ///
+  /// A member that gets no response to its probes, or lacks the entries that they name, is cut off or catching up. One that has the entries
+  /// and is slow to write or apply them is only busy, until that takes longer than a request may.
+  package var isCurrent: Bool {
+    isWitness
+      || probes.ticks - probes.received.tick <= hangTicks * Limits.Fitness.unprovenFactor
+        && probes.ticks - probes.provenTick <= ticks(in: options.requestTimeout)
+  }
+
   /// Sends a probe if one is due. Returns a time as of which the applied entries have just been proven complete. The owner calls it in
   /// each turn, and before it applies entries.
   ///
@@ -52,6 +85,7 @@ extension Replica {
         sendProbe(now: now, wall: wall())
       } else if isLeader, node.log.term(at: node.log.applied) == node.term {
         (probes.pending, probes.next) = ([], now + Limits.Times.probeInterval)
+        probes.noteProof()
         return wall()
       }
     }
@@ -59,6 +93,7 @@ extension Replica {
       return nil
     }
     defer { probes.pending.removeFirst(place + 1) }
+    probes.noteProof(sentAt: probes.pending[place].tick)
     return probes.pending[place].wall
   }
 
@@ -68,7 +103,7 @@ extension Replica {
     let mayWait: Bool = isOnSchedule && options.heartbeatInterval <= Limits.Times.sharedHeartbeat
     let context: Bytes = Node.probeContext(requestIDs.next(), waitsForHeartbeat: mayWait)
     probes.next = now + Limits.Times.probeInterval
-    probes.add(Probes.Probe(context: context, wall: wall))
+    probes.add(Probes.Probe(context: context, wall: wall, tick: probes.ticks))
     // The next probe replaces one that is refused or lost.
     try? node.readIndex(context)
   }

@@ -15,6 +15,7 @@ extension Replica {
   /// Moves the reads that may be served now to `ready`, which must be empty. The owner calls `canRead` of each.
   package func removeReadyReads(into ready: inout [Reads.Waiting]) {
     reads.removeReady(applied: node.log.applied, into: &ready)
+    if !ready.isEmpty { probes.noteProof() }
   }
 
   /// Requests an index for the reads that gathered, unless one is requested already.

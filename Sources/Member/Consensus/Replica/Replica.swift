@@ -95,6 +95,7 @@ package final class Replica {
     node.tick()
     releaseDelayedAppends()
     tickFitness(now: now)
+    probes.tick(lastIndex: node.log.lastIndex)
     tickSuccession(now: now)
     if writes.underWay == 0 { writeDeferredState() }
     failLateProposals(now: now)

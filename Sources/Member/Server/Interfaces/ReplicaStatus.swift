@@ -16,8 +16,9 @@ package protocol ReplicaStatus: ServerStatus {
   var isWitness: Bool { get }
   /// Shutdown has begun: new requests are refused.
   var isStopping: Bool { get }
-  /// This member takes no entries from its leader, because its disk is full or hangs. To a client that requires a leader, it has none.
-  var isStalledFollower: Bool { get }
+  /// This member does not keep up with a leader, because it is cut off, is catching up, or has a disk that is full or hangs. To a client
+  /// that requires a leader, it has none.
+  var isLeftBehind: Bool { get }
   /// Entries in this member's log have long been waiting for a quorum.
   var areCommitsStalled: Bool { get }
   /// As `Replica.hasSlowedReads`.
@@ -44,7 +45,7 @@ extension ReplicaStatus {
     if isStopping { return .stopped }
     if isLearner, !method.isServedByLearner { return .notSupportedForLearner }
     if isWitness, !method.isServedByWitness { return .notSupportedForWitness }
-    if leaderID == 0 || isStalledFollower, exchange.headers.has("hasleader", "true") { return .noLeader }
+    if leaderID == 0 || isLeftBehind, exchange.headers.has("hasleader", "true") { return .noLeader }
     return nil
   }
 }

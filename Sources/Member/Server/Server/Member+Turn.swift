@@ -52,7 +52,7 @@ extension Member {
     }
     services.deliverEvents()
     v2API?.watches.deliver()
-    services.settle(isImpaired: replica.impairment?.preventsServing == true)
+    services.settle(canServe: replica.canServe)
     ports.clients.flush()
     ports.peers.flush()
     driver.store.endTurn()

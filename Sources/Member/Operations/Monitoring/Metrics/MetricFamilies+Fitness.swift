@@ -25,7 +25,7 @@ extension MetricFamily {
   static let fitnessFamilies: [MetricFamily] = [
     .gauge(
       "etcd_server_is_fit_to_serve",
-      "1 if this member has a leader and its disk completes writes, 0 otherwise.",
+      "1 if this member has a leader, keeps up with it, and its disk completes writes, 0 otherwise.",
       \.fitness.isFitToServe),
     .vector(
       .gauge, "etcd_server_impaired",

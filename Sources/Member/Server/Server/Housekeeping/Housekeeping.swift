@@ -120,7 +120,7 @@ final class Housekeeping {
     let now = loop.now
     driver.replica.tick(now: now)
     let isLeaderLost: Bool = driver.replica.leaderlessSince.map { now - $0 > settings.electionTimeout } ?? false
-    services.tick(now: now, lacksLeader: isLeaderLost || driver.isStalledFollower)
+    services.tick(now: now, lacksLeader: isLeaderLost || driver.isLeftBehind)
     peers.leader.tick()
     checks.history.tick(now: now)
     if publisher.isPublished { checks.noteMembers(now: now) }
