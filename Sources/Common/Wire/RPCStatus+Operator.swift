@@ -1,6 +1,9 @@
 extension RPCStatus {
   private static let refusals: [RPCStatus] = [.userEmpty, .authFailed, .permissionDenied]
 
+  /// No member has decided on the request.
+  package var isOutage: Bool { [.unavailable, .deadlineExceeded, .cancelled].contains(code) }
+
   /// The same request will fail until an operator changes a user, a password or a permission.
   package var needsOperator: Bool { Self.needsOperator(message) }
 

@@ -34,8 +34,12 @@ final class KeyRead: Listed {
   private var sawChange: Bool = false
   /// Where the next watch can start. A leased key is served with the revision at which it was acquired, which may be compacted.
   private var compactedRevision: Int64?
-  private var wasWatchRefused: Bool = false
+  /// Why the last watch was refused; nil if it was not.
+  private var watchRefusal: String?
 
+  private static let authenticationErrors: [RPCStatus] = [
+    .invalidAuthToken, .authOldRevision, .userEmpty, .permissionDenied,
+  ]
   private static let rangeMethod: EtcdWire.Method = EtcdRPC.method("/etcdserverpb.KV/Range")
   private static let watchMethod: EtcdWire.Method = EtcdRPC.method("/etcdserverpb.Watch/Watch")
 
@@ -80,11 +84,16 @@ final class KeyRead: Listed {
       return page.add(piece)
     } done: { [self] error in
       guard let error else { return received(page) }
-      guard let credentials, let token = calls.token,
-        reads.passwords.discard(token, of: credentials, after: error), mayRenewToken
-      else { return failed(error) }
+      guard discardToken(after: error), mayRenewToken else { return failed(error) }
       read(mayRenewToken: false)
     }
+  }
+
+  /// Returns true if the proxy's own token was outdated. The next read then gets a new one.
+  @discardableResult
+  private func discardToken(after error: RPCStatus) -> Bool {
+    guard let credentials, let token = calls.token else { return false }
+    return reads.passwords.discard(token, of: credentials, after: error)
   }
 
   private func received(_ page: KeyPage) {
@@ -144,10 +153,16 @@ final class KeyRead: Listed {
   }
 
   private func watchEnded(with reply: WatchResponse) {
-    let isRefused = reply.created && reply.canceled
-    // The read between two refusals has succeeded, so their cause is a limit on watches. Polling would evade it.
-    if Swift.exchange(&wasWatchRefused, with: isRefused), isRefused {
-      return failed(RPCStatus(.resourceExhausted, reply.cancelReason))
+    let previous: String? = watchRefusal.take()
+    if reply.created, reply.canceled {
+      // A mirror may have served the read with a token that members no longer accept.
+      let error: RPCStatus =
+        Self.authenticationErrors.first { reply.cancelReason.hasSuffix($0.message) }
+        ?? RPCStatus(.resourceExhausted, reply.cancelReason)
+      discardToken(after: error)
+      // Polling would evade a limit on watches.
+      guard reply.cancelReason != previous else { return failed(error) }
+      watchRefusal = reply.cancelReason
     }
     compactedRevision = reply.compactRevision
     sawChange = sawChange || !reply.events.isEmpty || reply.compactRevision > 0
@@ -169,9 +184,4 @@ final class KeyRead: Listed {
     deadline = nil
     wake()
   }
-}
-
-extension RPCStatus {
-  /// No member has decided on the request.
-  var isOutage: Bool { [.unavailable, .deadlineExceeded, .cancelled].contains(code) }
 }

@@ -35,6 +35,7 @@ final class KeyReads: ProxyState {
   func remove(_ read: KeyRead) { open.remove(read) }
 
   func dropState(_ reason: StateLoss) {
+    if reason == .permissionsChanged || reason == .historyChanged { passwords.forgetWrongPasswords() }
     guard reason == .historyChanged else { return }
     passwords.removeAll()
     for read in open { read.wake() }

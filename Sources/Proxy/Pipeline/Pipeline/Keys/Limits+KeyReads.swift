@@ -15,6 +15,8 @@ extension Limits {
     static var longestPause: TimeSpan { .seconds(2) }
     /// How long a password is ignored because authentication was off. A client with a certificate gets no error that would end this.
     static var anonymousTime: TimeSpan { .seconds(1) }
+    /// How long a wrong password is refused without a login. Each login costs a member about 85 ms of CPU time.
+    static var wrongPasswordTime: TimeSpan { .seconds(3) }
     /// A member may have a queue of passwords to hash.
     static var loginTimeout: TimeSpan { .seconds(10) }
     /// Cached tokens. Evicting one costs only another login.

@@ -24,6 +24,8 @@ final class PasswordTokens {
   /// The tables are indexed by a keyed hash, and hold no password.
   private let secret: Bytes = secureRandomBytes(AuthenticatedCipher.keyBytes)
   private var entries: [Key: Entry] = [:]
+  /// When each wrong password may be tried again. The table is separate, so that guesses displace no token.
+  private var wrongUntil: [Key: Instant] = [:]
   private var logins: [Key: [(Answer) -> Void]] = [:]
   private var loginCounts: [String: Int] = [:]
 
@@ -32,6 +34,7 @@ final class PasswordTokens {
   func token(for credentials: BasicCredentials, _ exchange: Exchange, _ done: @escaping (Answer) -> Void) {
     let id = id(of: credentials)
     if let entry = entries[id], isUsable(entry) { return done(.success(entry.token)) }
+    if let until = wrongUntil[id], link.loop.now < until { return done(.failure(.authFailed)) }
     if logins[id]?.append(done) != nil { return }
     let client = exchange.clientAddress
     guard loginCounts[client, default: 0] < Limits.KeyReads.loginsPerClient else {
@@ -51,6 +54,9 @@ final class PasswordTokens {
       if case .success(let token) = answer {
         if entries.count >= Limits.KeyReads.passwords { entries.remove(at: entries.startIndex) }
         entries[id] = Entry(token: token, receivedAt: link.loop.now)
+      } else if answer == .failure(.authFailed) {
+        if wrongUntil.count >= Limits.KeyReads.passwords { forgetWrongPasswords() }
+        wrongUntil[id] = link.loop.now + Limits.KeyReads.wrongPasswordTime
       }
       for done in logins.removeValue(forKey: id) ?? [] { done(answer) }
     }
@@ -83,6 +89,7 @@ final class PasswordTokens {
   }
 
   func removeAll() { entries = [:] }
+  func forgetWrongPasswords() { wrongUntil = [:] }
 
   private func id(of credentials: BasicCredentials) -> Key {
     Key(AuthenticatedCipher.derive(from: secret, for: "\(credentials.name):\(credentials.password)".bytes))
