@@ -13,6 +13,7 @@ import dataclasses
 import itertools
 import pathlib
 import random
+import signal
 import statistics
 import sys
 import time
@@ -38,9 +39,24 @@ class Outcome:
     lease_survived: bool
 
 
-def trial(cluster, kind, event, targeted_method):
+def disturb(cluster, client, first_failure):
+    """Freezes the leader or both followers for longer than an election timeout, while many reads wait."""
+    leader = cluster.leader()
+    frozen = [member for member in cluster.members if (member is leader) == (first_failure == "election")]
+    for member in frozen:
+        member.process.send_signal(signal.SIGSTOP)
+    readers = [Requester(lambda _: client.call("KV/Range", key=b"k", timeout=TIMEOUT_SECONDS)) for _ in range(60)]
+    time.sleep(1.5)
+    for member in frozen:
+        member.recover("frozen")
+    stop(readers)
+
+
+def trial(cluster, kind, event, targeted_method, first_failure):
     role, how = event.split("-")
     client = cluster.start_proxy(kind).client()
+    if first_failure:
+        disturb(cluster, client, first_failure)
     # Go's proxy opens a watch of its own when it starts.
     before = {member: member.calls(targeted_method) for member in cluster.members}
     watcher, holder = Watcher(client, b"events/"), LeaseHolder(client)
@@ -77,11 +93,11 @@ def watch_delay(source, watcher, since):
     return max([0] + [arrivals.get(b"events/%d" % put.number, float("inf")) - put.ended for put in source.requests if not put.error and put.ended >= since])
 
 
-def measure(program, variant, kind, event, rounds):
-    for method in itertools.islice(itertools.cycle(("Watch", "LeaseKeepAlive")), rounds):
+def measure(program, variant, kind, event, options):
+    for method in itertools.islice(itertools.cycle(("Watch", "LeaseKeepAlive")), options.rounds):
         link = slow_links.SlowLink(0.01) if variant == "link" else None
         with contextlib.closing(Deployment(program, tls=variant == "tls", link=link, drops_packets=variant == "drop")) as cluster:
-            yield trial(cluster, kind, event, method)
+            yield trial(cluster, kind, event, method, options.after)
 
 
 def cells(outcomes):
@@ -99,6 +115,7 @@ def parse_options():
     parser.add_argument("--variants", nargs="+", choices=VARIANTS, default=list(VARIANTS), help="link and drop need root")
     parser.add_argument("--proxies", nargs="+", choices=("grpc", "http", "share"), default=["grpc", "http"])
     parser.add_argument("--events", nargs="+", choices=EVENTS, default=EVENTS)
+    parser.add_argument("--after", choices=("election", "outage"), help="a first failure that precedes each event")
     parser.add_argument("--rounds", type=int, default=3)
     return parser.parse_args()
 
@@ -117,7 +134,7 @@ def main():
         print("|---|---|---|--:|--:|--:|--:|--:|---|--:|")
         events = [event for event in options.events if variant != "drop" or event.endswith("frozen")]
         for event, (name, path, kind) in itertools.product(events, subjects):
-            outcomes = list(measure(path, variant, kind, event, options.rounds))
+            outcomes = list(measure(path, variant, kind, event, options))
             is_exact &= all(each.watch_is_exact for each in outcomes)
             title = event.replace("frozen", "cut off") if variant == "drop" else event
             print("|", " | ".join(map(str, [title.replace("-", " ").capitalize(), name, kind, *cells(outcomes)])), "|", flush=True)

@@ -47,11 +47,16 @@ func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 
   }
 
   @Test func `a late endpoint ranks below healthy ones, but above those in a worse state`() {
-    table.setLate(true, 0)
+    table.setLateness(.slow, of: 0)
     #expect(picks() == [0, 3, 3] && table.hasAlternative(to: 0))
-    table.setLate(true, 1)
+    table.setLateness(.slow, of: 1)
     probe(2, .leaderless, 1)
     #expect(picks() == [3, 3, 0] && !table.hasAlternative(to: 0))
+  }
+
+  @Test func `while all members are slow, as during an election, a stalled one is still avoided`() {
+    for id in 0...2 { table.setLateness(id == 0 ? .stalled : .slow, of: id) }
+    #expect(picks() == [0, 3, 3] && table.hasAlternative(to: 0) && !table.hasAlternative(to: 1))
   }
 
   // MARK: Every mode against every fault
@@ -86,9 +91,10 @@ func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 
     run(until: 67_000) { $0 == 0 ? bad : good }
     #expect(picks() == [0, 3, 3] && picks(connected: true) == [0, 3, 3])
     if [.frozen, .leaderless, .cutOffProxy].contains(fault) {
-      #expect(
-        [.silent, .leaderless].contains(bad.state)
-          && table.mustLeave(bad.state, since: at(65_000), until: at(67_000)))
+      table.probed(0, bad, at: at(67_000))
+      let flow = EndpointTable.Flow(
+        lastReceived: at(60_000), silentSince: bad.state == .silent ? at(65_000) : nil)
+      #expect(table.departures(of: [flow], to: 0, at: at(67_000)) != [nil])
     }
     run(until: 600_000) { _ in bad }
     let isHealthy = table.checkHealth(at: at(600_000))
@@ -207,12 +213,23 @@ func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 
   func `connections are given up only after another endpoint has done better for a while`(
     state: EndpointHealth.State
   ) {
-    func leaves(_ time: Int64) -> Bool { table.mustLeave(state, since: at(10), until: at(time)) }
+    func leaves(_ time: Int64) -> Bool {
+      probe(0, state, time)
+      return table.departures(of: [EndpointTable.Flow(lastReceived: at(0))], to: 0, at: at(time)) != [nil]
+    }
     probe(0, state, 10)
     #expect(!leaves(5_000))
     for id in [1, 2] { probe(id, state, 20) }
     #expect(!leaves(5_000))
     probe(1, .healthy, 5_100)
     #expect(!leaves(6_500) && leaves(6_600))
+  }
+
+  @Test func `the leader's word ends the wait only for a member from which nothing arrives`() {
+    let silent = EndpointTable.Flow(lastReceived: at(0), silentSince: at(1_000), isLostByLeader: true)
+    var other = EndpointTable.Flow(lastReceived: at(900), canBeChallenged: true, isLostByLeader: true)
+    #expect(table.departures(of: [silent, other], to: 0, at: at(1_000)) == [nil, nil])
+    other.lastReceived = at(0)
+    #expect(table.departures(of: [silent, other], to: 0, at: at(1_000)) == [.lostByLeader, .lostByLeader])
   }
 }

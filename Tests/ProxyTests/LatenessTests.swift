@@ -31,7 +31,8 @@ import Testing
   {
     fakes[0].isFrozen = true
     try read(6)
-    #expect(members.hedgeCount == 1 && fakes.map(\.requests.count) == [1, 6])
+    // The frozen member also gets the read that tests it.
+    #expect(members.hedgeCount == 1 && fakes[0].requests.count <= 2 && fakes[1].requests.count == 6)
     fakes[0].isFrozen = false
     #expect(run(proxies.loop) { members.table.hasAlternative(to: members.pools[1].id) })
   }
@@ -39,7 +40,18 @@ import Testing
   @Test func `a member that passes challenges but answers no read is avoided after one hedge`() throws {
     fakes[0].holdsCalls = true
     try read(6)
-    #expect(fakes[0].held.count == 1)
+    #expect(fakes[0].held.count <= 2 && members.hedgeCount == 1)
+  }
+
+  @Test
+  func `a member that keeps a write waiting and fails the read test counts as leaderless until it answers`() {
+    fakes[0].holdsCalls = true
+    for _ in fakes {
+      client.callOnce("/etcdserverpb.KV/Put", PutRequest(key: [1]), timeout: .seconds(1)) { _ in }
+    }
+    #expect(run(proxies.loop) { members.table.records[0].state == .leaderless })
+    fakes[0].holdsCalls = false
+    #expect(run(proxies.loop) { members.table.records[0].state == .healthy })
   }
 
   @Test func `a list is not hedged while its member passes challenges`() throws {
@@ -61,7 +73,9 @@ import Testing
       }
     }
     #expect(run(proxies.loop) { !failures.isEmpty })
-    #expect(failures.map(\.code) == [.unavailable] && fakes.map(\.requests.count) == [1, 1])
+    #expect(
+      failures.map(\.code) == [.unavailable]
+        && fakes.map { $0.requests.count { $0.hasSuffix("/Put") } } == [1, 1])
   }
 
   @Test func `a member that the leader has lost keeps its connection while it responds to the proxy`() throws {
@@ -75,10 +89,25 @@ import Testing
   @Test(arguments: [1, 40, 600] as [Int64])
   func `the limit follows the usual response time, and one outlier moves it little`(usual: Int64) {
     var times = ResponseTimes()
-    for _ in 0..<50 { times.add(.milliseconds(usual)) }
+    for _ in 0..<50 { times.add(sentAt: at(0), at: at(usual)) }
     #expect(times.limit == .milliseconds(usual + 20))
-    times.add(.seconds(30))
+    times.add(sentAt: at(1_000), at: at(31_000))
     #expect(times.limit < .milliseconds(3 * (usual + 20)))
+  }
+
+  @Test func `many reads that wait for one election count as one outlier`() {
+    var times = ResponseTimes()
+    for _ in 0..<50 { times.add(sentAt: at(0), at: at(1)) }
+    for _ in 0..<60 { times.add(sentAt: at(100), at: at(1_600)) }
+    #expect(times.limit < .milliseconds(60))
+  }
+
+  @Test func `an estimate without new responses returns to the round-trip time`() {
+    var pace = EndpointPace()
+    pace.challengeAnswered(sentAt: at(0), at: at(1))
+    pace.answered(.write, sentAt: at(0), at: at(1_500))
+    for second: Int64 in 2...60 { pace.tick(at: at(second * 1_000)) }
+    #expect(pace.limit(for: .write) < .milliseconds(30))
   }
 
   @Test(arguments: [1, 4, 100])

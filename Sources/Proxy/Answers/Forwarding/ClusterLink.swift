@@ -28,6 +28,13 @@ package final class ClusterLink {
   }
 
   package var loop: EventLoop { members.loop }
+
+  /// For reads that no client sees, and to which the limit on responses therefore does not apply.
+  package var unlimitedClient: Client {
+    var settings: ClientSettings = calls.settings
+    settings.receiveBytes = Limits.Client.receiveBytes
+    return Client(OwnCalls(members, settings))
+  }
 }
 
 /// The longest messages that a proxy accepts, in bytes of their gRPC form.

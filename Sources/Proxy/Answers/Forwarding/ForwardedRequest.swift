@@ -371,7 +371,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   var mitigation: Mitigation? {
     guard hasWholeBody, !opensWebSocket else { return nil }
     // A lease may be renewed twice, and a watch without a reply has delivered nothing.
-    if kind == .keepAlive || kind == .watch { return reply.renewals.isBetweenMessages ? .move(.stall) : nil }
+    if kind == .keepAlive || kind == .watch { return reply.renewals.isBetweenMessages ? .move(.overdue) : nil }
     guard upload.isComplete, onlyReads else { return nil }
     if kind == .range, range?.rangeEnd.isEmpty == true { return .hedge(.overdue) }
     // These read the whole store, or run a profiler.
@@ -388,12 +388,11 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     route.restart()
   }
 
-  func adopt(_ copy: EtcdHTTP.Call) -> EtcdHTTP.Call? {
-    let first: EtcdHTTP.Call? = Swift.exchange(&call, with: copy)
+  func adopt(_ copy: EtcdHTTP.Call) {
+    Swift.exchange(&call, with: copy)?.cancel()
     if let pool = route.pool { noteEndpoint(pool) }
     copy.handOver(to: self)
     callBegan(copy)
-    return first
   }
 
   /// In such a stream, `resendable` holds the unanswered renewals.
@@ -450,6 +449,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     guard let pool = route.pool, !reply.hasBegun else { return }
     reply.hasBegun = true
     if !renewsLeases { upload.resendable = nil }
+    if kind == nil { forwarder.order.sawV2Reply(call.headers) }
     if let trace {
       trace.answerer = "member"
       trace.span.set("etcd.proxy.member", call.headers[ConnectionPool.memberField] ?? pool.memberName)

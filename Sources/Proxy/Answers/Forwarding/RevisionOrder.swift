@@ -1,3 +1,5 @@
+import EtcdHTTP
+
 /// Tracks the revisions that a proxy's clients have seen, whichever source answered them.
 ///
 /// With `--experimental-serializable-ordering`, no source may answer a serializable read below `floor`. A linearizable reply below an
@@ -14,6 +16,8 @@ package final class RevisionOrder: ProxyState {
   package let isEnforced: Bool
   /// The highest revision in any reply.
   package private(set) var newest: Int64 = 0
+  /// The highest index in any reply of the v2 API. It is tracked only after a mirror has set it.
+  package var newestV2Index: UInt64?
   /// Called when a linearizable reply has gone backward. Another proxy on the way can cause that too.
   package var onRegression: () -> Void = {}
   /// The revision of that reply, until the history has been checked.
@@ -25,6 +29,11 @@ package final class RevisionOrder: ProxyState {
   package var floor: Int64 { isEnforced ? newest : 0 }
 
   package func saw(_ revision: Int64) { newest = max(newest, revision) }
+
+  func sawV2Reply(_ headers: HeaderList) {
+    guard let known = newestV2Index, let index = headers["x-etcd-index"].flatMap({ UInt64($0) }) else { return }
+    newestV2Index = max(known, index)
+  }
 
   /// Returns false if the client must not see a reply with this revision.
   ///
@@ -46,6 +55,7 @@ package final class RevisionOrder: ProxyState {
 
   package func dropState(_ reason: StateLoss) {
     if reason == .historyChanged { (newest, regressedTo) = (0, nil) }
+    if reason == .historyChanged, newestV2Index != nil { newestV2Index = 0 }
     if reason == .unverifiable { newest = min(newest, regressedTo.take() ?? newest) }
   }
 }

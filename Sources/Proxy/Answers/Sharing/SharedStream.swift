@@ -14,7 +14,7 @@ class SharedStream: RoutedRequest, CallHandler {
   enum Loss {
     /// No member could be reached.
     case unreachable(RPCStatus)
-    /// The connection to the member was lost.
+    /// The connection to the member was lost, or another member has to serve the stream.
     case disconnected(RPCStatus)
     /// The member ended the stream with this status.
     case ended(RPCStatus)
@@ -88,6 +88,12 @@ class SharedStream: RoutedRequest, CallHandler {
     call.take()?.cancel()
   }
 
+  /// Opens the stream again at once, preferably at another member.
+  final func reopenStream() {
+    call.take()?.cancel()
+    route?.restart()
+  }
+
   /// Moves the stream if its member has left the cluster.
   final func leaveFormerMember() { if call != nil, route?.pool?.retiredAt != nil { move() } }
 
@@ -125,7 +131,11 @@ class SharedStream: RoutedRequest, CallHandler {
 
   final func callDrained(_ call: Call) { if call === self.call { drained() } }
 
-  final func callEnded(_ call: Call) { if call === self.call { lose(.ended(RPCStatus(call.grpcStatus))) } }
+  final func callEnded(_ call: Call) {
+    guard call === self.call else { return }
+    let status = RPCStatus(call.grpcStatus)
+    lose(route?.mayTryAnother(after: status.message) == true ? .disconnected(status) : .ended(status))
+  }
 
   final func callFailed(_ call: Call, _ failure: CallFailure) {
     if call === self.call { lose(.disconnected(RPCStatus(failure))) }

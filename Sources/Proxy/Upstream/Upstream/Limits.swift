@@ -55,11 +55,16 @@ extension Limits {
     static var margin: TimeSpan { .milliseconds(20) }
     /// The time that is allowed before there is a measurement. It is enough for a round trip between continents.
     static var firstEstimate: TimeSpan { .milliseconds(250) }
+    /// Without responses for this long, half of what an estimate exceeds the round-trip time by is dropped.
+    static var estimateHalfLife: TimeSpan { .seconds(5) }
+    /// A member that has answered no linearizable read for this long counts as leaderless. A few slow fsyncs take less.
+    static var unservedTime: TimeSpan { .seconds(5) }
     /// Overdue requests are examined this often.
     static var reviewInterval: TimeSpan { .milliseconds(10) }
     /// Overdue requests cause at most one challenge of an endpoint in this time, and one question about it to the others.
     static var challengeInterval: TimeSpan { .milliseconds(100) }
-    /// Watches move, and large lists are hedged, after a stall this long. Both cost the next member much work.
+    /// Watches move, and large lists are hedged, after a stall this long. Both cost the next member much work. A request that is
+    /// this late starts a `ReadTest`.
     static var lastingStall: TimeSpan { .milliseconds(250) }
     /// A request, a stall or a pause in a watch's events is followed closely for this long. Then the checks of every second suffice.
     static var attentionTime: TimeSpan { .seconds(3) }
@@ -97,6 +102,8 @@ extension Limits.ProxyHistory {
   static var idleRecheckInterval: TimeSpan { .seconds(4) }
   /// Wait before a verification that got no answer is repeated.
   static var retryInterval: TimeSpan { .milliseconds(100) }
+  /// A read of a verification is skipped when it has failed this often although the read before it succeeded.
+  static var partialFailures: Int { 3 }
 }
 
 extension Limits.Upstream {

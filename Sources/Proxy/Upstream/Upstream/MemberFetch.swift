@@ -157,7 +157,7 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
     }
     connection?.noteReply(after: loop.now - sentAt)
     if [HealthProbe.callPath, History.path].contains(request.path) {
-      connection?.pool.pace.challenges.add(loop.now - sentAt)
+      connection?.pool.pace.challengeAnswered(sentAt: sentAt, at: loop.now)
     }
     (status, headers) = (call.status, call.headers)
     onProgress?(self)

@@ -67,6 +67,8 @@ package final class MemberRoute: UpstreamWaiter, Listed {
   private(set) var expected: (reply: ExpectedReply, since: Instant)?
   package var place: Int = -1
   private(set) var hedge: Hedge?
+  /// How often the request has left a late member since it last made progress.
+  private(set) var restarts: Int = 0
 
   package init(
     _ members: UpstreamMembers, wait: ClientSettings.ConnectWait? = nil, onlyMember: EndpointTable.ID? = nil
@@ -240,6 +242,7 @@ package final class MemberRoute: UpstreamWaiter, Listed {
     guard let request else { return }
     if connection == nil { pool?.leave(self) } else { mayHaveArrived = true }
     attempts -= 1
+    restarts += 1
     // The late member ranks below the others, and stays available in case they fail.
     (tried, lastResorts) = ([], 0)
     leaveMember()
@@ -247,14 +250,18 @@ package final class MemberRoute: UpstreamWaiter, Listed {
   }
 
   /// A stream has made progress, so its earlier failures no longer count.
-  package func forgetFailures() { (attempts, tried, lastResorts) = (1, [], 0) }
+  package func forgetFailures() {
+    (attempts, tried, lastResorts) = (1, [], 0)
+    restarts = 0
+  }
 
   package var hasAlternative: Bool { pool.map { members.table.hasAlternative(to: $0.id) } ?? false }
 
   /// Returns false if no other member is suitable.
   func startHedge() -> Bool {
     guard let pool, let request, let other = members.pick(without: tried + [pool.id], amongConnected: true),
-      !members.table.isLate(other.id), !other.refuses(request.lane)
+      members.table.lateness(of: other.id) < max(.slow, members.table.lateness(of: pool.id)),
+      !other.refuses(request.lane)
     else { return false }
     let hedge = Hedge(for: self, at: other)
     self.hedge = hedge
@@ -263,12 +270,13 @@ package final class MemberRoute: UpstreamWaiter, Listed {
   }
 
   func hedgeWon(_ call: Call, on connection: UpstreamConnection) {
-    guard let request, let first = pool, let sentAt else { return call.cancel() }
+    guard let request, let first = pool, sentAt != nil else { return call.cancel() }
     leaveMember()
     (pool, self.connection, before, mayHaveArrived) = (connection.pool, connection, (0, true), true)
     if wait == nil { isLastResort = members.requestStarted(connection.pool.id) }
     connection.pool.pace.requests.increment()
-    if let overtaken = request.adopt(call) { members.lateness.overtaken(overtaken, at: first, sentAt: sentAt) }
+    members.lateness.overtaken(first)
+    request.adopt(call)
   }
 
   // MARK: The end

@@ -22,8 +22,8 @@ package protocol RoutedRequest: AnyObject {
   func move()
   /// For `Mitigation.hedge`: sends the request once more, while its first call stays open.
   func openCopy(on connection: UpstreamConnection, _ handler: any CallHandler) -> Call?
-  /// Continues with that copy, whose reply has begun. Returns the first call.
-  func adopt(_ copy: Call) -> Call?
+  /// Continues with that copy, whose reply has begun. Cancels the first call.
+  func adopt(_ copy: Call)
 }
 
 extension RoutedRequest {
@@ -31,5 +31,5 @@ extension RoutedRequest {
   package var namesUser: Bool { false }
   package func attemptFailed(_ reason: String) {}
   package func openCopy(on connection: UpstreamConnection, _ handler: any CallHandler) -> Call? { nil }
-  package func adopt(_ copy: Call) -> Call? { nil }
+  package func adopt(_ copy: Call) {}
 }

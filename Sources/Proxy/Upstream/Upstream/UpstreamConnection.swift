@@ -85,7 +85,6 @@ package final class UpstreamConnection: Listed, CallConnection {
   var roundTrip: TimeSpan? { connection?.roundTrip }
   var loop: EventLoop { dialer.loop }
   var forwardsIdentity: Bool { dialer.tls.forwardsIdentity }
-  package var leadsToProxy: Bool { finding?.isProxy ?? false }
   var identity: ClusterIdentity { finding?.identity ?? ClusterIdentity() }
   var address: SocketAddress? { connection?.address }
   var sentBytes: UInt64 { connection?.sentBytes ?? 0 }

@@ -186,7 +186,9 @@ package final class UpstreamMembers {
   }
   func requestStarted(_ id: EndpointTable.ID) -> Bool { table.requestStarted(id) }
   func requestFinished(_ id: EndpointTable.ID) { table.requestFinished(id) }
-  func setLate(_ isLate: Bool, _ pool: ConnectionPool) { table.setLate(isLate, pool.id) }
+  func setLateness(_ lateness: EndpointTable.Lateness, of pool: ConnectionPool) {
+    table.setLateness(lateness, of: pool.id)
+  }
 
   /// The endpoint has refused a request because of its role. Returns whether another endpoint may serve it.
   func refused(as role: EndpointRole, by pool: ConnectionPool) -> Bool {
@@ -246,17 +248,14 @@ package final class UpstreamMembers {
   package func learned(_ health: EndpointHealth, of endpoint: MemberEndpoint) {
     guard let pool = pool(at: endpoint) else { return }
     pool.protocols.isKnownAsGRPCOnly = health.servesOnlyGRPC
+    let health: EndpointHealth = lateness.corrected(health, of: pool)
     if !health.state.responds { waiting.lastReason = health.grpcReason ?? health.reason }
     // The main thread must not be asked to repeat the probe.
     let ask = askForProbe.take()
     change(pool) { [now] in $0.probed(pool.id, health, at: now) }
     askForProbe = ask
     scheduleProbes()
-    if health.state == .leaderless, let since = table[pool.id]?.since,
-      table.mustLeave(.leaderless, since: since, until: now)
-    {
-      leave(pool)
-    }
+    if health.state == .leaderless { closeAbandonedConnections(of: pool) }
     if health.state == .foreign {
       tunnels?.close(pool)
       if history.decision.problem != nil { onDoubt(false) }
@@ -308,8 +307,12 @@ package final class UpstreamMembers {
     }
     for pool in pools + leaving {
       pool.tick(table[pool.id], at: now)
-      pool.pace.requests.advance(to: now)
-      giveUpSilentConnections(of: pool)
+      pool.pace.tick(at: now)
+      // The probe avoids silent connections, so it shows whether a new one would work.
+      if table[pool.id]?.state.responds == true, pool.shared.contains(where: { $0.silentSince != nil }) {
+        probeSoon(pool.endpoint)
+      }
+      closeAbandonedConnections(of: pool)
     }
     traffic.publish(self)
     for pool in leaving where now - (pool.retiredAt ?? now) >= settings.removalTime ?? .zero {
@@ -324,45 +327,36 @@ package final class UpstreamMembers {
       "a connection has leaked")
   }
 
-  private func giveUpSilentConnections(of pool: ConnectionPool) {
-    let (ready, record) = (pool.connections.filter(\.isReady), table[pool.id])
-    for connection in ready {
-      guard let since = connection.silentSince else { continue }
-      // The probe avoids silent connections, so it shows whether a new one would work.
-      if record?.state.responds == true { probeSoon(pool.endpoint) }
-      guard table.mustLeave(.silent, since: since, until: now) else { continue }
-      change(pool) { [now] in $0.givesUpConnection(pool.id, silentSince: since, at: now) }
-      connection.giveUp()
-    }
-    // The other connections cannot be challenged. They stay while the endpoint shows any sign of life.
-    guard let since = record?.silentSince, table.mustLeave(.silent, since: since, until: now) else { return }
-    let lastReceived: [Instant] = ready.map(\.lastReceived) + [tunnels?.lastReceived(pool) ?? since]
-    guard lastReceived.allSatisfy({ $0 <= since || now - $0 >= Limits.Upstream.quietTime }) else { return }
-    for connection in ready where connection.silentSince != nil || !connection.canBeChallenged {
-      connection.giveUp()
-    }
-    tunnels?.close(pool)
+  func leaderHasLost(_ member: MemberID) {
+    for pool in pools { closeAbandonedConnections(of: pool, lostMember: member) }
   }
 
-  /// If the member is silent for the proxy too, there is no reason to wait longer.
-  func leaderHasLost(_ member: MemberID) {
-    for pool in pools {
-      let own: [UpstreamConnection] = pool.connections.filter { $0.finding?.member == member }
-      let lastReceived: [Instant] = own.map(\.lastReceived) + [tunnels?.lastReceived(pool)].compactMap(\.self)
-      guard own.contains(where: { $0.silentSince != nil }),
-        lastReceived.allSatisfy({ now - $0 >= Limits.Upstream.silentTime })
-      else { continue }
+  /// Carries out `EndpointTable.departures`.
+  private func closeAbandonedConnections(of pool: ConnectionPool, lostMember: MemberID? = nil) {
+    let ready: [UpstreamConnection] = pool.connections.filter(\.isReady)
+    let flows: [EndpointTable.Flow] = ready.map {
+      EndpointTable.Flow(
+        lastReceived: $0.lastReceived, silentSince: $0.silentSince, canBeChallenged: $0.canBeChallenged,
+        hasCalls: $0.hasCalls, isLostByLeader: lostMember != nil && $0.finding?.member == lostMember)
+    }
+    let tunnelFlow = EndpointTable.Flow(
+      lastReceived: tunnels?.lastReceived(pool) ?? Instant(nanoseconds: 0), isLostByLeader: lostMember != nil)
+    let departures = table.departures(of: flows + [tunnelFlow], to: pool.id, at: now)
+    if departures.contains(.lostByLeader) {
       var health = EndpointHealth(.silent, "it does not answer, and the leader has lost it too")
       health.wasEstablished = true
       change(pool) { [now] in $0.failed(pool.id, health, at: now) }
       // Other threads may have only idle watches there.
       onProbe?(pool.endpoint, health)
-      for connection in own { connection.giveUp() }
-      tunnels?.close(pool)
     }
+    for case .silent(let since)? in departures {
+      change(pool) { [now] in $0.givesUpConnection(pool.id, silentSince: since, at: now) }
+    }
+    for (connection, departure) in zip(ready, departures) where departure != nil { connection.giveUp() }
+    if departures[flows.count] != nil { tunnels?.close(pool) }
   }
 
-  /// Ends the endpoint's open requests, so that watches resume elsewhere.
+  /// Ends the open requests of an endpoint that has been removed, so that watches resume elsewhere.
   private func leave(_ pool: ConnectionPool) {
     for connection in pool.connections where connection.hasCalls { connection.giveUp() }
     tunnels?.close(pool)

@@ -72,13 +72,10 @@ final class KeepAliveHub: SharedStream {
     for lease in table.pendingLeases.sorted() { sendRenewal(of: lease) }
   }
 
-  override var mitigation: Mitigation? { .move(.stall) }
+  override var mitigation: Mitigation? { .move(.overdue) }
 
   /// Open renewals are sent again.
-  override func move() {
-    closeStream()
-    if !table.pendingLeases.isEmpty { openStream() }
-  }
+  override func move() { table.pendingLeases.isEmpty ? closeStream() : reopenStream() }
 
   private func sendRenewal(of lease: Int64) {
     send(LeaseKeepAliveRequest(id: lease))
@@ -90,6 +87,7 @@ final class KeepAliveHub: SharedStream {
     guard let reply = try? LeaseKeepAliveResponse(decoding: message) else { return }
     (breaks, unanswered) = (0, unanswered - 1)
     route?.replyArrived()
+    route?.forgetFailures()
     if unanswered > 0 { route?.expect(.renewal) }
     if let header = reply.header { self.header = header }
     let answers = table.renewed(KeepAliveTable.Renewal(lease: reply.id, ttl: reply.ttl), at: link.loop.clock)

@@ -68,7 +68,8 @@ package struct EndpointHealth: Equatable, Sendable {
     }
     guard let call else {
       if page?["health"]?.string == "false" || status == 503 {
-        return (Self(.unhealthy, "it says so itself"), text == nil)
+        // A failed read does not tell a busy member from one that is cut off.
+        return (Self(.unhealthy, "it says so itself"), text?.hasPrefix("RANGE ERROR") ?? true)
       }
       guard status == 200 else {
         return (Self(.untested, "it answers GET /health with status \(status)"), true)

@@ -21,6 +21,17 @@ package struct EndpointTable {
   /// An endpoint that leaves and comes back gets a new ID.
   package typealias ID = Int
 
+  /// How much later than usual an endpoint responds. See `LatenessMonitor`.
+  package enum Lateness: Int, Comparable {
+    case none
+    /// It responds, but keeps reads waiting. So do all members during an election.
+    case slow
+    /// Nothing arrives from it.
+    case stalled
+
+    package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+  }
+
   package struct Record {
     package let id: ID
     package fileprivate(set) var state: EndpointHealth.State = .untested
@@ -37,7 +48,7 @@ package struct EndpointTable {
     fileprivate var isForeign: Bool = false
     /// When it entered its state, and when a probe last confirmed that.
     fileprivate(set) var since: Instant
-    fileprivate var confirmedAt: Instant
+    fileprivate(set) var confirmedAt: Instant
     /// Outlasts the refusals that follow when a machine has disappeared.
     fileprivate(set) var silentSince: Instant?
     /// The probes in a row that have confirmed the state.
@@ -46,8 +57,7 @@ package struct EndpointTable {
     fileprivate var nextProbe: Instant?
     fileprivate var lastProbe: Instant?
     fileprivate var requestsSinceProbe: Int = 0
-    /// It responds much later than it usually does. See `LatenessMonitor`.
-    package fileprivate(set) var isLate: Bool = false
+    fileprivate var lateness: Lateness = .none
     fileprivate var priority: UInt16 = 0
     fileprivate var facts: EndpointPreference.Facts = EndpointPreference.Facts()
     /// The endpoints with the lowest rank get the requests. Nil if this one gets none.
@@ -55,7 +65,7 @@ package struct EndpointTable {
     /// A learner beside voters. It gets only the requests that it can serve.
     fileprivate var isStandIn: Bool = false
 
-    fileprivate var servesAll: Bool { rank != nil && !isStandIn }
+    var servesAll: Bool { rank != nil && !isStandIn }
     package var isAvailable: Bool { servesAll && state.isAvailable }
     fileprivate var isRecent: Bool { confirmedAt - since < Limits.Upstream.abandonTime * 2 }
     var isBusy: Bool { requestsSinceProbe >= Limits.Upstream.busyRequests }
@@ -65,7 +75,7 @@ package struct EndpointTable {
   /// The indices of the best endpoints, if they are connected voters that differ only in their load. That is the usual case.
   private var equals: [Int] = []
   private var turn: Int = 0
-  private var timings: Timings
+  private(set) var timings: Timings
   private var preference: EndpointPreference
 
   init(_ timings: Timings, prefersNearest: Bool = false, seed: UInt64 = 1) {
@@ -105,9 +115,9 @@ package struct EndpointTable {
       let tier: Int = (state.isAvailable ? 0 : 2) + (isStandIn ? 1 : 0)
       let isExcluded: Bool = record.isForeign || isStandIn && record.role != .learner
       // Lateness is weak evidence. It never sends a request to an endpoint in a worse state, or to an address that DNS has dropped.
-      let delay: Int = record.isLate || record.priority == .max ? 1 : 0
+      let delay: Lateness = record.priority == .max ? .stalled : record.lateness
       records[index].rank =
-        isExcluded ? nil : tier << 24 | state.rawValue << 17 | delay << 16 | Int(record.priority)
+        isExcluded ? nil : tier << 24 | state.rawValue << 18 | delay.rawValue << 16 | Int(record.priority)
       records[index].isStandIn = isStandIn
     }
     let best: Int = records.compactMap(\.rank).min() ?? .max
@@ -185,11 +195,11 @@ package struct EndpointTable {
     if let index = index(of: id) { records[index].facts.measured(roundTrip) }
   }
 
-  func isLate(_ id: ID) -> Bool { index(of: id).map { records[$0].isLate } ?? false }
+  func lateness(of id: ID) -> Lateness { index(of: id).map { records[$0].lateness } ?? .none }
 
-  mutating func setLate(_ isLate: Bool, _ id: ID) {
-    guard let index = index(of: id), records[index].isLate != isLate else { return }
-    records[index].isLate = isLate
+  mutating func setLateness(_ lateness: Lateness, of id: ID) {
+    guard let index = index(of: id), records[index].lateness != lateness else { return }
+    records[index].lateness = lateness
     updateRanks()
   }
 
@@ -254,18 +264,6 @@ package struct EndpointTable {
     if !wasOutage, !hasAvailable { retryFailed(at: now) }
   }
 
-  /// Whether to give up connections and their requests on the proxy's own evidence. They have been silent or leaderless from `since` until `until`.
-  ///
-  /// That alone is not enough: the member may only be paused, and during an election all are leaderless. So an endpoint must have done
-  /// better for a while, which may be the same one on a new connection.
-  func mustLeave(_ state: EndpointHealth.State, since: Instant, until: Instant) -> Bool {
-    if state == .silent, let limit = timings.silenceLimit, until - since >= limit { return true }
-    return records.contains {
-      $0.servesAll && (state == .silent ? $0.state.responds : $0.state == .healthy) && $0.confirmedAt > since
-        && until - max(since, $0.since) >= Limits.Upstream.abandonTime
-    }
-  }
-
   // MARK: Probes
 
   private func pause(after health: EndpointHealth, _ record: Record) -> TimeSpan {
@@ -323,13 +321,14 @@ package struct EndpointTable {
 
   /// Another endpoint serves more calls than this one.
   func hasBetterRole(than id: ID) -> Bool { self[id]?.isStandIn ?? true }
-  /// Another endpoint is healthy and responds on time.
+  /// Another endpoint is healthy, and responds on time or is less late than this one.
   func hasAlternative(to id: ID) -> Bool {
-    records.contains {
-      $0.id != id && $0.servesAll && $0.state == .healthy && !$0.isLate && $0.priority != .max
+    let own: Lateness = max(.slow, lateness(of: id))
+    return records.contains {
+      $0.id != id && $0.servesAll && $0.state == .healthy && $0.lateness < own && $0.priority != .max
     }
   }
-  var hasAvailable: Bool { records.contains(where: \.isAvailable) }
+  package var hasAvailable: Bool { records.contains(where: \.isAvailable) }
   var hasConnected: Bool { records.contains { $0.servesAll && $0.isConnected } }
   package var reachesLeader: Bool {
     records.contains { $0.servesAll && $0.isConnected && $0.state < .leaderless }

@@ -19,7 +19,7 @@ package final class EndpointTraffic: Sendable {
     let samples: [Sample] = members.pools.map { pool in
       Sample(
         endpoint: pool.endpoint, requests: pool.pace.requests.total, readTime: pool.pace.reads.mean,
-        probeTime: pool.pace.challenges.mean, isLate: members.table.isLate(pool.id))
+        probeTime: pool.pace.challenges.mean, isLate: members.table.lateness(of: pool.id) > .none)
     }
     let thread = ObjectIdentifier(members)
     byThread.withLock { $0[thread] = samples }

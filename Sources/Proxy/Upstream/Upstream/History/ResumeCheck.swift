@@ -11,7 +11,7 @@ import EtcdWire
 package final class ResumeCheck {
   package enum Outcome: Equatable {
     case verified
-    /// The revision is compacted, or the proxy may not read the key.
+    /// The revision is compacted, or the proxy cannot read the key, for example because its value is too large.
     case unverifiable
     case contradicted(String)
   }
@@ -53,6 +53,8 @@ package final class ResumeCheck {
   private var timer: Timer?
   /// Replies to earlier attempts do not count.
   private var attempt: Int = 0
+  /// Attempts in a row in which the cluster has answered the first read, but not a later one.
+  private var partialFailures: Int = 0
 
   package init(_ client: Client, facts: @escaping () -> [Fact], onOutcome: @escaping (Outcome) -> Void) {
     (self.client, self.facts, self.onOutcome) = (client, facts, onOutcome)
@@ -69,16 +71,19 @@ package final class ResumeCheck {
   private func check(_ facts: ArraySlice<Fact>, soFar: Outcome) {
     guard let fact = facts.first else {
       isPending = false
+      partialFailures = 0
       return onOutcome(soFar)
     }
     let deadline: Instant = client.now + Limits.Mirror.confirmationTimeout
     client.call(EtcdRPC.rangeOnce, fact.request, deadline: deadline) { [weak self, attempt] result in
       guard let self, self.attempt == attempt else { return }
-      switch fact.outcome(of: result.mapError(\.status)) {
-      case nil:
+      let outcome: Outcome? = fact.outcome(of: result.mapError(\.status))
+      if outcome == nil { partialFailures = facts.startIndex > 0 ? partialFailures + 1 : 0 }
+      switch outcome {
+      case nil where partialFailures < Limits.ProxyHistory.partialFailures:
         timer = Timer(client.loop, after: Limits.ProxyHistory.retryInterval) { [weak self] in self?.start() }
       case .verified: check(facts.dropFirst(), soFar: soFar)
-      case .unverifiable: check(facts.dropFirst(), soFar: .unverifiable)
+      case nil, .unverifiable: check(facts.dropFirst(), soFar: .unverifiable)
       case let contradiction?: check([], soFar: contradiction)
       }
     }

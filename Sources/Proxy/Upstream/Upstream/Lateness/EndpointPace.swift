@@ -17,10 +17,12 @@ package struct EndpointPace {
   package private(set) var reads: ResponseTimes = ResponseTimes()
   private var writes: ResponseTimes = ResponseTimes()
   /// Requests that need no disk and no quorum.
-  package internal(set) var challenges: ResponseTimes = ResponseTimes()
+  package private(set) var challenges: ResponseTimes = ResponseTimes()
+  private var fastestChallenge: TimeSpan?
   /// When the newest read that has been answered was sent.
   private(set) var newestAnsweredRead: Instant = Instant(nanoseconds: 0)
   var lastChallenge: Instant = Instant(nanoseconds: 0)
+  var lastReadTest: Instant = Instant(nanoseconds: 0)
 
   func limit(for reply: ExpectedReply) -> TimeSpan {
     let times: ResponseTimes = reply == .write ? writes : reads
@@ -28,9 +30,22 @@ package struct EndpointPace {
   }
 
   mutating func answered(_ reply: ExpectedReply, sentAt: Instant, at now: Instant) {
-    if reply == .write { writes.add(now - sentAt) }
-    guard reply == .read else { return }
-    reads.add(now - sentAt)
+    if reply == .write { writes.add(sentAt: sentAt, at: now) }
+    guard reply == .read || reply == .renewal else { return }
+    reads.add(sentAt: sentAt, at: now)
     newestAnsweredRead = max(newestAnsweredRead, sentAt)
+  }
+
+  mutating func challengeAnswered(sentAt: Instant, at now: Instant) {
+    challenges.add(sentAt: sentAt, at: now)
+    fastestChallenge = min(now - sentAt, fastestChallenge ?? now - sentAt)
+  }
+
+  mutating func tick(at now: Instant) {
+    requests.advance(to: now)
+    guard let floor = fastestChallenge else { return }
+    reads.decay(toward: floor, at: now)
+    writes.decay(toward: floor, at: now)
+    challenges.decay(toward: floor, at: now)
   }
 }

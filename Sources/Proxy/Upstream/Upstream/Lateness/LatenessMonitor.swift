@@ -10,6 +10,9 @@ import EtcdHTTP
 /// 2. The challenge is overdue too, which is a stall. New requests avoid the member, and the open ones get their `Mitigation`.
 /// 3. The connection is silent, and the leader has lost the member too. Only now do writes fail.
 ///
+/// A member that passes challenges may still be unable to serve. If it keeps a request waiting, it gets a `ReadTest`, and is slow while that
+/// is overdue.
+///
 /// While no response is awaited, it runs only once a second.
 final class LatenessMonitor {
   private(set) var hedgeCount: UInt64 = 0
@@ -17,13 +20,11 @@ final class LatenessMonitor {
   /// The routes that expect a reply, in no order.
   private var routes: [MemberRoute] = []
   /// At most one for each endpoint.
-  private var stragglers: [Straggler] = []
+  private var tests: [ReadTest] = []
   private var lateHedges: HedgeBudget = HedgeBudget(Limits.Lateness.lateHedges)
   private var trialHedges: HedgeBudget = HedgeBudget(Limits.Lateness.trialHedges)
   private var timer: Timer?
   private var nextReview: Instant = Instant(nanoseconds: .max)
-  /// The endpoints to probe after this review, because they may have lost the leader.
-  private var doubted: Set<EndpointTable.ID> = []
   private var isPostponed: Bool = false
   private var lastQuestion: Instant = Instant(nanoseconds: 0)
 
@@ -32,7 +33,10 @@ final class LatenessMonitor {
     timer = Timer(members.loop) { [unowned self] in timerFired() }
   }
 
-  func close() { timer = nil }
+  func close() {
+    timer = nil
+    for test in exchange(&tests, with: []) { test.cancel() }
+  }
 
   func add(_ route: MemberRoute, _ reply: ExpectedReply) {
     routes.add(route)
@@ -43,12 +47,22 @@ final class LatenessMonitor {
 
   func remove(_ route: MemberRoute) { routes.remove(route) }
 
-  /// Takes over the call of a read whose hedge has won.
-  func overtaken(_ call: Call, at pool: ConnectionPool, sentAt: Instant) {
-    guard !members.table.isLate(pool.id) else { return call.cancel() }
-    stragglers.append(Straggler(call, at: pool, sentAt: sentAt))
-    members.setLate(true, pool)
-    review(by: members.now)
+  /// The hedge of a read at this endpoint has won.
+  func overtaken(_ pool: ConnectionPool) {
+    test(pool).isOvertaken = true
+    members.setLateness(max(.slow, members.table.lateness(of: pool.id)), of: pool)
+  }
+
+  /// The result of a probe, corrected by what requests have shown.
+  func corrected(_ health: EndpointHealth, of pool: ConnectionPool) -> EndpointHealth {
+    guard health.state == .healthy else {
+      endTest(of: pool)
+      return health
+    }
+    guard let test = tests.first(where: { $0.pool === pool }),
+      members.now - test.since >= Limits.Lateness.unservedTime
+    else { return health }
+    return EndpointHealth(.leaderless, "it answers no linearizable read", role: health.role)
   }
 
   func review(by deadline: Instant) {
@@ -69,23 +83,42 @@ final class LatenessMonitor {
   private func review() {
     nextReview = Instant(nanoseconds: .max)
     let now: Instant = members.now
-    for straggler in stragglers where now - straggler.sentAt >= Limits.Lateness.attentionTime {
-      straggler.cancel()
-    }
-    stragglers.removeAll { $0.call == nil }
-    if !stragglers.isEmpty { review(by: now) }
+    for test in tests where test.pool.retiredAt != nil { endTest(of: test.pool) }
     var stalls: [EndpointTable.ID: Mitigation.Evidence] = [:]
     for pool in members.pools {
       let stall: Mitigation.Evidence? = members.pools.count > 1 ? examine(pool, at: now) : nil
       stalls[pool.id] = stall ?? (members.table[pool.id]?.state == .leaderless ? .stall : nil)
-      members.setLate(stall != nil || stragglers.contains { $0.pool === pool }, pool)
+      members.setLateness(stall != nil ? .stalled : isSlow(pool, at: now) ? .slow : .none, of: pool)
     }
     for route in routes { examine(route, stalls, at: now) }
-    for pool in members.pools where doubted.contains(pool.id) { members.probeSoon(pool.endpoint) }
-    doubted = []
   }
 
   // MARK: Endpoints
+
+  @discardableResult
+  private func test(_ pool: ConnectionPool) -> ReadTest {
+    if let running = tests.first(where: { $0.pool === pool }) { return running }
+    let test = ReadTest(at: pool) { [unowned self] in
+      endTest(of: pool)
+      if members.table[pool.id]?.state == .leaderless { members.probeSoon(pool.endpoint) }
+    }
+    tests.append(test)
+    review(by: members.now)
+    return test
+  }
+
+  private func endTest(of pool: ConnectionPool) {
+    guard let index = tests.firstIndex(where: { $0.pool === pool }) else { return }
+    tests.remove(at: index).cancel()
+    review(by: members.now)
+  }
+
+  private func isSlow(_ pool: ConnectionPool, at now: Instant) -> Bool {
+    guard let test = tests.first(where: { $0.pool === pool }) else { return false }
+    let due: Instant = test.since + pool.pace.limit(for: .read)
+    if now < due { review(by: due) }
+    return test.isOvertaken || now >= due
+  }
 
   /// Returns nil unless a connection has stalled.
   private func examine(_ pool: ConnectionPool, at now: Instant) -> Mitigation.Evidence? {
@@ -144,7 +177,11 @@ final class LatenessMonitor {
       let limit: TimeSpan = pool.pace.limit(for: reply)
       review(by: since + (reply == .other && now - since >= limit ? Limits.Lateness.attentionTime : limit))
       guard now - since >= limit else { return }
-      if reply == .renewal, now - since >= Limits.Upstream.silentTime { doubted.insert(pool.id) }
+      if now - since >= Limits.Lateness.lastingStall, pool.pace.lastReadTest <= since,
+        reply != .other || route.request?.mitigation != nil, members.table[pool.id]?.state == .healthy
+      {
+        test(pool)
+      }
       // An HTTP/1.1 connection cannot be challenged.
       let tested: UpstreamConnection? =
         route.connection?.canBeChallenged == true
@@ -153,14 +190,18 @@ final class LatenessMonitor {
         challengeIfQuiet(tested, for: limit, since: since, at: now)
       }
     }
-    guard
-      let evidence = stalls[pool.id]
-        ?? (reply == .read && pool.pace.newestAnsweredRead <= since ? .overdue : nil),
+    let isSlow: Bool = members.table.lateness(of: pool.id) > .none
+    // If all members are slow, a renewal must eventually stay at one of them.
+    let isOverdue: Bool =
+      reply == .renewal
+      ? isSlow && now - since >= Limits.Lateness.lastingStall * (1 << Int64(min(route.restarts, 8)))
+      : reply == .read && pool.pace.newestAnsweredRead <= since
+    guard let evidence = stalls[pool.id] ?? (isOverdue ? .overdue : nil),
       members.table.hasAlternative(to: pool.id)
     else { return }
     // Nothing has been sent yet, so even a write can go elsewhere.
     guard route.connection != nil else { return evidence >= .stall ? route.restart() : () }
-    let isLate: Bool = evidence >= .stall || members.table.isLate(pool.id)
+    let isLate: Bool = evidence >= .stall || isSlow
     let mayTry: Bool =
       now - since >= Limits.Lateness.lastingStall ? trialHedges.allowsHedge : trialHedges.hasSurplus
     let mayHedge: Bool = route.hedge == nil && (isLate ? lateHedges.allowsHedge : mayTry)

@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdWire
 
 extension RangeRequest {
   /// A cheap linearizable read whose header has the current revision.
