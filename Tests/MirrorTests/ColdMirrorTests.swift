@@ -21,7 +21,7 @@ import Testing
     let hub = cluster.mirror.hub
     _ = try hub.create(
       on: hub.openStream(now: cluster.now), key: [0], rangeEnd: [0], startRevision: 0,
-      options: .ownerReadsPrevious)
+      options: .previousPair)
     backend.evict()
     revisions = (0..<20).map { [cluster] in $0 % 2 == 0 ? cluster.put("k\($0)") : cluster.delete("k\($0)") }
     cluster.deliver()

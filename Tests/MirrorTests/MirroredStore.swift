@@ -122,7 +122,7 @@ final class MirroredStore {
   private func carryOut(_ effect: MirrorEffect) {
     switch effect {
     case .openBackend: mirror.backendReady(nextBackend.take() ?? MemoryStore(commits: commits), now: now)
-    case .discard: break
+    case .discard, .skipsChanges: break
     case .endWatchers(let reason): contradictions.append(reason)
     case .historyChanged(let reason): historyChanges.append(reason)
     case .fetchPage(let range, let number):
@@ -169,6 +169,9 @@ final class MirroredStore {
     for delivery in output.deliveries {
       guard let number = streams.first(where: { $0.value == delivery.stream })?.key else { continue }
       let encoding = WatchEncoding(delivery, of: output, header: header)
+      if encoding.fault == .tooLarge {
+        mirror.receive(WatchResponse(watchID: delivery.watchID, canceled: true), from: number, now: now)
+      }
       for message in encoding.messages(limit: .max) {
         let bytes = Bytes(encoding: message.size) { encoding.encode(message, to: &$0) }
         if let reply = try? WatchResponse(decoding: bytes) {

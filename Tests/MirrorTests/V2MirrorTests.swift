@@ -171,6 +171,33 @@ private final class V2Cluster {
     #expect(cluster.read("/1/a") == cluster.memberReads("/1/a") && cluster.loads == 2)
   }
 
+  @Test(arguments: [false, true])
+  func `watchers end if a load has shown a deletion whose event is lost`(isCut: Bool) throws {
+    let cluster = V2Cluster()
+    for key in ["/1/a", "/1/b"] { _ = try cluster.store.set(key, value: "1") }
+    cluster.run()
+    _ = try cluster.mirror.tree.watch("/1/a", recursive: false, stream: false, since: 0)
+    cluster.isSilent = true
+    _ = try cluster.store.delete("/1/a", isDirectory: false, recursive: false)
+    #expect(cluster.read("/1/a") == nil)
+    cluster.advance(Limits.Mirror.treeInterval)
+    if isCut { cluster.cut() }
+    for _ in 0..<5 { cluster.advance(.seconds(1)) }
+    #expect(cluster.watches == 2 && cluster.mirror.tree.nextNotifications().count == 1)
+  }
+
+  @Test func `a read waits for an index that the proxy has already served`() throws {
+    let cluster = V2Cluster()
+    cluster.run()
+    let request = V2Request(method: "GET", path: "/1/a")
+    #expect(
+      cluster.mirror.access(to: request, served: cluster.store.index, now: cluster.now) == .now(isOld: false))
+    _ = try cluster.store.set("/1/a", value: "1")
+    #expect(
+      cluster.mirror.access(to: request, served: cluster.store.index, now: cluster.now)
+        == .afterConfirmation(revision: 0))
+  }
+
   @Test func `hidden keys and other trees are not the mirror's`() {
     let cluster = V2Cluster()
     cluster.run()

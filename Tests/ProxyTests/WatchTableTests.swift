@@ -96,25 +96,38 @@ import Testing
   @Test func `after a break each watch is created again where it stood`() {
     var (table, first) = begun()
     _ = table.events(1, at: [20])
-    let wanting = WatchTable.Range(keys: key.keys, requiresLeader: true)
-    let (_, effects) = table.add(wanting, start: 0, wantsProgress: false)
-    #expect(effects == [.open(2, start: 0)])
-    table.lost(requiresLeader: false)
-    let openings = table.openings(requiresLeader: false)
-    #expect(openings.map(\.group) == [1] && openings.map(\.start) == [21])
+    table.lost([1])
+    #expect(table.start(of: 1) == 21 && !table.hasCaughtUp(1))
     // A watcher that joins meanwhile is confirmed with the others' watch.
     let (third, joined) = table.add(key, start: 0, wantsProgress: false)
     #expect(joined == [])
     #expect(table.created(1, at: 30) == [.created(third, revision: 30)])
     #expect(table.events(1, at: [25, 31]) == [.deliver(first, first: 0), .deliver(third, first: 1)])
-    #expect(table.watchers(requiresLeader: true).count == 1)
   }
 
-  @Test func `a watch at the mirror still confirms new watchers after a member's stream breaks`() {
-    var (table, _) = begun()
-    table.lost(requiresLeader: false) { $0 == 1 }
-    let (second, effects) = table.add(key, start: 0, wantsProgress: false)
-    #expect(effects == [.created(second, revision: 10)])
+  @Test func `a watcher that joins a lagging watch starts after the revision that its client knows`() {
+    var (table, first) = begun()
+    let (second, effects) = table.add(key, start: 0, now: 20, wantsProgress: false)
+    #expect(effects == [.created(second, revision: 20)])
+    #expect(table.ended(1, compacted: 20) == [.ended(first), .open(2, start: 21)])
+  }
+
+  @Test(arguments: [0, 12] as [Int64])
+  func `a watcher that has not requested previous key-values does not end because of them`(compacted: Int64) {
+    var (table, first) = begun()
+    let (plain, _) = table.add(key, start: 0, wantsProgress: false, selection: [])
+    #expect(table.ended(1, compacted: compacted) == [.ended(first), .open(2, start: 11)])
+    #expect(table.range(of: 2)?.selection == [])
+    #expect(table.ended(2, compacted: compacted) == [.ended(plain)])
+  }
+
+  @Test func `a watcher that moves to its client's own stream keeps its position`() {
+    var (table, first) = begun()
+    let (second, _) = table.add(key, start: 0, wantsProgress: false)
+    table.advance(1, to: 30)
+    #expect(table.move(second, to: .own(7)) == [.open(2, start: 31)])
+    #expect(table.move(second, to: .any) == [.close(2)])
+    #expect(table.events(1, at: [31]) == [.deliver(first, first: 0), .deliver(second, first: 0)])
   }
 
   @Test func `when a watch ends its watchers end too, except those that miss no event`() {
@@ -169,7 +182,7 @@ import Testing
         WatchTable.Range(keys: KeyRange(key.bytes, []), requiresLeader: false), start: 0, wantsProgress: false)
     }
     _ = table.created(1, at: 7)
-    table.lost(requiresLeader: false)
-    #expect(table.reopen { _, _, _ in true } == [.close(1), .open(3, start: 8)])
+    table.lost([1, 2])
+    #expect(table.reopen([1, 2]) == [.close(1), .open(3, start: 8)])
   }
 }

@@ -383,6 +383,15 @@ groups:
           summary: "{{ $labels.instance }} rejected its configuration file."
           description: The process keeps its previous settings, but may fail at its next start. Its log has the reason.
 
+      - alert: etcdProxyMirrorBehind
+        expr: etcd_proxy_mirror_age_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcdproxymirrorbehind
+          summary: "The mirror of the proxy {{ $labels.instance }} does not follow the cluster."
+          description: Its copy would be old or missing in an outage. Run "etcdctl doctor" against the proxy to see the last error.
+
       - alert: etcdProxyCertificateEndsSoon
         expr: etcd_proxy_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 60 * 60
         for: 1h

@@ -207,17 +207,20 @@ tests:
           - {labels: '{alertname="etcdHistoryConflict",instance="m3"}', value: 1}
           - {labels: '{alertname="etcdWritesSetAside",instance="m2"}', value: 1}
 
-  - name: a proxy has a rejected configuration and an expiring certificate
+  - name: a proxy has a rejected configuration, an expiring certificate and an old copy
     interval: 1m
     input_series:
       - {series: 'up{job="etcd",instance="m1"}', values: 1x70}
       - {series: 'etcd_config_last_reload_successful{job="front",instance="proxy"}', values: 0x70}
       - {series: 'etcd_proxy_certificate_expiry_timestamp_seconds{job="front",instance="proxy"}', values: 9000x70}
+      - {series: 'etcd_proxy_mirror_age_seconds{job="front",instance="proxy"}', values: 0+60x70}
+      - {series: 'etcd_proxy_mirror_age_seconds{job="front",instance="current"}', values: 2x70}
     promql_expr_test:
       - eval_time: 70m
         expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         exp_samples:
           - {labels: '{alertname="etcdConfigReloadFailed",instance="proxy"}', value: 1}
+          - {labels: '{alertname="etcdProxyMirrorBehind",instance="proxy"}', value: 1}
           - {labels: '{alertname="etcdProxyCertificateEndsSoon",instance="proxy"}', value: 1}
           - {labels: '{alertname="etcdProxyCertificateEndsNow",instance="proxy"}', value: 1}
 

@@ -34,6 +34,7 @@ PROXIES = [
     *each("proxy_operation", "probes reload_mode earlier_release"), "proxy_saved_state shared_directory", "member_roles promotion",
     *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"), "tenant_history no_more_than_needed",
     *each("namespace_replies", "relative_keys empty_key"),
+    *each("live_watches", "oversized as_at_a_member read_your_writes behind_go_proxy compacted_at_go_member mirror_without_access wrong_password"),
     "member_metrics client_port", "unsent_writes", "proxy_history restores", *each("upstream_matrix", "frozen cut_off_proxy")]
 
 CLUSTERS = [
@@ -54,7 +55,7 @@ FAULTS = [
     # Killed and paused processes.
     "crashes 10", "recovery killed", "recovery paused", "stale_connections paused_member",
     # Partitions and silent connections.
-    "broken_links ours", "stale_connections dropped_flows", "srv_records unresolvable",
+    "broken_links ours", "live_watches cut_off_follower", "stale_connections dropped_flows", "srv_records unresolvable",
     # Messages that arrive late or twice, and outages.
     "retried_calls", "stale_members",
     *each("lease_timing", "checkpoint checkpoint_then_gate_off lost_quorum short_outage paused_member refusing_leader beside_go beside_earlier_release"),

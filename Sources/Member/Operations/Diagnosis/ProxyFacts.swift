@@ -34,6 +34,8 @@ package struct ProxyFacts: Sendable {
 
     package var state: State = .loading
     package var age: TimeSpan?
+    /// Nil while the mirror is following.
+    package var lastError: String?
 
     package init() {}
   }
@@ -59,6 +61,13 @@ package struct ProxyFacts: Sendable {
   package func diagnose() -> [Finding] {
     var found: [Finding] = endpointFindings
     if mirror?.state == .stale { found.append(Finding(.warning, .lag, "serves stale reads from its mirror")) }
+    // Without a healthy endpoint, that is the cause.
+    if let mirror, mirror.state == .disconnected || mirror.state == .loading && mirror.lastError != nil,
+      !found.contains(where: { $0.severity == .problem })
+    {
+      let reason: String = mirror.lastError.map { " (\($0))" } ?? ""
+      found.append(Finding(.warning, .lag, "has a mirror that does not follow the cluster\(reason)"))
+    }
     if mirror?.state == .full {
       found.append(Finding(.warning, .quota, "forwards all reads, because its mirror is out of space"))
     }
@@ -100,7 +109,7 @@ extension ProxyFacts.Endpoint: JSONRecord {
 
 extension ProxyFacts.Mirror: JSONRecord {
   package static var fields: [JSONField<Self>] {
-    [JSONField("state", \.state), JSONField("ageSeconds", \.age)]
+    [JSONField("state", \.state), JSONField("ageSeconds", \.age), JSONField("lastError", \.lastError)]
   }
 }
 

@@ -81,6 +81,9 @@ extension V2Store {
   /// The history has every event from this index on. Nil while it is empty.
   package var firstEventIndex: UInt64? { history.count > 0 ? history.startIndex : nil }
 
+  /// Changes with the names and values of the keys, but not with their indexes or times to live.
+  package var contentHash: Int { root.contentHash }
+
   /// True if clients have any keys.
   package var hasClientKeys: Bool { root.children?[V2Name("1")]?.children?.isEmpty == false }
 }
@@ -88,4 +91,13 @@ extension V2Store {
 extension V2NodeView {
   /// The index at which the newest file was created, here or below.
   package var newestFile: UInt64 { nodes.reduce(isDirectory ? 0 : createdIndex) { max($0, $1.newestFile) } }
+}
+
+extension V2Node {
+  fileprivate var contentHash: Int {
+    var hasher = Hasher()
+    hasher.combine(path)
+    hasher.combine(value)
+    return (children ?? [:]).values.reduce(hasher.finalize()) { $0 &+ $1.contentHash }
+  }
 }

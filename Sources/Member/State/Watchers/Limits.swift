@@ -30,5 +30,5 @@ extension Limits.Watch {
   static var sampledWatchers: Int { 65_536 }
   /// Largest response. One transaction may change very many keys, and a watcher may want the pairs before it. A
   /// watcher with a larger response is cancelled, since a transaction is never told in part.
-  static var responseBytes: Int { 128 * 1024 * 1024 }
+  package static var responseBytes: Int { 128 * 1024 * 1024 }
 }

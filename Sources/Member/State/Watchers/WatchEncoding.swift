@@ -18,6 +18,7 @@ package struct WatchEncoding {
   private let changes: [Change]
   private let picks: [Int32]
   private let header: ResponseHeader
+  private let largestBytes: Int
   /// The picked changes with the records before them. Empty if those are not wanted.
   private var paired: [WatchEvent] = []
   /// The events of a delivery from history. They have their previous pairs already.
@@ -28,7 +29,7 @@ package struct WatchEncoding {
   package enum Fault: Sendable, Equatable {
     /// The pair before the change of this revision is compacted.
     case pairCompacted(Int64)
-    /// It would be longer than `Limits.Watch.responseBytes`.
+    /// It would be longer than the largest response.
     case tooLarge
   }
 
@@ -36,9 +37,10 @@ package struct WatchEncoding {
   /// change replaced, or nil if it is compacted. It is called only if the watcher wants it, and not for created keys.
   package init(
     _ delivery: WatchDelivery, of output: WatchOutput, header: ResponseHeader,
-    previous: (Change) -> Bytes? = { _ in nil }
+    largestBytes: Int = Limits.Watch.responseBytes, previous: (Change) -> Bytes? = { _ in nil }
   ) {
     self.delivery = delivery
+    self.largestBytes = largestBytes
     (changes, picks) = (output.changes, output.picks)
     var header = header
     header.revision = delivery.revision
@@ -46,7 +48,7 @@ package struct WatchEncoding {
     if case .history(let place) = delivery.kind { history = output.encoded[place].bytes }
     if delivery.kind == .tooLarge { fault = .tooLarge }
     if delivery.options.contains(.previousPair) { gather(previous) }
-    if fault == nil, delivery.picks.count > 1, wholeSize > Limits.Watch.responseBytes { fault = .tooLarge }
+    if fault == nil, delivery.picks.count > 1, wholeSize > largestBytes { fault = .tooLarge }
   }
 
   private mutating func gather(_ previous: (Change) -> Bytes?) {
@@ -58,7 +60,7 @@ package struct WatchEncoding {
         return fault = .pairCompacted(change.revision.main)
       }
       bytes += event.fieldSize
-      if bytes > Limits.Watch.responseBytes { return fault = .tooLarge }
+      if bytes > largestBytes { return fault = .tooLarge }
       paired.append(event)
     }
   }
@@ -92,6 +94,13 @@ package struct WatchEncoding {
       start = next
     }
     return result
+  }
+
+  /// The whole response, for an owner that passes its events on. Nil after a fault.
+  package func decoded() -> WatchResponse? {
+    messages(limit: .max).first.flatMap { message in
+      try? WatchResponse(decoding: Bytes(encoding: message.size) { encode(message, to: &$0) })
+    }
   }
 
   /// The bytes of the event at a position, and the position of the next one.

@@ -78,9 +78,7 @@ extension WatchHub {
     matches = first
   }
 
-  func readsPrevious(_ options: WatchOptions) -> Bool {
-    !options.isDisjoint(with: [.previousPair, .ownerReadsPrevious])
-  }
+  func readsPrevious(_ options: WatchOptions) -> Bool { options.contains(.previousPair) }
 
   /// True if a synced watcher gets the change now. A watcher of a paused stream falls behind instead.
   private func isDue(_ watcher: Int32, _ change: Change) -> Bool {

@@ -82,7 +82,7 @@ package final class WatchHub {
     package var matches: Int = Limits.Watch.matchesPerRevision
     var bytesPerTurn: Int = Limits.Watch.bytesPerTurn
     var progress: Int = Limits.Watch.progressPerTick
-    var responseBytes: Int = Limits.Watch.responseBytes
+    package var responseBytes: Int = Limits.Watch.responseBytes
     var removals: Int = Limits.Watch.removalsPerCall
   }
 

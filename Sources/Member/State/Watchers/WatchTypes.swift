@@ -21,11 +21,9 @@ package struct WatchOptions: OptionSet, Sendable {
   package static let progressNotify = WatchOptions(rawValue: 8)
   /// Large responses may be split.
   package static let fragment = WatchOptions(rawValue: 16)
-  /// The events lack the pair before the change, but whoever takes them from the hub reads it from the store.
-  package static let ownerReadsPrevious: WatchOptions = WatchOptions(rawValue: 32)
 
   /// The options that decide which events a watcher gets, and their bytes.
-  var ofEvents: WatchOptions { intersection([.noPuts, .noDeletes, .previousPair, .ownerReadsPrevious]) }
+  var ofEvents: WatchOptions { intersection([.noPuts, .noDeletes, .previousPair]) }
 
   /// True if a filter hides such a change from the watcher.
   func excludes(isDelete: Bool) -> Bool { contains(isDelete ? .noDeletes : .noPuts) }

@@ -16,6 +16,14 @@ extension Limits.Mirror {
   static var readWaitTime: TimeSpan { .seconds(1) }
   /// If changes are confirmed, and the watch stream brings nothing for this long, another member is watched.
   package static var silentWatchTime: TimeSpan { .seconds(3) }
+  /// A mirror whose copy is older than this does not count as following. It allows for an idle interval and a late confirmation.
+  static var followingAge: TimeSpan { .seconds(5) }
+  /// The mirror reloads when this many watches in a row have failed at one revision, over at least this time.
+  static var stalledWatches: Int { 3 }
+  static var stalledTime: TimeSpan { .seconds(2) }
+  /// The pause between such reloads. It doubles until a watch delivers a change.
+  static var shortestReloadPause: TimeSpan { .seconds(5) }
+  static var longestReloadPause: TimeSpan { .seconds(600) }
   /// A progress request without a reply is repeated after this time. Go members ignore it while a watcher is behind.
   package static var progressInterval: TimeSpan { .milliseconds(100) }
   /// Pause before a failed page, watch or copy is tried again. It doubles with each failure up to the longest.

@@ -7,6 +7,8 @@ import EtcdWire
 /// A new copy of the mirrored keys, page by page at one revision.
 struct CopyInProgress {
   let store: Store
+  /// The first page is linearizable, and is requested after this time.
+  let began: Instant
   /// The range in progress, and its next key.
   var range = 0
   var nextKey: Bytes
@@ -30,7 +32,7 @@ extension Mirror {
   package func backendReady(_ backend: any Backend, now: Instant) {
     guard state == .loading, copy == nil else { return effects.append(.discard(backend)) }
     copy = CopyInProgress(
-      store: Store(backend: backend, leases: NoLeases()), nextKey: options.coverage.ranges[0].key)
+      store: Store(backend: backend, leases: NoLeases()), began: now, nextKey: options.coverage.ranges[0].key)
     fetchNextPage()
   }
 
@@ -119,6 +121,7 @@ extension Mirror {
     lineage.recent = copy?.recent ?? RecentChanges()
     (lineage.verification, lineage.mayBeMixed) = (nil, lineage.isDoubted)
     lineage.lastMatch = lineage.isDoubted ? nil : (now, lastHeader.raftTerm)
+    if !lineage.isDoubted { freshSince = copy?.began }
     copy = nil
     replaceContent(with: new)
     hub.restored(revision: store.currentRevision, compactedRevision: store.currentRevision + 1)

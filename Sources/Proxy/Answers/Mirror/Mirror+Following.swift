@@ -17,6 +17,10 @@ extension Mirror {
   }
 
   func openWatch(now: Instant) {
+    if stall.takeReload(at: store.currentRevision, now: now) {
+      effects.append(.skipsChanges(after: store.currentRevision))
+      return beginCopy(now: now)
+    }
     closeWatch()
     let ranges = options.coverage.ranges
     let watch = UpstreamWatch(
@@ -40,7 +44,8 @@ extension Mirror {
     guard upstream?.number == stream, let result = upstream?.receive(reply, now: now) else { return }
     switch result {
     case .received:
-      if let header = reply.header { lastHeader = header }
+      // Go's gRPC proxy makes up headers without a cluster.
+      if let header = reply.header, header.clusterID != 0 { lastHeader = header }
       retries.reset()
       applyComplete(now: now)
       requestProgressIfNeeded(now: now)
@@ -49,8 +54,7 @@ extension Mirror {
     case .compacted: beginCopy(now: now)
     case .failed:
       closeWatch()
-      doubt()
-      pause(now: now, isRefusal: RPCStatus.needsOperator(reply.cancelReason))
+      watchFailed(isRefusal: RPCStatus.needsOperator(reply.cancelReason), now: now)
     }
   }
 
@@ -59,6 +63,11 @@ extension Mirror {
     applyBeforeEnd(of: stream, now: now)
     guard upstream?.number == stream else { return }
     upstream = nil
+    watchFailed(isRefusal: isRefusal, now: now)
+  }
+
+  private func watchFailed(isRefusal: Bool, now: Instant) {
+    if !isRefusal { stall.watchFailed(at: store.currentRevision, now: now) }
     doubt()
     pause(now: now, isRefusal: isRefusal)
   }
@@ -109,6 +118,7 @@ extension Mirror {
         lineage.recent.note(last.key, at: store.currentRevision, isDeletion: last.isDelete)
       }
       hub.publish(changes, into: &hub.output)
+      stall.watchDelivered()
     }
     guard let complete = upstream?.complete, complete > store.currentRevision else { return }
     store.follow(to: complete)

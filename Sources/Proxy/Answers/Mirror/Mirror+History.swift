@@ -21,6 +21,8 @@ struct Lineage {
   var verification: Verification?
   /// When the copy was last loaded or verified without a shortcut. A process that has led in this term ever since still has that history.
   var lastMatch: (at: Instant, term: UInt64)?
+  /// The newest confirmed revision that the copy is assumed to reflect, where progress replies cannot prove it.
+  var assumedRevision: Int64 = 0
 }
 
 extension Mirror {
@@ -50,6 +52,7 @@ extension Mirror {
     replaceContent(with: Store(backend: MemoryBackend(), leases: NoLeases()))
     hub.restored(revision: store.currentRevision, compactedRevision: store.currentRevision + 1)
     (lineage, upkeep, lastHeader, freshSince) = (Lineage(), Upkeep(), ResponseHeader(), nil)
+    stall = WatchStall()
     retries.reset()
     beginCopy(now: now)
   }

@@ -17,18 +17,19 @@ package enum MirrorAccess: Equatable, Sendable {
 // Decisions about reads, and the confirmations that linearizable ones need.
 
 extension Mirror {
-  package func access(to range: RangeRequest, now: Instant) -> MirrorAccess {
+  /// - Parameter served: the newest revision that the proxy's clients have seen.
+  package func access(to range: RangeRequest, served: Int64 = 0, now: Instant) -> MirrorAccess {
     guard options.coverage.contains(range.key, range.rangeEnd) else { return .passOn }
     return access(
       revisions: range.revision > 0 ? range.revision...range.revision : nil,
-      isSerializable: range.serializable, now: now)
+      isSerializable: range.serializable, served: served, now: now)
   }
 
   /// Only for a transaction that cannot write: see `TxnRequest.isReadOnly`.
-  package func access(to txn: TxnRequest, now: Instant) -> MirrorAccess {
+  package func access(to txn: TxnRequest, served: Int64 = 0, now: Instant) -> MirrorAccess {
     var revisions: ClosedRange<Int64>?
     guard covers(txn, &revisions) else { return .passOn }
-    return access(revisions: revisions, isSerializable: txn.isSerializable, now: now)
+    return access(revisions: revisions, isSerializable: txn.isSerializable, served: served, now: now)
   }
 
   private func covers(_ txn: TxnRequest, _ revisions: inout ClosedRange<Int64>?) -> Bool {
@@ -48,7 +49,9 @@ extension Mirror {
     return true
   }
 
-  private func access(revisions: ClosedRange<Int64>?, isSerializable: Bool, now: Instant) -> MirrorAccess {
+  private func access(revisions: ClosedRange<Int64>?, isSerializable: Bool, served: Int64, now: Instant)
+    -> MirrorAccess
+  {
     guard isReadable else { return .passOn }
     if let revisions {
       if revisions.lowerBound < store.compactRevision || revisions.upperBound > store.currentRevision {
@@ -56,9 +59,16 @@ extension Mirror {
       }
     }
     let age = age(now: now)
-    if isSerializable, age <= options.maxStaleness { return .now(isOld: isClusterAway) }
+    let isRecent: Bool = age <= options.maxStaleness
+    // A client must not see its own write disappear, unless the reply is marked.
+    if isSerializable, isRecent, isClusterAway || max(store.currentRevision, lineage.assumedRevision) >= served
+    {
+      return .now(isOld: isClusterAway)
+    }
     if isClusterAway { return options.allowsDuringOutage(age: age) ? .now(isOld: true) : .passOn }
-    if isSerializable || state != .following || refusedConfirmations.isPausing(at: now) { return .passOn }
+    if isSerializable && !isRecent || state != .following || refusedConfirmations.isPausing(at: now) {
+      return .passOn
+    }
     // A mirror that has much to catch up with would let every read wait in vain.
     guard knowsProgress, !isBehind || !reads.isLate(now: now) else { return .passOn }
     return .afterConfirmation(revision: revisions?.lowerBound ?? 0)
@@ -72,6 +82,11 @@ extension Mirror {
   }
   /// True if the mirror learns of revisions that changed none of its keys. With all keys there are none.
   private var knowsProgress: Bool { trustsProgress || options.hasAllRevisions }
+  /// Without progress replies, a watch that is open is the only evidence that no change is missing.
+  private var assumesDelivery: Bool {
+    !knowsProgress && progressReplies == .useless && !isWaitingForDisk && upstream?.fetch == nil
+      && upstream?.isCreated == true
+  }
   /// The cluster has confirmed a revision that has not arrived.
   package var isBehind: Bool { reads.target.map { $0 > store.currentRevision } ?? false }
 
@@ -167,6 +182,7 @@ extension Mirror {
     // A paused stream is expected to be silent.
     if isWaitingForDisk { upstream?.heardAt = now }
     if isBehind, let upstream, now - upstream.heardAt > Limits.Mirror.silentWatchTime {
+      stall.watchFailed(at: store.currentRevision, now: now)
       closeWatch()
       doubt()
       resume(now: now)
@@ -180,8 +196,10 @@ extension Mirror {
       reads.failed(.passOn)
     } else if let target = reads.target {
       let isReached = target <= store.currentRevision
-      if isReached || !knowsProgress && !isWaitingForDisk && upstream?.fetch == nil {
+      if isReached || assumesDelivery {
         freshSince = reads.requestedAt
+        lineage.assumedRevision = target
+        stall.caughtUp()
       }
       if isReached { reads.passOn(below: store.compactRevision) }
       if isReached { reads.reached() } else if !knowsProgress { reads.failed(.passOn) }

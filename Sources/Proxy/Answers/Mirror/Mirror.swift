@@ -50,6 +50,15 @@ package final class Mirror {
     case stopped
   }
 
+  /// What the upstream's replies to progress requests are worth.
+  package enum ProgressReplies: Sendable {
+    case unknown
+    /// They follow the events that the upstream owes.
+    case reliable
+    /// Go members before 3.4.25 and 3.5.8 send them too early, and Go's gRPC proxy sends none.
+    case useless
+  }
+
   package let options: Options
   package let store: Store
   /// The owner encodes and empties its `output`.
@@ -72,9 +81,10 @@ package final class Mirror {
   var isContradicted = false
   /// The last confirmation failed: no member answers, or the cluster has no leader.
   package internal(set) var isClusterAway = false
-  /// Members reply to a progress request only after the events that they owe. Go members do from 3.4.25 and 3.5.8 on. The owner
-  /// sets this when it learns their version.
-  package var trustsProgress = true
+  /// The owner sets this when it learns more about the upstream.
+  package var progressReplies: ProgressReplies = .reliable
+  var trustsProgress: Bool { progressReplies == .reliable }
+  var stall: WatchStall = WatchStall()
   /// For the one thing that is under way at a time: a watch, a page or a new copy.
   var retries: Backoff = Backoff(from: Limits.Mirror.shortestPause, upTo: Limits.Mirror.longestPause)
   var refusedConfirmations: Backoff = Backoff()
@@ -121,6 +131,12 @@ package final class Mirror {
 
   /// The state is not older than this. `TimeSpan.always` if nobody knows.
   package func age(now: Instant) -> TimeSpan { freshSince.map { now - $0 } ?? .always }
+
+  /// The cluster has recently confirmed that the copy is current.
+  package func isFollowing(now: Instant) -> Bool {
+    state == .following && isReadable && !isClusterAway && !isStalled(now: now)
+      && age(now: now) <= Limits.Mirror.followingAge
+  }
 
   /// What the owner has to do now, in this order.
   package func removeEffects() -> [MirrorEffect] { effects.isEmpty ? [] : exchange(&effects, with: []) }

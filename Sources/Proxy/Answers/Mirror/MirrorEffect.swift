@@ -25,6 +25,8 @@ package enum MirrorEffect {
   /// The cluster has another history than the copy, which the mirror has dropped. Cancel all watchers of `hub`, because they cannot
   /// continue, and drop whatever else is remembered of the cluster.
   case historyChanged(because: String)
+  /// No watch gets past this revision, so the mirror loads a new copy. Log it.
+  case skipsChanges(after: Int64)
   /// The mirrored keys need more than `maxBytes`. Pass everything on from now on.
   case stopped(usedBytes: Int64)
 }

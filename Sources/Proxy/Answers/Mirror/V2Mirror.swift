@@ -50,9 +50,10 @@ package final class V2Mirror {
   private var missingIndex: UInt64 = 0
   /// The time from which the tree was certainly the newest.
   private var freshSince: Instant?
-  /// Index of the last event, or from which on there are all events.
+  /// The watchers' position: the index of the last event, or from which on there are all events. A load can put `tree` ahead of it, but
+  /// says nothing about the events in between.
   private var lastEvent: UInt64 = 0
-  /// The loaded tree has a file that was created at this index. So there must be an event.
+  /// The last load has shown a change at this index or later that must have an event.
   private var owedEvent: (index: UInt64, since: Instant)?
   /// Watches that begin behind this index miss nothing.
   private var historyStart: UInt64 = 0
@@ -86,7 +87,9 @@ package final class V2Mirror {
   // MARK: Reads
 
   /// How a GET or HEAD of `/v2/keys` can be answered.
-  package func access(to request: V2Request, now: Instant) -> MirrorAccess {
+  ///
+  /// - Parameter served: the highest index that the proxy's clients have seen.
+  package func access(to request: V2Request, served: UInt64 = 0, now: Instant) -> MirrorAccess {
     let isWatch = request.wait && !request.quorum
     guard isLoaded, Self.holds(request.path), !isWatch || remembers(request.since) else { return .passOn }
     let age = age(now: now)
@@ -96,7 +99,7 @@ package final class V2Mirror {
     }
     guard isCurrent, !isWatch || stream?.isOpen == true else { return .passOn }
     // A watch from now on must not get the event of a write that its client has made before.
-    let needsNewest = request.quorum || isWatch && request.since == 0 || isDoubted
+    let needsNewest = request.quorum || (isWatch ? request.since == 0 : tree.index < served) || isDoubted
     // Old knowledge may hide that authentication was enabled.
     return needsNewest || age > Limits.Mirror.rightTime ? .afterConfirmation(revision: 0) : .now(isOld: false)
   }
@@ -197,7 +200,7 @@ package final class V2Mirror {
     note(new)
     if isClusterAway { confirm(now: now) }
     if isDoubted { nextLoad = now }
-    if new.index > max(lastEvent, isExact ? tree.index : 0) {
+    if new.index > lastEvent {
       // There may have been events since the last watch.
       tree.breakHistory()
       (lastEvent, historyStart) = (new.index, new.index)
@@ -246,8 +249,10 @@ package final class V2Mirror {
     guard isSameCluster(new), new.index >= load.shownIndex else { return discardState(now: now) }
     guard reply.node.isDirectory, reply.etcdIndex <= Limits.Raft.index else { return }
     note(new)
+    let before: (index: UInt64, content: Int?) = (tree.index, isLoaded ? tree.contentHash : nil)
     isExact = tree.install(reply, followedBy: load.events)
-    owedEvent = (reply.node.newestFile, now)
+    let hasChanged: Bool = tree.index > before.index && before.content.map { $0 != tree.contentHash } == true
+    owedEvent = (max(reply.node.newestFile, hasChanged ? before.index + 1 : 0), now)
     (isLoaded, isDoubted) = (true, false)
     isClusterAway = false
     freshSince = load.since

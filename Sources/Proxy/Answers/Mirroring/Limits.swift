@@ -11,6 +11,8 @@ extension Limits.Mirror {
   static var connectWaitTime: TimeSpan { .milliseconds(500) }
   /// Members are asked for their version this often: an upgrade may change what the mirror can do.
   static var versionInterval: TimeSpan { .seconds(60) }
+  /// The same while a member has not answered yet.
+  static var versionRetryInterval: TimeSpan { .seconds(2) }
   /// A larger v2 tree is not mirrored: reading the reply would hold the event loop for too long.
   static var treeBytes: Int { 4 * 1024 * 1024 }
 }

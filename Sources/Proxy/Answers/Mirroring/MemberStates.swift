@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdEvent
 import EtcdInternalClient
+import EtcdMirror
 import EtcdStateMachine
 import EtcdUpstream
 import EtcdWire
@@ -10,8 +11,10 @@ import EtcdWire
 /// Before 3.4.25 and 3.5.8, Go members send the reply before events that they still owe. A mirror of some prefixes would then take
 /// its state for newer than it is.
 package final class MemberStates {
-  /// Called after each status of a member. True: every member that has been reached replies in order.
-  var onStatus: (_ allOrderProgress: Bool) -> Void = { _ in }
+  /// Called after each answer of a member, with what holds for all of them.
+  var onStatus: (Mirror.ProgressReplies) -> Void = { _ in }
+  /// An upstream that ignores watch IDs implements the protocol of etcd 3.3, which has no progress requests either.
+  var honorsWatchIDs: Bool = true { didSet { if honorsWatchIDs != oldValue { reportStatus() } } }
   private let members: UpstreamMembers
   private let settings: ClientSettings
   private let lane: Lane
@@ -22,6 +25,7 @@ package final class MemberStates {
   /// The newest term that a member replied with.
   private var term: UInt64 = 0
   private var timer: Timer?
+  private var retryTimer: Timer?
 
   package init(_ members: UpstreamMembers, _ settings: ClientSettings, lane: Lane) {
     self.lane = lane
@@ -29,13 +33,19 @@ package final class MemberStates {
     self.settings = settings
   }
 
+  /// If it runs already, it asks again while a version is unknown.
   package func start() {
-    guard timer == nil else { return }
+    guard timer == nil else { return states.values.contains { $0.ordersProgress == nil } ? check() : () }
     timer = Timer(members.loop, every: Limits.Mirror.versionInterval) { [unowned self] in check() }
     check()
   }
 
-  func close() { (timer, leader, states) = (nil, nil, [:]) }
+  package var isStarted: Bool { timer != nil }
+
+  func close() {
+    (timer, leader, states) = (nil, nil, [:])
+    retryTimer = nil
+  }
 
   var history: UpstreamHistory { members.history }
 
@@ -83,9 +93,24 @@ package final class MemberStates {
       states[id] = (client, states[id]?.ordersProgress)
       client.call(EtcdRPC.status, StatusRequest(), deadline: members.now + Limits.Mirror.confirmationTimeout) {
         [weak self] result in
-        if case .success(let reply) = result { self?.received(reply, from: id) }
+        switch result {
+        case .success(let reply): self?.received(reply, from: id)
+        case .failure(let failure): self?.failed(failure.status, at: id)
+        }
       }
     }
+  }
+
+  private func failed(_ status: RPCStatus, at id: EndpointTable.ID) {
+    guard let state = states[id], state.ordersProgress == nil else { return }
+    guard status.isOutage else { return reportStatus() }
+    retryTimer = Timer(members.loop, after: Limits.Mirror.versionRetryInterval) { [unowned self] in check() }
+  }
+
+  /// A member that refuses to tell its version counts as old, unless another one has told it.
+  private func reportStatus() {
+    let known: [Bool] = states.values.compactMap(\.ordersProgress)
+    onStatus(honorsWatchIDs && !known.isEmpty && !known.contains(false) ? .reliable : .useless)
   }
 
   private func received(_ reply: StatusResponse, from id: EndpointTable.ID) {
@@ -95,6 +120,6 @@ package final class MemberStates {
       term = reply.raftTerm
     }
     states[id]?.ordersProgress = SemanticVersion(reply.version)?.ordersProgress ?? false
-    onStatus(states.values.allSatisfy { $0.ordersProgress != false })
+    reportStatus()
   }
 }

@@ -35,6 +35,8 @@ package final class MirrorHost {
   private var previous: (isClusterAway: Bool, isFollowing: Bool, isStalled: Bool) = (false, false, false)
   /// Lasting problems that the log has named: the watch stream broke and no other one is open, and why members refuse the mirror's reads.
   private var logged: (isInterrupted: Bool, refusal: RPCStatus?) = (false, nil)
+  /// Why the last read or watch of the mirror failed; nil once the cluster has confirmed the copy again.
+  package private(set) var lastError: String?
   private(set) var isClosed = false
   let loop: EventLoop
   /// For calls that may outlive the host. Weak references to it would slow each read.
@@ -91,7 +93,7 @@ package final class MirrorHost {
     }
     mirror = Mirror(options, backend: kept, age: Self.age(of: kept, loop), now: loop.now)
     // Progress replies do not matter if each revision has an event.
-    mirror.trustsProgress = options.hasAllRevisions
+    mirror.progressReplies = options.hasAllRevisions ? .reliable : .unknown
     rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
     rights.wasOpen = rights.remembers && (kept ?? files.unconverted)?.get(.meta, Self.openMark) != nil
     if mirror.store.isCopy { log(.info, "the mirror continues at revision \(mirror.store.currentRevision)") }
@@ -116,7 +118,7 @@ package final class MirrorHost {
     files.watch(on: loop) { [unowned self] in endTurn() }
     ticker = Timer(loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() }
     confirmationTimer = Timer(loop) { [unowned self] in tick() }
-    if !mirror.options.hasAllRevisions { members.onStatus = { [unowned self] in mirror.trustsProgress = $0 } }
+    if !mirror.options.hasAllRevisions { members.onStatus = { [unowned self] in mirror.progressReplies = $0 } }
     members.start()
     reportHistory()
     performEffects()
@@ -165,9 +167,7 @@ package final class MirrorHost {
 
   package var now: Instant { loop.now }
 
-  package var isReceivingChanges: Bool {
-    mirror.state == .following && !mirror.isClusterAway && !mirror.isStalled(now: now)
-  }
+  package var isReceivingChanges: Bool { mirror.isFollowing(now: now) && logged.refusal == nil }
 
   // MARK: Time
 
@@ -195,6 +195,7 @@ package final class MirrorHost {
       onWatchEvent(.stoppedServing)
     }
     let isFollowing = isReceivingChanges
+    if isFollowing { lastError = nil }
     if !exchange(&previous.isFollowing, with: isFollowing), isFollowing { onWatchEvent(.resumed) }
   }
 
@@ -242,6 +243,8 @@ package final class MirrorHost {
       previous.isFollowing = false
       onWatchEvent(.stoppedServing)
     case .historyChanged(let reason): members.history.reset(because: reason)
+    case .skipsChanges(let revision):
+      log(.warning, "the mirror cannot receive the changes after revision \(revision), and loads a new copy")
     case .stopped(let bytes):
       log(
         .warning,
@@ -278,12 +281,13 @@ package final class MirrorHost {
     if isClosed { return }
     switch result {
     case .success(let reply) where reply.header?.staleSeconds ?? 0 > 0:
-      // The endpoint is another mirror, which has lost the cluster.
+      lastError = "its endpoint is a mirror that has lost the cluster"
       mirror.callFailed(.noLeader, number: number, now: loop.now)
     case .success(let reply):
       if logged.refusal.take() != nil { log(.info, "the mirror may read the keys again") }
       mirror.receive(reply, for: number, contactSince: contact?.since, now: loop.now)
     case .failure(let failure):
+      lastError = failure.status.message
       noteRefusal(failure)
       mirror.callFailed(failure.status, number: number, now: loop.now)
     }
@@ -330,8 +334,14 @@ package final class MirrorHost {
       host.mirror.watchEnded(stream: number, now: host.loop.now)
     }
     stream = (number, rpc, route)
-    for request in requests { rpc.send(WatchRequest(requestUnion: .createRequest(request))) }
+    for (place, var request) in requests.enumerated() {
+      request.watchID = Self.firstWatchID + Int64(place)
+      rpc.send(WatchRequest(requestUnion: .createRequest(request)))
+    }
   }
+
+  /// Far above the IDs that a server would choose itself.
+  private static let firstWatchID: Int64 = 1 << 20
 
   private func closeWatch() { stream.take()?.rpc?.cancel() }
 
@@ -343,6 +353,7 @@ package final class MirrorHost {
     } else if reply.created, exchange(&logged.isInterrupted, with: false) {
       log(.info, "the mirror gets changes again")
     }
+    if reply.created, !reply.canceled { members.honorsWatchIDs = reply.watchID >= Self.firstWatchID }
     if !reply.events.isEmpty { stream?.route?.connection?.expectEvents() }
     mirror.receive(reply, from: number, now: loop.now)
   }
@@ -356,6 +367,7 @@ package final class MirrorHost {
 
   /// Logs each outage once, not each attempt.
   private func noteInterruption(_ reason: String?) {
+    lastError = reason ?? lastError
     if let reason, !logged.isInterrupted { log(.warning, "the mirror gets no changes: \(reason)") }
     logged.isInterrupted = true
   }

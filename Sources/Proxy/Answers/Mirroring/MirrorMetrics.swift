@@ -10,7 +10,7 @@ extension MirrorHost {
     let store = mirror.store
     text.gauge(
       "etcd_proxy_mirror_following",
-      "1 if the mirror is receiving all changes. 0 while it is loading, during an outage, or when it is out of space.",
+      "1 if the cluster has confirmed within five seconds that the mirror's copy is current, 0 otherwise.",
       isReceivingChanges ? 1 : 0)
     text.begin(
       "etcd_proxy_mirror_age_seconds", .gauge, "Upper bound on the staleness of the mirror, or +Inf if unknown."

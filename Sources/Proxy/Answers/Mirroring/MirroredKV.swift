@@ -118,8 +118,8 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
 
   private func access(to query: ReadQuery) -> MirrorAccess {
     switch query {
-    case .range(let range): mirror.access(to: range, now: host.now)
-    case .txn(let txn): mirror.access(to: txn, now: host.now)
+    case .range(let range): mirror.access(to: range, served: order.newest, now: host.now)
+    case .txn(let txn): mirror.access(to: txn, served: order.newest, now: host.now)
     }
   }
 
@@ -136,7 +136,9 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   /// The mirror's reply to a read that waited for a confirmation.
   fileprivate func finish(_ call: ProxyCall, _ outcome: MirrorOutcome) {
     switch outcome {
-    case .passOn: passOn(call)
+    case .passOn:
+      // The confirmation may have revealed an outage, in which a serializable read is still served.
+      call.server.query.map(access) == .now(isOld: true) ? read(call, .now(isOld: true)) : passOn(call)
     case .current: reply(call, isOld: false)
     case .old: read(call, .now(isOld: true))
     }

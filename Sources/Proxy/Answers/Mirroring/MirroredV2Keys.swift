@@ -18,10 +18,13 @@ package final class MirroredV2Keys: ProxyState, ExchangeHandler, V2KeyServer {
   private let next: any ExchangeHandler
   /// Counts the reads that either mirror answers.
   private let v3Host: MirrorHost
+  private let order: RevisionOrder
   private lazy var watches: V2Watches = V2Watches(self)
 
   package init(_ v3Host: MirrorHost, _ link: ClusterLink, next: any ExchangeHandler) {
     (self.v3Host, self.next, loop) = (v3Host, next, link.loop)
+    order = link.order
+    order.newestV2Index = 0
     host = V2MirrorHost(v3Host.mirror.options, link.members, log: link.log)
   }
 
@@ -90,7 +93,8 @@ package final class MirroredV2Keys: ProxyState, ExchangeHandler, V2KeyServer {
       v3Host.answered += 1
       done(true)
     }
-    switch host.mirror.access(to: request, now: host.now) {
+    let served: UInt64 = order.newestV2Index ?? 0
+    switch host.mirror.access(to: request, served: served, now: host.now) {
     case .passOn: passOn(call)
     case .now(let isOld): serve(isOld)
     case .afterConfirmation:
@@ -101,7 +105,9 @@ package final class MirroredV2Keys: ProxyState, ExchangeHandler, V2KeyServer {
         case .old: serve(true)
         case .passOn:
           // The members may have gone meanwhile.
-          if case .now(let isOld) = host.mirror.access(to: request, now: host.now) { return serve(isOld) }
+          if case .now(let isOld) = host.mirror.access(to: request, served: served, now: host.now) {
+            return serve(isOld)
+          }
           passOn(call)
         }
       }

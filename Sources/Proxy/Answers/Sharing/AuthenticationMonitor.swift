@@ -62,8 +62,15 @@ extension ClusterLink {
   func askPermission(to keys: KeyRange, serializable: Bool, _ done: @escaping (ReadRights.Verdict) -> Void) {
     let request = RangeRequest(
       key: keys.key, rangeEnd: keys.rangeEnd, serializable: serializable, countOnly: true)
-    client.probe(request, timeout: Limits.GRPCProxy.connectWaitTime) {
-      done(ReadRights.verdict($0))
+    client.callOnce("/etcdserverpb.KV/Range", request, timeout: Limits.GRPCProxy.connectWaitTime) {
+      [order] result in
+      switch result {
+      case .failure(let status): done(ReadRights.verdict(status))
+      case .success(let reply):
+        // A watch that starts now begins after this revision, even if the upstream cannot prove the progress of the one that it joins.
+        if serializable { order.saw(reply.withUnsafeBytes(ReplyHeader.revision) ?? 0) }
+        done(.allowed)
+      }
     }
   }
 

@@ -8,8 +8,17 @@ extension Limits.GRPCProxy {
   static var progressReplyTime: TimeSpan { .milliseconds(500) }
   /// How often the positions of quiet watches are advanced. If a watch moves to another member, a compaction beyond its position ends it.
   static var positionInterval: TimeSpan { .seconds(1) }
-  /// The limit of the exponential backoff while progress requests get no reply.
-  static var longestPositionInterval: TimeSpan { .seconds(300) }
+  /// A stream that owes a reply for more than this many of those intervals, while a member with a leader is in reach, is given up.
+  static var silentReviews: Int { 5 }
+  /// So is a stream that has broken this often in a row, over at least this time, before its watches had caught up.
+  static var streamFailures: Int { 3 }
+  static var streamFailureTime: TimeSpan { .seconds(2) }
+  /// The failure of a stream that has lasted this long does not add to earlier ones.
+  static var healthyStreamTime: TimeSpan { .seconds(30) }
+  /// Watches that were moved to their client's own stream are shared again after this time.
+  static var ownStreamTime: TimeSpan { .seconds(60) }
+  /// A watch whose permission check has failed this often, while a member with a leader is in reach, is left to a member to judge.
+  static var permissionChecks: Int { 3 }
   /// Progress requests of one stream that wait. Further ones share their replies.
   static var owedProgressReplies: Int { 1_024 }
   /// Memory of a watch without its keys.
@@ -18,7 +27,7 @@ extension Limits.GRPCProxy {
   /// memory limit before a member would end the stream that all clients share.
   static var watchKeyCopies: Int { 3 }
   /// Keys and range ends up to this size together may enter the tables of the cache and of leasing, which bound only their
-  /// number of rows. Requests with longer ones go to a member.
+  /// number of rows. Requests with longer ones go to a member, and watches on their client's own stream.
   package static var trackedKeyBytes: Int { 1_024 }
   /// Leases with a renewal under way or remembered. A stream that renews another one ends.
   static var trackedLeases: Int { 500_000 }

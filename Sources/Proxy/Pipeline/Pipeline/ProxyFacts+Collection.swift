@@ -69,5 +69,6 @@ extension ProxyFacts.Mirror {
     } else {
       state = host.isLoading ? .loading : .disconnected
     }
+    if state != .following { lastError = host.lastError }
   }
 }

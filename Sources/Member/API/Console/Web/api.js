@@ -61,6 +61,9 @@ export function checkCertificate() {
 
 // Requests. Paths are relative, so that the console also works below a path of another server.
 
+/** Has an event for each reply that a mirror has served during an outage, with its maximum age in seconds. */
+export const staleReplies = new EventTarget()
+
 async function request(path, options = {}) {
   const headers = { ...options.headers }
   // The proxy's own state is needed most when no member answers.
@@ -75,6 +78,8 @@ async function request(path, options = {}) {
     throw new Failure('The server is not responding.', 0)
   }
   clockOffset = Date.parse(reply.headers.get('date')) - Date.now() || clockOffset
+  const staleSeconds = Number(reply.headers.get('etcd-stale-seconds'))
+  if (staleSeconds > 0) staleReplies.dispatchEvent(new CustomEvent('reply', { detail: staleSeconds }))
   if (reply.ok) return reply
   const text = await reply.text()
   let problem = {}

@@ -1,9 +1,9 @@
 // Keys: folders and keys below a prefix, and one key with its value, its history and its changes as they come.
 
-import { after, agesOf, call, compare, endOf, get, mayWrite, Pace, pairOf, proxyState, put, rangeOf, remove, rights, watch } from './api.js'
+import { after, agesOf, call, compare, endOf, get, mayWrite, Pace, pairOf, proxyState, put, rangeOf, remove, rights, staleReplies, watch } from './api.js'
 import { Deletion } from './deleted.js'
 import { addAges, entryList, Search, summary } from './entries.js'
-import { bytesOf, count, fill, h, keyText, leaseText, plural, preview, show, size, spell, textOf, toBase64, toFolder, toKey, unspell, wholeCharacters, writeRefusal } from './text.js'
+import { bytesOf, count, duration, fill, h, keyText, leaseText, plural, preview, show, size, spell, textOf, toBase64, toFolder, toKey, unspell, wholeCharacters, writeRefusal } from './text.js'
 
 const entriesOfPage = 100
 const valueBytesOfPage = 32 * 1024 * 1024
@@ -20,7 +20,13 @@ export class Keys {
     this.form = h('section', { 'aria-label': 'Where' })
     this.body = h('section', { 'aria-label': isKey ? 'Key' : 'Keys' })
     this.changes = h('section', { 'aria-label': 'Changes' })
-    fill(main, this.form, this.body, this.changes)
+    this.staleness = h('p.error', { role: 'status', hidden: true })
+    this.markStale = ({ detail }) => {
+      this.staleness.hidden = false
+      this.staleness.textContent = `These keys may be out of date by up to ${duration(detail)}. The proxy cannot reach the cluster, and shows its mirror's copy.`
+    }
+    staleReplies.addEventListener('reply', this.markStale)
+    fill(main, this.form, this.staleness, this.body, this.changes)
     this.drawForm(isKey, text)
     // Nobody who may not ask for his rights gets buttons.
     this.rights = rights().catch(() => [])
@@ -32,6 +38,7 @@ export class Keys {
 
   close() {
     this.isOpen = false
+    staleReplies.removeEventListener('reply', this.markStale)
     this.following?.abort()
     this.search?.stop()
   }

@@ -155,7 +155,8 @@ package final class WatchService: Service {
         continue
       }
       if !ended.isEmpty, ended.contains(WatcherName(delivery)) { continue }
-      let encoding = WatchEncoding(delivery, of: output, header: header) { store.previousRecord(of: $0) }
+      let encoding = WatchEncoding(delivery, of: output, header: header, largestBytes: hub.slice.responseBytes)
+      { store.previousRecord(of: $0) }
       if let fault = encoding.fault {
         ended.insert(WatcherName(delivery))
         end(delivery, fault, call)

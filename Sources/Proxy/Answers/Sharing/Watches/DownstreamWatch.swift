@@ -6,6 +6,7 @@ import EtcdMirror
 import EtcdMirroring
 import EtcdPolicy
 import EtcdServices
+import EtcdUpstream
 import EtcdWire
 
 /// One client's stream of watches. Its watchers share watches at members with those of other clients. Watch IDs, filters, previous
@@ -27,6 +28,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     let bytes: Int
   }
 
+  let clientID: Int
   private let call: ProxyCall
   private let hub: SharedWatches
   /// By the client's watch ID, and by the hub's.
@@ -54,7 +56,11 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   private var reportedRevision: Int64 = 0
   private lazy var progressTimer: Timer = Timer(hub.link.loop) { [weak self] in self?.requestProgress() }
 
-  init(_ call: ProxyCall, _ hub: SharedWatches) { (self.call, self.hub) = (call, hub) }
+  init(_ call: ProxyCall, _ hub: SharedWatches, id: Int) {
+    self.call = call
+    self.hub = hub
+    clientID = id
+  }
 
   private var requiresLeader: Bool { call.head.requiresLeader }
 
@@ -110,8 +116,11 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
 
   private func begin(_ create: WatchCreateRequest) -> Bool {
     var create = create
-    let range = WatchTable.Range(
+    var range = WatchTable.Range(
       keys: KeyRange(create.key, create.rangeEnd), requiresLeader: requiresLeader)
+    if !range.keys.isShareable { range.source = .own(clientID) }
+    // Only a watch without events gets progress notifications, so the upstream has to apply the filters.
+    if create.progressNotify { range.selection.formUnion(create.selection) }
     let isMirrored = hub.isMirrored(range, start: create.startRevision)
     chosenRevision = isMirrored && create.startRevision == 0 ? hub.revisionOfNow : nil
     if let chosenRevision { create.startRevision = chosenRevision + 1 }
@@ -119,12 +128,16 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     let isTooMany = watches.count >= Limits.GRPCProxy.watchesPerStream
     let isJoin = hub.isJoin(range, start: create.startRevision)
     // A reply of the proxy's own must not overtake one that a member still owes.
-    if unconfirmed > 0, isTaken || isTooMany || isJoin { return false }
+    if unconfirmed > 0,
+      isTaken || isTooMany || isJoin || range.source != .any || hub.hasOwnStream(clientID, besides: range)
+    {
+      return false
+    }
     if isTaken {
       refuse("mvcc: duplicate watch ID provided on the WatchStream")
     } else if isTooMany {
       refuse("etcdserver: too many requests")
-    } else if isJoin {
+    } else if isJoin, range.source == .any {
       check(create, range)
     } else {
       watch(create, range)
@@ -133,21 +146,31 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   }
 
   /// Checks the client's right to a watch that it would share: no member has judged this client yet.
-  private func check(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
+  private func check(_ create: WatchCreateRequest, _ range: WatchTable.Range, failures: Int = 0) {
     checkedBytes = create.heldBytes
     hub.checkRight(to: range.keys) { [weak self] verdict in
       guard let self, !isOver else { return }
-      if verdict != .passOn { checkedBytes = nil }
+      checkedBytes = nil
       switch verdict {
       case .allowed: watchAllowed(create, range)
       case .refused(let refusal): refuse(refusal.message)
       case .passOn, .remembered:
-        // Clients never repeat a refused watch. This one waits for a member, as the open ones do.
-        checkTimer = Timer(hub.link.loop, after: Limits.GRPCProxy.streamRetryInterval) { [weak self] in
-          self?.check(create, range)
-        }
+        checkAgain(create, range, failures: hub.link.members.table.reachesLeader ? failures + 1 : 0)
       }
       processQueue()
+    }
+  }
+
+  /// Clients never repeat a refused watch. In an outage this one waits for a member, as the open ones do.
+  private func checkAgain(_ create: WatchCreateRequest, _ range: WatchTable.Range, failures: Int) {
+    guard failures < Limits.GRPCProxy.permissionChecks else {
+      var range = range
+      range.source = .own(clientID)
+      return watch(create, range)
+    }
+    checkedBytes = create.heldBytes
+    checkTimer = Timer(hub.link.loop, after: Limits.GRPCProxy.streamRetryInterval) { [weak self] in
+      self?.check(create, range, failures: failures)
     }
   }
 
@@ -155,13 +178,13 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   private func watchAllowed(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
     guard let host = hub.mirrored?.host, create.startRevision <= host.mirror.header.revision,
       hub.isMirrored(range, start: create.startRevision)
-    else { return watch(create, range) }
+    else { return watch(create, range, now: hub.revisionOfNow) }
     checkedBytes = create.heldBytes
     host.confirm(create.startRevision) { [weak self] isThere in
       guard let self, !isOver else { return }
       checkedBytes = nil
       var range = range
-      range.needsMember = !isThere
+      if !isThere { range.source = .member }
       watch(create, range)
       processQueue()
     }
@@ -173,21 +196,17 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     return nextID
   }
 
-  private func watch(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
-    var selection: SharedEvents.Selection = []
-    if create.filters.contains(.noput) { selection.insert(.noPuts) }
-    if create.filters.contains(.nodelete) { selection.insert(.noDeletes) }
-    if create.prevKv { selection.insert(.previousPair) }
+  private func watch(_ create: WatchCreateRequest, _ range: WatchTable.Range, now: Int64 = 0) {
     unconfirmed += 1
     let id = create.watchID == 0 ? nil : create.watchID
     let watch = Watch(
       id: id, knownRevision: create.startRevision == hub.revisionOfNow + 1 ? hub.revisionOfNow : 0,
-      chosenRevision: chosenRevision, selection: selection, wantsFragments: create.fragment,
+      chosenRevision: chosenRevision, selection: create.selection, wantsFragments: create.fragment,
       bytes: create.heldBytes)
     heldBytes += watch.bytes
     hub.watch(
-      self, range, start: create.startRevision, wantsProgress: create.progressNotify,
-      needsPreviousPairs: create.prevKv
+      self, range, start: create.startRevision, now: now, wantsProgress: create.progressNotify,
+      selection: watch.selection
     ) {
       watcher in
       if let id { ids[id] = watcher }
@@ -214,7 +233,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     guard !watches.isEmpty else { return owedProgress = 0 }
     let count: Int = owedProgress
     let watchers: () -> [WatchTable.WatcherID] = { [weak self] in self.map { Array($0.watches.keys) } ?? [] }
-    hub.requestProgress(of: watchers, requiresLeader: requiresLeader) { [weak self] header in
+    hub.requestProgress(of: watchers) { [weak self] header in
       guard let self else { return }
       guard let header, header.revision >= reportedRevision else {
         return progressTimer.once(after: Limits.GRPCProxy.streamRetryInterval)
@@ -269,10 +288,10 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
 
   func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
     guard let watch = watches[id] else { return }
-    let clientID = watch.id ?? nextFreeID()
-    watches[id]?.id = clientID
-    ids[clientID] = id
-    var reply: WatchResponse = WatchResponse(header: header, watchID: clientID, created: true)
+    let watchID = watch.id ?? nextFreeID()
+    watches[id]?.id = watchID
+    ids[watchID] = id
+    var reply: WatchResponse = WatchResponse(header: header, watchID: watchID, created: true)
     reply.header?.revision = watch.chosenRevision ?? max(header.revision, watch.knownRevision)
     send(reply)
     confirmed()
@@ -287,14 +306,14 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     guard let watch = watches.removeValue(forKey: id) else { return }
     heldBytes -= watch.bytes
     defer { noteHeldBytes() }
-    if let clientID = watch.id { ids[clientID] = nil }
-    guard wasCreated, let clientID = watch.id else {
+    if let watchID = watch.id { ids[watchID] = nil }
+    guard wasCreated, let watchID = watch.id else {
       refuse(reply.cancelReason)
       return confirmed()
     }
     send(
       WatchResponse(
-        header: reply.header ?? hub.header, watchID: clientID, canceled: true,
+        header: reply.header ?? hub.header, watchID: watchID, canceled: true,
         compactRevision: reply.compactRevision, cancelReason: reply.cancelReason))
   }
 
@@ -326,14 +345,20 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   }
 
   func watchProgressed(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
-    guard let clientID = watches[id]?.id, header.revision >= reportedRevision else { return }
-    send(WatchResponse(header: header, watchID: clientID))
+    guard let watchID = watches[id]?.id, header.revision >= reportedRevision else { return }
+    send(WatchResponse(header: header, watchID: watchID))
   }
 
   func watchStreamFailed(_ status: RPCStatus) { fail(status) }
 }
 
 extension WatchCreateRequest {
+  fileprivate var selection: SharedEvents.Selection {
+    var selection: SharedEvents.Selection = prevKv ? .previousPair : []
+    if filters.contains(.noput) { selection.insert(.noPuts) }
+    if filters.contains(.nodelete) { selection.insert(.noDeletes) }
+    return selection
+  }
   fileprivate var heldBytes: Int {
     Limits.GRPCProxy.watchOverheadBytes + Limits.GRPCProxy.watchKeyCopies * (key.count + rangeEnd.count)
       + filters.count * MemoryLayout<FilterType>.stride

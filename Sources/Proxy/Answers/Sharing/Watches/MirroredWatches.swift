@@ -1,9 +1,11 @@
 import EtcdBase
+import EtcdForwarding
 import EtcdMVCC
 import EtcdMirror
 import EtcdMirroring
 import EtcdPolicy
 import EtcdStateMachine
+import EtcdUpstream
 import EtcdWatchers
 import EtcdWire
 
@@ -20,6 +22,8 @@ final class MirroredWatches {
   /// Their numbers are their watch IDs in the mirror.
   private var groups: [WatchTable.GroupID: WatchTable.Range] = [:]
   private var isDelivering = false
+  /// Reviews in a row at which the mirror has not been following, although members could have served its watches.
+  private var idleReviews: Int = 0
 
   init(_ hub: SharedWatches, _ host: MirrorHost) {
     self.hub = hub
@@ -31,12 +35,24 @@ final class MirroredWatches {
   private func handle(_ event: MirrorHost.WatchEvent) {
     switch event {
     case .lostLeader: move(\.requiresLeader)
-    case .resumed: hub.returnToMirror()
+    case .resumed:
+      idleReviews = 0
+      hub.returnToMirror()
     case .stoppedServing:
       hub.verifyHistory()
       move { _ in true }
     }
   }
+
+  /// Advances the positions, and leaves the watches to members if the mirror has stopped following, whatever the reason.
+  func review() {
+    refreshPositions()
+    idleReviews = host.isReceivingChanges || !hub.link.members.table.reachesLeader ? 0 : idleReviews + 1
+    if isAbandoned, !groups.isEmpty { handle(.stoppedServing) }
+  }
+
+  /// One review is not enough: after an outage, the mirror needs a moment to find that it is current.
+  private var isAbandoned: Bool { idleReviews > 1 }
 
   /// A mirror of some prefixes learns the cluster's revision only by asking.
   private func notifyProgress() {
@@ -49,7 +65,7 @@ final class MirroredWatches {
   func serves(_ group: WatchTable.GroupID) -> Bool { groups[group] != nil }
 
   func canServe(_ range: WatchTable.Range, start: Int64) -> Bool {
-    !range.needsMember && mirror.canServe(range.keys.watch(from: start), now: host.now)
+    range.source == .any && !isAbandoned && mirror.canServe(range.keys.watch(from: start), now: host.now)
   }
 
   var header: ResponseHeader { mirror.header }
@@ -57,10 +73,14 @@ final class MirroredWatches {
   func create(_ group: WatchTable.GroupID, _ range: WatchTable.Range, start: Int64) {
     // Earlier events go first: the group is told of the newest revision.
     deliver()
+    var options: WatchOptions = .progressNotify
+    if range.selection.contains(.previousPair) { options.insert(.previousPair) }
+    if range.selection.contains(.noPuts) { options.insert(.noPuts) }
+    if range.selection.contains(.noDeletes) { options.insert(.noDeletes) }
     do throws(WatchRefusal) {
       _ = try mirror.hub.create(
         on: stream, key: range.keys.key, rangeEnd: range.keys.rangeEnd, startRevision: start,
-        options: [.progressNotify, .ownerReadsPrevious], requestedID: group)
+        options: options, requestedID: group)
     } catch { return hub.ended(group, WatchResponse(header: mirror.header, cancelReason: error.reason)) }
     groups[group] = range
     hub.created(group, mirror.header)
@@ -82,7 +102,7 @@ final class MirroredWatches {
     refreshPositions()
     let moved = groups.filter { isMoving($0.value) }.keys.sorted()
     for group in moved { cancel(group) }
-    hub.move(moved)
+    hub.moveToMembers(moved)
   }
 
   /// Brings the mirror up to date. Then `done` gets the revision up to which everything has been delivered; nil while watchers are behind.
@@ -111,15 +131,14 @@ final class MirroredWatches {
     for delivery in output.deliveries {
       mirror.hub.eventsSent(output.eventCount(of: delivery))
       guard groups[delivery.watchID] != nil else { continue }
-      var reply: WatchResponse = WatchResponse(header: mirror.header)
-      reply.header?.revision = delivery.revision
-      switch delivery.kind {
-      case .progress: hub.delivered(delivery.watchID, reply)
-      case .compacted, .tooLarge: passOn(delivery.watchID)
-      case .events, .history:
-        let changes = output.changes(of: delivery)
-        reply.events = changes.compactMap(event)
-        reply.events.count == changes.count ? hub.delivered(delivery.watchID, reply) : passOn(delivery.watchID)
+      let encoding = WatchEncoding(delivery, of: output, header: mirror.header) { change in
+        // The record is empty if the mirror has dropped its keys since the change.
+        mirror.store.previousRecord(of: change).flatMap { $0.isEmpty ? nil : $0 }
+      }
+      if let reply = encoding.decoded(), !reply.canceled {
+        hub.delivered(delivery.watchID, reply)
+      } else {
+        passOn(delivery.watchID)
       }
     }
     if mirror.hub.output.isEmpty {
@@ -128,20 +147,9 @@ final class MirroredWatches {
     }
   }
 
-  /// The mirror has dropped changes that this watch needs. The cluster may still have them, so a member continues it.
+  /// The mirror cannot deliver the next events of this watch. The cluster may still have them, so a member continues it.
   private func passOn(_ group: WatchTable.GroupID) {
     cancel(group)
-    hub.move([group])
-  }
-
-  /// Nil if the pair before the change is compacted, or if the mirror has dropped its keys since the change.
-  private func event(_ change: Change) -> KVEvent? {
-    guard let previous = mirror.store.previousRecord(of: change),
-      let pair = try? KeyValue(decoding: change.record),
-      !previous.isEmpty || !change.isDelete && pair.version == 1
-    else { return nil }
-    var event: KVEvent = KVEvent(type: change.isDelete ? .delete : .put, kv: pair)
-    if !previous.isEmpty { event.prevKv = try? KeyValue(decoding: previous) }
-    return event
+    hub.moveToMembers([group])
   }
 }

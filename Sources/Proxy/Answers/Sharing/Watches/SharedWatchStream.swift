@@ -1,80 +1,153 @@
 import EtcdBase
 import EtcdEvent
 import EtcdForwarding
+import EtcdHTTP
+import EtcdInternalClient
 import EtcdMirror
 import EtcdMirroring
 import EtcdPolicy
 import EtcdUpstream
 import EtcdWire
 
-/// The stream to a member that carries the shared watches. After a break each watch goes on where it stood.
+/// A stream to a member that carries watches of the hub. After a break each watch goes on where it stood.
+///
+/// The other end may be any program that speaks the protocol. If watches make no progress there, the stream does not look for the cause:
+/// it gives them back to the hub.
 final class SharedWatchStream: SharedStream {
+  struct Key: Hashable {
+    let requiresLeader: Bool
+    /// Nil for the stream that all clients share.
+    let client: WatchTable.ClientID?
+
+    init(_ range: WatchTable.Range) {
+      requiresLeader = range.requiresLeader
+      client = if case .own(let client) = range.source { client } else { nil }
+    }
+  }
+
+  let key: Key
+  /// When a client's own stream may next return its watches to the shared one.
+  var nextReturn: Instant
   private unowned let hub: SharedWatches
-  /// Watches of this stream, and those among them that the member has not confirmed. It confirms them in order.
-  private var groups: Set<WatchTable.GroupID> = []
-  private var unconfirmed: [WatchTable.GroupID] = []
+  /// The watches of this stream, each with the number of progress requests that were sent before it.
+  private(set) var groups: [WatchTable.GroupID: Int] = [:]
   /// Watches that wait until the member takes more, oldest first. Their keys stay in the table, where they count for their clients.
-  private var unsent: ArraySlice<(group: WatchTable.GroupID, start: Int64)> = []
+  private var unsent: ArraySlice<WatchTable.GroupID> = []
+  private var session: Session
+  private var failures: StreamFailures = StreamFailures()
   /// Callers that wait for the progress reply under way, and for the one after it.
   private var waitingForProgress: [(ResponseHeader?) -> Void] = []
   private var waitingForNextProgress: [(ResponseHeader?) -> Void] = []
-  /// Go's gRPC proxy answers no progress request, and logs an error for each.
-  private var unansweredRequests: Backoff = Backoff(
-    from: Limits.GRPCProxy.positionInterval, upTo: Limits.GRPCProxy.longestPositionInterval)
   /// Go members drop a progress request while a watcher is behind. Its callers then get nil.
   private lazy var progressTimer: Timer = Timer(link.loop) { [weak self] in self?.progressed(nil) }
 
-  init(_ hub: SharedWatches, _ link: ClusterLink, requiresLeader: Bool) {
-    self.hub = hub
-    super.init(link, "/etcdserverpb.Watch/Watch", requiresLeader: requiresLeader)
+  /// What is known about the present call.
+  private struct Session {
+    let openedAt: Instant
+    var ids: UpstreamWatchIDs = UpstreamWatchIDs()
+    var progressRequests: Int = 0
+    var progressReplies: Int = 0
+    /// Reviews in a row that have found a confirmation missing, and at which nothing at all had arrived since a progress request.
+    var reviewsWithoutConfirmation: Int = 0
+    var reviewsWithoutReply: Int?
   }
 
-  func create(_ group: WatchTable.GroupID, start: Int64) {
-    groups.insert(group)
+  init(_ hub: SharedWatches, _ key: Key) {
+    self.hub = hub
+    self.key = key
+    nextReturn = hub.link.loop.now + Limits.GRPCProxy.ownStreamTime
+    session = Session(openedAt: hub.link.loop.now)
+    super.init(hub.link, "/etcdserverpb.Watch/Watch", requiresLeader: key.requiresLeader)
+  }
+
+  // MARK: Watches
+
+  func create(_ group: WatchTable.GroupID) {
+    groups[group] = .max
     guard isOpen else { return openStream() }
-    unsent.append((group, start))
+    unsent.append(group)
     drained()
   }
 
   override func drained() {
-    while canSend, !hub.resumeCheck.isPending, let (group, start) = unsent.popFirst() {
-      guard groups.contains(group), let request = hub.request(for: group, start: start) else { continue }
-      unconfirmed.append(group)
-      send(request)
+    while canSend, session.ids.mayRequest, !hub.isVerifying, let group = unsent.popFirst() {
+      guard groups[group] != nil, let range = hub.table.range(of: group) else { continue }
+      groups[group] = session.progressRequests
+      session.ids.requested(group)
+      var create: WatchCreateRequest = range.keys.watch(from: hub.table.start(of: group))
+      create.watchID = group
+      create.progressNotify = true
+      create.prevKv = range.selection.contains(.previousPair)
+      if range.selection.contains(.noPuts) { create.filters.append(.noput) }
+      if range.selection.contains(.noDeletes) { create.filters.append(.nodelete) }
+      send(WatchRequest(requestUnion: .createRequest(create)))
     }
     if unsent.isEmpty { unsent = [] }
   }
 
+  /// A watch that is not confirmed yet is canceled when it is.
   func cancel(_ group: WatchTable.GroupID) {
-    guard groups.remove(group) != nil else { return }
+    groups[group] = nil
     // Drops the cancelled ones now and then, so that the queue is bounded by the watches that exist.
-    if unsent.count > 2 * groups.count { unsent.removeAll { !groups.contains($0.group) } }
-    send(WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: group))))
+    if unsent.count > 2 * groups.count { unsent.removeAll { groups[$0] == nil } }
+    guard let id = session.ids.remove(group) else { return }
+    send(WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: id))))
   }
+
+  // MARK: Progress
 
   func requestProgress(_ done: @escaping (ResponseHeader?) -> Void) {
     waitingForNextProgress.append(done)
     isOpen ? sendProgressRequest() : openStream()
   }
 
-  /// Finds out how far the quiet watches are. Another proxy is not asked, because it would move watches from its mirror to a member.
-  func refreshPositions() {
-    guard isOpen, !groups.isEmpty, waitingForProgress.isEmpty, trustsProgress,
-      route?.connection?.leadsToProxy == false,
-      !unansweredRequests.isPausing(at: link.loop.now)
-    else { return }
-    requestProgress { _ in }
+  /// Finds out how far the quiet watches are, and whether the upstream has stopped serving them. Call it every `positionInterval`.
+  func review() {
+    guard isOpen, !groups.isEmpty else { return }
+    let isDue: Bool = link.members.table.reachesLeader && !hub.isVerifying
+    session.reviewsWithoutConfirmation =
+      isDue && session.ids.hasUnconfirmed ? session.reviewsWithoutConfirmation + 1 : 0
+    session.reviewsWithoutReply = isDue ? session.reviewsWithoutReply.map { $0 + 1 } : nil
+    if max(session.reviewsWithoutConfirmation, session.reviewsWithoutReply ?? 0)
+      > Limits.GRPCProxy.silentReviews
+    {
+      let stuck: [WatchTable.GroupID] = laggingGroups
+      restart()
+      return hub.gaveUp(
+        stuck, on: self, RPCStatus(.unavailable, "etcdproxy: the upstream does not serve this watch"))
+    }
+    if waitingForProgress.isEmpty, trustsProgress { requestProgress { _ in } }
   }
 
-  private var trustsProgress: Bool { route?.pool.map { hub.members.ordersProgress($0.id) } ?? false }
+  private var trustsProgress: Bool {
+    session.ids.areHonored == true && route?.pool.map { hub.members.ordersProgress($0.id) } == true
+  }
 
   /// One request at a time: replies to it carry nothing that would tell two apart.
   private func sendProgressRequest() {
     guard waitingForProgress.isEmpty, !waitingForNextProgress.isEmpty else { return }
     swap(&waitingForProgress, &waitingForNextProgress)
-
     progressTimer.once(after: Limits.GRPCProxy.progressReplyTime)
+    // Go's gRPC proxy would only log an error.
+    guard session.ids.areHonored != false else { return }
+    session.progressRequests += 1
+    // An upstream that has never replied may be unable to.
+    if session.progressReplies > 0 { session.reviewsWithoutReply = session.reviewsWithoutReply ?? 0 }
     send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
+  }
+
+  private func progressed(_ header: ResponseHeader?) {
+    progressTimer.cancel()
+    if header != nil { session.progressReplies += 1 }
+    if let header, trustsProgress {
+      // Go members confirm new watches ahead of the replies that they have queued. The nth reply is for the nth request or a later one.
+      let covered = groups.filter {
+        $0.value < session.progressReplies || hub.table.wasCreated($0.key, before: header.revision)
+      }
+      hub.progressed(covered.keys, header)
+    }
+    for done in exchange(&waitingForProgress, with: []) { done(header) }
+    sendProgressRequest()
   }
 
   // MARK: The stream
@@ -82,9 +155,10 @@ final class SharedWatchStream: SharedStream {
   override var isNeeded: Bool { !groups.isEmpty || !waitingForNextProgress.isEmpty }
 
   override func opened() {
-    hub.members.start()
-    unconfirmed = []
-    unsent = hub.table.openings(requiresLeader: requiresLeader)[...]
+    if key.client == nil || !hub.members.isStarted { hub.members.start() }
+    session = Session(openedAt: link.loop.now)
+    groups = groups.mapValues { _ in .max }
+    unsent = groups.keys.sorted()[...]
     drained()
     sendProgressRequest()
   }
@@ -99,62 +173,74 @@ final class SharedWatchStream: SharedStream {
     broke()
   }
 
+  /// One of these may be the cause of a failure.
+  private var laggingGroups: [WatchTable.GroupID] { groups.keys.filter { !hub.table.hasCaughtUp($0) } }
+
   override func lost(_ loss: Loss) {
     switch loss {
     case .unreachable: if isNeeded { openStreamLater() }
-    case .disconnected: broke()
-    case .ended(let status):
+    case .disconnected(let status): failed(status, isFinal: false)
+    case .ended(let status) where requiresLeader && status.message == RPCStatus.noLeader.message:
       broke()
-      // Clients learn of a missing leader or a refusal as they would from the member itself.
-      if requiresLeader && status.message == RPCStatus.noLeader.message || status.code == .permissionDenied {
-        hub.failed(requiresLeader: requiresLeader, status)
-      }
+      // Clients learn of a missing leader as they would from the member itself.
+      hub.failed(groups.keys, status)
+    case .ended(let status):
+      failed(status, isFinal: key.client != nil && status.code != .ok && !status.isOutage)
     }
+  }
+
+  private func failed(_ status: RPCStatus, isFinal: Bool) {
+    let lagging: [WatchTable.GroupID] = laggingGroups
+    let isExcused: Bool = lagging.isEmpty || !link.members.table.hasAvailable
+    let isLasting: Bool = failures.note(openedAt: session.openedAt, isExcused: isExcused, at: link.loop.now)
+    broke()
+    guard isFinal || isLasting else { return }
+    hub.gaveUp(
+      isFinal ? Array(groups.keys) : lagging, on: self, status.code == .ok ? RPCStatus(.connectionLost) : status
+    )
   }
 
   private func broke() {
     progressTimer.cancel()
     waitingForNextProgress = waitingForProgress + waitingForNextProgress
     waitingForProgress = []
-    unansweredRequests.reset()
-    hub.verifyHistory()
-    hub.lost(requiresLeader: requiresLeader)
+    session.ids = UpstreamWatchIDs()
+    // Many clients' own streams must not keep restarting the check.
+    if key.client == nil || !hub.isVerifying { hub.verifyHistory() }
+    hub.lost(groups.keys)
     if isNeeded { openStreamLater() }
   }
 
+  // MARK: Replies
+
   override func received(_ message: UnsafeRawBufferPointer) {
-    guard let reply = try? WatchResponse(decoding: message) else { return }
+    guard isOpen, var reply = try? WatchResponse(decoding: message) else { return }
+    session.reviewsWithoutReply = nil
+    // Go's gRPC proxy makes up such headers, with a revision that may not exist yet.
+    if reply.created, reply.header?.clusterID == 0 { reply.header = nil }
     if reply.created { return confirmed(reply) }
-    if reply.cancelReason == Mirror.historyChangedReason, groups.contains(reply.watchID) {
-      return link.members.history.reset(because: "the proxy behind this one has reported it")
-    }
     if reply.watchID == -1, !reply.canceled { return progressed(reply.header) }
-    guard groups.contains(reply.watchID) else { return }
-    if reply.canceled {
-      groups.remove(reply.watchID)
-      hub.ended(reply.watchID, reply)
+    guard let group = session.ids.group(of: reply.watchID) else { return }
+    if reply.cancelReason == Mirror.historyChangedReason {
+      link.members.history.reset(because: "the proxy behind this one has reported it")
+    } else if reply.canceled || reply.compactRevision != 0 {
+      hub.ended(group, reply)
     } else {
       if !reply.events.isEmpty { route?.connection?.expectEvents() }
-      hub.delivered(reply.watchID, reply)
+      hub.delivered(group, reply)
     }
   }
 
   private func confirmed(_ reply: WatchResponse) {
-    guard !unconfirmed.isEmpty else { return }
-    let group = unconfirmed.removeFirst()
-    guard groups.contains(group) else { return }
-    if reply.watchID == -1 || reply.canceled {
-      groups.remove(group)
-      return hub.ended(group, reply)
+    guard let group = session.ids.confirmed(reply) else { return }
+    session.reviewsWithoutConfirmation = 0
+    if groups[group] == nil {
+      cancel(group)
+    } else if reply.watchID == -1 || reply.canceled {
+      hub.ended(group, reply)
+    } else {
+      hub.created(group, reply.header)
     }
-    hub.created(group, reply.header)
-  }
-
-  private func progressed(_ header: ResponseHeader?) {
-    progressTimer.cancel()
-    if header == nil { _ = unansweredRequests.failed(at: link.loop.now) } else { unansweredRequests.reset() }
-    if let header, trustsProgress { hub.progressed(groups, header) }
-    for done in exchange(&waitingForProgress, with: []) { done(header) }
-    sendProgressRequest()
+    drained()
   }
 }

@@ -18,11 +18,10 @@ package final class SharedWatches: AnswerSource {
   private var clients: ObjectTable<DownstreamWatch> = ObjectTable()
   private(set) var table = WatchTable()
   private var owners: [WatchTable.WatcherID: any WatchOwner] = [:]
-  /// One stream for watches that require a leader, one for the others.
-  private lazy var streams = [
-    SharedWatchStream(self, link, requiresLeader: false),
-    SharedWatchStream(self, link, requiresLeader: true),
-  ]
+  private var lastClient: WatchTable.ClientID = 0
+  private var streams: [SharedWatchStream.Key: SharedWatchStream] = [:]
+  /// The stream of each group that the mirror does not serve.
+  private var streamOfGroup: [WatchTable.GroupID: SharedWatchStream] = [:]
   /// Serves the watches that the mirror covers. Nil without a mirror.
   private(set) var mirrored: MirroredWatches?
   /// The newest header of a member, for replies of the proxy's own.
@@ -36,8 +35,9 @@ package final class SharedWatches: AnswerSource {
   /// The newest put and the newest deletion of any watch. A deletion alone proves little: the key may never have existed in a fork.
   private var last: (put: KeyValue?, deletion: KeyValue?) = (nil, nil)
   /// No watch is created at a member while it is pending.
-  private(set) lazy var resumeCheck: ResumeCheck = ResumeCheck(
-    link.client, facts: { [unowned self] in facts }, onOutcome: { [unowned self] in historyChecked($0) })
+  private lazy var resumeCheck: ResumeCheck = ResumeCheck(
+    link.unlimitedClient, facts: { [unowned self] in facts },
+    onOutcome: { [unowned self] in historyChecked($0) })
 
   let members: MemberStates
   private var positionTimer: Timer?
@@ -50,13 +50,37 @@ package final class SharedWatches: AnswerSource {
   }
 
   package func start() {
-    positionTimer = Timer(link.loop, every: Limits.GRPCProxy.positionInterval) { [unowned self] in
-      mirrored?.refreshPositions()
-      for stream in streams { stream.refreshPositions() }
+    positionTimer = Timer(link.loop, every: Limits.GRPCProxy.positionInterval) { [unowned self] in review() }
+  }
+
+  /// Advances the positions, and moves watches to where they are best served.
+  private func review() {
+    mirrored?.review()
+    returnToMirror()
+    for stream in streams.values {
+      stream.review()
+      guard stream.key.client != nil else { continue }
+      if link.loop.now >= stream.nextReturn { share(stream) }
+      guard !stream.isNeeded else { continue }
+      stream.closeStream()
+      streams[stream.key] = nil
     }
   }
 
-  private func stream(_ requiresLeader: Bool) -> SharedWatchStream { streams[requiresLeader ? 1 : 0] }
+  private func stream(for range: WatchTable.Range) -> SharedWatchStream {
+    let key = SharedWatchStream.Key(range)
+    if let known = streams[key] { return known }
+    let stream = SharedWatchStream(self, key)
+    streams[key] = stream
+    return stream
+  }
+
+  /// Replies on different streams come in any order.
+  func hasOwnStream(_ client: WatchTable.ClientID, besides range: WatchTable.Range) -> Bool {
+    var range = range
+    range.source = .own(client)
+    return streams[SharedWatchStream.Key(range)] != nil
+  }
 
   // MARK: Clients
 
@@ -67,7 +91,8 @@ package final class SharedWatches: AnswerSource {
     // In an outage a gRPC client waits, because it would not repeat a refused watch. An HTTP client expects a status.
     guard call.head.encoding == .grpc || link.members.hasConnected || mirrored?.host.answersDuringOutage == true
     else { return false }
-    let client = DownstreamWatch(call, self)
+    lastClient += 1
+    let client = DownstreamWatch(call, self, id: lastClient)
     (clients[ObjectIdentifier(client)], call.answer) = (client, client)
     return true
   }
@@ -116,7 +141,8 @@ package final class SharedWatches: AnswerSource {
   package func watch(
     _ owner: any WatchOwner, keys: KeyRange, start: Int64, _ adopt: (WatchTable.WatcherID) -> Void
   ) {
-    watch(owner, WatchTable.Range(keys: keys, requiresLeader: true), start: start, adopt)
+    watch(
+      owner, WatchTable.Range(keys: keys, requiresLeader: true), start: start, selection: .previousPair, adopt)
   }
 
   /// A watcher of this range would share a watch that exists. Then no member judges its client: the caller must check the rights.
@@ -125,13 +151,14 @@ package final class SharedWatches: AnswerSource {
   }
 
   func watch(
-    _ owner: any WatchOwner, _ range: WatchTable.Range, start: Int64, wantsProgress: Bool = false,
-    needsPreviousPairs: Bool = true, _ adopt: (WatchTable.WatcherID) -> Void
+    _ owner: any WatchOwner, _ range: WatchTable.Range, start: Int64, now: Int64 = 0,
+    wantsProgress: Bool = false,
+    selection: SharedEvents.Selection, _ adopt: (WatchTable.WatcherID) -> Void
   ) {
     // Shared watches of the mirror are then as far as the mirror.
     mirrored?.deliver()
     let (id, effects) = table.add(
-      range, start: start, wantsProgress: wantsProgress, needsPreviousPairs: needsPreviousPairs)
+      range, start: start, now: now, wantsProgress: wantsProgress, selection: selection)
     if wantsProgress { mirrored?.clock.start() }
     owners[id] = owner
     adopt(id)
@@ -147,7 +174,7 @@ package final class SharedWatches: AnswerSource {
   package func memberConnected() {
     members.check()
     verifyHistory()
-    for stream in streams { stream.leaveFormerMember() }
+    for stream in streams.values { stream.leaveFormerMember() }
   }
 
   func pause(_ id: WatchTable.WatcherID) { perform(table.pause(id)) }
@@ -184,7 +211,7 @@ package final class SharedWatches: AnswerSource {
     case .unverifiable: onUnverifiable()
     case .contradicted(let reason): return link.members.history.reset(because: reason)
     }
-    for stream in streams { stream.drained() }
+    for stream in streams.values { stream.drained() }
   }
 
   package func dropState(_ reason: StateLoss) {
@@ -197,34 +224,37 @@ package final class SharedWatches: AnswerSource {
     (memberHeader, last) = (ResponseHeader(), (nil, nil))
     endAll(RPCStatus(.unavailable, Mirror.historyChangedReason), ownToo: true)
     mirrored?.renewStream()
-    for stream in streams { stream.restart() }
+    for stream in streams.values { stream.restart() }
   }
 
   // MARK: Progress
 
   /// Calls `done` once, with a revision up to which one client's watchers have every event, and none beyond it. With nil there is no such
-  /// revision now. The mirror and a member stand at different revisions, so a client with watchers at both moves to the member.
+  /// revision now. Sources stand at different revisions, so a client with watchers at several moves to the least shared one.
   ///
   /// - Parameter watchers: the client's; it is called again when the reply is there.
   func requestProgress(
-    of watchers: @escaping () -> [WatchTable.WatcherID], requiresLeader: Bool,
-    _ done: @escaping (ResponseHeader?) -> Void
+    of watchers: @escaping () -> [WatchTable.WatcherID], _ done: @escaping (ResponseHeader?) -> Void
   ) {
-    let all: [WatchTable.WatcherID] = watchers()
-    let atMirror: [WatchTable.WatcherID] = all.filter(isAtMirror)
-    let asksMirror: Bool = !all.isEmpty && atMirror.count == all.count
+    let all: [WatchTable.WatcherID] = watchers().sorted()
+    guard let range = all.compactMap(table.range(ofWatcher:)).max(by: { $0.source < $1.source }) else {
+      return done(nil)
+    }
+    let asked: SharedWatchStream? = all.allSatisfy(isAtMirror) ? nil : stream(for: range)
     let check: (ResponseHeader?) -> Void = { [unowned self] header in
       guard let header else { return done(nil) }
-      if !asksMirror { remember(header) }
-      let holds: Bool = watchers().allSatisfy {
-        table.activeGroup(of: $0) != nil && isAtMirror($0) == asksMirror
-          && table.position(of: $0) <= header.revision
+      if asked != nil { remember(header) }
+      let holds: Bool = watchers().allSatisfy { id in
+        table.activeGroup(of: id).map { streamOfGroup[$0] === asked } == true
+          && table.position(of: id) <= header.revision
       }
       done(holds ? header : nil)
     }
-    if asksMirror, let mirrored { return mirrored.requestProgress(check) }
-    for id in atMirror { perform(table.moveToMember(id)) }
-    stream(requiresLeader).requestProgress(check)
+    guard let asked else { return mirrored?.requestProgress(check) ?? () }
+    for id in all where isAtMirror(id) || range.source > .member {
+      perform(table.move(id, to: max(range.source, .member)))
+    }
+    asked.requestProgress(check)
   }
 
   private func isAtMirror(_ id: WatchTable.WatcherID) -> Bool {
@@ -240,7 +270,8 @@ package final class SharedWatches: AnswerSource {
 
   func ended(_ group: WatchTable.GroupID, _ reply: WatchResponse) {
     remember(reply.header)
-    perform(table.ended(group, compacted: reply.compactRevision), reply: reply)
+    // A Go member keeps a compacted watch until it is canceled, and answers no progress request meanwhile.
+    perform([.close(group)] + table.ended(group, compacted: reply.compactRevision), reply: reply)
   }
 
   func delivered(_ group: WatchTable.GroupID, _ reply: WatchResponse) {
@@ -250,6 +281,8 @@ package final class SharedWatches: AnswerSource {
     }
     if let event = reply.events.last { rememberChange(event) }
     let revisions = reply.events.map { $0.kv?.modRevision ?? 0 }
+    // The mirror must not show an older state to a client that has seen this event.
+    if mirrored != nil { link.order.saw(revisions.last ?? 0) }
     let effects = table.events(group, at: revisions)
     let shared = effects.count { if case .deliver = $0 { true } else { false } }
     if shared > 1 { coalescedEvents += UInt64(shared - 1) }
@@ -257,11 +290,10 @@ package final class SharedWatches: AnswerSource {
   }
 
   /// A member has replied to a progress request for the stream of these watches.
-  func progressed(_ groups: Set<WatchTable.GroupID>, _ header: ResponseHeader) {
+  func progressed(_ groups: some Sequence<WatchTable.GroupID>, _ header: ResponseHeader) {
     // The next history check must verify this revision, because the watches resume from it.
     remember(header)
-    // A reply can be older than a watch: Go members confirm new watches ahead of the replies that they have queued.
-    advance(groups.filter { table.wasCreated($0, before: header.revision) }, to: header.revision)
+    advance(groups, to: header.revision)
   }
 
   /// These watches have delivered every event up to the revision.
@@ -269,61 +301,96 @@ package final class SharedWatches: AnswerSource {
     for group in groups { table.advance(group, to: revision) }
   }
 
-  func lost(requiresLeader: Bool) {
-    table.lost(requiresLeader: requiresLeader) { [mirrored] in mirrored?.serves($0) ?? false }
-    for owner in uniqueOwners(requiresLeader) { owner.watchInterrupted() }
+  func lost(_ groups: some Collection<WatchTable.GroupID>) {
+    table.lost(groups)
+    for owner in uniqueOwners(of: groups) { owner.watchInterrupted() }
   }
 
   var informsClients: Bool { owners.values.contains { $0.informsClients } }
 
   /// Ends every watch that informs clients: they have lost the right to watch.
   func endAll(_ refusal: RPCStatus, ownToo: Bool = false) {
-    let reply: WatchResponse = WatchResponse(header: header, canceled: true, cancelReason: refusal.message)
-    for id in owners.keys.sorted() {
-      guard let owner = owners[id], owner.informsClients || ownToo else { continue }
+    end(owners.filter { $0.value.informsClients || ownToo }.keys.sorted(), refusal)
+  }
+
+  private func end(_ watchers: [WatchTable.WatcherID], _ status: RPCStatus) {
+    let reply: WatchResponse = WatchResponse(header: header, canceled: true, cancelReason: status.message)
+    for id in watchers {
+      guard let owner = owners[id] else { continue }
       let wasCreated = table.wasCreated(id)
       cancel(id)
       owner.watchEnded(id, reply, wasCreated: wasCreated)
     }
   }
 
-  /// The mirror serves these watches no longer. They go on at a member, where they stand.
-  func move(_ groups: [WatchTable.GroupID]) { for group in groups { perform(table.move(group)) } }
-
-  /// The watches that members served during an outage return to the mirror.
-  func returnToMirror() {
-    guard let mirrored else { return }
-    perform(
-      table.reopen { group, range, start in !mirrored.serves(group) && mirrored.canServe(range, start: start) })
-  }
-
   /// The member ended the stream. Its clients receive the status.
-  func failed(requiresLeader: Bool, _ status: RPCStatus) {
-    for owner in uniqueOwners(requiresLeader) { owner.watchStreamFailed(status) }
+  func failed(_ groups: some Collection<WatchTable.GroupID>, _ status: RPCStatus) {
+    for owner in uniqueOwners(of: groups) { owner.watchStreamFailed(status) }
   }
 
-  private func uniqueOwners(_ requiresLeader: Bool) -> [any WatchOwner] {
+  private func uniqueOwners(of groups: some Collection<WatchTable.GroupID>) -> [any WatchOwner] {
     var seen: Set<ObjectIdentifier> = []
-    return table.watchers(requiresLeader: requiresLeader).compactMap { owners[$0] }.filter {
+    return table.watchers(of: groups).compactMap { owners[$0] }.filter {
       seen.insert(ObjectIdentifier($0)).inserted
     }
   }
 
-  func request(for group: WatchTable.GroupID, start: Int64) -> WatchRequest? {
-    guard let range = table.range(of: group) else { return nil }
-    var create: WatchCreateRequest = range.keys.watch(from: start)
-    create.progressNotify = true
-    create.prevKv = range.hasPreviousPairs
-    // The group's own number, so that replies need no second table.
-    create.watchID = group
-    return WatchRequest(requestUnion: .createRequest(create))
+  // MARK: Moving watches
+
+  /// These watches cannot advance on their stream. One of them may be the cause, so each client gets a stream of its own, as it would have
+  /// without sharing. If it had that already, it gets the error.
+  func gaveUp(_ groups: [WatchTable.GroupID], on stream: SharedWatchStream, _ status: RPCStatus) {
+    let watchers: [WatchTable.WatcherID] = table.watchers(of: groups)
+    guard stream.key.client == nil else {
+      failed(groups, status)
+      return end(watchers, status)
+    }
+    guard !watchers.isEmpty else { return }
+    link.log.paced()?(
+      .warning,
+      "\(watchers.count) shared watches cannot advance, and continue on their clients' own streams: \(status.message)"
+    )
+    for id in watchers { perform(table.move(id, to: .own(owners[id]?.clientID ?? 0))) }
+  }
+
+  private func share(_ stream: SharedWatchStream) {
+    stream.nextReturn = link.loop.now + Limits.GRPCProxy.ownStreamTime
+    for id in table.watchers(of: stream.groups.keys.filter(table.hasCaughtUp))
+    where table.range(ofWatcher: id)?.keys.isShareable == true {
+      perform(table.move(id, to: .any))
+    }
+  }
+
+  /// The mirror serves these watches no longer. They go on at a member, where they stand.
+  func moveToMembers(_ groups: [WatchTable.GroupID]) {
+    table.lost(groups)
+    for group in groups { createAtMember(group) }
+  }
+
+  private func createAtMember(_ group: WatchTable.GroupID) {
+    guard let range = table.range(of: group) else { return }
+    let stream: SharedWatchStream = stream(for: range)
+    streamOfGroup[group] = stream
+    stream.create(group)
+  }
+
+  /// A watch that is still catching up may have left the mirror because of its next event, so it stays while members can serve it.
+  func returnToMirror() {
+    guard let mirrored else { return }
+    let isOutage: Bool = !link.members.table.reachesLeader
+    let returning: [WatchTable.GroupID] = streamOfGroup.keys.filter { group in
+      guard isOutage || table.hasCaughtUp(group), let range = table.range(of: group) else { return false }
+      return mirrored.canServe(range, start: table.start(of: group))
+    }
+    perform(table.reopen(returning))
   }
 
   private func remember(_ header: ResponseHeader?) {
-    guard let header else { return }
+    guard let header, header.clusterID != 0 else { return }
     let revision = max(header.revision, memberHeader.revision)
     memberHeader = header
     memberHeader.revision = revision
+    memberHeader.staleSeconds = 0
   }
 
   private func header(at revision: Int64) -> ResponseHeader {
@@ -347,12 +414,13 @@ package final class SharedWatches: AnswerSource {
         if let mirrored, mirrored.canServe(range, start: start) {
           mirrored.create(group, range, start: start)
         } else {
-          stream(range.requiresLeader).create(group, start: start)
+          createAtMember(group)
         }
       case .close(let group):
         mirrored?.cancel(group)
-        for stream in streams { stream.cancel(group) }
-      case .created(let id, let revision): owners[id]?.watchCreated(id, header(at: revision))
+        streamOfGroup.removeValue(forKey: group)?.cancel(group)
+      case .created(let id, let revision):
+        owners[id]?.watchCreated(id, revision > 0 ? header(at: revision) : header)
       case .refused(let id), .ended(let id):
         owners.removeValue(forKey: id)?.watchEnded(
           id, reply ?? WatchResponse(), wasCreated: effect == .ended(id))
@@ -362,4 +430,9 @@ package final class SharedWatches: AnswerSource {
       }
     }
   }
+}
+
+extension KeyRange {
+  /// A member ends the whole stream at a request that is too large, so watches of very long keys stay off the shared one.
+  var isShareable: Bool { key.count + rangeEnd.count <= Limits.GRPCProxy.trackedKeyBytes }
 }

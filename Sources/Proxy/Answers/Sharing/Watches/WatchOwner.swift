@@ -4,6 +4,8 @@ import EtcdWire
 package protocol WatchOwner: AnyObject {
   /// Clients learn from this owner what its watchers receive.
   var informsClients: Bool { get }
+  /// Watchers with the same number may share a stream that is kept apart from all others.
+  var clientID: Int { get }
   func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader)
   /// The watcher has ended. `wasCreated` is false when it ended before `watchCreated`.
   func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool)
@@ -18,6 +20,7 @@ package protocol WatchOwner: AnyObject {
 
 extension WatchOwner {
   package var informsClients: Bool { true }
+  package var clientID: Int { 0 }
   package func watchProgressed(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {}
   package func watchInterrupted() {}
 }

@@ -5,16 +5,28 @@ import EtcdBase
 /// A *group* is one watch at a member. It delivers every event of its range from revision `next` on, in order. A *watcher* may join
 /// any group whose `next` is not beyond its own, and skips the events that it has received before. A watcher whose client does not
 /// read leaves its group, and later joins another one where it stood.
+///
+/// A group's `next` is its only position. Events and every proof of progress advance it, and the group resumes from it wherever it moves.
 package struct WatchTable {
+  /// Where a watch may be served, from the most shared place to the least.
+  enum Source: Hashable, Comparable {
+    case any
+    /// Not by the mirror: the cluster has compacted its start, or its client needs one source for all its watchers.
+    case member
+    /// On a stream that only this client uses, so that its failure concerns nobody else.
+    case own(ClientID)
+  }
+
   struct Range: Hashable {
     var keys: KeyRange
     /// The watch ends when the member knows no leader. Such watches have a stream of their own.
     var requiresLeader: Bool
-    /// The mirror must not serve it: the cluster has compacted its start, or its client needs one source for all its watchers.
-    var needsMember = false
-    /// Its events have the previous pairs, so that it serves all watchers. A member ends such a watch if a pair is compacted.
-    var hasPreviousPairs: Bool = true
+    var source: Source = .any
+    /// What the member sends. By default, that is enough for every watcher.
+    var selection: SharedEvents.Selection = .previousPair
   }
+  /// Identifies a client's stream. The proxy's own watchers have 0.
+  typealias ClientID = Int
   package typealias WatcherID = Int
   typealias GroupID = Int64
 
@@ -40,7 +52,10 @@ package struct WatchTable {
     var group: GroupID?
     var wasCreated = false
     var wantsProgress: Bool
-    var needsPreviousPairs: Bool
+    /// What its client has requested.
+    var selection: SharedEvents.Selection
+    /// If it starts now, it gets no event up to this revision.
+    var now: Int64
   }
   private struct Group {
     var range: Range
@@ -49,6 +64,8 @@ package struct WatchTable {
     var isCreated = false
     /// The group has delivered everything up to now, so a watcher that starts now may join.
     var isCurrent: Bool
+    /// The same, but since the watch was last created.
+    var hasCaughtUp: Bool = false
     /// The member's revision when it created the watch.
     var createdAt: Int64 = 0
     /// The highest revision that the member has named for this watch.
@@ -79,18 +96,24 @@ package struct WatchTable {
   }
 
   /// Oldest first.
-  func watchers(requiresLeader: Bool) -> [WatcherID] {
-    watchers.filter { $0.value.range.requiresLeader == requiresLeader }.keys.sorted()
+  func watchers(of ids: some Sequence<GroupID>) -> [WatcherID] {
+    ids.flatMap { groups[$0]?.watchers ?? [] }.sorted()
   }
+  func range(ofWatcher id: WatcherID) -> Range? { watchers[id]?.range }
+  func hasCaughtUp(_ id: GroupID) -> Bool { groups[id]?.hasCaughtUp ?? false }
+  /// Where the group's watch starts if it is created now.
+  func start(of id: GroupID) -> Int64 { groups[id]?.next ?? 0 }
 
   // MARK: Watchers
 
-  mutating func add(_ range: Range, start: Int64, wantsProgress: Bool, needsPreviousPairs: Bool = true) -> (
-    WatcherID, [Effect]
-  ) {
+  /// - Parameter now: a watcher without a start gets only events after this revision, even if its group lags behind.
+  mutating func add(
+    _ range: Range, start: Int64, now: Int64 = 0, wantsProgress: Bool,
+    selection: SharedEvents.Selection = .previousPair
+  ) -> (WatcherID, [Effect]) {
     lastWatcher += 1
     watchers[lastWatcher] = Watcher(
-      range: range, next: start, wantsProgress: wantsProgress, needsPreviousPairs: needsPreviousPairs)
+      range: range, next: start, wantsProgress: wantsProgress, selection: selection, now: now)
     return (lastWatcher, place(lastWatcher))
   }
 
@@ -115,10 +138,11 @@ package struct WatchTable {
   private mutating func announce(_ id: WatcherID) -> [Effect] {
     guard let watcher = watchers[id], let id2 = watcher.group, let group = groups[id2] else { return [] }
     // A group replays older events after a failover. A watcher that starts now gets only those after the revision that it is told.
-    if watcher.next == 0 { watchers[id]?.next = max(group.next, group.shown &+ 1) }
+    let revision: Int64 = max(group.shown, watcher.now)
+    if watcher.next == 0 { watchers[id]?.next = max(group.next, revision &+ 1) }
     if watcher.wasCreated { return [] }
     watchers[id]?.wasCreated = true
-    return [.created(id, revision: group.shown)]
+    return [.created(id, revision: revision)]
   }
 
   mutating func remove(_ id: WatcherID) -> [Effect] {
@@ -160,10 +184,11 @@ package struct WatchTable {
     return place(id)
   }
 
-  /// The watcher goes on at a member, where it stands, and never returns to the mirror.
-  mutating func moveToMember(_ id: WatcherID) -> [Effect] {
-    watchers[id]?.range.needsMember = true
-    return leave(id) + place(id)
+  /// The watcher continues at another source, where it stands.
+  mutating func move(_ id: WatcherID, to source: Source) -> [Effect] {
+    guard let watcher = watchers[id], watcher.range.source != source else { return [] }
+    watchers[id]?.range.source = source
+    return watcher.group == nil ? [] : leave(id) + place(id)
   }
 
   /// The group that delivers a watcher's events now. Nil while the watcher is paused, or its group is being created.
@@ -186,7 +211,7 @@ package struct WatchTable {
     groups[id]?.createdAt = revision
     groups[id]?.shown = max(group.shown, revision)
     if group.next == 0 { groups[id]?.next = revision &+ 1 }
-    if group.next > revision { groups[id]?.isCurrent = true }
+    if group.next == 0 || group.next > revision { caughtUp(id) }
     let announced: [Effect] = group.watchers.sorted().flatMap { announce($0) }
     guard revision > 0, group.next > 0, group.next - 1 > revision else { return announced }
     // A watch of a future revision would withhold events from watchers that join it, and progress from its whole stream. So it starts
@@ -194,8 +219,15 @@ package struct WatchTable {
     return announced + drop(id) + open(group.range, from: revision + 1, for: group.watchers)
   }
 
-  /// The member refused the watch or ended it, and its watchers end with it. After a compaction at `revision` those that need no older
-  /// event go on in another group.
+  private mutating func caughtUp(_ id: GroupID) {
+    groups[id]?.isCurrent = true
+    groups[id]?.hasCaughtUp = true
+  }
+
+  /// The member refused the watch or ended it, after a compaction at `revision` or for another reason.
+  ///
+  /// A watcher ends only if the member would have ended its own watch too. The cause may lie before its start, or in events or previous
+  /// key-values that it has not requested. It then continues in another group.
   mutating func ended(_ id: GroupID, compacted revision: Int64) -> [Effect] {
     guard let group = groups[id] else { return [] }
     for watcher in group.watchers { detach(watcher) }
@@ -203,13 +235,10 @@ package struct WatchTable {
     var effects: [Effect] = []
     for id in group.watchers.sorted() {
       guard let watcher = watchers[id] else { continue }
-      if revision > 0, watcher.next >= revision {
+      if revision > 0 ? watcher.next >= revision : watcher.wasCreated && watcher.next > group.next {
         effects += place(id)
-      } else if revision > 1, watcher.next == revision - 1, watcher.range.hasPreviousPairs,
-        !watcher.needsPreviousPairs
-      {
-        // Perhaps only the previous pair of its next event is gone.
-        watchers[id]?.range.hasPreviousPairs = false
+      } else if watcher.wasCreated, watcher.selection != group.range.selection {
+        watchers[id]?.range.selection = watcher.selection
         effects += place(id)
       } else {
         effects.append(watcher.wasCreated ? .ended(id) : .refused(id))
@@ -224,7 +253,7 @@ package struct WatchTable {
     guard let group = groups[id], let last = revisions.last else { return [] }
     groups[id]?.next = last + 1
     groups[id]?.shown = max(group.shown, last)
-    if last > group.createdAt { groups[id]?.isCurrent = true }
+    if last > group.createdAt { caughtUp(id) }
     var effects: [Effect] = []
     for watcher in group.watchers.sorted() {
       guard let next = watchers[watcher]?.next, next <= last else { continue }
@@ -240,7 +269,7 @@ package struct WatchTable {
       watchers[$0]?.wantsProgress == true && position(of: $0) <= revision
     }
     advance(id, to: revision)
-    groups[id]?.isCurrent = true
+    caughtUp(id)
     return (wanting ?? []).map { .progress($0) } + merge(id)
   }
 
@@ -251,6 +280,7 @@ package struct WatchTable {
     guard let group = groups[id], group.isCreated else { return }
     groups[id]?.next = max(group.next, revision &+ 1)
     groups[id]?.shown = max(group.shown, revision)
+    groups[id]?.hasCaughtUp = true
   }
 
   func wasCreated(_ id: GroupID, before revision: Int64) -> Bool {
@@ -271,34 +301,20 @@ package struct WatchTable {
     return drop(id)
   }
 
-  /// Creates the group's watch elsewhere, where it stands.
-  mutating func move(_ id: GroupID) -> [Effect] {
-    guard let group = groups[id] else { return [] }
-    groups[id]?.isCreated = false
-    return [.open(id, start: group.next)]
-  }
-
-  /// Opens the chosen groups again at their present revision. Each gets a new number, so late replies about the old one do no harm.
+  /// Opens these groups again at their present revision. Each gets a new number, so late replies about the old one do no harm.
   /// A group that was never confirmed stays: a member may still have to judge its client's rights.
-  mutating func reopen(where isChosen: (GroupID, Range, Int64) -> Bool) -> [Effect] {
-    groups.sorted { $0.key < $1.key }.flatMap { id, group -> [Effect] in
-      guard group.watchers.contains(where: wasCreated), isChosen(id, group.range, group.next) else { return [] }
+  mutating func reopen(_ ids: [GroupID]) -> [Effect] {
+    ids.sorted().flatMap { id -> [Effect] in
+      guard let group = groups[id], group.watchers.contains(where: wasCreated) else { return [] }
       return drop(id) + open(group.range, from: group.next, for: group.watchers)
     }
   }
 
-  /// The stream of these watches broke. The next one creates them again where they stood.
-  ///
-  /// - Parameter isMirrored: such groups were not on that stream, so nobody would confirm them again.
-  mutating func lost(requiresLeader: Bool, except isMirrored: (GroupID) -> Bool = { _ in false }) {
-    for id in Array(groups.keys) where groups[id]?.range.requiresLeader == requiresLeader && !isMirrored(id) {
+  /// These watches no longer exist at their source, and will be created again where they stand.
+  mutating func lost(_ ids: some Sequence<GroupID>) {
+    for id in ids {
       groups[id]?.isCreated = false
+      groups[id]?.hasCaughtUp = false
     }
-  }
-
-  /// The watches of a new stream, and where each starts.
-  func openings(requiresLeader: Bool) -> [(group: GroupID, start: Int64)] {
-    groups.filter { $0.value.range.requiresLeader == requiresLeader }.map { ($0.key, $0.value.next) }
-      .sorted { $0.0 < $1.0 }
   }
 }
