@@ -21,6 +21,9 @@ final class PollingClient {
       var headers = sendsPassword ? basicAuthentication(as: "root") : [:]
       if let known { headers.add("if-none-match", known.tag) }
       let stream = caller.fetch("GET", path, headers: headers, timeout: .seconds(Int64(wait + 8)))
+      expect(
+        stream.status != 429 || !stream.body.contains("auth".utf8),
+        "\(stream.attempt) gets 429 for a problem of authentication: \(String(utf8: stream.body))")
       if stream.failure == nil, [200, 304, 404].contains(stream.status), caller.endpoint.traits.servesKV {
         check(stream)
       } else if stream.status != 401 || sendsPassword || !caller.authenticate() {

@@ -6,7 +6,7 @@ import EtcdWire
 /// that goes silent stays incomplete.
 final class WatchClient {
   private let caller: Caller
-  private let watches: [WatchTruth] = (0...chance.below(3)).map { _ in WatchTruth(WatchClient.randomWatch()) }
+  private var watches: [WatchTruth] = (0...chance.below(3)).map { _ in WatchTruth(WatchClient.randomWatch()) }
   /// The watches of the present stream by their IDs, from their creation requests on.
   private var requested: [Int64: WatchTruth] = [:]
   private var unanswered: [Int64] = []
@@ -14,6 +14,9 @@ final class WatchClient {
   private var lastID: Int64 = 0
   private let usesJSON: Bool = chance.oneIn(4)
   private let fixedUser: String?
+  /// It always reads, and never leaves a stream by itself.
+  private var isSteady: Bool = false
+  private var openedAt: Instant = now
 
   /// - Parameter member: the client stays at this member, and is a user whom the operator keeps deleting. Other clients tend to end up as root.
   init(_ name: String, at member: MemberHost? = nil) {
@@ -22,9 +25,22 @@ final class WatchClient {
     fixedUser = member.map { _ in "user\(chance.below(3))" }
   }
 
-  /// Nil if all events have arrived.
-  var gap: String? {
-    watches.first { !$0.isComplete }.map {
+  /// A client that stays at this proxy, and watches all keys as root.
+  init(steadyAt proxy: ProxyHost) {
+    caller = Caller("the steady watcher") { $0 === proxy }
+    fixedUser = "root"
+    isSteady = true
+    watches = [WatchTruth(WatchCreateRequest(key: Keys.all.start, rangeEnd: Keys.all.end))]
+  }
+
+  /// Nil unless its stream has been open for this long, and lacks an event that is older.
+  func silence(for span: TimeSpan) -> String? {
+    now - openedAt > span ? gap(through: truth.steps[truth.index(at: now - span)].state.revision) : nil
+  }
+
+  /// Nil if all events up to the revision have arrived.
+  func gap(through revision: Int64) -> String? {
+    watches.first { !$0.isComplete(through: revision) }.map {
       "\(caller.name) at \(caller.endpoint.name) \($0.isCreated ? "waits" : "is not served") at revision \($0.next ?? 0) of \(truth.state.revision): \(shown($0.request))"
     }
   }
@@ -45,6 +61,7 @@ final class WatchClient {
   func run() {
     while !world.isOver {
       caller.user = world.hasTraffic ? fixedUser ?? world.user(replacing: caller.user) : "root"
+      openedAt = now
       let stream = open()
       let failure = serve(stream)
       say("\(stream.attempt): the watch stream ends: \(failure)")
@@ -52,7 +69,9 @@ final class WatchClient {
       for watch in watches { watch.streamEnded() }
       requested = [:]
       unanswered = []
-      caller.recover(from: failure)
+      openedAt = now
+      // A limit on responses belongs to the endpoint.
+      if failure.cause == .status(8) { caller.failOver() } else { caller.recover(from: failure) }
       caller.wait(atMost: chance.span(upTo: chance.oneIn(10) ? .seconds(3) : .milliseconds(100)))
     }
     caller.disconnect()
@@ -77,7 +96,7 @@ final class WatchClient {
         if let failure = receive(response, of: stream.attempt) { return failure }
       }
       if stream.isOver { return stream.failure ?? Failure(.broken) }
-      guard now >= nextWhim else { continue }
+      guard now >= nextWhim, !isSteady else { continue }
       nextWhim = now + chance.span(upTo: .seconds(2))
       if world.hasTraffic, chance.oneIn(40) { break }
       actOnWhim(stream)
@@ -116,7 +135,9 @@ final class WatchClient {
   /// Returns a failure if the client must begin a new stream.
   private func receive(_ response: WatchResponse, of attempt: Attempt) -> Failure? {
     say("\(attempt): \(shown(response).prefix(400))")
-    if response.canceled, response.compactRevision == 0, !response.cancelReason.isEmpty {
+    if response.canceled, response.compactRevision == 0,
+      !["", Failure.tooLargeToWatch].contains(response.cancelReason)
+    {
       let known = [Failure.invalidToken, Failure.userEmpty, Failure.oldToken].first {
         response.cancelReason.hasSuffix($0)
       }
@@ -128,7 +149,8 @@ final class WatchClient {
         attempt)
     }
     expect(
-      !response.canceled || response.compactRevision != 0 || canceled.contains(response.watchID),
+      !response.canceled || response.compactRevision != 0 || !response.cancelReason.isEmpty
+        || canceled.contains(response.watchID),
       "\(attempt) has a watch canceled without a reason")
     if response.created {
       expect(

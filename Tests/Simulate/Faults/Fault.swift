@@ -4,7 +4,7 @@ enum Fault: CaseIterable {
   case loss, slowNetwork, slowLink, narrowLink, oneWayCut, cutLink, isolatedServer, isolatedLeader, briefOutage,
     outage,
     partition, bridge, flapping
-  case cutClients, slowResponses
+  case cutClients, slowResponses, muteMember
   // Connections
   case refusedLink, refusedLeader, resetConnections, resetStorm, lostResponses, halfOpenConnections
   case lateNames, failingNames, partialNames
@@ -18,5 +18,5 @@ enum Fault: CaseIterable {
   case drift, wallClockJump
 
   /// Some kinds of requests may work under it while others fail.
-  var isPartial: Bool { [.slowNetwork, .slowLink, .refusedLeader].contains(self) }
+  var isPartial: Bool { [.slowNetwork, .slowLink, .refusedLeader, .muteMember].contains(self) }
 }

@@ -28,6 +28,9 @@ extension Nemesis {
         [Impairment(.bandwidth(bytesPerSecond: chance.among(5_000, 50_000)), from: from, to: to)],
         for: .seconds(20))
     case .oneWayCut: impair([Impairment(.blackHole, from: from, to: to, port: port)], for: .seconds(30))
+    case .muteMember:
+      // As behind a frozen sidecar: it hears its peers, and its clients reach it.
+      impair([Impairment(.blackHole, from: [member.machine], to: machines, port: 2380)], for: .seconds(30))
     case .cutLink: impair(both(.blackHole, from, to, port: port), for: .seconds(30))
     case .isolatedServer: impair(isolation(of: host), for: .seconds(30))
     case .isolatedLeader: impair(isolation(of: leader), for: .seconds(20))

@@ -18,6 +18,7 @@ final class Nemesis {
     while true {
       sleep(min(chance.span(upTo: world.plan.faultPause * 2), end - now))
       guard now < end else { return }
+      if FailoverDrill.isPossible, chance.oneIn(2) { FailoverDrill().run() }
       if chance.oneIn(2) {
         poll(atMost: .milliseconds(300), every: .milliseconds(1)) {
           world.leader?.replica?.hasWaitingCallers ?? true

@@ -20,7 +20,7 @@ class ServerHost {
   /// It was restarted after its wall clock had jumped.
   private(set) var isRestartedAfterJump: Bool = false
   /// See `Attempt.returned`.
-  private(set) var returned: (any: Int64, mirrored: Int64) = (0, 0)
+  private(set) var returned: (any: Int64, mirrored: Int64, written: Int64) = (0, 0, 0)
   /// The end of its log.
   private(set) var lines: [String] = []
 
@@ -59,7 +59,7 @@ class ServerHost {
     let process = SimulatedProcess(on: machine)
     self.process = process
     isRestartedAfterJump = starts > 0 && machine.wallError != .zero
-    (starts, startedAt, isStopping, returned) = (starts + 1, now, false, (0, 0))
+    (starts, startedAt, isStopping, returned) = (starts + 1, now, false, (0, 0, 0))
     world.noteDisturbance()
     let arguments = arguments
     say("\(name) starts: etcd \(arguments.joined(separator: " "))")
@@ -128,17 +128,21 @@ class ServerHost {
     lines.append("  \(name) | \(now.text) \(line)")
   }
 
+  /// A write has returned this revision.
+  func noteWrite(at revision: Int64, _ attempt: Attempt) {
+    if attempt.starts == starts, traits.hasMirror { returned.written = max(returned.written, revision) }
+  }
+
   /// A read has returned this revision.
-  func checkOrder(of revision: Int64, isFromMirror: Bool, _ attempt: Attempt) {
+  func checkOrder(of revision: Int64, isFromMirror: Bool, isStale: Bool, _ attempt: Attempt) {
     guard attempt.starts == starts, !traits.usesLeasing else { return }
     expect(
       !traits.ordersReads || revision >= attempt.returned.any,
       "\(attempt) reads revision \(revision) after \(attempt.returned.any), despite --serializable-ordering")
     returned.any = max(returned.any, revision)
     guard isFromMirror else { return }
-    expect(
-      revision >= attempt.returned.mirrored,
-      "\(attempt) reads revision \(revision) from the mirror after \(attempt.returned.mirrored)")
+    let floor = isStale ? attempt.returned.mirrored : max(attempt.returned.any, attempt.returned.written)
+    expect(revision >= floor, "\(attempt) reads revision \(revision) from the mirror after \(floor)")
     returned.mirrored = max(returned.mirrored, revision)
   }
 }

@@ -37,6 +37,8 @@ struct Plan {
   var leaseClients: Int = chance.below(4)
   var lockClients: Int = chance.among(0, 2, 3)
   var watchClients: Int = 1 + chance.below(4)
+  /// A client keeps requesting a watch whose key exceeds what members accept.
+  var hasOversizedWatch: Bool = chance.oneIn(8)
   var v2Clients: Int = chance.among(0, 0, 2)
   var keyCount: Int = 2 + chance.below(9)
   /// Clients often write all keys at once, and delete them again.
@@ -85,6 +87,11 @@ struct Plan {
     if chance.oneIn(2) { knobs[.watchFragmentBytes] = chance.among(1, 200) }
     if chance.oneIn(2) { knobs[.readSliceRows] = chance.among(1, 3) }
     if !chance.oneIn(4) { knobs[.leaseCheckpointSeconds] = 1 }
+    if chance.oneIn(6) {
+      knobs[.watchResponseBytes] = 1_500
+      // With the real limits, a slice of history is far smaller than the largest response.
+      knobs[.watchSliceRows] = 1
+    }
     return knobs
   }
 
@@ -97,6 +104,7 @@ struct Plan {
     (hasRemoteMembers, hasV2Users, changesVersion, hasChurn, pipeliningClients) = (
       false, false, false, false, 0
     )
+    hasOversizedWatch = false
     memberOptions = Options()
     knobs = knobs.filter { $0.key == .walSegmentBytes }
   }
@@ -107,6 +115,7 @@ struct Plan {
     if memberCount == 3, !hasWitness, chance.oneIn(4) { memberCount = 2 }
     memberOptions.keep(
       only: "snapshot-count", "snapshot-catchup-entries", "pre-vote", "max-wals", "max-snapshots")
+    knobs[.watchResponseBytes] = nil
     faults.removeAll { [.lostLog, .damagedStore, .bitRot].contains($0) }
     faultPause = .seconds(chance.among(6, 15, 30))
   }

@@ -12,6 +12,8 @@ struct Traits {
   var servesKV: Bool = false
   var shares: Bool = false
   var usesLeasing: Bool = false
+  /// `--max-response-bytes` is below the longest values.
+  var limitsResponses: Bool = false
   /// `--stale`; nil for `never`.
   var staleLimit: TimeSpan?
   var maxStaleness: TimeSpan = .zero
@@ -116,6 +118,10 @@ struct ProxyPlan {
       return
     }
     if chance.oneIn(5) { (options["readonly"], traits.isReadOnly) = ("true", true) }
+    if chance.oneIn(8), !world.plan.hasTenants {
+      options["max-response-bytes"] = "2000"
+      traits.limitsResponses = true
+    }
     if chance.oneIn(4) { (options["share"], traits.shares) = ("true", true) }
     // Behind a proxy with tenants, it would need a certificate to read its first revision.
     if chance.oneIn(6), !traits.hasTenants {
@@ -151,7 +157,10 @@ struct ProxyPlan {
       : prefixes.map { String(utf8: $0.dropFirst(options["tenants-file"] == nil ? traits.namespace.count : 0)) }
         .joined(separator: ",")
     (traits.shares, traits.hasMirror) = (true, true)
-    if world.plan.usesAuthentication, !chance.oneIn(4) { options["mirror-user"] = "root:root" }
+    if world.plan.usesAuthentication, !chance.oneIn(4) {
+      // The operator keeps deleting the second user, and changing its permissions.
+      options["mirror-user"] = chance.among("root:root", "root:root", "user0:user0")
+    }
     options.draw("mirror-max-bytes", "20000", "100000", odds: 6)
     let maxStaleness: Int64 = chance.among(1, 10)
     options["max-staleness"] = "\(maxStaleness)s"

@@ -69,8 +69,10 @@ extension Truth {
     counts.add(txn.onlyReads ? "reads" : "writes")
     if header.staleSeconds > 0 { counts.add("stale reads") }
     if txn.onlyReads, !attempt.isRangeStream || header.staleSeconds == 0 || isFromMirror {
-      attempt.endpoint.checkOrder(of: header.revision, isFromMirror: isFromMirror, attempt)
+      attempt.endpoint.checkOrder(
+        of: header.revision, isFromMirror: isFromMirror, isStale: header.staleSeconds > 0, attempt)
     }
+    if !txn.onlyReads { attempt.endpoint.noteWrite(at: header.revision, attempt) }
     guard !txn.mayBeStale, header.staleSeconds == 0, txn.namesKeys else { return }
     // A mirror caches permissions for less than a second.
     let first =

@@ -15,7 +15,7 @@ final class WatchTruth {
     next = request.startRevision > 0 ? request.startRevision : nil
   }
 
-  var isComplete: Bool { isCreated && events(through: truth.state.revision).isEmpty }
+  func isComplete(through revision: Int64) -> Bool { isCreated && events(through: revision).isEmpty }
 
   func streamEnded() {
     isCreated = false
@@ -33,6 +33,8 @@ final class WatchTruth {
       next = next ?? revision + 1
     } else if response.compactRevision != 0 {
       compacted(at: response.compactRevision, attempt)
+    } else if response.cancelReason == Failure.tooLargeToWatch {
+      tooLarge(attempt)
     } else if response.canceled {
       streamEnded()
     } else {
@@ -89,6 +91,21 @@ final class WatchTruth {
     )
     counts.add("compacted watches")
     next = revision
+    streamEnded()
+  }
+
+  /// Only the events and previous key-values that the client has requested count. It then reads the keys, and watches from now on.
+  private func tooLarge(_ attempt: Attempt) {
+    let sizes = Dictionary(
+      events(through: truth.state.revision).map { ($0.kv?.modRevision, $0.encodedSize + 4) },
+      uniquingKeysWith: +)
+    let headerBytes = 64
+    expect(
+      sizes.values.contains { $0 + headerBytes > world.plan.knobs[.watchResponseBytes] ?? .max },
+      "\(attempt) watches \(shown(request)) from \(next ?? 0), and is canceled although none of its revisions is too large"
+    )
+    counts.add("oversized revisions")
+    next = nil
     streamEnded()
   }
 

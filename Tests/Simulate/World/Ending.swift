@@ -67,7 +67,7 @@ struct Ending {
     if let lagging = world.listedMembers.first(where: { $0.replica?.node.appliedIndex ?? 0 < truth.index }) {
       return "\(lagging.name) lags"
     }
-    return world.watchClients.lazy.compactMap(\.gap).first
+    return world.watchClients.lazy.compactMap { $0.gap(through: truth.state.revision) }.first
   }
 
   private func leftovers() -> String? {

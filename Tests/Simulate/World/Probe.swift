@@ -51,6 +51,12 @@ struct Probe {
       ? nil : "fails \(path): \(stream.status) \(String(utf8: stream.body))"
   }
 
+  func isServing() -> Bool {
+    let (reply, _): (Reply<HealthCheckResponse>, _) = caller.call(
+      "/grpc.health.v1.Health/Check", HealthCheckRequest())
+    return reply.value?.status == .serving
+  }
+
   private func registration() -> String? {
     guard (host as? ProxyHost)?.plan.options["resolver-prefix"] != nil else { return nil }
     let list: MemberListResponse? = caller.call("Cluster/MemberList", MemberListRequest()).0.value

@@ -51,7 +51,40 @@ struct SteadyFaults {
         probe.health(path) == nil ? probe.read().map { "\(host.name) passes \(path), but \($0)" } : nil
       }
     }
+    for host in dataMembers {
+      let probe = Probe(caller, at: host)
+      expectOnce {
+        probe.isServing() ? probe.read().map { "\(host.name) passes gRPC's health check, but \($0)" } : nil
+      }
+    }
+    for proxy in world.proxies where proxy.keepsRunning { check(proxy) }
     caller.disconnect()
+  }
+
+  private func check(_ proxy: ProxyHost) {
+    let probe = Probe(caller, at: proxy)
+    if proxy.traits.servesHTTP, proxy.traits.staleLimit == nil {
+      expectOnce {
+        guard let gap = world.steadyWatchers[proxy.name]?.silence(for: .seconds(15)) else { return nil }
+        return probe.health() == nil && probe.read() == nil
+          ? "\(proxy.name) is healthy and serves reads, but \(gap)" : nil
+      }
+    }
+    // It reaches every member, so it must find those that can serve.
+    let isConnected = world.members.allSatisfy { member in
+      let route = Route(from: proxy.machine, to: member.machine, port: 2379)
+      return member.keepsRunning
+        && !fabric.impairments.contains { $0.covers(route) || $0.covers(route.reversed) }
+    }
+    guard isConnected, hasConnectedQuorum, Self.delay == .zero, proxy.plan.upstream == nil,
+      !proxy.traits.isReadOnly,
+      !proxy.traits.hasTenants, proxy.machine.drive.isHealthy
+    else { return }
+    expectOnce {
+      (0..<6).lazy.compactMap { _ in probe.write() }.first.map {
+        "a quorum is connected, but \(proxy.name) \($0)"
+      }
+    }
   }
 
   /// One request may meet an election, so only a problem that persists counts.

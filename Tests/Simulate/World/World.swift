@@ -17,6 +17,8 @@ final class World {
   private(set) var members: [MemberHost] = []
   private(set) var proxies: [ProxyHost] = []
   private(set) var watchClients: [WatchClient] = []
+  /// By the name of their proxy.
+  private(set) var steadyWatchers: [String: WatchClient] = [:]
   /// Faults never reach the operator's machine.
   let operatorProcess: SimulatedProcess = SimulatedProcess(on: Machine("operator"))
   let clientProcess: SimulatedProcess = SimulatedProcess(on: Machine("clients"))
@@ -78,9 +80,14 @@ final class World {
     if let accidents { return accidents.play(until: end) }
     startClients()
     operatorProcess.spawn(OutageMonitor().run)
-    // A mirror that has lost its permission falls behind the compactions.
-    for proxy in proxies where proxy.traits.hasMirror && !plan.usesAuthentication {
-      operatorProcess.spawn(MirrorMonitor(proxy: proxy).run)
+    for proxy in proxies where proxy.traits.hasMirror {
+      operatorProcess.spawn { MirrorMonitor(proxy: proxy).run() }
+    }
+    for proxy in proxies where scene == nil && !plan.faults.isEmpty {
+      operatorProcess.spawn { [self] in
+        steadyWatchers[proxy.name] = WatchClient(steadyAt: proxy)
+        steadyWatchers[proxy.name]?.run()
+      }
     }
     if let scene {
       Director(scene).play(until: end)
@@ -103,6 +110,7 @@ final class World {
     start(proxies.contains(where: \.traits.servesKV) && !plan.usesLeasing ? 2 : 0, "poller") { name, _ in
       PollingClient(name).run()
     }
+    start(plan.hasOversizedWatch && !proxies.isEmpty ? 1 : 0, "") { _, _ in OversizedWatchClient().run() }
     start(plan.watchClients, "watcher") { [self] name, _ in run(WatchClient(name)) }
     start(plan.usesAuthentication ? members.count : 0, "resident watcher") { [self] in
       run(WatchClient($0, at: members[$1]))
@@ -191,6 +199,8 @@ final class World {
   }
 
   func noteDisturbance() { disturbedAt = now }
+
+  func isUndisturbed(for span: TimeSpan) -> Bool { now - disturbedAt >= span }
 
   func isCalm(since time: Instant) -> Bool {
     nemesis.isIdle && !isOperatorActive && disturbedAt + .seconds(10) < time

@@ -8,8 +8,8 @@ final class Attempt: CustomStringConvertible {
   let timeout: TimeSpan?
   /// The last entry that was committed when the request was sent.
   let floor: Int = truth.index
-  /// The newest revision that this process of the endpoint had returned by then: in any read, and in one from its mirror.
-  let returned: (any: Int64, mirrored: Int64)
+  /// The newest revision that this process of the endpoint had returned by then: in any read, in one from its mirror, and in a write.
+  let returned: (any: Int64, mirrored: Int64, written: Int64)
   var isAnsweredByMember: Bool = false
   var isRangeStream: Bool = false
   private let token: Token?

@@ -17,6 +17,8 @@ struct Failure: Error, CustomStringConvertible {
   static let invalidToken: String = "etcdserver: invalid auth token"
   static let oldToken: String = "etcdserver: revision of auth store is old"
   static let noLeader: String = "etcdserver: no leader"
+  static let tooLargeToWatch: String =
+    "etcdserver: the changes of one revision are too large to be watched at once"
   static let readOnly: String = "etcdproxy: readonly"
 
   let cause: Cause
