@@ -102,11 +102,21 @@ import Testing
     #expect(times.limit < .milliseconds(60))
   }
 
+  @Test func `a first read that waits for an election does not set the limit`() {
+    var pace = EndpointPace()
+    pace.challengeAnswered(sentAt: at(0), at: at(1))
+    pace.answered(.read, sentAt: at(0), at: at(1_500))
+    #expect(pace.limit(for: .renewal) < .milliseconds(60))
+  }
+
   @Test func `an estimate without new responses returns to the round-trip time`() {
     var pace = EndpointPace()
     pace.challengeAnswered(sentAt: at(0), at: at(1))
-    pace.answered(.write, sentAt: at(0), at: at(1_500))
-    for second: Int64 in 2...60 { pace.tick(at: at(second * 1_000)) }
+    for second: Int64 in 0..<20 {
+      pace.answered(.write, sentAt: at(second * 1_000), at: at(second * 1_000 + 900))
+    }
+    #expect(pace.limit(for: .write) > .milliseconds(900))
+    for second: Int64 in 20...90 { pace.tick(at: at(second * 1_000)) }
     #expect(pace.limit(for: .write) < .milliseconds(30))
   }
 

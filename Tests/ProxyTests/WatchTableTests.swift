@@ -121,6 +121,30 @@ import Testing
     #expect(table.ended(2, compacted: compacted) == [.ended(plain)])
   }
 
+  @Test func `nobody joins a watch of the future whose upstream has not told its revision`() {
+    var table = WatchTable()
+    _ = table.add(key, start: 1_000, wantsProgress: false)
+    _ = table.created(1, at: 0)
+    #expect(table.add(key, start: 0, wantsProgress: false).1 == [.open(2, start: 0)])
+  }
+
+  @Test func `a lagging member does not take back the proven position of a watcher`() {
+    var (table, first) = begun()
+    table.advance(1, to: 30)
+    table.lost([1])
+    #expect(table.created(1, at: 12) == [.close(1), .open(2, start: 13)] && table.position(of: first) == 30)
+  }
+
+  @Test(arguments: [10, 11] as [Int64])
+  func `a watch that is restarted without a start is kept only if no revision has passed`(revision: Int64) {
+    var table = WatchTable()
+    _ = table.add(key, start: 11, wantsProgress: false)
+    _ = table.created(1, at: 10)
+    #expect(table.restartWaiting([1], at: 10) == [.close(1), .open(2, start: 11)] && table.startsNow(2))
+    #expect(table.created(2, at: revision) == (revision == 10 ? [] : [.close(2), .open(3, start: 11)]))
+    #expect(table.restartWaiting([2, 3], at: 10) == [] && !table.startsNow(3))
+  }
+
   @Test func `a watcher that moves to its client's own stream keeps its position`() {
     var (table, first) = begun()
     let (second, _) = table.add(key, start: 0, wantsProgress: false)

@@ -4,6 +4,7 @@ usage: live_watches.py [case ...]
 """
 import base64
 import json
+import signal
 import time
 
 from support import originals
@@ -73,6 +74,10 @@ def oversized():
         score.check(f"{name}: the watch of the large value ends with an error", isinstance(victims[name].next(), Exception))
     score.check("the mirror reloads", until(lambda: metric(fronts["mirror"], "etcd_proxy_mirror_revision") == 4), fronts["mirror"].tail())
 
+    plain = watching(fronts["sharing"], b"replaced", start_revision=client.call("KV/Put", key=b"replaced", value=bytes(200000)).header.revision + 1)
+    client.call("KV/Put", key=b"replaced")
+    score.equal("a large previous value does not end a watch without prev_kv", keys(plain, 1), [b"replaced"])
+
     long_key = Watch(fronts["sharing"].endpoint)
     long_key.create(bytes(3000000))
     score.check("a watch of a very long key fails", isinstance(long_key.next(), Exception))
@@ -98,13 +103,17 @@ def as_at_a_member():
 
 
 def read_your_writes():
-    front = mirror(Server(OURS), "a/")
+    member = Server(OURS)
+    front = mirror(member, "a/", "--max-staleness", "1m")
     client, missed = Client(front.endpoint), 0
     for number in range(300):
         written = client.call("KV/Put", key=(b"a/k", b"b/k")[number % 2]).header.revision
         missed += client.call("KV/Range", key=b"a/k", serializable=True).header.revision < written
     score.equal("a serializable read at a mirror follows the proxy's last response", missed, 0)
     score.check("the mirror serves these reads", metric(front, "etcd_proxy_mirror_reads_total") > 0)
+    client.call("KV/Put", key=b"b/k")
+    member.process.send_signal(signal.SIGSTOP)
+    score.equal("a read that waits is still served when an outage begins", client.attempt("KV/Range", key=b"a/k", serializable=True)[0], "ok")
 
 
 def behind_go_proxy():
@@ -132,6 +141,12 @@ def compacted_at_go_member():
     score.check("a watch of the past is canceled", watching(front, b"busy", start_revision=2).next().compact_revision)
     bystander.progress()
     score.check("other clients still get progress replies", bystander.next(20))
+    revision = client.call("KV/Range", key=b"busy").header.revision
+    waiting = watching(front, b"next", start_revision=revision + 1)
+    bystander.progress()
+    score.check("also while a watch waits for the next revision", bystander.next(20))
+    client.call("KV/Put", key=b"next")
+    score.equal("that watch gets its event", keys(waiting, 1), [b"next"])
 
 
 def mirror_without_access():

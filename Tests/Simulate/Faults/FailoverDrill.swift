@@ -1,4 +1,6 @@
 import EtcdBase
+import EtcdRaft
+import EtcdReplica
 import EtcdWire
 
 /// Two failures in a row, in a cluster that has no other fault. After an election has delayed many reads, a proxy must still move lease
@@ -41,7 +43,7 @@ struct FailoverDrill {
     caller.wait(atMost: world.plan.electionTimeout * 2)
     leader.resume()
     caller.wait(atMost: .seconds(10)) { reads.allSatisfy(\.isOver) }
-    guard poll(atMost: .seconds(10), every: .milliseconds(100), { Self.isCalm }) else { return }
+    guard poll(atMost: .seconds(10), every: .milliseconds(100), until: { Self.isCalm }) else { return }
     let stream = caller.open("Lease/LeaseKeepAlive")
     defer { stream.cancel() }
     guard let follower = renew(on: stream).flatMap(world.member), follower !== world.leader, Self.isCalm else {

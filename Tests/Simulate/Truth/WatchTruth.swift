@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdPlatform
 import EtcdWire
 
 /// Checks the responses of one watch, across all streams on which its client resumes it.

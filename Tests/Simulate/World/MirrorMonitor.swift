@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdMemoryStore
+import EtcdPlatform
 
 /// Checks what a mirror reports, and that it keeps its copy while nothing disturbs it. Loading a new one would hide a bug from its clients.
 struct MirrorMonitor {

@@ -141,6 +141,7 @@ package final class MemoryNetwork: Network, @unchecked Sendable {
   package func unacknowledgedBytes(_ descriptor: Int32) -> Int { 0 }
   package func roundTrip(_ descriptor: Int32) -> TimeSpan? { nil }
   package func acknowledgeAtOnce(_ descriptor: Int32) {}
+  package func hastenKeepalive(_ descriptor: Int32) {}
 
   /// Nil if the other end is closed.
   private func space(for descriptor: Int32) -> Int? {

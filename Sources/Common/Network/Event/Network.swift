@@ -37,6 +37,8 @@ package protocol Network: AnyObject, Sendable {
   /// Nil if the kernel has not measured it.
   func roundTrip(_ descriptor: Int32) -> TimeSpan?
   func acknowledgeAtOnce(_ descriptor: Int32)
+  /// Makes TCP keepalive end an idle connection within `Limits.Connection.briskKeepalive` after its loss, instead of minutes.
+  func hastenKeepalive(_ descriptor: Int32)
 
   // See `Wake`.
   func makeWake() -> Int32
@@ -64,4 +66,9 @@ package struct ListeningSocket: Sendable {
     self.address = address
     self.isInherited = isInherited
   }
+}
+
+extension Limits.Connection {
+  /// The probes follow each other at intervals of one second. A proxy challenges its HTTP/2 connections on the same schedule.
+  package static var briskKeepalive: (idleSeconds: Int32, probes: Int32) { (10, 3) }
 }

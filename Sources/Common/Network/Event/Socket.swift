@@ -203,6 +203,7 @@ package final class Socket {
 
   /// Confirms the next bytes at once. Otherwise a client that waits for that before it sends more (Nagle's algorithm) waits for 40 ms.
   package func confirmAtOnce() { network.acknowledgeAtOnce(descriptor) }
+  package func hastenKeepalive() { network.hastenKeepalive(descriptor) }
 
   /// Ends this direction; reading goes on.
   package func finishSending() {

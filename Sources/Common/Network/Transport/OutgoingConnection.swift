@@ -143,6 +143,7 @@ package final class OutgoingConnection {
   package var callLimit: Int { http?.callLimit ?? 0 }
   /// The time that a packet takes to the server and back; nil if it is not known.
   package var roundTrip: TimeSpan? { socket?.roundTrip }
+  package func hastenKeepalive() { socket?.hastenKeepalive() }
   /// Bytes sent so far. The same number before and after says that nothing has left.
   package var sentBytes: UInt64 { socket?.sentBytes ?? 0 }
   /// Bytes that have crossed the network in either direction.

@@ -48,12 +48,13 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
     switch call.kind {
     case .range:
       request.expectation =
-        try EncodedRange.isSerializable(message) ? .serializable : .linearizable(order.newest)
+        try EncodedRange.isSerializable(message)
+        ? .serializable(lowest: call.lowestRevision) : .linearizable(order.newest)
     case .put, .deleteRange: request.expectation = .linearizable(order.newest)
     case .txn:
       let txn = try call.txn(message)
       request.isKnownToRead = ReadOnlyRules.onlyReads(txn)
-      request.expectation = order.isEnforced && request.isKnownToRead ? .serializable : .anyRevision
+      request.expectation = request.isKnownToRead ? .serializable(lowest: call.lowestRevision) : .anyRevision
     case .rangeStream where order.floor > 0:
       // The revision comes with the last chunk, too late to try another member. A linearizable read is never older, and one that names
       // its revision needs no order.

@@ -20,6 +20,8 @@ package final class ProxyCall: CallContext {
   package var onReply: ((Bytes) -> Void)?
   /// Called when the call is over, whatever its outcome.
   package var onEnd: (() -> Void)?
+  /// A serializable read must not be answered below this revision.
+  package var lowestRevision: Int64 = 0
   package let hiddenKeyBytes: Int
   private lazy var rewriting: Rewriting = head.rules.rewriting(of: server.method)
   /// The member has confirmed that the keys of its reply lack the prefix already.

@@ -7,7 +7,8 @@ import EtcdHTTP
 package final class RevisionOrder: ProxyState {
   /// What the revision of a member's reply is compared with.
   enum Expectation {
-    case serializable
+    /// See `ProxyCall.lowestRevision`.
+    case serializable(lowest: Int64)
     /// The highest revision that the proxy had seen when the call began.
     case linearizable(Int64)
     case anyRevision
@@ -42,6 +43,7 @@ package final class RevisionOrder: ProxyState {
     guard revision > 0 else { return true }
     switch expectation {
     case .serializable where revision < floor: return false
+    case .serializable(let lowest) where revision < min(lowest, newest): return isMarkedStale()
     case .linearizable(let seen) where revision < min(seen, newest):
       if isMarkedStale() { return !isEnforced }
       regressedTo = revision

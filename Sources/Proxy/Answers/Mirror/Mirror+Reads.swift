@@ -103,10 +103,10 @@ extension Mirror {
 
   // MARK: Confirmations
 
-  /// Adds a linearizable read. `reader` hears when it may be answered.
-  package func wait(_ reader: any MirrorReader, revision: Int64, now: Instant) {
+  /// Adds a read that needs a confirmation. `reader` hears when it may be answered.
+  package func wait(_ reader: any MirrorReader, revision: Int64, isSerializable: Bool = false, now: Instant) {
     guard state != .stopped else { return reader.mirrorReplied(.passOn) }
-    reads.add(reader, revision: revision, now: now)
+    reads.add(reader, revision: revision, isSerializable: isSerializable, now: now)
     confirmIfDue(now: now)
   }
 
@@ -182,7 +182,8 @@ extension Mirror {
     // A paused stream is expected to be silent.
     if isWaitingForDisk { upstream?.heardAt = now }
     if isBehind, let upstream, now - upstream.heardAt > Limits.Mirror.silentWatchTime {
-      stall.watchFailed(at: store.currentRevision, now: now)
+      // A mirror of some prefixes may only lack a progress reply, which a new copy would lack too.
+      if options.hasAllRevisions { stall.watchFailed(at: store.currentRevision, now: now) }
       closeWatch()
       doubt()
       resume(now: now)

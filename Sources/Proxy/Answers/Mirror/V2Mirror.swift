@@ -119,8 +119,8 @@ package final class V2Mirror {
   }
 
   /// Adds a read that needs a confirmation. `reader` hears when it may be answered.
-  package func wait(_ reader: any MirrorReader, now: Instant) {
-    reads.add(reader, revision: 0, now: now)
+  package func wait(_ reader: any MirrorReader, isSerializable: Bool = false, now: Instant) {
+    reads.add(reader, revision: 0, isSerializable: isSerializable, now: now)
     confirmIfDue(now: now)
   }
 

@@ -24,6 +24,8 @@ struct WaitingReads {
     /// The past revision that is read, or 0.
     let revision: Int64
     let since: Instant
+    /// It gets the old state in an outage, even without `--stale`.
+    let isSerializable: Bool
   }
 
   typealias Settled = (reader: any MirrorReader, outcome: MirrorOutcome)
@@ -46,8 +48,8 @@ struct WaitingReads {
   var isBusy: Bool { number != nil || target != nil }
   var confirmationDue: Instant? { hasGathered && !isBusy ? due : nil }
 
-  mutating func add(_ reader: any MirrorReader, revision: Int64, now: Instant) {
-    gathered.append(Waiting(reader: reader, revision: revision, since: now))
+  mutating func add(_ reader: any MirrorReader, revision: Int64, isSerializable: Bool = false, now: Instant) {
+    gathered.append(Waiting(reader: reader, revision: revision, since: now, isSerializable: isSerializable))
   }
 
   /// The gathered reads wait for this confirmation. Returns the oldest past revision that they read, or 0.
@@ -124,8 +126,10 @@ struct WaitingReads {
   /// - Parameter servesOutage: reads get the old state if the confirmation fails. They then wait for its outcome, because a member that
   ///   does not answer the confirmation would not answer them either.
   mutating func passOnLate(now: Instant, servesOutage: Bool) {
-    let extra: TimeSpan = servesOutage && number != nil ? Limits.Mirror.confirmationTimeout : .zero
-    func isLate(_ read: Waiting) -> Bool { now - read.since > Limits.Mirror.readWaitTime + extra }
+    let extra: TimeSpan = number != nil ? Limits.Mirror.confirmationTimeout : .zero
+    func isLate(_ read: Waiting) -> Bool {
+      now - read.since > Limits.Mirror.readWaitTime + (servesOutage || read.isSerializable ? extra : .zero)
+    }
     guard requested.contains(where: isLate) || gathered.contains(where: isLate) else { return }
     for read in requested + gathered where isLate(read) { settled.append((read.reader, .passOn)) }
     requested.removeAll(where: isLate)

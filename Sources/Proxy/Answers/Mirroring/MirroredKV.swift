@@ -36,6 +36,7 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
     let access = access(to: query)
     if access == .passOn {
       refreshPermission(call, query)
+      keepOrder(call, query)
       return false
     }
     (call.server.query, call.answer) = (query, self)
@@ -128,7 +129,8 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
     case .passOn: passOn(call)
     case .now(let isOld): mirror.store.currentRevision < order.floor ? passOn(call) : reply(call, isOld: isOld)
     case .afterConfirmation(let revision):
-      mirror.wait(call, revision: revision, now: host.now)
+      mirror.wait(
+        call, revision: revision, isSerializable: call.server.query?.isSerializable == true, now: host.now)
       host.performEffects()
     }
   }
@@ -160,7 +162,15 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
     }
   }
 
+  /// A lagging member must not answer with older data than the mirror may.
+  private func keepOrder(_ call: ProxyCall, _ query: ReadQuery) {
+    guard query.isSerializable, !mirror.isClusterAway, mirror.state != .stopped else { return }
+    if case .range(let range) = query, !mirror.options.coverage.contains(range.key, range.rangeEnd) { return }
+    call.lowestRevision = order.newest
+  }
+
   private func passOn(_ call: ProxyCall) {
+    if let query = call.server.query { keepOrder(call, query) }
     switch call.server.query.take() {
     case .range(let range)?: range.encoded().withUnsafeBytes(call.passOn)
     case .txn(let txn)?: txn.encoded().withUnsafeBytes(call.passOn)
@@ -187,5 +197,14 @@ extension ProxyCall: MirrorReader, RightsCaller {
   package func mirrorReplied(_ outcome: MirrorOutcome) { (answer as? MirroredKV)?.finish(self, outcome) }
   package func rightsReplied(_ verdict: ReadRights.Verdict) {
     (answer as? MirroredKV)?.continueRead(self, verdict)
+  }
+}
+
+extension ReadQuery {
+  fileprivate var isSerializable: Bool {
+    switch self {
+    case .range(let range): range.serializable
+    case .txn(let txn): txn.isSerializable
+    }
   }
 }

@@ -98,7 +98,7 @@ package final class MirroredV2Keys: ProxyState, ExchangeHandler, V2KeyServer {
     case .passOn: passOn(call)
     case .now(let isOld): serve(isOld)
     case .afterConfirmation:
-      host.confirm { [self] outcome in
+      host.confirm(isSerializable: !request.quorum) { [self] outcome in
         if call.isOver { return }
         switch outcome {
         case .current: serve(false)

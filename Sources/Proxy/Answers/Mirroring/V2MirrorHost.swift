@@ -51,8 +51,8 @@ final class V2MirrorHost {
   }
 
   /// Calls `done` when a read may be answered that needs the newest state.
-  func confirm(_ done: @escaping (MirrorOutcome) -> Void) {
-    mirror.wait(ConfirmationCallback(done), now: now)
+  func confirm(isSerializable: Bool, _ done: @escaping (MirrorOutcome) -> Void) {
+    mirror.wait(ConfirmationCallback(done), isSerializable: isSerializable, now: now)
     performEffects()
   }
 

@@ -6,6 +6,8 @@ extension Limits.GRPCProxy {
   static var streamRetryInterval: TimeSpan { .milliseconds(100) }
   /// A progress request without a reply for this long is repeated.
   static var progressReplyTime: TimeSpan { .milliseconds(500) }
+  /// After that, its reply may still come for this long. A member waits for the leader up to its request timeout.
+  static var lateProgressTime: TimeSpan { .seconds(10) }
   /// How often the positions of quiet watches are advanced. If a watch moves to another member, a compaction beyond its position ends it.
   static var positionInterval: TimeSpan { .seconds(1) }
   /// A stream that owes a reply for more than this many of those intervals, while a member with a leader is in reach, is given up.

@@ -274,6 +274,8 @@ extension UpstreamConnection: OutgoingConnectionOwner {
   package func outgoingReady(_ connection: OutgoingConnection) {
     lastChange = dialer.loop.now
     if lane == .check { return admit() }
+    // It cannot be challenged, and may carry a watch.
+    if !lane.isHTTP2 { connection.hastenKeepalive() }
     finding == nil ? beginCheck() : dialer.loop.post { [self] in submit() }
   }
 

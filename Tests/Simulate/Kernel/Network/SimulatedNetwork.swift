@@ -105,6 +105,9 @@ final class SimulatedNetwork: Network, @unchecked Sendable {
   }
   func roundTrip(_ descriptor: Int32) -> TimeSpan? { descriptors[descriptor].map { _ in fabric.latency * 3 } }
   func acknowledgeAtOnce(_ descriptor: Int32) {}
+  func hastenKeepalive(_ descriptor: Int32) {
+    (descriptors[descriptor] as? SimulatedSocket)?.hasBriskKeepalive = true
+  }
   func unacknowledgedBytes(_ descriptor: Int32) -> Int { socket(descriptor).unacknowledgedBytes }
 
   func makeWake() -> Int32 { add(SimulatedWake()) }

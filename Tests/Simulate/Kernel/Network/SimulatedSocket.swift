@@ -18,6 +18,7 @@ final class SimulatedSocket: Descriptor {
   let remote: SocketAddress
   private(set) var error: Int32 = 0
   private(set) var unacknowledgedBytes: Int = 0
+  var hasBriskKeepalive: Bool = false
   private var peer: SimulatedSocket?
   private var isConnected: Bool = false
   private var isClosed: Bool = false
@@ -155,7 +156,21 @@ final class SimulatedSocket: Descriptor {
 
   /// TCP keepalive, which lets an idle end notice that the other one is gone.
   private func probeLater() {
-    scheduler.after(Self.keepaliveTime) { [self] in if !isClosed, error == 0 { transmit(.bytes([])) } }
+    let (idleSeconds, probes) = Limits.Connection.briskKeepalive
+    scheduler.after(hasBriskKeepalive ? .seconds(Int64(idleSeconds)) : Self.keepaliveTime) { [self] in
+      guard !isClosed, error == 0 else { return }
+      let isIdle = flight.isEmpty
+      transmit(.bytes([]))
+      guard hasBriskKeepalive, isIdle else { return }
+      scheduler.after(.seconds(Int64(probes))) { [self] in
+        if !isClosed, isSilenced || !flight.isEmpty && fabric.isCut(route) { giveUp() }
+      }
+    }
+  }
+
+  private func giveUp() {
+    peer?.probeLater()
+    fail(ETIMEDOUT)
   }
 
   // MARK: Delivery
@@ -171,10 +186,7 @@ final class SimulatedSocket: Descriptor {
   private func deliver(stalledFor stall: TimeSpan) {
     guard let peer, let first = flight.first, first.arrival <= now else { return }
     guard !isSilenced, !fabric.isCut(route) else {
-      guard stall < Self.retransmissionLimit else {
-        peer.probeLater()
-        return fail(ETIMEDOUT)
-      }
+      guard stall < Self.retransmissionLimit else { return giveUp() }
       let backoff = min(stall + .milliseconds(200), .seconds(6))
       return scheduler.after(backoff) { self.deliver(stalledFor: stall + backoff) }
     }

@@ -69,6 +69,13 @@ final class LinuxNetwork: Network {
 
   // MARK: Wakes
 
+  func hastenKeepalive(_ descriptor: Int32) {
+    let (idleSeconds, probes) = Limits.Connection.briskKeepalive
+    setOption(descriptor, IPPROTO_TCP_, TCP_KEEPIDLE, idleSeconds)
+    setOption(descriptor, IPPROTO_TCP_, TCP_KEEPINTVL, 1)
+    setOption(descriptor, IPPROTO_TCP_, TCP_KEEPCNT, probes)
+  }
+
   func makeWake() -> Int32 { cshim_eventfd() }
 
   func signal(wake: Int32) {

@@ -44,7 +44,7 @@ package final class CachedReads: AnswerSource, WatchOwner {
 
   private func read(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
     let key = Self.key(of: message, hiddenKeyBytes: call.hiddenKeyBytes)
-    if let reply = cache.reply(to: key, at: link.loop.now, floor: link.order.floor) {
+    if let reply = cache.reply(to: key, at: link.loop.now, floor: max(link.order.floor, call.lowestRevision)) {
       call.sendRestored(reply)
       return true
     }

@@ -46,7 +46,11 @@ final class SharedWatchStream: SharedStream {
     let openedAt: Instant
     var ids: UpstreamWatchIDs = UpstreamWatchIDs()
     var progressRequests: Int = 0
+    /// At least this many requests have been answered or dropped.
     var progressReplies: Int = 0
+    var lastTimeout: Instant?
+    /// Watches that the last review has found created, but without a proof of progress.
+    var unproven: [WatchTable.GroupID] = []
     /// Reviews in a row that have found a confirmation missing, and at which nothing at all had arrived since a progress request.
     var reviewsWithoutConfirmation: Int = 0
     var reviewsWithoutReply: Int?
@@ -74,7 +78,8 @@ final class SharedWatchStream: SharedStream {
       guard groups[group] != nil, let range = hub.table.range(of: group) else { continue }
       groups[group] = session.progressRequests
       session.ids.requested(group)
-      var create: WatchCreateRequest = range.keys.watch(from: hub.table.start(of: group))
+      var create: WatchCreateRequest = range.keys.watch(
+        from: hub.table.startsNow(group) ? 0 : hub.table.start(of: group))
       create.watchID = group
       create.progressNotify = true
       create.prevKv = range.selection.contains(.previousPair)
@@ -116,7 +121,10 @@ final class SharedWatchStream: SharedStream {
       return hub.gaveUp(
         stuck, on: self, RPCStatus(.unavailable, "etcdproxy: the upstream does not serve this watch"))
     }
-    if waitingForProgress.isEmpty, trustsProgress { requestProgress { _ in } }
+    guard !trustsProgress else { return waitingForProgress.isEmpty ? requestProgress { _ in } : () }
+    // A watch that breaks its stream does so at once. One that has lasted must not be blamed for the next restart of a member.
+    hub.assumeCaughtUp(session.unproven)
+    session.unproven = laggingGroups.filter(hub.table.isCreated)
   }
 
   private var trustsProgress: Bool {
@@ -136,15 +144,21 @@ final class SharedWatchStream: SharedStream {
     send(WatchRequest(requestUnion: .progressRequest(WatchProgressRequest())))
   }
 
+  /// Whether the latest progress reply speaks for this watch. Go members confirm new watches ahead of the replies that they have queued.
+  func isCovered(_ group: WatchTable.GroupID, by header: ResponseHeader) -> Bool {
+    groups[group] ?? .max < session.progressReplies || hub.table.wasCreated(group, before: header.revision)
+  }
+
   private func progressed(_ header: ResponseHeader?) {
     progressTimer.cancel()
-    if header != nil { session.progressReplies += 1 }
-    if let header, trustsProgress {
-      // Go members confirm new watches ahead of the replies that they have queued. The nth reply is for the nth request or a later one.
-      let covered = groups.filter {
-        $0.value < session.progressReplies || hub.table.wasCreated($0.key, before: header.revision)
-      }
-      hub.progressed(covered.keys, header)
+    if let header {
+      let mayBeLate: Bool =
+        session.lastTimeout.map { link.loop.now - $0 < Limits.GRPCProxy.lateProgressTime } ?? false
+      session.progressReplies = mayBeLate ? session.progressReplies + 1 : session.progressRequests
+      if trustsProgress { hub.progressed(groups.keys.filter { isCovered($0, by: header) }, header) }
+    } else if session.ids.areHonored == true {
+      session.lastTimeout = link.loop.now
+      hub.restartWaiting(groups.keys)
     }
     for done in exchange(&waitingForProgress, with: []) { done(header) }
     sendProgressRequest()

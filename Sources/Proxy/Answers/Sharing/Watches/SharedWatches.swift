@@ -237,16 +237,17 @@ package final class SharedWatches: AnswerSource {
     of watchers: @escaping () -> [WatchTable.WatcherID], _ done: @escaping (ResponseHeader?) -> Void
   ) {
     let all: [WatchTable.WatcherID] = watchers().sorted()
-    guard let range = all.compactMap(table.range(ofWatcher:)).max(by: { $0.source < $1.source }) else {
-      return done(nil)
-    }
+    if all.allSatisfy(mayReturnToMirror) { for id in all { perform(table.move(id, to: .any)) } }
+    guard !all.contains(where: table.isPaused),
+      let range = all.compactMap(table.range(ofWatcher:)).max(by: { $0.source < $1.source })
+    else { return done(nil) }
     let asked: SharedWatchStream? = all.allSatisfy(isAtMirror) ? nil : stream(for: range)
     let check: (ResponseHeader?) -> Void = { [unowned self] header in
       guard let header else { return done(nil) }
       if asked != nil { remember(header) }
       let holds: Bool = watchers().allSatisfy { id in
-        table.activeGroup(of: id).map { streamOfGroup[$0] === asked } == true
-          && table.position(of: id) <= header.revision
+        guard let group = table.activeGroup(of: id), streamOfGroup[group] === asked else { return false }
+        return asked?.isCovered(group, by: header) != false && table.position(of: id) <= header.revision
       }
       done(holds ? header : nil)
     }
@@ -255,6 +256,15 @@ package final class SharedWatches: AnswerSource {
       perform(table.move(id, to: max(range.source, .member)))
     }
     asked.requestProgress(check)
+  }
+
+  private func mayReturnToMirror(_ id: WatchTable.WatcherID) -> Bool {
+    guard var range = table.range(ofWatcher: id), range.source <= .member,
+      let group = table.activeGroup(of: id),
+      table.hasCaughtUp(group)
+    else { return false }
+    range.source = .any
+    return isMirrored(range, start: table.position(of: id) &+ 1)
   }
 
   private func isAtMirror(_ id: WatchTable.WatcherID) -> Bool {
@@ -299,6 +309,12 @@ package final class SharedWatches: AnswerSource {
   /// These watches have delivered every event up to the revision.
   func advance(_ groups: some Sequence<WatchTable.GroupID>, to revision: Int64) {
     for group in groups { table.advance(group, to: revision) }
+  }
+
+  func assumeCaughtUp(_ groups: [WatchTable.GroupID]) { for group in groups { table.assumeCaughtUp(group) } }
+
+  func restartWaiting(_ groups: some Sequence<WatchTable.GroupID>) {
+    perform(table.restartWaiting(groups, at: memberHeader.revision))
   }
 
   func lost(_ groups: some Collection<WatchTable.GroupID>) {

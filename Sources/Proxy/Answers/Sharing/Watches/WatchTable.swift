@@ -66,6 +66,10 @@ package struct WatchTable {
     var isCurrent: Bool
     /// The same, but since the watch was last created.
     var hasCaughtUp: Bool = false
+    /// The watch is requested without a start revision, in the hope that the member is still at the revision before `next`.
+    var startsNow: Bool = false
+    /// It was requested from the revision after the member's own.
+    var awaitsStart: Bool = false
     /// The member's revision when it created the watch.
     var createdAt: Int64 = 0
     /// The highest revision that the member has named for this watch.
@@ -100,9 +104,12 @@ package struct WatchTable {
     ids.flatMap { groups[$0]?.watchers ?? [] }.sorted()
   }
   func range(ofWatcher id: WatcherID) -> Range? { watchers[id]?.range }
+  func isPaused(_ id: WatcherID) -> Bool { watchers[id]?.group == nil }
   func hasCaughtUp(_ id: GroupID) -> Bool { groups[id]?.hasCaughtUp ?? false }
   /// Where the group's watch starts if it is created now.
   func start(of id: GroupID) -> Int64 { groups[id]?.next ?? 0 }
+  func startsNow(_ id: GroupID) -> Bool { groups[id]?.startsNow ?? false }
+  func isCreated(_ id: GroupID) -> Bool { groups[id]?.isCreated ?? false }
 
   // MARK: Watchers
 
@@ -118,7 +125,12 @@ package struct WatchTable {
   }
 
   private mutating func place(_ id: WatcherID) -> [Effect] {
-    guard let watcher = watchers[id] else { return [] }
+    guard var watcher = watchers[id] else { return [] }
+    if case .own = watcher.range.source {
+      // Nothing that the client has not requested may make its own stream fail.
+      watcher.range.selection = watcher.selection
+      watchers[id] = watcher
+    }
     if let joined = group(for: watcher.range, watcher.next) {
       watchers[id]?.group = joined
       groups[joined]?.watchers.insert(id)
@@ -204,20 +216,46 @@ package struct WatchTable {
 
   // MARK: Events of members
 
-  /// The member created the watch. Its store was at `revision`.
+  /// The member created the watch. Its store was at `revision`, which is 0 if the member has not told it.
   mutating func created(_ id: GroupID, at revision: Int64) -> [Effect] {
     guard let group = groups[id] else { return [] }
+    if group.startsNow, revision == 0 || revision >= group.next { return replace(id, from: group.next) }
     groups[id]?.isCreated = true
     groups[id]?.createdAt = revision
     groups[id]?.shown = max(group.shown, revision)
+    groups[id]?.startsNow = false
+    groups[id]?.awaitsStart = group.next > revision && !group.startsNow
     if group.next == 0 { groups[id]?.next = revision &+ 1 }
-    if group.next == 0 || group.next > revision { caughtUp(id) }
+    if group.next == 0 || revision > 0 && group.next > revision { caughtUp(id) }
     let announced: [Effect] = group.watchers.sorted().flatMap { announce($0) }
     guard revision > 0, group.next > 0, group.next - 1 > revision else { return announced }
     // A watch of a future revision would withhold events from watchers that join it, and progress from its whole stream. So it starts
     // again from now, and its watchers skip what is too early for them.
-    return announced + drop(id) + open(group.range, from: revision + 1, for: group.watchers)
+    return announced + replace(id, from: revision + 1)
   }
+
+  /// Gives the watchers a new group, so that late replies about the old one do no harm.
+  private mutating func replace(_ id: GroupID, from start: Int64) -> [Effect] {
+    guard let group = groups[id] else { return [] }
+    for watcher in group.watchers { detach(watcher) }
+    return drop(id) + open(group.range, from: start, for: group.watchers)
+  }
+
+  /// Go members answer no progress request while a watch waits for its start revision, even if that is the next one. An idle cluster would
+  /// answer none at all, so such watches are created again without a start.
+  mutating func restartWaiting(_ ids: some Sequence<GroupID>, at revision: Int64) -> [Effect] {
+    ids.sorted().flatMap { id -> [Effect] in
+      guard let group = groups[id], group.isCreated, group.awaitsStart, group.createdAt == revision,
+        group.next - 1 == revision
+      else { return [] }
+      let effects: [Effect] = replace(id, from: group.next)
+      groups[lastGroup]?.startsNow = true
+      return effects
+    }
+  }
+
+  /// For an upstream that cannot prove progress. It does not make the watch current.
+  mutating func assumeCaughtUp(_ id: GroupID) { if isCreated(id) { groups[id]?.hasCaughtUp = true } }
 
   private mutating func caughtUp(_ id: GroupID) {
     groups[id]?.isCurrent = true
@@ -301,12 +339,11 @@ package struct WatchTable {
     return drop(id)
   }
 
-  /// Opens these groups again at their present revision. Each gets a new number, so late replies about the old one do no harm.
-  /// A group that was never confirmed stays: a member may still have to judge its client's rights.
+  /// Opens these groups again at their present revision. A group that was never confirmed stays: a member may still have to judge its client's rights.
   mutating func reopen(_ ids: [GroupID]) -> [Effect] {
     ids.sorted().flatMap { id -> [Effect] in
       guard let group = groups[id], group.watchers.contains(where: wasCreated) else { return [] }
-      return drop(id) + open(group.range, from: group.next, for: group.watchers)
+      return replace(id, from: group.next)
     }
   }
 

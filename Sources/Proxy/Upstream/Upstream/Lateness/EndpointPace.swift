@@ -30,8 +30,13 @@ package struct EndpointPace {
   }
 
   mutating func answered(_ reply: ExpectedReply, sentAt: Instant, at now: Instant) {
-    if reply == .write { writes.add(sentAt: sentAt, at: now) }
+    // The first response may be an outlier too, so an estimate starts from that of the challenges.
+    if reply == .write {
+      if writes.mean == nil { writes = challenges }
+      writes.add(sentAt: sentAt, at: now)
+    }
     guard reply == .read || reply == .renewal else { return }
+    if reads.mean == nil { reads = challenges }
     reads.add(sentAt: sentAt, at: now)
     newestAnsweredRead = max(newestAnsweredRead, sentAt)
   }

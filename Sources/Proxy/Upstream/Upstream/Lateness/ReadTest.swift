@@ -36,7 +36,9 @@ final class ReadTest {
     fetch = MemberFetch("/etcdserverpb.KV/Range", message: message, to: .pool(pool, .calls))
     fetch?.start(timeout: Limits.Lateness.unservedTime) { [self, sentAt = loop.now] reply in
       fetch = nil
-      if reply.failure?.state.responds == false || reply.callStatus?.isOutage == true {
+      let isOutage: Bool =
+        reply.callStatus.map { $0.isOutage && EndpointRole(refusal: $0.message) == nil } ?? false
+      if isOutage || reply.failure?.state.responds == false {
         pause = Timer(loop, after: backoff.next()) { [unowned self] in send() }
       } else {
         pool.pace.answered(.read, sentAt: sentAt, at: loop.now)
