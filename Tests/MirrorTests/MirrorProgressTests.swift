@@ -28,6 +28,16 @@ import Testing
     #expect(cluster.mirror.store.currentRevision == revision && cluster.mirror.isFollowing(now: cluster.now))
   }
 
+  @Test func `without progress replies, a small mirror notices that its watch is silent`() {
+    let cluster = MirroredStore([KeyRange("a".bytes, "b".bytes)])
+    cluster.mirror.progressReplies = .useless
+    pass(1, in: cluster)
+    let revision = cluster.put("a")
+    cluster.hub.output = WatchOutput()
+    pass(10, in: cluster)
+    #expect(cluster.mirror.store.currentRevision == revision && cluster.mirror.isFollowing(now: cluster.now))
+  }
+
   @Test func `a mirror whose reads are refused stops following`() {
     let cluster = MirroredStore()
     pass(1, in: cluster)

@@ -130,6 +130,14 @@ def behind_go_proxy():
         score.equal(f"{title}: each watch gets its own event", [keys(watch, 1) for watch in watches.values()], [[name] for name in watches])
         score.equal(f"{title}: a read is current", Client(front.endpoint).call("KV/Range", key=names[0]).header.revision,
                     client.call("KV/Range", key=names[0]).header.revision)
+    reader = Client(front.endpoint)
+    for number in range(3):
+        written = reader.call("KV/Put", key=b"other").header.revision
+        client.call("KV/Put", key=names[0], value=b"%d" % number)
+        score.check("the cache of Go's proxy does not make a read older", reader.call(
+            "KV/Range", key=names[2], serializable=True).header.revision >= written)
+    score.check("the mirror serves reads", until(
+        lambda: reader.call("KV/Range", key=names[0], serializable=True) and metric(front, "etcd_proxy_mirror_reads_total") > 0))
 
 
 def compacted_at_go_member():

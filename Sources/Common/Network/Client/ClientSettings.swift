@@ -33,6 +33,8 @@ package struct ClientSettings {
   /// The longest messages of calls.
   package var sendBytes = Limits.Client.sendBytes
   package var receiveBytes = Limits.Client.receiveBytes
+  /// Go's gRPC proxy passes etcd's errors on with the code UNKNOWN. With this, they get their own codes back.
+  package var restoresErrorCodes: Bool = false
   /// Seeds the random part of retry intervals.
   package var seed: UInt64 = 1
   /// Called for each failed attempt of a call; attempts count from 0.

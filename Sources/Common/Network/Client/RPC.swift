@@ -195,6 +195,11 @@ extension RPC: CallHandler {
     // The member may notice our deadline before we do, and end the call with the same status.
     let isLate = options.deadline.map { client.now >= $0 } ?? false
     var failure: RPCFailure = RPCFailure(RPCStatus(fault), isPastDeadline: isLate)
+    if failure.status.code == .unknown, client.settings.restoresErrorCodes,
+      let known = RPCStatus.table.first(where: failure.means)
+    {
+      failure.status = known
+    }
     let hint: String? = call.trailers[RPCFailure.hintField] ?? call.headers[RPCFailure.hintField]
     failure.hint = hint.map { String(utf8: PercentEncoding.lenientlyDecoded($0.bytes)) }
     failure.isUnsent = call.headers.has(GRPC.unsentField, "true")

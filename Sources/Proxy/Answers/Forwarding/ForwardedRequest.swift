@@ -346,6 +346,11 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
           .unavailable,
           "etcdclient: no cluster members have a revision higher than the previously received revision"))
     }
+    // Go's gRPC proxy would answer from its cache again.
+    if route.attempts >= memberCount, context?.lowestRevision ?? 0 > 0, kind == .range, var range {
+      range.serializable = false
+      upload.resendable = range.encoded().withUnsafeBytes { Bytes(framing: $0) }
+    }
     // The other endpoints get the read at once. After a round through all of them there is a pause.
     let pause = route.attempts % memberCount == 0 ? Limits.Client.retryInterval : .zero
     retryTimer = Timer(forwarder.members.loop, after: pause) { [self] in route.send(self) }

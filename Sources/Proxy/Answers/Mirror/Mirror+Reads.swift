@@ -82,9 +82,12 @@ extension Mirror {
   }
   /// True if the mirror learns of revisions that changed none of its keys. With all keys there are none.
   private var knowsProgress: Bool { trustsProgress || options.hasAllRevisions }
-  /// Without progress replies, a watch that is open is the only evidence that no change is missing.
+  /// The last confirmation has found changes of mirrored keys, and the watch has delivered nothing since.
+  private var missesChanges: Bool { reads.findsChanges == true && store.currentRevision == reads.shownRevision }
+  /// Without progress replies, a watch that is open has to stand in for the proof that no change is missing.
   private var assumesDelivery: Bool {
-    !knowsProgress && progressReplies == .useless && !isWaitingForDisk && upstream?.fetch == nil
+    !knowsProgress && !missesChanges && progressReplies == .useless && !isWaitingForDisk
+      && upstream?.fetch == nil
       && upstream?.isCreated == true
   }
   /// The cluster has confirmed a revision that has not arrived.
@@ -134,7 +137,17 @@ extension Mirror {
     if isVerifying { return verify(now: now) }
     let number = nextNumber()
     let revision = reads.begin(number, shownRevision: store.currentRevision, now: now)
-    let range = RangeRequest(probing: options.coverage.ranges[0].key, revision: revision)
+    let keys: KeyRange = options.coverage.ranges[0]
+    var range = RangeRequest(probing: keys.key, revision: revision)
+    reads.findsChanges = nil
+    // Without progress replies, only the keys themselves show whether the watch has missed anything. That costs a member too much for many.
+    if !knowsProgress, revision == 0, options.coverage.ranges.count == 1,
+      store.keyCount <= Limits.Mirror.pageKeys
+    {
+      range = RangeRequest(key: keys.key, rangeEnd: keys.rangeEnd, limit: 1, keysOnly: true)
+      range.minModRevision = store.currentRevision + 1
+      reads.findsChanges = false
+    }
     effects.append(.confirm(range, number: number))
   }
 
@@ -147,6 +160,7 @@ extension Mirror {
     if isVerifying, !isOther { return verificationReplied(reply, contactSince: contactSince, now: now) }
     lastHeader = header
     reads.confirmed(header.revision)
+    if reads.findsChanges != nil { reads.findsChanges = !reply.kvs.isEmpty || reply.count != store.keyCount }
     if state == .following, isOther || isReset {
       let reason = "the cluster is at revision \(header.revision), and was at \(reads.shownRevision) before"
       return leaveHistory(because: isOther ? "this is another cluster" : reason, now: now)
@@ -183,7 +197,7 @@ extension Mirror {
     if isWaitingForDisk { upstream?.heardAt = now }
     if isBehind, let upstream, now - upstream.heardAt > Limits.Mirror.silentWatchTime {
       // A mirror of some prefixes may only lack a progress reply, which a new copy would lack too.
-      if options.hasAllRevisions { stall.watchFailed(at: store.currentRevision, now: now) }
+      if options.hasAllRevisions || missesChanges { stall.watchFailed(at: store.currentRevision, now: now) }
       closeWatch()
       doubt()
       resume(now: now)
@@ -203,7 +217,7 @@ extension Mirror {
         stall.caughtUp()
       }
       if isReached { reads.passOn(below: store.compactRevision) }
-      if isReached { reads.reached() } else if !knowsProgress { reads.failed(.passOn) }
+      if isReached { reads.reached() } else if !knowsProgress, !missesChanges { reads.failed(.passOn) }
     }
     var settled: [WaitingReads.Settled] = []
     swap(&settled, &spareSettled)

@@ -43,6 +43,9 @@ struct WaitingReads {
   /// The confirmed revision, until the mirror has reached it.
   private(set) var target: Int64?
 
+  /// Whether that confirmation has found other keys than the mirror has; nil if it does not look for them.
+  var findsChanges: Bool?
+
   var hasGathered: Bool { !gathered.isEmpty }
   /// A confirmation is under way or not reached yet.
   var isBusy: Bool { number != nil || target != nil }

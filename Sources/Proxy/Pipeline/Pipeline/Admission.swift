@@ -80,11 +80,13 @@ final class Admission {
     }
     if route?.kind == .health {
       members.probed(with: exchange.headers)
-      // A proxy or gateway in front asks whether this one can serve.
-      if exchange.headers.has("hasleader", "true"), !members.table.reachesLeader, route?.method.name == "Check"
-      {
-        guard health.servesDuringOutage else { return refuse { exchange.fail(.noLeader) } }
-        return refuse { exchange.replyUnary(HealthCheckResponse(status: .serving).encoded()) }
+      // A proxy, gateway or load balancer in front asks whether this one can serve.
+      if !members.table.reachesLeader, route?.method.name == "Check" {
+        let requiresLeader: Bool = exchange.headers.has("hasleader", "true")
+        if health.servesDuringOutage, requiresLeader || settings.forwardsPages {
+          return refuse { exchange.replyUnary(HealthCheckResponse(status: .serving).encoded()) }
+        }
+        if requiresLeader { return refuse { exchange.fail(.noLeader) } }
       }
     }
     // A later member may know an unknown method, but its keys could be outside the namespace or have an owner. Go's gRPC proxy has no

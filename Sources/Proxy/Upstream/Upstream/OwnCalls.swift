@@ -36,6 +36,7 @@ package final class OwnCalls: CallRouter {
   ) {
     self.members = members
     self.settings = settings
+    self.settings.restoresErrorCodes = true
     self.lane = lane
     self.onlyMember = onlyMember
   }
