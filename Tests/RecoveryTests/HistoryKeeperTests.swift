@@ -34,6 +34,9 @@ import Testing
     member.releases.note(MemberRelease(.v37, level: .third), of: MemberID(3))
     #expect(member.proposal(leader: 1) == nil)
     member.keeper.hear(statement(3, .unknown))
+    // A missing protocol level is not enough to take member 2 for Go etcd.
+    #expect(member.proposal(leader: 1) == nil)
+    member.keeper.met(silent: MemberID(2), isNewLink: true)
     #expect(member.proposal(leader: 1)?.origin == .upgraded)
   }
 

@@ -184,7 +184,8 @@ package final class HistoryKeeper {
       if id == own { return true }
       guard let level = releases.told[id]?.level else { return record.participants[id] == nil }
       return isLinked(id)
-        && (level == .none || level >= .third && heard[id]?.record.history == nil && heard[id] != nil)
+        && (level == .none && silentPeers[id] != nil
+          || level >= .third && heard[id]?.record.history == nil && heard[id] != nil)
     }
   }
 
