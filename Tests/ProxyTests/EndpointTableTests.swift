@@ -225,6 +225,14 @@ func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 
     #expect(!leaves(6_500) && leaves(6_600))
   }
 
+  @Test func `a new connection to a leaderless member is not closed at once`() {
+    probe(0, .leaderless, 10)
+    probe(1, .healthy, 5_000)
+    probe(0, .leaderless, 5_000)
+    let flows = [0, 4_990].map { EndpointTable.Flow(lastReceived: at(5_000), readySince: at($0)) }
+    #expect(table.departures(of: flows, to: 0, at: at(5_000)) == [.withEndpoint, nil])
+  }
+
   @Test func `the leader's word ends the wait only for a member from which nothing arrives`() {
     let silent = EndpointTable.Flow(lastReceived: at(0), silentSince: at(1_000), isLostByLeader: true)
     var other = EndpointTable.Flow(lastReceived: at(900), canBeChallenged: true, isLostByLeader: true)

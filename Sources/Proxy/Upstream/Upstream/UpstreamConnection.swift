@@ -38,8 +38,9 @@ package final class UpstreamConnection: Listed, CallConnection {
   private(set) var servesPages: Bool = false
   /// It has carried calls before.
   private(set) var isUsed = false
-  /// It is connected, checked and admitted.
-  private(set) var isReady = false
+  /// Since when it is connected, checked and admitted.
+  private(set) var readySince: Instant?
+  var isReady: Bool { readySince != nil }
   /// What the check of the connection has found.
   var finding: ConnectionCheck?
   private var isChecking: Bool = false
@@ -155,7 +156,7 @@ package final class UpstreamConnection: Listed, CallConnection {
   /// The connection may carry requests from now on.
   func admit() {
     guard !isClosed, !isReady else { return }
-    (isReady, isUsed, lastChange) = (true, false, dialer.loop.now)
+    (readySince, isUsed, lastChange) = (dialer.loop.now, false, dialer.loop.now)
     pool.connectionReady(self)
   }
 

@@ -337,7 +337,8 @@ package final class UpstreamMembers {
     let flows: [EndpointTable.Flow] = ready.map {
       EndpointTable.Flow(
         lastReceived: $0.lastReceived, silentSince: $0.silentSince, canBeChallenged: $0.canBeChallenged,
-        hasCalls: $0.hasCalls, isLostByLeader: lostMember != nil && $0.finding?.member == lostMember)
+        hasCalls: $0.hasCalls, readySince: $0.readySince ?? now,
+        isLostByLeader: lostMember != nil && $0.finding?.member == lostMember)
     }
     let tunnelFlow = EndpointTable.Flow(
       lastReceived: tunnels?.lastReceived(pool) ?? Instant(nanoseconds: 0), isLostByLeader: lostMember != nil)

@@ -34,7 +34,9 @@ final class PasswordTokens {
   func token(for credentials: BasicCredentials, _ exchange: Exchange, _ done: @escaping (Answer) -> Void) {
     let id = id(of: credentials)
     if let entry = entries[id], isUsable(entry) { return done(.success(entry.token)) }
-    if let until = wrongUntil[id], link.loop.now < until { return done(.failure(.authFailed)) }
+    if let until = wrongUntil[id], link.loop.now < until, link.members.table.reachesLeader {
+      return done(.failure(.authFailed))
+    }
     if logins[id]?.append(done) != nil { return }
     let client = exchange.clientAddress
     guard loginCounts[client, default: 0] < Limits.KeyReads.loginsPerClient else {

@@ -10,6 +10,7 @@ extension EndpointTable {
     var silentSince: Instant?
     var canBeChallenged: Bool = false
     var hasCalls: Bool = true
+    var readySince: Instant = Instant(nanoseconds: 0)
     /// The leader has not heard from the member at its other end for an election timeout.
     var isLostByLeader: Bool = false
   }
@@ -45,7 +46,9 @@ extension EndpointTable {
         return .silent(since: since)
       }
       let isDoubted: Bool = flow.silentSince != nil || !flow.canBeChallenged
-      return isSilent && isDoubted || isLeaderless && flow.hasCalls ? .withEndpoint : nil
+      // A new connection starts calls of the proxy itself. Closing it for those would only open the next one.
+      let holdsCalls: Bool = flow.hasCalls && now - flow.readySince >= Limits.Upstream.abandonTime
+      return isSilent && isDoubted || isLeaderless && holdsCalls ? .withEndpoint : nil
     }
   }
 
