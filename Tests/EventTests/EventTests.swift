@@ -108,14 +108,16 @@ final class TemporaryDirectory {
     _ = watch
   }
 
-  @Test func `a signal is heard on the loop`() {
-    let loop = EventLoop()
-    var heard = 0
-    let watch = SignalWatch(loop, SIGUSR2) { heard += 1 }
-    kill(getpid(), SIGUSR2)
-    run(loop) { heard > 0 }
-    #expect(heard == 1)
-    _ = watch
+  /// It needs a process of its own: libevent gives signals to only one loop, and other tests watch signals too.
+  @Test func `a signal is heard on the loop`() async {
+    await #expect(processExitsWith: .success) {
+      let loop = EventLoop()
+      var heard = 0
+      let watch = SignalWatch(loop, SIGUSR2) { heard += 1 }
+      kill(getpid(), SIGUSR2)
+      run(loop) { heard > 0 }
+      withExtendedLifetime(watch) { exit(heard == 1 ? 0 : 1) }
+    }
   }
 
   @Test(arguments: ["127.0.0.1", "::1", "unix"])
