@@ -19,7 +19,8 @@ enum Values {
 
   static func next() -> Bytes {
     count += 1
-    let padding = chance.oneIn(30) ? chance.below(world.plan.longestValue) : 0
+    let odds = world.proxies.contains(where: \.traits.limitsResponses) ? 4 : 30
+    let padding = chance.oneIn(odds) ? chance.below(world.plan.longestValue) : 0
     return [mark] + "\(count)".bytes + Bytes(repeating: UInt8(ascii: "."), count: padding)
   }
 }
