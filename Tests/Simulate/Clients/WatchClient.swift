@@ -70,8 +70,13 @@ final class WatchClient {
       requested = [:]
       unanswered = []
       openedAt = now
-      // A limit on responses belongs to the endpoint.
-      if failure.cause == .status(8) { caller.failOver() } else { caller.recover(from: failure) }
+      // A limit on responses belongs to the endpoint. A client that cannot leave it skips the event.
+      if failure.cause == .status(8) {
+        if isSteady { watches = watches.map { WatchTruth($0.request) } }
+        caller.failOver()
+      } else {
+        caller.recover(from: failure)
+      }
       caller.wait(atMost: chance.span(upTo: chance.oneIn(10) ? .seconds(3) : .milliseconds(100)))
     }
     caller.disconnect()

@@ -67,7 +67,8 @@ struct Ending {
     if let lagging = world.listedMembers.first(where: { $0.replica?.node.appliedIndex ?? 0 < truth.index }) {
       return "\(lagging.name) lags"
     }
-    return world.watchClients.lazy.compactMap { $0.gap(through: truth.state.revision) }.first
+    let steady = world.proxies.filter { !$0.traits.hasTenants }.compactMap { world.steadyWatchers[$0.name] }
+    return (world.watchClients + steady).lazy.compactMap { $0.gap(through: truth.state.revision) }.first
   }
 
   private func leftovers() -> String? {
