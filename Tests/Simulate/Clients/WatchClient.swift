@@ -100,6 +100,10 @@ final class WatchClient {
       while let response: WatchResponse = stream.isGRPC ? stream.takeMessage() : stream.takeLine() {
         if let failure = receive(response, of: stream.attempt) { return failure }
       }
+      // The error that ends a JSON stream has no line end.
+      if stream.isOver, !stream.isGRPC, stream.body.contains(#""grpc_code":8"#.utf8) {
+        return Failure(code: 8, String(utf8: stream.body), stream.attempt)
+      }
       if stream.isOver { return stream.failure ?? Failure(.broken) }
       guard now >= nextWhim, !isSteady else { continue }
       nextWhim = now + chance.span(upTo: .seconds(2))
