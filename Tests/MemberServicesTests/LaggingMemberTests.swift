@@ -108,6 +108,17 @@ import Testing
     #expect(output.contains("permission denied") && !output.contains("events"), "\(output)")
   }
 
+  @Test func `no progress reply follows events that were withheld`() {
+    addUsers()
+    permitUser()
+    let messages = #"{"create_request":{"key":"YQ=="}}{"progress_request":{}}"#
+    _ = client.request("POST", "/v3/watch", ["Authorization: user"], body: messages.bytes)
+    apply(.authUserRevokeRole(AuthUserRevokeRoleRequest(name: "user", role: "user")))
+    apply(.put(PutRequest(key: "a".bytes)))
+    let output = catchUp()
+    #expect(output.contains("permission denied") && !output.contains(#""watch_id":"-1""#), "\(output)")
+  }
+
   @Test func `a keep-alive that waits for its permission is answered before its stream ends`() {
     apply(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 77)))
     apply(.put(PutRequest(key: "a".bytes, lease: 77)))

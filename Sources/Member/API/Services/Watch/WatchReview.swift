@@ -62,14 +62,17 @@ final class WatchReview {
   private func screenOutput(_ calls: [Int: ServerCall]) -> [Revoked] {
     var revoked: [Revoked] = []
     var kept: [WatchDelivery] = []
+    var incomplete: Set<StreamID> = []
     for delivery in hub.output.deliveries {
       if let call = calls[delivery.stream.index], let stream = refreshedState(of: call),
         !stream.unchecked.isEmpty,
         let found = check(delivery.watchID, stream, call)
       {
         revoked.append(found)
+        incomplete.insert(delivery.stream)
         hub.eventsSent(hub.output.eventCount(of: delivery))
-      } else {
+      } else if delivery.watchID != -1 || !incomplete.contains(delivery.stream) {
+        // A progress reply for the whole stream would make its client resume after the events that were removed.
         kept.append(delivery)
       }
     }
