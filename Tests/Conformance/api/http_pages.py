@@ -573,7 +573,7 @@ def _(score):
     member.kill()
     names = set(there) | {name + suffix for name, f in there.items() if f.kind == "histogram" for suffix in ("_bucket", "_sum", "_count")}
     # Only waiting processes and proxies export these.
-    names |= {metric.name for file in ("WaitingPages", "CertificateWatch", "Tenants+Reports") for metric in metrics_page.declared()[file]}
+    names |= {metric.name for file in ("WaitingPages", "CertificateWatch", "Tenants+Reports", "MirrorMetrics") for metric in metrics_page.declared()[file]}
     board = json.load(open(os.path.join(ROOT, "configs", "grafana", "etcd.json")))
     asked = [t["expr"] for p in board["panels"] for t in p.get("targets", [])] + [v["query"] for v in board["templating"]["list"]]
     rules = open(os.path.join(ROOT, "configs", "prometheus", "alerts.yml")).read()
