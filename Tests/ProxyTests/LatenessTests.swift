@@ -102,6 +102,13 @@ import Testing
     #expect(times.limit < .milliseconds(60))
   }
 
+  @Test func `one prompt response ends a limit that a series of slow ones has raised`() {
+    var times = ResponseTimes()
+    for second: Int64 in 0..<20 { times.add(sentAt: at(second * 3_000), at: at(second * 3_000 + 2_900)) }
+    times.add(sentAt: at(60_000), at: at(60_001))
+    #expect(times.limit < .milliseconds(30))
+  }
+
   @Test func `a first read that waits for an election does not set the limit`() {
     var pace = EndpointPace()
     pace.challengeAnswered(sentAt: at(0), at: at(1))

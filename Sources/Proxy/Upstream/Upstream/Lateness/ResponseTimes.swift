@@ -14,6 +14,8 @@ package struct ResponseTimes {
 
   mutating func add(sentAt: Instant, at now: Instant) {
     var sample: Int64 = (now - sentAt).nanoseconds
+    // After a series of incidents, one prompt response is better evidence than all the slow ones before it.
+    if limit > Limits.Lateness.lastingStall, sample < limit.nanoseconds / 16 { mean = nil }
     if mean != nil, sample > 2 * limit.nanoseconds {
       // Requests that were open together, as during an election, were late for the same reason.
       guard sentAt >= lastOutlier else { return }
