@@ -18,6 +18,8 @@ struct Ending {
   func run() {
     say("all faults end")
     world.nemesis.heal()
+    // With a small window, a distant member may receive less than the clients write, and would never catch up.
+    fabric.windowBytes = 1 << 20
     // Writes wait for the lease of a leasing proxy that has crashed, which lasts a minute.
     expectWithin(Self.recoveryTime * (world.plan.usesLeasing ? 3 : 1), "recovered", outage)
     // Watches that have only stopped during the faults must be seen to miss something.

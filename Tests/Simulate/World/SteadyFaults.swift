@@ -81,9 +81,10 @@ struct SteadyFaults {
       !proxy.traits.hasTenants, proxy.machine.drive.isHealthy
     else { return }
     expectOnce {
-      (0..<6).lazy.compactMap { _ in probe.write() }.first.map {
-        "a quorum is connected, but \(proxy.name) \($0)"
+      for _ in 0..<6 {
+        if let problem = probe.write() { return "a quorum is connected, but \(proxy.name) \(problem)" }
       }
+      return nil
     }
   }
 
