@@ -125,6 +125,24 @@ def no_more_than_needed():
     score.check("a deletion is enough to end the alarm", until(lambda: failure_of(never.put, b"k") == OK))
 
 
+def only_for_writes():
+    site, front = hosting()
+    member, never = site.leader(), GRPC(front, "never")
+    for number in range(84):
+        never.put(b"%d" % number, PERCENT)
+    before = never.call("KV/DeleteRange", **under("")).header.revision - 1
+    never.put(b"small")
+    site.kill()
+    site.start()
+    # The entries of a lease grant and its expiry take longer than a compaction would.
+    lease = site.call("Lease/LeaseGrant", TTL=2).ID
+    assert until(lambda: site.call("Lease/LeaseTimeToLive", ID=lease).TTL == -1)
+    deleted = site.call("KV/Range", **under("/never/"), revision=before, keys_only=True).kvs
+    score.equal("a deletion, a small write and a restart keep the history", len(deleted), 84)
+    overwrite(member, 30)
+    score.check("writes that need the space get it", site.compacted() > 0 and not site.call("Maintenance/Alarm").alarms)
+
+
 def without_tenants():
     def delete_keys(site):
         site.call("KV/Compact", revision=site.call("KV/DeleteRange", key=b"/never/k").header.revision, physical=True)
@@ -147,4 +165,4 @@ def without_tenants():
         score.equal("%s: and keeps its history" % remove.__name__, site.compacted(), before)
 
 
-score.run([one_member, three_members, bursts_after_restarts, no_more_than_needed, without_tenants])
+score.run([one_member, three_members, bursts_after_restarts, no_more_than_needed, only_for_writes, without_tenants])

@@ -33,6 +33,8 @@ package final class StateMachine {
   package let quota: Quota
   /// Gets the cost of a write that exceeds the quota, and returns true if a compaction may make room. It affects only replies, not state.
   package var requestSpace: (Int) -> Bool = { _ in false }
+  /// Set by each entry that needs space, even if an alarm refuses it. The owner resets it.
+  package var hasNewWrite: Bool = false
   /// Changes of the last applied entry, without those of large deletions.
   package private(set) var changes: [Change] = []
 
@@ -197,13 +199,17 @@ package final class StateMachine {
   /// no longer fits then is kept, and its caller gets the error. As etcd 3.4: etcdserver/apply.go, quotaApplierV3.
   package func admits(cost: Int) -> Bool { quota.admits(cost: cost, sizeBytes: sizeBytes) }
 
-  private func tolerates(cost: Int) -> Bool { admits(cost: cost) || requestSpace(cost) }
+  private func tolerates(cost: Int) -> Bool {
+    if cost > 0 { hasNewWrite = true }
+    return admits(cost: cost) || requestSpace(cost)
+  }
 
   /// As etcd 3.4: etcdserver/apply.go, applierV3Capped; etcdserver/corrupt.go, applierV3Corrupt.
   private func refuseUnderAlarm(_ body: InternalRaftRequest.Body) throws(RPCStatus) {
     let isFull = alarms.isActive(.nospace)
     let isCorrupt = alarms.isActive(.corrupt)
     guard isFull || isCorrupt else { return }
+    if Quota.cost(body) > 0 { hasNewWrite = true }
     switch body {
     case .put, .leaseGrant:
       throw isCorrupt ? .corrupt : .noSpace

@@ -6,11 +6,11 @@ import EtcdMVCC
 import EtcdStateMachine
 import EtcdWire
 
-/// Compacts the oldest revisions of a store with tenants before they fill it, regardless of `HistoryClaims`.
+/// Compacts the oldest revisions of a store with tenants when writes need the space, regardless of `HistoryClaims`.
 ///
-/// It decides from the store alone, so restarts and leader changes lose nothing. Two rules protect recent revisions when current keys take
-/// most of the quota: history may be as large as the free space, and one compaction removes about half of it at most. For example, with
-/// current keys at 20% of the quota, the store moves between 65% and 75%. With current keys at 80%, it moves between 85% and 90%.
+/// Only a write that arrives at a nearly full store starts it, so a deletion or a restart never costs history. Two rules protect recent
+/// revisions when current keys take most of the quota: history may be as large as the free space, and one compaction removes about half of
+/// it at most. For example, with current keys at 20% of the quota, the store moves between 65% and 95%.
 package final class HistoryTrimmer {
   /// Called after each compaction with its revision, and the prefixes of the tenants that had not compacted that far.
   package var onTrim: (Int64, [Bytes]) -> Void = { _, _ in }
@@ -24,6 +24,8 @@ package final class HistoryTrimmer {
   private var pausedUntil: Instant?
   /// The cost of the largest write that has not fit since the last decision.
   private var neededBytes: Int64 = 0
+  /// A write has arrived at a nearly full store since the last decision.
+  private var isWanted: Bool = false
   /// The store is full, and has no history that is worth compacting.
   private var isExhausted: Bool = false
   private var lastSearch: (hasTenants: Bool, time: Instant)?
@@ -52,6 +54,7 @@ package final class HistoryTrimmer {
 
   /// Requests space for a write that exceeds the quota. False if none is to be expected, so that the alarm is due.
   package func requestSpace(cost: Int) -> Bool {
+    isWanted = true
     guard !isExhausted, !state.alarms.isActive(.nospace) else { return false }
     if lastSearch?.hasTenants == false { lastSearch = nil }
     guard hasTenants() else { return false }
@@ -65,7 +68,12 @@ package final class HistoryTrimmer {
     guard let quota = state.quota.limitBytes else { return }
     let size = state.sizeBytes + neededBytes
     let percent = member.status.isLeader ? Limits.Trimming.leaderPercent : Limits.Trimming.followerPercent
-    guard size >= quota / 100 * percent, hasTenants() else { return decided(isExhausted: false) }
+    if exchange(&state.hasNewWrite, with: false) { isWanted = true }
+    let isNearlyFull =
+      size >= quota / 100 * percent
+      || !state.quota.hasSpaceAgain(sizeBytes: size) && state.alarms.isActive(.nospace)
+    guard isNearlyFull, hasTenants() else { return decided(isExhausted: false) }
+    guard isWanted else { return }
     if store.isCompacting {
       // One tenant's slow reader must not stop the writes of all.
       if store.nextCompaction != nil, !state.quota.hasSpaceAgain(sizeBytes: size) { store.overridePins() }
@@ -99,12 +107,16 @@ package final class HistoryTrimmer {
     }
     let target = scan.bytes >= allowed ? scan.revision(freeing: min(excess, scan.bytes / 2)) : nil
     decided(isExhausted: target == nil && free <= 0)
-    if let target { compact(at: target) }
+    guard let target else { return }
+    // The write still needs the space if this compaction waits for a slow reader, or frees too little.
+    isWanted = true
+    compact(at: target)
   }
 
   private func decided(isExhausted: Bool) {
     self.isExhausted = isExhausted
     neededBytes = 0
+    isWanted = false
   }
 
   private func compact(at revision: Int64) {

@@ -3,10 +3,10 @@ import EtcdBase
 extension Limits {
   /// How a store with tenants gives up history to stay within its quota. Percentages are of the quota.
   package enum Trimming {
-    /// The leader begins here, below the warning about the quota.
-    static var leaderPercent: Int64 { 75 }
+    /// The leader begins with a write that arrives here. The rest of the quota takes the writes that arrive during the compaction.
+    static var leaderPercent: Int64 { 95 }
     /// Other members begin later, so they act only if the leader has a larger quota or an earlier release.
-    static var followerPercent: Int64 { 85 }
+    static var followerPercent: Int64 { 98 }
     /// Each compaction visits every key, so it should free a good part of the quota.
     static var goalPercent: Int64 { 65 }
     /// With less history than this, the store is full of current keys.
