@@ -157,6 +157,7 @@ extension Member {
       peers.input.appendStats.becameLeader(driver.id, wall: loop.wallNanoseconds, clock: loop.clock)
     case .leaderChanged:
       peers.leaderChanged()
+      housekeeping.space.alarms.leaderChanged(to: MemberID(driver.leaderID))
       if driver.leaderID != 0 { context.metrics.leaderChanges += 1 }
     case .snapshotInstalled:
       peers.linkPeers()

@@ -58,8 +58,9 @@ final class Housekeeping {
     space = SpaceMonitor(member, requests.admission, storage: driver)
     defragmenter = AutoDefragmenter(member, storage: driver, services.defragmenter, peers.transport)
     // The cluster knows this member, and the log of earlier runs is applied: clients may come.
-    publisher = Publisher(member, mayPublish: checks.history.isSettled) {
+    publisher = Publisher(member, mayPublish: checks.history.isSettled) { [space] in
       requests.admission.recallAlarm()
+      space.alarms.recall()
       member.history.beganServing()
       checks.history.save()
       checks.noteMembers(now: member.loop.now)

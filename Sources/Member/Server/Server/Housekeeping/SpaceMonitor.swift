@@ -24,6 +24,7 @@ protocol StorageSpace: AnyObject {
 
 /// Watches the quota and the disks: warns before the quota is reached, and tells the replica when a disk is full.
 final class SpaceMonitor {
+  let alarms: AlarmSweeper
   private let stateMachine: StateMachine
   private let admission: WriteAdmission
   private unowned let status: any ReplicaStatus
@@ -35,6 +36,7 @@ final class SpaceMonitor {
 
   init(_ member: MemberContext, _ admission: WriteAdmission, storage: any StorageSpace) {
     stateMachine = member.stateMachine
+    alarms = AlarmSweeper(member)
     self.admission = admission
     status = member.status
     self.storage = storage
@@ -57,6 +59,7 @@ final class SpaceMonitor {
     }
     didWarnOfQuota = isNearlyFull
     admission.disarmIfThereIsSpace(isBusy: isBusy)
+    alarms.step(isBusy: isBusy)
   }
 
   func logSpaceChanged(_ space: LogSpace) {

@@ -119,7 +119,9 @@ final class WriteAdmission {
   /// - Parameter isBusy: entries are not applied yet. The alarm may be among them.
   func disarmIfThereIsSpace(isBusy: Bool) {
     let size: Int64 = stateMachine.sizeBytes
-    guard ownsAlarm, !isProposing, !isDiskShort, stateMachine.quota.hasSpaceAgain(sizeBytes: size) else {
+    // A full disk stops the writes of the cluster only while this member leads.
+    let isBlocking = isDiskShort && (status.isLeader || status.leaderID == 0)
+    guard ownsAlarm, !isProposing, !isBlocking, stateMachine.quota.hasSpaceAgain(sizeBytes: size) else {
       return
     }
     guard hasAlarm else {
