@@ -206,6 +206,22 @@ def separate_volumes(score):
         score.equal("a damaged record is replaced by its copy", json.load(reply).get("history"), json.loads(former)["record"]["history"])
 
 
+def old_wal_after_a_restore(score):
+    for lacks in ([], ["member/snap/history"], ["member/snap/history", "../wal/.history"]):
+        folder = scratch("volumes")
+        os.mkdir(folder)
+        member = Server(OURS, flags=["--wal-dir", folder + "/wal"], data=folder + "/data")
+        path = save(member)
+        Client(member.endpoint).call("KV/Put", key=b"k")
+        member.stop()
+        shutil.rmtree(member.data)
+        assert run([OURUTL, "snapshot", "restore", path, "--data-dir", member.data])[0] == 0
+        # Go etcd and its tools write neither file.
+        for name in lacks:
+            os.remove(os.path.join(member.data, name))
+        score.check("the old WAL is refused without %s" % lacks, "from before that restore" in last_words(member.start(wait=False)), member.tail())
+
+
 def snapshots_of_one_revision(score):
     cluster = filled(Cluster([OURS] * 3, STEADY))
     odd, *others = cluster.members
@@ -435,5 +451,5 @@ def rebuilt_in_place(score):
 
 
 Score("histories").run([identity, emptied_majority, late_objection, strangers_of_go, unrestored_go_member, forced_minority, rolled_back_majority, restores,
-                        witness_unknown_to_candidate, separate_volumes, snapshots_of_one_revision, majority_without_logs,
+                        witness_unknown_to_candidate, separate_volumes, old_wal_after_a_restore, snapshots_of_one_revision, majority_without_logs,
                         witness_of_a_single_member, second_cluster, rebuilt_in_place, quarantine, crash, lagging_source, stranger_as_source])

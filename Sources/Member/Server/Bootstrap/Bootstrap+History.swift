@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
@@ -8,6 +9,7 @@ import EtcdPeers
 import EtcdPlatform
 import EtcdRecovery
 import EtcdStateMachine
+import EtcdStoreFiles
 import EtcdWAL
 import EtcdWire
 
@@ -54,6 +56,11 @@ extension Bootstrap {
     func text(_ record: CopyRecord) -> String {
       "data directory \(record.directory.hex) (history \(record.history?.name ?? "unknown"))"
     }
+    if try hasOldLogBesideRestoredStore() {
+      throw BootstrapError.refused(
+        "the store in \(directory.snap) was restored from a snapshot, but the WAL in \(directory.wal) is from before that restore, and would "
+          + "undo it. Nothing was changed. \(renderer.advice(.restoreWithWAL(directory.wal)))")
+    }
     let problem: String
     switch try recordFiles.mismatch() {
     case nil: return
@@ -65,6 +72,21 @@ extension Bootstrap {
       "the WAL in \(directory.wal) belongs to \(problem). Nothing was changed. "
         + "\(renderer.advice(.checkDirectories(record: recordFiles.copy.path))). \(repairAdvice())"
     )
+  }
+
+  /// Every restore tool writes a bbolt file, and a log that ends in term 1. A member converts or changes that file when it first runs.
+  private func hasOldLogBesideRestoredStore() throws -> Bool {
+    guard disk.hasWAL(in: directory.wal), (try? StoreFile.kind(of: storePath, engine)) == .bolt,
+      let index = try? OfflineStore.consistentIndex(of: storePath, engine: engine)
+    else { return false }
+    let snapshots = SnapStore(disk, directory: directory.snap, log: .silent)
+    let isFresh = (try? snapshots.load(SnapName(term: 1, index: index))) != nil
+    let hasLostRecord = recordFiles.copy.read() != nil && recordFiles.original.read()?["directory"] == nil
+    guard isFresh || hasLostRecord else { return false }
+    do { return try LogRepair(disk, wal: directory.wal, snapshots, options: walOptions).end().term > 1 } catch {
+      if case .disk = error { throw error }
+      return true
+    }
   }
 
   /// Asks the other members of `--initial-cluster` before a new cluster is bootstrapped. Refuses if this member has taken part before,

@@ -92,6 +92,9 @@ package indirect enum Remedy: Hashable, Sendable {
   case discardOtherCluster
   case replaceRunningCluster
   case readCopy(path: String)
+  case addDropped(String, peerURLs: [String], isWitness: Bool)
+  case giveUpDropped(size: Int)
+  case restoreWithWAL(String)
   case startFormerMembers
   case changeBackupDirectory
   case alignJoinSettings, rename, correctPeerURL, addMachines
