@@ -71,6 +71,25 @@ private func refusal(_ body: () throws -> Any?) -> String {
       "c/m/last", history(12, .restored, from: root, at: 10, first: 110, began: 200), 110...112, start: 200)
   }
 
+  /// The former members write a little longer than the new one, or their clocks are ahead.
+  @Test(arguments: [(25, 0), (20, 100_000)] as [(Int64, Int64)])
+  func `a replaced timeline is no rival`(lastRevision: Int64, clockError: Int64) throws {
+    var successor = history(11, .restored, from: root, at: 10, first: 110, began: 20)
+    successor.replaced = [.init(timeline: root.timeline, revision: 20)]
+    try target.add("c/m/root", root, 1...lastRevision, start: clockError)
+    try target.add("c/m/new", successor, 110...112, start: 20)
+    #expect(try chosen() == "c/m/new")
+    #expect(try chosen(named: root.name) == "c/m/root")
+  }
+
+  @Test func `a replaced timeline that has kept running is a rival`() throws {
+    var successor = history(11, .restored, from: root, at: 10, first: 1_000, began: 20)
+    successor.replaced = [.init(timeline: root.timeline, revision: 20)]
+    try target.add("c/m/root", root, 1...200, start: 0)
+    try target.add("c/m/new", successor, 1_000...1_180, start: 20)
+    #expect(refusal { try chosen() }.contains("ran at the same time"))
+  }
+
   @Test func `the timeline that ran last is followed through its branch point`() throws {
     try restoreTwice()
     #expect(try chosen() == "c/m/last" && chosen(.revision(111)) == "c/m/last")

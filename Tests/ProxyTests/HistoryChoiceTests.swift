@@ -43,6 +43,29 @@ import Testing
     }
   }
 
+  @Test func `a recorded successor wins against a member of the replaced timeline, whatever the clocks say`() {
+    var successor = Self.identity(cluster: 8, timeline: 3, parent: 1, began: 5)
+    successor.history?.replaced = [History.Ancestor(timeline: RandomID(2), revision: 9)]
+    for remembered in [restored, nil] {
+      var proxy = Proxy(remembering: remembered)
+      proxy.see(successor, restored, restored)
+      #expect(proxy.followed == successor)
+      proxy.see(nil, nil, restored)
+      proxy.wait(.seconds(100_000))
+      #expect(proxy.followed == successor)
+    }
+  }
+
+  @Test func `a successor at an address that is only remembered is not followed`() {
+    var successor = restored
+    successor.history?.replaced = [History.Ancestor(timeline: RandomID(1), revision: 9)]
+    var proxy = Proxy(remembering: own)
+    proxy.choice.configured = [2]
+    proxy.see(successor, successor, own)
+    proxy.wait(.seconds(100_000))
+    #expect(proxy.followed == own)
+  }
+
   @Test func `one member keeps the proxy with its history against any majority`() {
     for other in [stranger, restored] {
       var proxy = Proxy(remembering: own)

@@ -6,21 +6,19 @@ extension History {
     guard let system = RandomID(json: json["system"]), let timeline = RandomID(json: json["timeline"]) else {
       return nil
     }
-    let ancestors = (json["ancestors"]?.array ?? []).prefix(Limits.History.ancestors).map {
-      Ancestor(timeline: RandomID(json: $0["timeline"]), revision: $0["revision"]?.int64 ?? 0)
-    }
     self.init(
       system: system, timeline: timeline, origin: Origin(json: json["origin"]) ?? .upgraded,
-      ancestors: ancestors, firstRevision: json["firstRevision"]?.int64 ?? 0,
+      ancestors: History.Ancestor.list(json["ancestors"]), firstRevision: json["firstRevision"]?.int64 ?? 0,
       beganSeconds: json["began"]?.int64 ?? 0)
+    replaced = History.Ancestor.list(json["replaced"])
   }
 
   package var json: JSONValue {
     JSONValue([
       "system": system.json, "timeline": timeline.json, "origin": .string(origin.rawValue),
-      "ancestors": .array(
-        ancestors.map { JSONValue(["timeline": $0.timeline?.json, "revision": .integer($0.revision)]) }),
+      "ancestors": .array(ancestors.map(\.json)),
       "firstRevision": .integer(firstRevision), "began": .integer(beganSeconds),
+      "replaced": replaced.isEmpty ? nil : .array(replaced.map(\.json)),
     ])
   }
 }
@@ -33,14 +31,26 @@ extension Branch {
     self.init(
       origin: origin, parent: json["parent"].flatMap { History(json: $0) }, revision: revision,
       firstRevision: firstRevision)
+    replaced = History.Ancestor.list(json["replaced"])
   }
 
   package var json: JSONValue {
     JSONValue([
       "origin": .string(origin.rawValue), "parent": parent?.json, "revision": .integer(revision),
       "firstRevision": .integer(firstRevision),
+      "replaced": replaced.isEmpty ? nil : .array(replaced.map(\.json)),
     ])
   }
+}
+
+extension History.Ancestor {
+  fileprivate static func list(_ json: JSONValue?) -> [Self] {
+    (json?.array ?? []).prefix(Limits.History.ancestors).map {
+      Self(timeline: RandomID(json: $0["timeline"]), revision: $0["revision"]?.int64 ?? 0)
+    }
+  }
+
+  fileprivate var json: JSONValue { JSONValue(["timeline": timeline?.json, "revision": .integer(revision)]) }
 }
 
 extension History.Origin {

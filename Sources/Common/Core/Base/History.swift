@@ -34,6 +34,9 @@ package struct History: Hashable, Sendable {
   package var origin: Origin
   /// The parent first. Bounded by `Limits.History.ancestors`.
   package var ancestors: [Ancestor]
+  /// The timelines that `etcdctl cluster restore` or `recover` has replaced with this one, or with one that it replaced in turn. Each has
+  /// the last revision that the operator has seen there, or 0. Bounded by `Limits.History.ancestors`.
+  package var replaced: [Ancestor] = []
   /// The store's revision when the timeline began. After `--bump-revision` it is higher than the branch point.
   package var firstRevision: Int64
   /// When the timeline began, in seconds since 1970, by the clock of one member.
@@ -63,6 +66,11 @@ package struct History: Hashable, Sendable {
     system == other.system && timeline == other.timeline
   }
 
+  /// The last revision that an operator has knowingly given up in `other`; nil unless this timeline has replaced it.
+  package func lastRevision(replacedIn other: RandomID) -> Int64? {
+    replaced.first { $0.timeline == other }?.revision
+  }
+
   /// The last revision that this timeline shares with `other`, if it descends from it.
   package func branchPoint(from other: RandomID) -> Int64? {
     ancestors.firstIndex { $0.timeline == other }.flatMap { ancestors[...$0].map(\.revision).min() }
@@ -79,6 +87,8 @@ package struct Branch: Hashable, Sendable {
   package var revision: Int64
   /// The store's revision at the start of the new timeline.
   package var firstRevision: Int64
+  /// See `History.replaced`.
+  package var replaced: [History.Ancestor] = []
 
   package init(origin: History.Origin, parent: History?, revision: Int64, firstRevision: Int64) {
     self.origin = origin

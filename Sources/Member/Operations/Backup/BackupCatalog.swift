@@ -38,10 +38,13 @@ package struct BackupCatalog {
 
   // MARK: Choosing
 
-  /// - Parameter wanted: a system, a timeline, both as `History.name` has them, or `unknown`. Empty: the timeline that ran last.
+  /// - Parameter wanted: a system, a timeline, both as `History.name` has them, or `unknown`. Empty: the timeline that ran last,
+  ///   of those that no other has replaced.
   package func lineage(named wanted: String = "") throws(BackupError) -> BackupLineage {
     if timelines.isEmpty { throw BackupError("there are no backups") }
-    let candidates: [BackupTimeline] = wanted.isEmpty ? try onlySystem() : try timelines(named: wanted)
+    let named: [BackupTimeline] = wanted.isEmpty ? try onlySystem() : try timelines(named: wanted)
+    let current: [BackupTimeline] = named.filter { former in !named.contains { $0.hasReplaced(former) } }
+    let candidates: [BackupTimeline] = current.isEmpty ? named : current
     guard let last: BackupTimeline = candidates.last else { broken("no timeline to choose from") }
     if last.label == nil { try refuseTwins(in: last) }
     var lineage: BackupLineage = lineage(of: last)
@@ -149,6 +152,19 @@ package struct BackupCatalog {
 
   private func refusal(_ reason: String) -> BackupError {
     BackupError("\(reason). Choose one:" + timelines.map { "\n  " + $0.summary }.joined())
+  }
+}
+
+extension BackupTimeline {
+  /// After a forced takeover, the former members may have kept running. Later writes show that, and the choice is then open again.
+  fileprivate func hasReplaced(_ other: BackupTimeline) -> Bool {
+    guard let history, let last = other.label.flatMap({ history.lastRevision(replacedIn: $0.timeline) }) else {
+      return false
+    }
+    let lastWrite: BackupTime? = other.files.filter { $0.revision == other.highestRevision }.map(\.through)
+      .min()
+    return other.highestRevision <= last
+      || lastWrite ?? history.began <= history.began + Limits.Backup.takeoverSlack
   }
 }
 

@@ -88,6 +88,8 @@ extension Limits.Backup {
   static var damagedFiles: Int { 16 }
   /// Two timelines that ran side by side, and were last written within this time of each other, may both still be running.
   static var rivalTime: TimeSpan { .seconds(60 * 60) }
+  /// The last writes of a replaced timeline may seem this much later than the start of its successor, because clocks differ.
+  static var takeoverSlack: TimeSpan { .seconds(60) }
   /// A file with keys has a few lines, and so has the output of `credential_process`.
   static var credentialsBytes: Int { 64 * 1024 }
   /// `credential_process` is killed after this time: no backup is copied while it runs.

@@ -83,9 +83,17 @@ package struct CopyRecord: Equatable, Sendable {
   }
 
   /// Begins a new timeline for `--force-new-cluster`. Its branch point is known only after the log is replayed.
-  package mutating func force() {
+  ///
+  /// - Parameter replacesParent: false for the flag itself, which also serves to start a copy beside its running original.
+  package mutating func force(replacesParent: Bool = false) {
     if branch == nil {
-      claim = .branching(Branch(origin: .forced, parent: history, revision: 0, firstRevision: 0))
+      var new = Branch(origin: .forced, parent: history, revision: 0, firstRevision: 0)
+      if replacesParent, let history {
+        new.replaced = Array(
+          ([History.Ancestor(timeline: history.timeline, revision: 0)] + history.replaced).prefix(
+            Limits.History.ancestors))
+      }
+      claim = .branching(new)
     }
     (lineage, participants, hasServed, isIndependent) = (LogLineage(), [:], false, true)
     restoredContent = nil

@@ -96,10 +96,14 @@ extension Branch {
   func history(drawn timeline: RandomID, system: RandomID, at seconds: Int64) -> History {
     let ancestors =
       [History.Ancestor(timeline: parent?.timeline, revision: revision)] + (parent?.ancestors ?? [])
-    return History(
+    var history = History(
       system: parent?.system ?? system, timeline: timeline, origin: origin,
       ancestors: Array(ancestors.prefix(Limits.History.ancestors)), firstRevision: firstRevision,
       beganSeconds: seconds)
+    history.replaced = replaced
+    // A recovery gives up nothing that this member has, and learns its last revision only by replaying the log.
+    if origin == .forced, !replaced.isEmpty { history.replaced[0].revision = revision }
+    return history
   }
 
   /// Whether `history` may have begun with the same data as this branch.

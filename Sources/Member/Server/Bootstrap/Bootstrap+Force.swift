@@ -62,7 +62,7 @@ extension Bootstrap {
     _ = try log.wal.flush(mustSync: true)
     entries = forced.entries
     state = forced.state
-    copy.force()
+    copy.force(replacesParent: recoveryBump != nil)
     try recordFiles.write(copy)
     try repairFiles.write(cluster: nil)
     try repairFiles.write(damage: nil)

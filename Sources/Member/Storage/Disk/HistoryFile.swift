@@ -24,6 +24,9 @@ package struct HistoryFile {
   /// For tools that read a stopped member's directory. Nil if the history is unknown.
   package var history: History? { read()?["history"].flatMap { History(json: $0) } }
 
+  /// Nil once the timeline has an identity.
+  package var branch: Branch? { read()?["branch"].flatMap { Branch(json: $0) } }
+
   /// For tools that create a data directory from a snapshot or a backup. Its first start continues from here.
   package func write(branch: Branch) throws(DiskError) { try write(JSONValue(["branch": branch.json])) }
 }

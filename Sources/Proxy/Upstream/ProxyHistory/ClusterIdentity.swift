@@ -31,9 +31,15 @@ package struct ClusterIdentity: Hashable, Sendable {
     return !history.isSameTimeline(as: theirs)
   }
 
-  /// An operator has replaced `other` by this timeline, with a restore or a forced new cluster. That includes a second restore from the
-  /// same snapshot, which is a sibling of the first.
+  /// This timeline records that `etcdctl cluster restore` or `recover` has put it in the place of `other`.
+  package func replaces(_ other: ClusterIdentity) -> Bool {
+    other.history.flatMap { history?.lastRevision(replacedIn: $0.timeline) } != nil
+  }
+
+  /// This timeline is later than `other`. The offline tools record only the parent, so the clocks decide between two of their restores from
+  /// the same snapshot.
   package func succeeds(_ other: ClusterIdentity) -> Bool {
+    if replaces(other) || other.replaces(self) { return replaces(other) }
     guard let history, let theirs = other.history, history.system == theirs.system else { return false }
     if history.branchPoint(from: theirs.timeline) != nil { return true }
     return theirs.branchPoint(from: history.timeline) == nil && history.beganSeconds > theirs.beganSeconds

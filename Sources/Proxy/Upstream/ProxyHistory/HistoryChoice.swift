@@ -6,7 +6,8 @@ import EtcdBase
 /// honest, but some lack the history or even the cluster ID.
 ///
 /// Rules:
-/// - The proxy stays with its history while a voter of that history answers.
+/// - The proxy stays with its history while a voter of that history answers, unless a configured site reports a timeline that has replaced it.
+///   It returns to a replaced timeline only if most sites report that one.
 /// - Only a configured site can introduce another cluster. A site that is merely remembered can lead back to the same cluster, which
 ///   includes a later timeline with the same cluster ID.
 /// - The proxy moves to a later timeline at once, and to an unrelated cluster after a wait. The fewer sites report that cluster, the longer
@@ -197,6 +198,7 @@ package struct HistoryChoice<Site: Hashable> {
   }
 
   private func mayMove(to other: ClusterIdentity, from followed: ClusterIdentity) -> Bool {
+    if followed.replaces(other), share(of: other) == .minority { return false }
     if other.cluster == followed.cluster, other.succeeds(followed) { return true }
     if provisional?.former?.conflicts(with: other) == false { return true }
     return identitiesAtConfiguredSites.contains(other)
@@ -220,6 +222,10 @@ package struct HistoryChoice<Site: Hashable> {
           + "which the proxy's configuration does not name"
       }
       return dropCandidate()
+    }
+    if best.replaces(followed), identitiesAtConfiguredSites.contains(best) {
+      follow(best, isCertain: true, at: now)
+      return .moved(from: followed)
     }
     if holders > 0 {
       guard provisional != nil, support(of: best) > holders, !followed.succeeds(best) else {
@@ -345,11 +351,13 @@ package struct HistoryChoice<Site: Hashable> {
     }
   }
 
-  /// The identity that beats every conflicting one: by the number of sites, or else as the later timeline. Nil after a tie.
+  /// The identity that beats every conflicting one: as its recorded successor, by the number of sites, or else as the later timeline. Nil after a tie.
   private func strongest(_ identities: [ClusterIdentity]) -> ClusterIdentity? {
     let winners: [ClusterIdentity] = identities.filter { one in
       identities.filter(one.conflicts).allSatisfy { other in
-        support(of: one) > support(of: other) || support(of: one) == support(of: other) && one.succeeds(other)
+        if one.replaces(other) || other.replaces(one) { return one.replaces(other) }
+        return support(of: one) > support(of: other)
+          || support(of: one) == support(of: other) && one.succeeds(other)
       }
     }
     return winners.first { $0.history != nil } ?? winners.first

@@ -62,7 +62,7 @@ final class HistoryUpkeep {
     propose()
     exchange.step()
     save()
-    if let history = keeper.current, history != announced {
+    if let history = keeper.current, history.name != announced?.name {
       announced = history
       log(.info, "this member's data belongs to \(Renderer.text(of: history))")
     }
