@@ -31,7 +31,7 @@ EXEMPT = {
     "the real process: its log, its crashes, and what it passes to the next program": [
         "Common/Telemetry/Telemetry/LogRelay.swift", "Common/Core/Base/Invariant.swift", "Common/Core/Base/Aging.swift",
         "Common/Core/Platform/PipedFiles.swift", "Common/Network/Event/ListeningSockets.swift", "Common/Lifecycle/",
-        "Member/Server/Server/Repair/Restart.swift", "Member/Operations/JoinHost/RunLobby.swift"],
+        "Member/Server/Server/Repair/Restart.swift"],
 }
 
 

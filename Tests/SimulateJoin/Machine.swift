@@ -216,7 +216,7 @@ final class Machine {
     switch step {
     case .wait(let text): wait(text)
     case .start: becomeMember(check.routes)
-    case .setAside(let text):
+    case .setAside(let text), .follow(_, let text):
       world.note("\(title) sets its data aside: \(text)", counting: "copies set aside")
       volume.data!.cluster.checkSettingAside(self)
       setDataAside()

@@ -20,6 +20,8 @@ package protocol ServerProcess: SendableMetatype {
   func openLog(_ settings: Settings, notes: [ConfigNote]) throws(LogSinkFailure) -> Log
   /// The reasons why a start with these settings would fail on this machine, and other remarks.
   static func obstacles(to settings: any ProgramSettings) -> (found: [String], remarks: [String])
+  /// Why this process cannot create files in a directory, which need not exist yet.
+  func obstacle(toWritingIn path: String) -> String?
   /// Enables a member to execute its program again for a repair. Returns the reason if the previous program has done that.
   func prepareRestart() -> Restart.Reason?
 }

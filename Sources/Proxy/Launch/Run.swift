@@ -29,7 +29,7 @@ func run(_ settings: Settings, _ configuration: LiveConfiguration, _ log: Log, i
 
   func member() -> ProgramEnd {
     if let end = runLobby(
-      settings, configuration, log: log,
+      settings, configuration, log: log, obstacleToWriting: process.obstacle(toWritingIn:),
       runProxy: { runProxy($0, configuration, log: log, seed: seed, companion: $1) })
     {
       return end

@@ -32,15 +32,17 @@ PROXIES = [
     *each("namespaces", "isolation foreign_keys"), "leasing others", *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
     *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
     *each("proxy_operation", "probes reload_mode earlier_release"), "proxy_saved_state shared_directory", "member_roles promotion",
-    *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"), "tenant_history no_more_than_needed",
+    *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"),
+    *each("tenant_history", "no_more_than_needed only_for_writes"),
     *each("namespace_replies", "relative_keys empty_key"),
     *each("live_watches", "oversized as_at_a_member read_your_writes behind_go_proxy compacted_at_go_member mirror_without_access wrong_password"),
     "member_metrics client_port", "unsent_writes", "proxy_history restores", *each("upstream_matrix", "frozen cut_off_proxy")]
 
 CLUSTERS = [
     *each("membership", "changes removed"), *each("join", "bootstrap lost_volume clone"), "recovery_commands lost_majority",
-    "recovery_plan running_cluster", "system_trust",
-    *each("witness", "clients changes"), "leader_priority highest", *each("histories", "restores second_cluster"), "peer_handshakes",
+    "recovery_plan running_cluster", *each("takeovers", "without_the_name missing_majority earlier_release witness going_back under_load"),
+    "ended_alarms", "system_trust",
+    *each("witness", "clients changes"), "leader_priority highest", *each("histories", "restores second_cluster old_wal_after_a_restore"), "peer_handshakes",
     "phases no_quorum", "large_stores cold_restart"]
 
 TOOLS = [

@@ -10,6 +10,8 @@ struct AddressCache {
     var usedAt: Instant
     var searchList: Resolver.SearchList = .asConfigured
     var last: (result: Resolver.Addresses, until: Instant)?
+    /// The result is from the previous program of this process, which had the same rule for the search list.
+    var isInherited: Bool = false
 
     var isGood: Bool { if case .success = last?.result { true } else { false } }
     /// The lowest is evicted first, so that names that do not resolve cannot displace known addresses.
@@ -20,6 +22,21 @@ struct AddressCache {
   private var entries: [String: Entry] = [:]
 
   var count: Int { entries.count }
+
+  /// The last good results for the names that were used last.
+  var recentResults: [String: [SocketAddress]] {
+    let recent = entries.filter(\.value.isGood).sorted { ($0.value.usedAt, $0.key) > ($1.value.usedAt, $1.key) }
+    return Dictionary(uniqueKeysWithValues: recent.prefix(Limits.Resolver.inheritedHosts).map { ($0, $1) })
+      .compactMapValues { try? Array($0.last?.result.get().prefix(Limits.Resolver.inheritedAddresses) ?? []) }
+  }
+
+  /// Adds a result that serves only while no name server replies.
+  mutating func storeStale(_ addresses: [SocketAddress], for name: String, at now: Instant) {
+    use(name, at: now) {
+      $0.last = (.success(addresses), now)
+      $0.isInherited = true
+    }
+  }
 
   /// The cached result, if it is fresh.
   mutating func freshResult(for name: String, at now: Instant) -> Resolver.Addresses? {
@@ -40,7 +57,10 @@ struct AddressCache {
     if case .failure(let failure) = result, failure.isTemporary, let stale = staleResult(for: name, at: now) {
       return stale
     }
-    use(name, at: now) { $0.last = (result, now + Limits.Resolver.cacheTime) }
+    use(name, at: now) {
+      $0.last = (result, now + Limits.Resolver.cacheTime)
+      $0.isInherited = false
+    }
     return result
   }
 
@@ -50,7 +70,11 @@ struct AddressCache {
 
   /// Discards the cached result if the rule becomes stricter, because the search list may have led to another host.
   mutating func restrictSearchList(for name: String, to rule: Resolver.SearchList, at now: Instant) {
-    use(name, at: now) { if rule > $0.searchList { $0 = Entry(usedAt: now, searchList: rule) } }
+    use(name, at: now) {
+      guard rule > $0.searchList else { return }
+      $0.searchList = rule
+      if !$0.isInherited { $0.last = nil }
+    }
   }
 
   private mutating func use<Value>(_ name: String, at now: Instant, _ body: (inout Entry) -> Value) -> Value {

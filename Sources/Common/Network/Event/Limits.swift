@@ -24,6 +24,9 @@ extension Limits {
     /// Hosts whose addresses are cached, and for how long. A member whose certificate is refused, or a proxy with many
     /// clients, dials again and again. A full cache evicts the least recently used name, failures first.
     package static var cachedHosts: Int { 1_024 }
+    /// The names that a process passes to its next program, and the addresses of each. They must fit into one environment variable.
+    static var inheritedHosts: Int { 64 }
+    static var inheritedAddresses: Int { 8 }
     package static var cacheTime: TimeSpan { .seconds(1) }
     /// If no name server answers in this time, the host's last good addresses are used. As RFC 8767.
     static var staleAfterTime: TimeSpan { .seconds(1) }

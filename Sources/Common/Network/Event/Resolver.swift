@@ -96,6 +96,19 @@ package final class Resolver {
     return (try? NameService.shared.hosts.resolve(host).get())?.map { $0.with(port: port) } ?? []
   }
 
+  /// The last addresses of each host that this process has looked up. The next program of the process can `inherit` them, so that it
+  /// reaches its peers while no name server replies.
+  package static var knownAddresses: [String: [String]] {
+    NameService.shared.hosts.cache.withLock { $0.recentResults }.mapValues { $0.map(\.host) }
+  }
+
+  package static func inherit(_ known: [String: [String]]) {
+    for (name, hosts) in known {
+      let addresses = hosts.compactMap { SocketAddress(literal: $0, port: 0) }
+      NameService.shared.hosts.cache.withLock { $0.storeStale(addresses, for: name, at: EventLoop.clock) }
+    }
+  }
+
   /// Applies to all later look-ups of this name in the process, unless the name already has a stricter rule.
   package static func restrictSearchList(for name: String, to rule: SearchList) {
     NameService.shared.hosts.cache.withLock { $0.restrictSearchList(for: name, to: rule, at: EventLoop.clock) }

@@ -47,6 +47,8 @@ package final class ServerConnection {
   package unowned(unsafe) var owner: (any ServerConnectionOwner)?
   /// The common name of the certificate that the client presented; nil without a certificate. Set by the owner.
   package var certificateName: String?
+  /// The client's certificate lists addresses or host names. The check of the client's address passes for one that lists none.
+  package var certificateNamesHosts: Bool = false
   /// True if the connection uses TLS. Set by the owner.
   package var isSecure = false
   /// Calls the owner's `admits` and `exchangeEnded` for each exchange. Set before the first byte.

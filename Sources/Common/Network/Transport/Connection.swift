@@ -54,6 +54,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits || access.isLimited
     server.isSecure = tls != nil
     server.certificateName = tls?.peer?.commonName
+    server.certificateNamesHosts = tls?.peer.map { !$0.ipAddresses.isEmpty || !$0.dnsNames.isEmpty } ?? false
     socket.delegate = self
     socket.resumeReading()
   }

@@ -56,6 +56,8 @@ package final class PeerCall {
   package private(set) var isOver = false
   /// The connection was refused: the host is up, but no process listens at the address.
   package private(set) var isRefused = false
+  /// The call has timed out on an open connection, so a process exists at the address.
+  package private(set) var isFrozen: Bool = false
   /// The connection ended before a reply, or its certificate is not good. Over TLS the cause is mostly a certificate, which no
   /// further attempt mends.
   package private(set) var rejection: ConnectionFailure?
@@ -145,6 +147,7 @@ package final class PeerCall {
   }
 
   private func timeOut() {
+    isFrozen = connection?.isConnected == true
     avoidAddress()
     end("i/o timeout")
   }

@@ -47,7 +47,10 @@ package final class PeerFetch: PeerCallOwner {
   }
 
   package func peerCallEnded(_ call: PeerCall, failure: String?) {
-    if let failure { return finish(.failure(PeerFetchFailure(text: failure, rejection: call.rejection))) }
+    if let failure {
+      return finish(
+        .failure(PeerFetchFailure(text: failure, rejection: call.rejection, isFrozen: call.isFrozen)))
+    }
     guard let reply else { return finish(.failure(PeerFetchFailure(text: "EOF"))) }
     finish(.success(reply))
   }
@@ -60,8 +63,11 @@ package struct PeerFetchFailure: Error, CustomStringConvertible {
   package var text: String
   /// How a connection with TLS ended before a reply; nil after any other failure.
   package var rejection: ConnectionFailure?
+  /// See `PeerCall.isFrozen`.
+  package var isFrozen: Bool
 
-  package init(text: String, rejection: ConnectionFailure? = nil) {
+  package init(text: String, rejection: ConnectionFailure? = nil, isFrozen: Bool = false) {
+    self.isFrozen = isFrozen
     self.text = text
     self.rejection = rejection
   }

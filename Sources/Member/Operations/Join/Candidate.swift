@@ -38,6 +38,7 @@ package struct Candidate {
     guard stored.cluster != nil || stored.membership?.isNewCluster != true else { return }
     record = stored.withoutData
     record.events = stored.events
+    if stored.cluster == nil { record.ticket = stored.ticket }
     drawID()
   }
 
@@ -107,6 +108,8 @@ package struct Candidate {
           join: .twoLeaders([leader.title, rival.title]), remedies: [.chooseHistory, .discardOtherCluster]
         ).line)
     }
+    record.note(membershipOf: leader)
+    record.dropped = leader.dropped ?? []
     (wanted, record.addresses) = (cluster, leader.seats.flatMap(\.peerURLs).sorted())
     if leader.seat(record.id) != nil {
       record.membership = InitialMembership(cluster: cluster.id, seats: leader.seats, isNewCluster: false)

@@ -44,6 +44,11 @@ package struct Seat: Equatable, Sendable, JSONRecord {
   package var title: String { name.isEmpty ? id.hex : name }
   package var isDataVoter: Bool { !isLearner && !isWitness }
 
+  /// Whether this member is the successor of a witness or a standby.
+  func takesPlace(of former: Seat) -> Bool {
+    former.isWitness ? isWitness : name == former.name || peerURLs == former.peerURLs
+  }
+
   /// Stands in for a peer URL that another process has taken over. A member needs a URL, and no two members may have the same one.
   var placeholderURL: String { "\(Self.placeholderPrefix)\(id.hex):0" }
   static let placeholderPrefix: String = "unix://address-unknown-"

@@ -17,6 +17,8 @@
 // 3. Data is set aside only if a leader with a quorum reports that the cluster no longer uses it: a leader of the same history, or of one
 //    that an operator has put in its place. Only an operator deletes it.
 // 4. The autopilot never has more voters than the size, and never lowers the failure tolerance unless the size was lowered.
+// 5. A restore or a recovery begins a timeline only after a majority of the former voters has stopped for good, unless it is forced
+//    (`Takeover`).
 //
 // The current answer for the name decides which processes these rules apply to (`NameAnswer`). A remembered or gossiped address can lead to a
 // member of the same cluster, but never to a new member or a rival.

@@ -19,8 +19,15 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
   package var events: [String] = []
   /// The histories that `etcdctl cluster recover` or `restore` has replaced with this one, oldest first. Their members set their data aside.
   package var superseded: [String] = []
-  /// The members of those histories whose data the operator saw and gave up in a restore.
-  package var givenUp: [MemberID] = []
+  /// The takeovers for which this process has stopped, and whose outcome it has not learned.
+  package var pledges: [Takeover] = []
+  /// Of the takeover that this process has carried out, or whose timeline it is about to join.
+  package var ticket: UInt64?
+  /// That takeover has left no old quorum.
+  package var isUncontested: Bool = false
+  package var known: KnownMembership?
+  /// The witness and the learners without `--join` that a takeover has left out, until they are added again or the cluster is resized.
+  package var dropped: [Seat] = []
   /// A hash of the command that began a timeline on this member. A repetition of that command finds by it that only waiting is left.
   package var receipt: String?
   /// `etcdctl cluster restore` has created this member, and its timeline has no identity yet.
@@ -38,15 +45,29 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
     self.receipt = receipt
   }
 
+  /// It keeps the earlier index of an unchanged membership, so that the record is not rewritten after every entry.
+  package mutating func note(membershipOf member: Presence) {
+    guard let new = KnownMembership(of: member), known?.isOutdated(by: new) != false,
+      new.seats != known?.seats || new.history != known?.history
+    else { return }
+    known = new
+  }
+
   /// Follows the cluster of a running member.
   package mutating func learn(from view: MemberView) {
     (cluster, yieldedTo) = (view.own.cluster, nil)
+    pledges = []
     guard let history = cluster?.history else { return }
     isRestored = false
-    if let leader = view.leader, leader.cluster == cluster, givenUp.isEmpty { givenUp = leader.givenUp }
-    let known = view.leader.flatMap { $0.cluster == cluster ? $0.superseded : nil } ?? []
+    note(membershipOf: view.own)
+    if superseded.contains(history) { ticket = nil }
+    if let leader = view.leader, !view.own.leads, leader.cluster == cluster {
+      dropped = leader.dropped ?? dropped
+    }
+    dropped.removeAll { former in view.own.seats.contains { $0.takesPlace(of: former) } }
+    let inherited = view.leader.flatMap { $0.cluster == cluster ? $0.superseded : nil } ?? []
     // Its own history is left over from a recovery that did not take place.
-    superseded = (known + superseded).withoutDuplicates.filter { $0 != history }.suffix(
+    superseded = (inherited + superseded).withoutDuplicates.filter { $0 != history }.suffix(
       Limits.History.ancestors)
   }
 
@@ -54,6 +75,7 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
   package var withoutData: JoinRecord {
     var record = JoinRecord()
     (record.knownCluster, record.addresses) = (cluster?.name ?? knownCluster, addresses)
+    record.known = known
     return record
   }
 
@@ -62,7 +84,9 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
       JSONField("id", \.id), JSONField("knownCluster", \.knownCluster), JSONField("addresses", \.addresses),
       JSONField("membership", \.membership), JSONField("cluster", \.cluster), JSONField("peerURLs", \.peerURLs),
       JSONField("size", \.size), JSONField("events", \.events), JSONField("superseded", \.superseded),
-      JSONField("yieldedTo", \.yieldedTo), JSONField("unmanaged", \.unmanaged), JSONField("givenUp", \.givenUp),
+      JSONField("yieldedTo", \.yieldedTo), JSONField("unmanaged", \.unmanaged), JSONField("pledges", \.pledges),
+      JSONField("ticket", \.ticket), JSONField("isUncontested", \.isUncontested),
+      JSONField("known", \.known), JSONField("dropped", \.dropped),
       JSONField("receipt", \.receipt), JSONField("isRestored", \.isRestored),
     ]
   }

@@ -29,6 +29,14 @@ extension Limits.Join {
   package static var stableTime: TimeSpan { .seconds(2) }
   /// An absence up to this long is treated as a restart: no standby is called in, and no lost quorum is reported.
   package static var restartTime: TimeSpan { .seconds(10) }
+  /// A takeover that has enough pledges waits this long for the remaining ones.
+  static var pledgeTime: TimeSpan { .seconds(5) }
+  /// A takeover without enough pledges is withdrawn after this time. The members that have pledged do not serve meanwhile.
+  static var takeoverTime: TimeSpan { .seconds(15) }
+  /// The coordinator reports the reason for a withdrawal for this long, so that `etcdctl` can fetch it, also through another process.
+  static var withdrawalTime: TimeSpan { .seconds(2) }
+  /// A process has several pledges only if the coordinators of the earlier ones are unreachable.
+  static var pledges: Int { 8 }
   /// The start of 2025. Neither this value nor the next may ever grow, because later timelines would begin below earlier ones.
   static var revisionEpoch: TimeSpan { .seconds(1_735_689_600) }
   /// Allows for an average of 100,000 revisions per second. For 30 years, revisions stay within the 14 digits that Lua prints exactly.

@@ -48,6 +48,19 @@ package struct Presence: Equatable, Sendable {
   /// It is carrying out `etcdctl cluster restore`.
   package var isRestoring: Bool = false
 
+  // Takeovers
+  /// False for releases before 0.6.0, without `--join`, and for data whose history is unknown.
+  package var canPledge: Bool = false
+  /// The takeover that this process announces.
+  package var takeover: Takeover?
+  /// Its stored pledges. It reports them only while they keep it out of Raft.
+  package var pledges: [Takeover] = []
+  /// See `JoinRecord.ticket`.
+  package var ticket: UInt64?
+  package var known: KnownMembership?
+  /// See `JoinRecord.dropped`. Nil from releases before 0.6.0.
+  package var dropped: [Seat]?
+
   // Processes with data
   package var seats: [Seat] = []
   /// Its peer URLs are not those that the cluster has recorded.
@@ -64,8 +77,6 @@ package struct Presence: Equatable, Sendable {
   package var isForcing: Bool = false
   /// See `JoinRecord.superseded`.
   package var superseded: [String] = []
-  /// See `JoinRecord.givenUp`.
-  package var givenUp: [MemberID] = []
   /// See `JoinRecord.receipt`.
   package var receipt: String?
   /// Of a member: its encoded `LogLineage`, which shows whether two committed logs of one history have forked.
@@ -110,8 +121,20 @@ package struct Presence: Equatable, Sendable {
 
   /// Whether an operator has replaced the history of the other process with that of this one.
   func supersedes(_ other: Presence) -> Bool {
-    guard let history = cluster?.history, let theirs = other.cluster?.history else { return false }
+    // A new learner knows its history only from the leader that has admitted it.
+    let admittedTo = other.stage == .empty || !other.superseded.isEmpty ? nil : other.known?.history
+    guard let history = cluster?.history, let theirs = other.cluster?.history ?? admittedTo else {
+      return false
+    }
     return history != theirs && superseded.contains(theirs)
+  }
+
+  /// Whether a takeover shows that this process must join the timeline of the other, whatever the name resolves to.
+  func isBound(to successor: Presence) -> Bool {
+    guard successor.stage == .member, let theirs = successor.ticket else { return false }
+    if stage == .empty, ticket == theirs || pledges.contains(where: { $0.ticket == theirs }) { return true }
+    return successor.supersedes(self)
+      && known?.seats.contains { $0.name == successor.name && $0.peerURLs == successor.peerURLs } == true
   }
 
   /// It leads, or follows a leader. A learner never campaigns, so it may name a leader that is long gone.
@@ -164,8 +187,10 @@ extension Presence: JSONRecord {
       JSONField("isRestoring", \.isRestoring),
       JSONField("revision", \.revision),
       JSONField("isForcing", \.isForcing),
-      JSONField("superseded", \.superseded), JSONField("givenUp", \.givenUp), JSONField("receipt", \.receipt),
-      JSONField("keys", \.keys),
+      JSONField("superseded", \.superseded), JSONField("receipt", \.receipt),
+      JSONField("keys", \.keys), JSONField("canPledge", \.canPledge), JSONField("takeover", \.takeover),
+      JSONField("pledges", \.pledges), JSONField("ticket", \.ticket), JSONField("known", \.known),
+      JSONField("dropped", \.dropped),
     ]
   }
 }

@@ -10,9 +10,16 @@ package struct StartCheck {
     case start
     /// Move the data aside for this reason, and go on as a candidate.
     case setAside(String)
+    /// The same, because this member's timeline has replaced the history of the data.
+    case follow(Presence, reason: String)
   }
 
   package static let restoreReason: String = "an operator has replaced it with restored data"
+
+  static func reason(recoveredBy successor: Presence) -> String {
+    "an operator has recovered the cluster without this member, and \(successor.name) leads it now. "
+      + "This data may have acknowledged writes that the cluster lacks"
+  }
 
   package private(set) var presence: Presence
   /// For the member that starts.
@@ -54,10 +61,7 @@ package struct StartCheck {
       presence, peers: peers.filter { $0.stage == .member } + peers.filter { $0.stage == .starting }, survey,
       former: routes, now: now)
     if let successor = others.first(where: { $0.leads && $0.supersedes(presence) }) {
-      if successor.givenUp.contains(presence.id) { return .setAside(Self.restoreReason) }
-      return .setAside(
-        "an operator has recovered the cluster without this member, and \(successor.name) leads it now. "
-          + "This data may have acknowledged writes that the cluster lacks")
+      return .follow(successor, reason: Self.reason(recoveredBy: successor))
     }
     let leader = peers.first {
       $0.leads && $0.cluster?.history != nil && (isNew || $0.cluster == presence.cluster)

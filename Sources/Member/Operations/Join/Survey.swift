@@ -56,6 +56,7 @@ package struct Survey {
     var lastSeen: Sighting?
     /// The process that replied last has nothing to do with this one.
     var isOutsider: Bool = false
+    var isFrozen: Bool = false
   }
 
   /// The owner keeps it current.
@@ -119,8 +120,10 @@ package struct Survey {
     sites[address]?.isOutsider == true && !named.contains(address) ? [] : own.peerURLs
   }
 
-  package mutating func received(_ reply: Reply, from address: String, now: Instant) {
+  /// - Parameter isFrozen: a process has accepted the connection, and has not replied in time.
+  package mutating func received(_ reply: Reply, from address: String, isFrozen: Bool = false, now: Instant) {
     guard let site = sites[address], let askedAt = site.askedAt else { return }
+    sites[address]?.isFrozen = isFrozen
     sites[address]?.isPending = false
     sites[address]?.reply = (reply, askedAt)
     guard case .present(let found) = reply else { return }
@@ -177,11 +180,21 @@ package struct Survey {
     return answer
   }
 
-  private func repliers(now: Instant) -> [Sighting] {
+  func repliers(now: Instant) -> [Sighting] {
     sites.compactMap { if case .present = reply(at: $0, now: now) { $1.lastSeen } else { nil } }
   }
 
   private func relations(among others: [Sighting], _ answer: NameAnswer) -> (Presence) -> Relation {
+    let byName = relationsByName(among: others, answer)
+    return { [own, isURLList] other in
+      let relation = byName(other)
+      // Answers that differ agree when DNS catches up, or point to a copy of the volumes. Lists that differ would stay so.
+      let isOpen = relation.allowsPeer || isURLList
+      return isOpen && (own.isBound(to: other) || other.isBound(to: own)) ? .confirmed : relation
+    }
+  }
+
+  private func relationsByName(among others: [Sighting], _ answer: NameAnswer) -> (Presence) -> Relation {
     guard isURLList else { return { [own] in answer.relation(of: $0, to: own) } }
     let linked = answer.processes(linkedTo: own, among: others)
     let listsData = others.contains { $0.presence.stage != .empty && answer.lists($0.presence) }
@@ -206,6 +219,13 @@ package struct Survey {
       $1.foreignReason == nil || listed.contains($0)
     }
   }
+
+  /// The addresses under the name at which no process describes itself.
+  func silentAddresses(now: Instant) -> [String] {
+    named.filter { if case .present = reply(at: $0, now: now) { false } else { !own.peerURLs.contains($0) } }
+  }
+
+  var frozenAddresses: [String] { sites.filter(\.value.isFrozen).keys.sorted() }
 
   /// The addresses whose process may run under the name, and cannot describe itself right now.
   func busyAddresses(now: Instant) -> [String] {

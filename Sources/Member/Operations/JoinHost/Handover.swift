@@ -1,10 +1,10 @@
 import EtcdBase
 import EtcdDiagnosis
+import EtcdEvent
 import EtcdJoin
 import EtcdPlatform
 import EtcdStateMachine
 import EtcdTelemetry
-import Glibc
 
 /// What one stage of a process tells the next. It is not stored, so an order has no effect on a later start.
 package struct Handover: Sendable, JSONRecord {
@@ -18,24 +18,32 @@ package struct Handover: Sendable, JSONRecord {
   var receipt: String?
   /// An operator has ordered the switch to the `PreparedData`.
   var installsData: Bool = false
+  /// What the lobby must complete before it carries out the recovery or the switch.
+  var takeover: OrderedTakeover?
+  /// The member has stopped for the takeover of another process, and the lobby stores this pledge.
+  var pledge: Takeover?
   /// An operator has ordered the member to rejoin.
   var setsDataAside: Bool = false
   /// See `RecoveryOrder.leavesCluster`.
   var leavesCluster: Bool = false
   /// Why the member could not start or go on with its data.
   var failure: String?
+  /// See `Resolver.knownAddresses`.
+  var addresses: [String: [String]] = [:]
   /// The title of the process on a clone of this volume for which the member has stopped.
   var twin: String?
 
   private static let variable: String = "MEMBER_HANDOVER"
 
   /// From the previous stage. `runLobby` reads it first, which removes it from the environment of any later program.
-  package static let received: Handover = {
-    defer { unsetenv(variable) }
+  package static var received: Handover { ofThisProgram.value }
+
+  private static let ofThisProgram: PerProcess<Handover> = PerProcess {
+    defer { ProcessEnvironment[variable] = nil }
     return ProcessEnvironment[variable].flatMap { try? JSONValue(parsing: $0.bytes) }.flatMap {
       Handover(json: $0)
     } ?? Handover()
-  }()
+  }
 
   package init() {}
   package init(to stage: JoinStage) { self.stage = stage }
@@ -43,12 +51,14 @@ package struct Handover: Sendable, JSONRecord {
   init(twin: String) { self.twin = twin }
 
   /// The lobby must not start the member with its present data.
-  var preventsStart: Bool { failure != nil || setsDataAside || installsData }
+  var preventsStart: Bool { failure != nil || setsDataAside || takeover != nil || pledge != nil }
 
   /// The caller keeps the listening sockets, and ends this program as the result says.
   package func enter() -> ProgramEnd {
     stage.enter()
-    setenv(Self.variable, String(utf8: json.serialized()), 1)
+    var next = self
+    next.addresses = Resolver.knownAddresses
+    ProcessEnvironment[Self.variable] = String(utf8: next.json.serialized())
     return .upgrade
   }
 
@@ -67,7 +77,8 @@ package struct Handover: Sendable, JSONRecord {
       JSONField("setsDataAside", \.setsDataAside),
       JSONField("leavesCluster", \.leavesCluster), JSONField("failure", \.failure), JSONField("twin", \.twin),
       JSONField("recoveryRevision", \.recoveryRevision), JSONField("receipt", \.receipt),
-      JSONField("installsData", \.installsData),
+      JSONField("installsData", \.installsData), JSONField("takeover", \.takeover),
+      JSONField("pledge", \.pledge), JSONField("addresses", \.addresses),
     ]
   }
 }

@@ -37,7 +37,16 @@ extension JoinAgent {
     let shared =
       view?.own.leads == true || view?.leader == nil && (view?.own.hasLeader == true || lostQuorum != nil)
       ? plan : []
-    return shared + setAside.findings(member: member.settings.name, surveyor.base.etcdctl)
+    let dropped = (view?.own.leads == true ? keeper.record.dropped : []).map { seat in
+      Finding(
+        join: .notAddedAgain(seat.title, isWitness: seat.isWitness),
+        remedies: [
+          .addDropped(seat.title, peerURLs: seat.peerURLs, isWitness: seat.isWitness),
+          .giveUpDropped(size: Int(keeper.record.size?.voters ?? 1)),
+        ],
+        etcdctl: surveyor.base.etcdctl)
+    }
+    return shared + dropped + setAside.findings(member: member.settings.name, surveyor.base.etcdctl)
   }
 
   package var copiesWithLostWrites: Int { setAside.countWithLostWrites }
@@ -73,6 +82,7 @@ extension JoinAgent {
       let size = ClusterSize(
         voters, edition: max(member.status.committedIndex, (keeper.record.size?.edition ?? 0) &+ 1))
       keeper.record.size = size
+      keeper.record.dropped = []
       keeper.record.events.append("was asked to resize the cluster to \(voters)")
       resizes.append((size, member.loop.now + Limits.Join.replyLifetime, request))
       surveyor.survey.hurry(now: member.loop.now)

@@ -69,14 +69,12 @@ package final class JoinAgent {
     ]
   }
 
-  /// - Parameter next: nil if the process exits.
-  package func stop(then next: Handover?) {
+  package func stop() {
     timers = []
     surveyor.stop()
     // The lobby needs the identity, even if the member has run for less than a tick.
     keeper.record.cluster = presence.cluster
-    // This must follow the last tick, which would take it for the remains of an abandoned recovery and undo it.
-    if next?.recoveryBump != nil { keeper.record.supersedeOwnHistory(receipt: next?.receipt) }
+    keeper.record.note(membershipOf: presence)
     keeper.save(isLast: true)
   }
 
@@ -123,7 +121,10 @@ package final class JoinAgent {
     var own = surveyor.base
     own.describe(member, memberStatus())
     (own.size, own.leads, own.superseded) = (keeper.stored.size, pilot.hasQuorum, keeper.record.superseded)
-    own.givenUp = keeper.record.givenUp
+    own.canPledge = own.cluster?.history != nil
+    own.ticket = keeper.record.ticket
+    own.known = keeper.record.known
+    own.dropped = keeper.record.dropped
     own.receipt = keeper.record.receipt
     for (place, seat) in own.seats.enumerated() {
       own.seats[place].isUnmanaged = seat.isLearner && keeper.record.unmanaged.contains(seat.id)
@@ -145,7 +146,14 @@ package final class JoinAgent {
       useRoutes()
       peers.linkPeers()
     }
-    if let twin = view.prevailingTwin {
+    if let takeover = surveyor.survey.takeover(naming: view.own, now: now) {
+      log(
+        .warning,
+        "an operator is restoring or recovering the cluster on \(takeover.coordinator.name), so this member stops"
+      )
+      departure = Handover(to: .lobby)
+      departure?.pledge = takeover
+    } else if let twin = view.prevailingTwin {
       log(.error, "another process runs on a clone of this member's volume, so this one stops")
       departure = Handover(twin: twin.title)
     } else if view.isSuperseded {
@@ -171,8 +179,10 @@ package final class JoinAgent {
 
   private func remember(_ view: MemberView) {
     keeper.record.learn(from: view)
+    let edition = keeper.record.size?.edition
     keeper.record.size = [keeper.record.size, view.latestSize(configured: member.settings.join.clusterSize)]
       .compactMap(\.self).max()
+    if let edition, edition != keeper.record.size?.edition { keeper.record.dropped = [] }
     // Before the member serves, its membership may be one of the past.
     if clients.isServing {
       for text in exchange(&keeper.record.events, with: []) { recorder?.decided(text) }

@@ -38,7 +38,7 @@ package struct JoinFiles {
   var recordOfRestore: JoinRecord? {
     guard hasData, let record = try? read(), record.receipt != nil else { return nil }
     // Either file may be the first to get the identity.
-    let branch = HistoryFile(disk, member: directory.member).read()?["branch"].flatMap { Branch(json: $0) }
+    let branch = HistoryFile(disk, member: directory.member).branch
     return record.isRestored || branch?.origin == .restored ? record : nil
   }
 
@@ -52,11 +52,25 @@ package struct JoinFiles {
     )
   }
 
+  /// For a start without `--join`, which could not learn the outcome of a takeover.
+  package func refuseStartWithPledge() throws {
+    guard hasData, let pledge = try read().pledges.first else { return }
+    throw JoinFailure(
+      "this member has stopped for a restore or recovery on \(pledge.coordinator.name), and could form a second cluster. "
+        + "Start with --join, or remove \(file.path) if that command has not taken effect")
+  }
+
   /// An empty record if there is no file.
   func read() throws -> JoinRecord {
     guard try file.exists() else { return JoinRecord() }
     guard let json = file.read(), let record = JoinRecord(json: json)
-    else { throw JoinFailure("\(file.path) cannot be read. Remove it to start as a new member") }
+    else {
+      throw JoinFailure(
+        "\(file.path) cannot be read. "
+          + (hasData
+            ? "Unless the cluster has been restored or recovered since this member last ran, remove it"
+            : "Remove it to start as a new member"))
+    }
     return record
   }
 
@@ -64,7 +78,8 @@ package struct JoinFiles {
   var recordOfData: JoinRecord? {
     guard let record = try? read(), record.cluster != nil || record.membership != nil else { return nil }
     let history = HistoryFile(disk, member: directory.member).history?.name
-    return record.membership != nil || record.cluster?.history == history ? record : nil
+    return record.membership != nil || !record.pledges.isEmpty || record.cluster?.history == history
+      ? record : nil
   }
 
   var logRepair: LogRepair {

@@ -1,5 +1,4 @@
 import EtcdPlatform
-import Glibc
 
 // JoinHost: carries out the decisions of `Join` with sockets, files and the replica.
 //
@@ -22,5 +21,5 @@ package enum JoinStage: String {
   /// Nil at the first start of this process.
   package static var current: JoinStage? { ProcessEnvironment[variable].flatMap { JoinStage(rawValue: $0) } }
 
-  func enter() { setenv(Self.variable, rawValue, 1) }
+  func enter() { ProcessEnvironment[Self.variable] = rawValue }
 }

@@ -24,6 +24,8 @@ final class Lobby {
     case check(StartCheck)
     case restored(RestoreCheck)
     case forced(ForceCheck)
+    case takeover(TakeoverCheck)
+    case pledged(PledgeCheck)
   }
 
   private let settings: Settings
@@ -60,10 +62,10 @@ final class Lobby {
     self.log = log
     self.leave = leave
     files = JoinFiles(localDisk.value, settings.directory)
+    let stored = try files.read()
     record =
       files.needsRestoreCheck
-      ? files.recordOfRestore ?? JoinRecord()
-      : files.hasData ? files.recordOfData ?? JoinRecord() : try files.read()
+      ? files.recordOfRestore ?? JoinRecord() : files.hasData ? files.recordOfData ?? JoinRecord() : stored
     restorer = Restorer(settings, loop, log: log)
     retry = StartRetry(now: loop.clock)
     let tls = try makePeerTLS(settings, log)
@@ -78,36 +80,33 @@ final class Lobby {
     phases.enter(.waiting, waiting.reason)
     try listen(peerTLS: tls.server)
     // Only now is it certain that no other process runs with these settings.
-    let next = try switchData()
-    restorer.cleanUp()
-    if let next {
+    if PreparedData(settings.directory).isCommitted {
+      let next = try switchData()
       loop.post { [unowned self] in finish(.success(next)) }
       return
     }
-    if !record.givenUp.isEmpty, files.needsRestoreCheck {
-      // The switch was interrupted, so the former members may have accepted writes that the operator has not seen.
-      record.givenUp = []
-      try files.write(record)
-    }
+    if !Handover.received.installsData { restorer.cleanUp() }
+    if let pledge = Handover.received.pledge { try store(pledge) }
     machine = firstMachine()
     if Handover.received.setsDataAside, files.hasData { try setDataAside(because: "an operator asked for it") }
     timers.append(Timer(loop, every: Limits.Join.busyInterval) { [unowned self] in tick() })
     loop.post { [unowned self] in tick() }
   }
 
-  /// Carries out the switch to restored data, or completes an interrupted one. Returns the next stage if there was one.
-  private func switchData() throws -> Handover? {
+  /// Carries out the switch to restored data, or completes an interrupted one. Returns the next stage.
+  private func switchData() throws -> Handover {
     let prepared = PreparedData(settings.directory)
-    guard Handover.received.installsData || prepared.isCommitted else { return nil }
+    if files.hasData, !prepared.isCommitted { LostWrites.prepare(settings, log: log) }
     do { try prepared.commit(unixSeconds: loop.wallSeconds, log: log) } catch {
       log(.error, "the restore is canceled: \(error)")
+      restorer.cleanUp()
       return Handover(to: .lobby)
     }
     try prepared.install()
+    restorer.cleanUp()
     // Only a fresh order may displace running members. After a crash, they may have gone on for days, so the `RestoreCheck` applies.
-    let displaces = Handover.received.installsData && files.recordOfRestore?.superseded.isEmpty == false
-    var next = Handover(to: displaces ? .member : .lobby)
-    next.receipt = displaces ? Handover.received.receipt : nil
+    var next = Handover(to: Handover.received.installsData ? .member : .lobby)
+    next.receipt = Handover.received.receipt
     return next
   }
 
@@ -138,6 +137,15 @@ final class Lobby {
   private func loadEndOfLog() { if files.hasData, endOfLog == nil { endOfLog = files.readEndOfLog() } }
 
   private func firstMachine() -> Machine {
+    if let order = Handover.received.takeover {
+      var own = stoppedPresence
+      own.process = order.process
+      return .takeover(
+        TakeoverCheck(own, order.takeover, order.fence, isForced: order.isForced, now: loop.clock))
+    }
+    if !record.pledges.isEmpty, !files.hasData || !settings.mayForce {
+      return .pledged(PledgeCheck(stoppedPresence, now: loop.clock))
+    }
     guard files.hasData else { return newCandidate() }
     let failure = Handover.received.failure
     if files.needsRestoreCheck, failure == nil { return .restored(RestoreCheck(surveyor.base)) }
@@ -154,6 +162,20 @@ final class Lobby {
     return .check(check)
   }
 
+  /// While a takeover keeps this process out of Raft.
+  private var stoppedPresence: Presence {
+    var own = surveyor.base
+    own.stage = files.hasData ? .sidelined : .empty
+    own.id = record.id
+    own.cluster = files.hasData ? record.cluster : nil
+    own.size = files.hasData ? record.size : ClusterSize(settings.join.clusterSize)
+    own.knownCluster = record.knownCluster
+    own.veto = "the cluster is being restored or recovered"
+    own.pledges = record.pledges
+    own.known = record.known
+    return own
+  }
+
   private func newCandidate(shunning cluster: ClusterKey? = nil) -> Machine {
     var candidate = Candidate(
       surveyor.base, stored: record, size: settings.join.clusterSize, needsConsent: settings.join.needsInit,
@@ -166,6 +188,11 @@ final class Lobby {
     guard var own = presenceOfMachine else { return nil }
     (own.activity, own.isRestoring) = (waiting.reason, restorer.isInstalling)
     if own.stage != .empty { (own.superseded, own.receipt) = (record.superseded, record.receipt) }
+    own.ticket = record.ticket
+    own.known = record.known
+    own.dropped = record.dropped
+    own.canPledge =
+      own.takeover == nil && !own.isForcing && (own.stage == .empty || own.cluster?.history != nil)
     if restorer.isBusy { own.veto = "it is being restored" }
     if own.stage != .empty, let endOfLog { (own.lastTerm, own.lastIndex) = (endOfLog.term, endOfLog.index) }
     return own
@@ -177,11 +204,16 @@ final class Lobby {
     case .check(let check): check.presence
     case .restored(let check): check.presence
     case .forced(let check): check.presence
+    case .takeover(let check): check.presence
+    case .pledged(let check): check.presence
     case nil: nil
     }
   }
 
   private func allow(_ consent: Presence.Consent) {
+    if consent == .forced, case .pledged = machine, !files.hasData {
+      try? release(record.pledges.map(\.ticket))
+    }
     guard case .candidate(var candidate) = machine else { return }
     candidate.allow(consent, now: loop.now)
     machine = .candidate(candidate)
@@ -192,7 +224,15 @@ final class Lobby {
     guard dispatcher?.isLeaving == false else { return }
     isStandby = false
     do {
+      if let takeover = presence.flatMap({ surveyor.survey.takeover(naming: $0, now: loop.clock) }),
+        !restorer.isInstalling
+      {
+        try store(takeover)
+        machine = .pledged(PledgeCheck(stoppedPresence, now: loop.clock))
+      }
       switch machine {
+      case .takeover(let check): try step(check)
+      case .pledged(let check): try step(check)
       case .candidate(let candidate): try step(candidate)
       case .check(let check): try step(check)
       case .restored(let check): step(check)
@@ -201,7 +241,8 @@ final class Lobby {
       }
     } catch { finish(.failure(error)) }
     phases.enter(.waiting, waiting.reason)
-    if let presence { surveyor.poll(as: presence, known: record.addresses) }
+    let parties = record.pledges.flatMap(\.coordinator.peerURLs) + (Handover.received.takeover?.addresses ?? [])
+    if let presence { surveyor.poll(as: presence, known: record.addresses + parties) }
   }
 
   func stop() { restorer.stop() }
@@ -222,12 +263,68 @@ final class Lobby {
     // A directory that has nothing to remember stays empty, so that Go's tools can restore a snapshot into it.
     guard new != record,
       new.cluster != nil || new.knownCluster != nil || new.membership != nil || record.membership != nil
+        || new.pledges != record.pledges
     else {
       return
     }
     try localDisk.value.makeDirectories(settings.directory.member)
     try files.write(new)
     record = new
+  }
+
+  private func store(_ pledge: Takeover) throws {
+    guard !files.hasData || record.cluster?.history != nil else { return }
+    var next = record
+    next.pledges.append(pledge)
+    try save(next)
+  }
+
+  private func release(_ tickets: [UInt64]) throws {
+    var next = record
+    next.pledges.removeAll { tickets.contains($0.ticket) }
+    try save(next)
+    machine = firstMachine()
+  }
+
+  private func step(_ check: PledgeCheck) throws {
+    switch check.step(surveyor.survey, now: loop.clock) {
+    case .wait(let reason): waiting.note(reason, now: loop.now, .warning, log)
+    case .follow(let successor, let reason): try setDataAside(because: reason, following: successor)
+    case .release(let ticket):
+      log(.notice, "the restore or recovery for which this member has stopped was canceled")
+      try release([ticket])
+    }
+  }
+
+  private func step(_ former: TakeoverCheck) throws {
+    // See `PledgeCheck.hasWithdrawn`.
+    if !files.hasData, record.ticket != nil {
+      var next = record
+      next.ticket = nil
+      try save(next)
+    }
+    var check = former
+    let step = check.step(surveyor.survey, now: loop.clock)
+    machine = .takeover(check)
+    switch step {
+    case .wait(let reason): waiting.note(reason, now: loop.now, .warning, log)
+    case .resume: enter(.lobby)
+    case .commit: finish(.success(try Handover.received.installsData ? switchData() : commitRecovery()))
+    }
+  }
+
+  private func commitRecovery() throws -> Handover {
+    let received = Handover.received
+    var next = record
+    next.supersedeOwnHistory(receipt: received.receipt)
+    next.ticket = received.takeover?.takeover.ticket
+    next.dropped = received.takeover?.dropped ?? []
+    try save(next)
+    var handover = Handover(to: .member)
+    handover.recoveryBump = received.recoveryBump
+    handover.recoveryRevision = received.recoveryRevision
+    handover.receipt = received.receipt
+    return handover
   }
 
   private func step(_ former: Candidate) throws {
@@ -271,7 +368,9 @@ final class Lobby {
 
   private func step(_ former: RestoreCheck) {
     var check = former
-    guard let reason = check.step(surveyor.survey, now: loop.clock) else { return enter(.member) }
+    guard !record.isUncontested, let reason = check.step(surveyor.survey, now: loop.clock) else {
+      return enter(.member)
+    }
     machine = .restored(check)
     let isInterrupted = check.presence.stage == .sidelined && !record.superseded.isEmpty
     let advice =
@@ -291,9 +390,8 @@ final class Lobby {
       waiting.note(reason, now: loop.now, .warning, log)
       if check.failure != nil, retry.isDue(roll, now: loop.now) { enter(.lobby) }
     case .start: enter(.member, check.routes)
-    case .setAside(let reason):
-      if reason != StartCheck.restoreReason { LostWrites.prepare(settings, log: log) }
-      try setDataAside(because: reason)
+    case .setAside(let reason): try setDataAside(because: reason)
+    case .follow(let successor, let reason): try setDataAside(because: reason, following: successor)
     }
   }
 
@@ -319,16 +417,25 @@ final class Lobby {
     machine = firstMachine()
   }
 
-  private func setDataAside(because reason: String) throws {
-    let place: String
-    do { place = try files.setAside(unixSeconds: loop.wallSeconds, because: reason) } catch {
-      return waiting.note(
-        "this member's data must be set aside, because \(reason), but \(error)", now: loop.now, .error, log)
-    }
+  /// - Parameter successor: a member of the timeline that has replaced this one.
+  private func setDataAside(because reason: String, following successor: Presence? = nil) throws {
     var next = record.withoutData
     next.knownCluster = next.knownCluster ?? "unknown"
-    next.events = ["set its earlier data aside in \(place), because \(reason)"]
-    log(.warning, "this member " + next.events[0])
+    if files.hasData {
+      LostWrites.prepare(settings, log: log)
+      let place: String
+      do { place = try files.setAside(unixSeconds: loop.wallSeconds, because: reason) } catch {
+        return waiting.note(
+          "this member's data must be set aside, because \(reason), but \(error)", now: loop.now, .error, log)
+      }
+      next.events = ["set its earlier data aside in \(place), because \(reason)"]
+      log(.warning, "this member " + next.events[0])
+    }
+    if let successor {
+      next.ticket = successor.ticket
+      next.addresses += successor.peerURLs.filter { !record.addresses.contains($0) }
+      next.note(membershipOf: successor)
+    }
     let former = Handover.received.leavesCluster ? record.cluster : nil
     try save(next)
     machine = newCandidate(shunning: former)
@@ -347,10 +454,7 @@ extension Lobby: OrderTaker {
   }
 
   func obey(_ handover: Handover) {
-    guard machine != nil else { return }
-    var next = record
-    if handover.recoveryBump != nil { next.supersedeOwnHistory(receipt: handover.receipt) }
-    finish(Result { try save(next) }.map { handover })
+    if machine != nil { finish(.success(handover)) }
   }
 }
 

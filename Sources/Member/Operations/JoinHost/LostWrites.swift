@@ -5,17 +5,20 @@ import EtcdDisk
 import EtcdPeers
 import EtcdPlatform
 import EtcdRecovery
-import EtcdStateMachine
 import EtcdStoreFiles
-import EtcdV2Tree
-import EtcdWAL
 import EtcdWire
 
-/// `member/lost-writes`: the committed revisions in data that was set aside which a recovery has not taken over.
+/// `member/lost-writes`: the revisions in data that was set aside which the new timeline lacks, and which no operator has given up.
 ///
-/// The lobby creates the record before it sets aside data that no operator has given up. The member fills it in once it has joined the new
-/// history, which names its branch point. The result then stays with the copy, whatever happens to the cluster later.
+/// The lobby creates the record before it sets data aside. The member fills it in once it has joined the new history, which names the last
+/// revision that was kept or given up. The result then stays with the copy, whatever happens to the cluster later.
 struct LostWrites {
+  struct Loss: Sendable {
+    var revisions: ClosedRange<Int64>
+    /// False if they are only in entries whose commit this member had not recorded.
+    var isCertain: Bool
+  }
+
   private let disk: any Disk
   private let directory: DataDirectory
 
@@ -30,41 +33,50 @@ struct LostWrites {
   /// Nil if nothing is known to be lost. It blocks on the disk.
   ///
   /// - Parameter history: that of the running member; nil until it has learned it.
-  func revisions(beside history: History?) throws -> ClosedRange<Int64>? {
+  func loss(beside history: History?) throws -> Loss? {
     guard let record = file.read() else { return nil }
     if let first = record["first"]?.int64, let last = record["last"]?.int64, first <= last {
-      return first...last
+      return Loss(revisions: first...last, isCertain: record["isCertain"]?.bool ?? true)
     }
     guard let history else { return nil }
-    guard let branchPoint = branchPoint(of: history), let last = try lastRevision(after: branchPoint) else {
+    let uncommitted = record["uncommitted"]?.int64 ?? 0
+    guard let covered = lastCoveredRevision(in: history),
+      case let stored = try lastRevision(from: covered &- uncommitted),
+      case let last = stored &+ uncommitted, last > covered
+    else {
       try file.remove()
       return nil
     }
+    let loss = Loss(revisions: covered + 1...last, isCertain: stored > covered)
     // A full disk must not hide the result.
-    try? file.write(JSONValue(["first": .integer(branchPoint + 1), "last": .integer(last)]))
-    return branchPoint + 1...last
+    try? file.write(
+      JSONValue(["first": .integer(covered + 1), "last": .integer(last), "isCertain": .bool(loss.isCertain)]))
+    return loss
   }
 
-  /// Nil unless the history descends from the timeline of this data.
-  private func branchPoint(of history: History) -> Int64? {
+  /// Nil unless the history descends from the timeline of this data, or has replaced it.
+  private func lastCoveredRevision(in history: History) -> Int64? {
     guard let own = HistoryFile(disk, member: directory.member).history else { return nil }
-    return history.ancestors.first { $0.timeline == own.timeline }?.revision
+    return (history.ancestors + history.replaced).filter { $0.timeline == own.timeline }.map {
+      max($0.revision, own.firstRevision)
+    }.max()
   }
 
-  private func lastRevision(after branchPoint: Int64) throws -> Int64? {
+  /// It reads only the rows from `floor` on, so a result below that may be too low.
+  private func lastRevision(from floor: Int64) throws -> Int64 {
     let store = try SnapshotFile(path: storePath)
     defer { withExtendedLifetime(store) {} }
-    guard let rows = store.image.bucketNames.firstIndex(of: Bucket.key.name.bytes) else { return nil }
-    var last = branchPoint
-    try store.image.scan(rows, after: RevisionKey.encode(Revision(main: branchPoint), isTombstone: false)) {
-      key, _ in
+    guard let rows = store.image.bucketNames.firstIndex(of: Bucket.key.name.bytes) else { return 1 }
+    var last: Int64 = 1
+    try store.image.scan(
+      rows, after: RevisionKey.encode(Revision(main: max(0, floor)), isTombstone: false).dropLast()
+    ) { key, _ in
       last = max(last, RevisionKey.decode(key)?.revision.main ?? 0)
       return true
     }
     // A compaction removes the rows of deletions.
     let compaction = try store.image.value(.meta, MetaKey.scheduledCompaction)
-    last = max(last, compaction?.withUnsafeBytes { RevisionKey.decode($0)?.revision.main } ?? 0)
-    return last > branchPoint ? last : nil
+    return max(last, compaction?.withUnsafeBytes { RevisionKey.decode($0)?.revision.main } ?? 0)
   }
 
   /// Call it before the data is set aside. A failure does not keep the member from rejoining.
@@ -83,27 +95,15 @@ struct LostWrites {
 
   /// After a crash, the last writes are only in the WAL, where a restore from the copy would miss them. This applies what a restart would.
   private func applyCommittedEntries(_ settings: Settings) throws {
-    let snapshot = try SnapStore(disk, directory: directory.snap, log: .silent).newest(
-      knownToLogIn: directory.wal)
-    let start = snapshot?.metadata ?? SnapshotMetadata()
-    let wal = try WAL.read(disk, in: directory.wal, at: WALSnapshot(index: start.index, term: start.term))
+    let log = try StoppedLog(disk, directory)
     let stored = try SnapshotFile(path: storePath).consistentIndex()
-    guard stored >= start.index, stored < wal.state.commit else { return }
+    // The store must not get the other entries, or the copy could never return to its cluster.
+    try file.write(
+      JSONValue(["uncommitted": .integer(log.countWrites(after: max(stored, log.committedIndex)))]))
+    guard stored >= log.start.index, stored < log.committedIndex else { return }
     try defaultStoreEngine.verify(path: storePath)
     let store = try defaultStoreEngine.open(path: storePath, unsafeNoSync: false, log: .silent) {}
     defer { store.close() }
-    let tree = V2Store()
-    let clusterID = ClusterID(try WALMetadata(decoding: wal.metadata).clusterID)
-    let membership = ClusterMembership(clusterID: clusterID, tree: tree, backend: store)
-    membership.maxLearners = settings.maxLearners
-    if let data = snapshot?.data, !data.isEmpty {
-      try tree.recover(data)
-      try membership.recover()
-    }
-    let state = StateMachine(
-      backend: store, v2: tree, membership: membership,
-      options: StateMachine.Options(quota: Quota(quotaBackendBytes: -1), seed: 0))
-    _ = ForcedCluster.apply(wal.entries.filter { $0.index <= wal.state.commit }, after: start, to: state)
-    try store.commitUnlessFull()
+    try log.replay(into: store, through: log.committedIndex, maxLearners: settings.maxLearners)
   }
 }

@@ -17,13 +17,17 @@ package typealias ProxyRunner = (
 ) -> ProgramEnd
 
 /// It lives until the process exits or executes the next stage. Only the main thread uses it.
-private nonisolated(unsafe) var lobby: Lobby?
+private let lobby: PerProcess<Lobby?> = PerProcess { nil }
 
 /// Runs the lobby until the process is to end or to change its stage. Returns nil at once if it should run as a member.
-package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, log: Log, runProxy: ProxyRunner)
+package func runLobby(
+  _ settings: Settings, _ configuration: LiveConfiguration, log: Log, obstacleToWriting: (String) -> String?,
+  runProxy: ProxyRunner
+)
   -> ProgramEnd?
 {
   let handover = Handover.received
+  Resolver.inherit(handover.addresses)
   guard let target = settings.join.target else { return nil }
   let files = JoinFiles(localDisk.value, settings.directory)
   if JoinStage.current == .member, files.hasData || files.assignment != nil { return nil }
@@ -39,25 +43,27 @@ package func runLobby(_ settings: Settings, _ configuration: LiveConfiguration, 
     return .code(1)
   }
   // The first start with `--join` has nothing to check.
-  if files.hasData, !files.needsRestoreCheck, files.recordOfData == nil, !settings.mayForce, !mustStay {
+  if files.hasData, !files.needsRestoreCheck, files.recordOfData == nil, !settings.mayForce, !mustStay,
+    (try? files.read()) != nil
+  {
     return nil
   }
   let log = log.named("join")
   var outcome: Result<Handover, any Error>?
   func open(_ loop: EventLoop, restart: @escaping () -> Void) throws {
-    lobby = try Lobby(settings, target, loop, log: log) {
+    lobby.value = try Lobby(settings, target, loop, log: log) {
       outcome = $0
       restart()
     }
   }
   do {
-    if let obstacle = StartChecks.obstacle(toWritingIn: settings.directory.path), !files.hasData {
+    if let obstacle = obstacleToWriting(settings.directory.path), !files.hasData {
       throw JoinFailure(obstacle)
     }
     let end =
       JoinStage.current == .proxy
       ? runProxy(settings.ofStandbyProxy, open) : try runAlone(configuration, log, open)
-    lobby?.stop()
+    lobby.value?.stop()
     return [.code(0), .upgrade].contains(end) ? try outcome?.get().enter() ?? end : end
   } catch {
     log.markFailedStart()

@@ -9,7 +9,7 @@ import EtcdPlatform
 final class SetAsideCopies {
   private struct Copy: Sendable {
     var path: String
-    var lostRevisions: ClosedRange<Int64>?
+    var loss: LostWrites.Loss?
   }
 
   private var copies: [Copy]
@@ -24,20 +24,21 @@ final class SetAsideCopies {
     copies = Self.list(localDisk.value, directory, beside: nil)
   }
 
-  var countWithLostWrites: Int { copies.count { $0.lostRevisions != nil } }
+  var countWithLostWrites: Int { copies.count { $0.loss != nil } }
 
   func findings(member: String, _ etcdctl: EtcdctlCall) -> [Finding] {
     func deletion(_ path: String) -> Remedy { .run(.deleteCopy(member: member, name: lastPart(of: path))) }
     let losses = copies.compactMap { copy in
-      copy.lostRevisions.map {
+      copy.loss.map {
         Finding(
-          join: .writesSetAside(revisions: $0, path: copy.path), member: member,
+          join: .writesSetAside(revisions: $0.revisions, path: copy.path, isCertain: $0.isCertain),
+          member: member,
           remedies: [
             .readCopy(path: copy.path), .run(.restoreCopy(name: lastPart(of: copy.path))), deletion(copy.path),
           ], etcdctl: etcdctl)
       }
     }
-    let others = copies.filter { $0.lostRevisions == nil }.map(\.path)
+    let others = copies.filter { $0.loss == nil }.map(\.path)
     guard !others.isEmpty else { return losses }
     return losses + [
       Finding(
@@ -61,7 +62,7 @@ final class SetAsideCopies {
 
   private static func list(_ disk: any Disk, _ directory: DataDirectory, beside history: History?) -> [Copy] {
     JoinFiles(disk, directory).copies.map {
-      Copy(path: $0, lostRevisions: try? LostWrites(disk, DataDirectory($0)).revisions(beside: history))
+      Copy(path: $0, loss: try? LostWrites(disk, DataDirectory($0)).loss(beside: history))
     }
   }
 }

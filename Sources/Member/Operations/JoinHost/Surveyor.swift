@@ -74,7 +74,8 @@ final class Surveyor {
       reusesConnection: true
     ) { [unowned self] result in
       withExtendedLifetime(fetches.removeValue(forKey: address)) {
-        survey.received(reply(result, to: body), from: address, now: dialer.loop.now)
+        let isFrozen = if case .failure(let failure) = result { failure.isFrozen } else { false }
+        survey.received(reply(result, to: body), from: address, isFrozen: isFrozen, now: dialer.loop.now)
       }
     }
   }

@@ -201,7 +201,7 @@ final class Member {
     let next = next ?? (join != nil && exit == .removed ? Handover(to: .removed) : nil)
     orders?.handover = gracefulExit == nil && exit != .signal ? next : nil
     if handover != nil { ListeningSockets.keep() }
-    join?.stop(then: handover)
+    join?.stop()
     orders?.stop()
     driver.replica.stop(.stopped)
     // No graceful exit, which would serve on. A successor that has the whole log still saves the others an election timeout.

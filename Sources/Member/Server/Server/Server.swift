@@ -81,6 +81,7 @@ package func runMember(
     var bootstrap: Bootstrap = Bootstrap(settings, peerTLS: tls.peers.client, log: log.named("etcdserver"))
     let joinFiles = JoinFiles(localDisk.value, settings.directory)
     if !settings.join.isOn, settings.isNewCluster { try joinFiles.refuseBootstrap() }
+    if !settings.join.isOn, !settings.forceNewCluster { try joinFiles.refuseStartWithPledge() }
     bootstrap.assignment = settings.join.isOn ? joinFiles.assignment : nil
     bootstrap.recoveryBump = Handover.received.recoveryBump
     bootstrap.recoveryRevision = Handover.received.recoveryRevision

@@ -4,6 +4,7 @@ import EtcdLaunch
 import EtcdPlatform
 import EtcdServer
 import EtcdTelemetry
+import EtcdTransport
 
 /// The process of the program `etcd`.
 struct LinuxProcess: ServerProcess {
@@ -23,6 +24,8 @@ struct LinuxProcess: ServerProcess {
     let obstacles = Obstacles(to: settings)
     return (obstacles.found, obstacles.remarks)
   }
+
+  func obstacle(toWritingIn path: String) -> String? { StartChecks.obstacle(toWritingIn: path) }
 
   func prepareRestart() -> Restart.Reason? { Restart.takeReason() }
 }

@@ -126,16 +126,27 @@ struct Restore {
 
   /// Reads the result back, because a member is about to give up its data for it.
   private func verify(_ target: DataDirectory) throws(Failure) {
-    let keys: Int = try Failure.describing {
+    let (keys, alarms): (Int, [String]) = try Failure.describing {
       let file = try SnapshotFile(path: target.snap + "/db")
       _ = try file.status()
       if try file.image.value(.auth, Key(AuthStore.enabledKey)) != [1] {
         Output.errorLine("Authentication is off in the restored data, so every client will have full access.")
       }
       // The row of a bump has no key.
-      return try liveKeys(file.image).count { !$0.isEmpty }
+      let keys = try liveKeys(file.image).count { !$0.isEmpty }
+      return (keys, try Self.alarms(in: file.image))
     }
-    Self.log("verified the restored store", [("keys", "\(keys)")])
+    Self.log("verified the restored store", [("keys", "\(keys)"), ("alarms", alarms.joined(separator: ","))])
+  }
+
+  private static func alarms(in image: any StoreImage) throws -> [String] {
+    guard let bucket = image.bucketNames.firstIndex(of: Bucket.alarm.name.bytes) else { return [] }
+    var types: Set<AlarmType> = []
+    try image.scan(bucket, after: nil) { key, _ in
+      if let alarm = try? AlarmMember(decoding: Bytes(key)) { types.insert(alarm.alarm) }
+      return true
+    }
+    return [(AlarmType.nospace, "NOSPACE"), (.corrupt, "CORRUPT")].filter { types.contains($0.0) }.map(\.1)
   }
 
   /// Refuses directories in use. An empty directory is accepted, because it may be a mount point.

@@ -2,7 +2,11 @@ import EtcdBackend
 import EtcdBase
 import EtcdCLI
 import EtcdDisk
+import EtcdPlatform
+import EtcdRecovery
 import EtcdStoreFiles
+import EtcdV2Tree
+import EtcdWire
 
 /// A temporary copy of a member's store without the rows that fail their checksums. The original is only read.
 struct SalvagedStore {
@@ -32,8 +36,24 @@ struct SalvagedStore {
     )
   }
 
+  /// Applies the member's whole WAL, as `cluster recover` would, and returns the path of a snapshot that also has the v2 keys.
+  func complete(from directory: DataDirectory) throws -> String {
+    let log = try StoppedLog(localDisk.value, directory)
+    let store = try defaultStoreEngine.open(path: path, unsafeNoSync: true, log: .silent) {}
+    defer { store.close() }
+    guard store.consistentIndex >= log.start.index else {
+      throw Failure(.error, "its store ends before its WAL begins")
+    }
+    let tree = try log.replay(into: store, through: .max)
+    let v2 = V2TreeCopy(keyCount: tree.clientKeyCount ?? 0, tree: tree.save())
+    let snapshot = scratch.path + "/snapshot.db"
+    try SnapshotWriter(ExportSource(store.frozenView(), v2: v2, history: nil)).write(
+      to: snapshot, withDigest: true)
+    return snapshot
+  }
+
   private static func copy(_ original: String, to path: String) throws(DiskError) {
-    let disk = SystemDisk()
+    let disk = localDisk.value
     let source = try disk.open(original, .read)
     defer { source.close() }
     let target = try disk.open(path, .create)

@@ -3,6 +3,7 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdDisk
+import EtcdPlatform
 import EtcdStoreFiles
 import EtcdWire
 import Glibc
@@ -134,10 +135,20 @@ private func restore(_ invocation: Invocation) throws(Failure) {
   try Restore(path: path, invocation.flags).refuseUsedDirectories()
   let salvaged: SalvagedStore = try Failure.describing { try SalvagedStore(copyOf: path) }
   defer { withExtendedLifetime(salvaged) {} }
-  var restore = try Restore(path: salvaged.path, invocation.flags)
+  let member = parentPath(of: parentPath(of: path))
+  var source = salvaged.path
+  // Set by the `Restorer` of a member.
+  if let wal = ProcessEnvironment["MEMBER_RESTORE_WAL"] {
+    do { source = try salvaged.complete(from: DataDirectory(parentPath(of: member), wal: wal)) } catch {
+      Output.errorLine(
+        "Warning: the WAL of the copy cannot be replayed, so the result lacks its v2 keys and may lack its last writes: \(error)"
+      )
+    }
+  }
+  var restore = try Restore(path: source, invocation.flags)
   // Offline, only some members of the new cluster might find this file, and all must derive the same history.
   if restore.firstRevision != nil {
-    restore.sourceHistory = HistoryFile(SystemDisk(), member: parentPath(of: parentPath(of: path))).history
+    restore.sourceHistory = HistoryFile(localDisk.value, member: member).history
   }
   try restore.run()
 }

@@ -13,6 +13,7 @@ package enum JoinCondition: Hashable, Sendable {
   case restoredBeside(String)
   case forceRefused(running: String)
   case yielded(to: String)
+  case stoppedForTakeover(coordinators: [String])
 
   // The bootstrap
   case pledged(coordinator: String)
@@ -41,8 +42,10 @@ package enum JoinCondition: Hashable, Sendable {
   case tooManyVoters(Int, size: Int, unfit: String?)
   case tooFewVoters(Int, size: Int)
   case formerMemberWaits(String, reason: String)
+  case notAddedAgain(String, isWitness: Bool)
   case dataSetAside(paths: [String])
-  case writesSetAside(revisions: ClosedRange<Int64>, path: String)
+  /// `isCertain`: the member had seen that these writes were committed.
+  case writesSetAside(revisions: ClosedRange<Int64>, path: String, isCertain: Bool)
 
   package enum Outlook: Hashable, Sendable {
     case removed(size: Int)
@@ -54,13 +57,13 @@ package enum JoinCondition: Hashable, Sendable {
   var classification: (severity: Finding.Severity, subject: Finding.Subject) {
     switch self {
     case .rival, .formerRival, .twoLeaders, .fork, .forkedFrom, .clone, .removedByRival, .restoredBeside,
-      .forceRefused, .yielded:
+      .forceRefused, .yielded, .stoppedForTakeover:
       (.problem, .history)
     case .pledged, .knownCluster, .backupsExist, .needsConsent, .wrongPeerURL, .sameName, .lostQuorum,
       .answersDiffer, .writesSetAside:
       (.problem, .join)
     case .paused, .unknownPlan, .unsafeChange, .nameInUse, .tooFewVoters, .formerMemberWaits,
-      .noPlaceForLearner:
+      .noPlaceForLearner, .notAddedAgain:
       (.warning, .join)
     case .standby: (.note, .standby)
     case .unconfirmedSize, .candidate, .unreachableLearner, .learner, .spareLearner, .unreachableVoter,

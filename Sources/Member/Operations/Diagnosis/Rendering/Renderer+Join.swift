@@ -20,6 +20,8 @@ extension Renderer {
     case .forceRefused(let other): "--force-new-cluster is refused while \(other) is running with data"
     case .yielded(let other):
       "this member has ignored --force-new-cluster, because it would have formed a second cluster beside \(other). It keeps its data"
+    case .stoppedForTakeover(let coordinators):
+      "this member has stopped for a restore or recovery on \(list(coordinators)), and is waiting for the outcome"
 
     case .answersDiffer(let other, isListed: true):
       "--join leads to \(other), but that process does not find this member under its own --join. It may belong to another cluster"
@@ -66,8 +68,10 @@ extension Renderer {
     case .tooFewVoters(let voters, let size):
       "the cluster size is \(size), and the number of voters is \(voters)"
     case .dataSetAside(let paths): "keeps data that it has set aside in \(list(paths))"
-    case .writesSetAside(let revisions, let path):
-      "has set aside acknowledged writes that a recovery did not keep: \(path) holds "
+    case .notAddedAgain(let name, let isWitness):
+      "the \(isWitness ? "witness" : "standby") \(name) has not been added again since the cluster was restored or recovered"
+    case .writesSetAside(let revisions, let path, let isCertain):
+      "has set aside \(isCertain ? "" : "possibly ")acknowledged writes that a recovery did not keep: \(path) holds "
         + (revisions.lowerBound == revisions.upperBound ? "revision" : "revisions \(revisions.lowerBound) to")
         + " \(revisions.upperBound) of the former timeline"
     }

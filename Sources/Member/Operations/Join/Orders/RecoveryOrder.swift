@@ -26,6 +26,8 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
   /// Without it, the process only reports whether it would refuse.
   package var isConfirmed: Bool = false
   package var isForced: Bool = false
+  /// A recovery must leave no old quorum. Earlier releases always go ahead without the lost members, so that remains the default.
+  package var needsMajority: Bool = false
   /// The command makes several members rejoin. The first ones must not return to the cluster that the last ones are about to leave.
   package var leavesCluster: Bool = false
   package var bump: Int64?
@@ -41,6 +43,8 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
   package var ticket: UInt64?
   /// The histories that the operator has agreed to replace.
   package var replaces: [String] = []
+  /// See `RollCall.revisions`: as the plan has shown them.
+  package var shownRevisions: [String: Int64] = [:]
   /// The highest revision in any source that the command has surveyed.
   package var highestRevision: Int64 = 0
   /// See `JoinRecord.receipt`.
@@ -73,6 +77,7 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
       JSONField("offset", \.offset), JSONField("options", \.options),
       JSONField("ticket", \.ticket), JSONField("replaces", \.replaces),
       JSONField("highestRevision", \.highestRevision), JSONField("receipt", \.receipt),
+      JSONField("needsMajority", \.needsMajority), JSONField("shownRevisions", \.shownRevisions),
     ]
   }
 }
@@ -141,7 +146,13 @@ package struct RestoreReport: Sendable, JSONRecord {
   /// Of the new timeline.
   package var firstRevision: Int64 = 0
   package var keys: Int64 = 0
+  /// Nil from releases before 0.6.0.
+  package var v2Keys: Int64?
+  /// The names of the alarms that the data contains.
+  package var alarms: [String] = []
   package var storeBytes: Int64 = 0
+  /// Of the member; nil if it has none.
+  package var quotaBytes: Int64?
   package var member: MemberID = .none
 
   package init() {}
@@ -151,7 +162,8 @@ package struct RestoreReport: Sendable, JSONRecord {
       JSONField("hasFailed", \.hasFailed), JSONField("messages", \.messages), JSONField("history", \.history),
       JSONField("lastChange", \.lastChange), JSONField("revision", \.revision),
       JSONField("firstRevision", \.firstRevision), JSONField("keys", \.keys),
-      JSONField("storeBytes", \.storeBytes), JSONField("member", \.member),
+      JSONField("storeBytes", \.storeBytes), JSONField("member", \.member), JSONField("v2Keys", \.v2Keys),
+      JSONField("alarms", \.alarms), JSONField("quotaBytes", \.quotaBytes),
     ]
   }
 }

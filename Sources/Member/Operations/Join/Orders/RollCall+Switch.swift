@@ -31,9 +31,81 @@ extension RollCall {
       + "\(found.isEmpty ? "no data" : ClusterFacts.list(found)). Check --endpoints, and run the command without --confirm and --replace-history"
   }
 
+  /// The other processes that a takeover by this one stops.
+  func participants(isRestore: Bool) -> [Presence] {
+    others.filter { $0.canPledge && (isRestore || $0.stage == .empty || $0.belongs(with: own)) }
+  }
+
+  /// Who could still form a quorum after a takeover by this process.
+  package func unstoppable(isRestore: Bool) -> [String] {
+    // The coordinator of an earlier release stops nobody but itself.
+    let stopped = [own] + (canTakeOver ? participants(isRestore: isRestore) : [])
+    var fence = fence
+    // Releases before 0.6.0 send none.
+    fence.learn(from: all)
+    return fence.missing(stopped: stopped, running: all.filter { !stopped.contains($0) })
+  }
+
+  /// Applies unless the operator forces the takeover.
+  package func refusalToTakeOver(isRestore: Bool) -> String? {
+    let missing = unstoppable(isRestore: isRestore)
+    guard !missing.isEmpty else { return nil }
+    let outdated = all.filter {
+      !$0.canPledge && $0.answer != nil
+        && ($0 == own ? !canTakeOver : missing.contains($0.name) && $0.dropped == nil)
+    }
+    let remedy =
+      outdated.isEmpty
+      ? "Bring back a majority of the voters"
+      : "Upgrade \(ClusterFacts.list(outdated.map(\.name))) to release 0.6.0 or later"
+    return Self.text(missing: missing) + ". \(remedy), or stop those machines yourself and add --force"
+  }
+
+  static func text(missing: [String]) -> String {
+    "the command cannot stop \(ClusterFacts.list(missing)), which could keep accepting writes to the old data"
+  }
+
+  /// A paused process continues with its old cluster when it resumes.
+  package var refusalForFrozenVoters: String? {
+    let missing = unstoppable(isRestore: false)
+    let found = fence.memberships.flatMap(\.voters).filter {
+      missing.contains($0.title) && $0.peerURLs.contains(where: frozen.contains)
+    }
+    guard !found.isEmpty else { return nil }
+    return
+      "unreachable members are alive: the processes of \(ClusterFacts.list(found.map(\.title))) accept connections, but do not reply. "
+      + "Resume or stop them. To give up their writes anyway, add --force"
+  }
+
+  /// The members that do not join a new timeline by themselves.
+  package var dropped: [Seat] {
+    let present = fence.memberships.flatMap(\.seats).filter { $0.isWitness || $0.isUnmanaged }
+    return (present + all.flatMap { $0.dropped ?? [] }).reduce(into: []) { found, seat in
+      if !found.contains(where: { $0.takesPlace(of: seat) }) { found.append(seat) }
+    }
+  }
+
+  /// For `History.replaced`.
+  ///
+  /// - Parameter shown: the revision of each history that the operator has seen and given up.
+  package func replacedTimelines(shown: [String: Int64]) -> [History.Ancestor] {
+    let names =
+      (survivors.compactMap(\.cluster?.history) + fence.memberships.map(\.history)
+      + survivors.flatMap { $0.superseded.reversed() }).withoutDuplicates
+    return names.prefix(Limits.History.ancestors).map { name in
+      History.Ancestor(timeline: RandomID(hex: name.drop { $0 != "/" }.dropFirst()), revision: shown[name] ?? 0)
+    }
+  }
+
+  /// The highest revision that a member reports in each history.
+  package var revisions: [String: Int64] {
+    Dictionary(survivors.map { ($0.historyLabel, $0.revision ?? 0) }, uniquingKeysWith: max)
+  }
+
   /// The record of the member that a restore creates in place of the survivors.
   package func recordOfRestore(member: MemberID, receipt: String?) -> JoinRecord {
     var record = JoinRecord()
+    record.dropped = dropped
     record.id = member
     record.receipt = receipt
     record.isRestored = true
@@ -41,9 +113,6 @@ extension RollCall {
     record.addresses = others.flatMap(\.peerURLs).sorted()
     record.superseded =
       (survivors.flatMap(\.superseded) + survivors.compactMap(\.cluster?.history)).withoutDuplicates
-    // An unreachable member has no acknowledged write that its leader lacks.
-    record.givenUp =
-      (survivors.map(\.id) + survivors.filter(\.leads).flatMap(\.seats).map(\.id)).withoutDuplicates
     return record
   }
 

@@ -9,6 +9,11 @@ package struct RollCall: Sendable, JSONRecord {
   package var doubt: String?
   /// The process can survey and prepare. False from 0.4.0.
   package var canPlan: Bool = false
+  /// The process announces a `Takeover` before it switches. False before 0.6.0, and without `--join`.
+  var canTakeOver: Bool = false
+  package private(set) var fence: Fence = Fence()
+  /// The addresses at which a process accepts connections and does not reply.
+  var frozen: [String] = []
 
   package init() {}
 
@@ -23,7 +28,13 @@ package struct RollCall: Sendable, JSONRecord {
     others = sightings.filter {
       $0.relation == .confirmed || members.contains($0.presence.process)
         || $0.relation.allowsPeer && $0.presence.belongs(with: own)
+        || $0.presence.records(own) && own.records($0.presence)
     }.map(\.presence)
+    canTakeOver = true
+    fence.learn(from: all)
+    fence.silent = survey.silentAddresses(now: now)
+    fence.isIncomplete = survey.lookupFailure != nil
+    frozen = survey.frozenAddresses
     if !survey.isComplete { doubt = "\(own.name) is still asking the other members" }
     if let address = survey.busyAddresses(now: now).first {
       doubt = "the member at \(address) is opening or repairing its data"
@@ -140,7 +151,8 @@ package struct RollCall: Sendable, JSONRecord {
   package static var fields: [JSONField<Self>] {
     [
       JSONField("own", \.own), JSONField("others", \.others), JSONField("doubt", \.doubt),
-      JSONField("canPlan", \.canPlan),
+      JSONField("canPlan", \.canPlan), JSONField("canTakeOver", \.canTakeOver), JSONField("fence", \.fence),
+      JSONField("frozen", \.frozen),
     ]
   }
 }

@@ -32,8 +32,7 @@ struct KeptData {
   /// How far each copy that was set aside reaches.
   var sources: [RecoverySource] {
     JoinFiles(disk, directory).copies.map { path in
-      let wal = directory.wal + "/" + lastPart(of: path)
-      let place = DataDirectory(path, wal: exists(wal) ? wal : nil)
+      let place = place(of: path)
       let history = HistoryFile(disk, member: place.member).history
       let end = try? JoinFiles(disk, place).logRepair.end()
       var source = RecoverySource()
@@ -43,6 +42,16 @@ struct KeptData {
       (source.lastTerm, source.lastIndex) = (end?.term ?? 0, end?.index ?? 0)
       return source
     }
+  }
+
+  /// Nil for a copy in the quarantine.
+  func walDirectory(ofCopy name: String) -> String? {
+    JoinFiles(disk, directory).copies.first { lastPart(of: $0) == name }.map { place(of: $0).wal }
+  }
+
+  private func place(of path: String) -> DataDirectory {
+    let wal = directory.wal + "/" + lastPart(of: path)
+    return DataDirectory(path, wal: exists(wal) ? wal : nil)
   }
 
   /// The name comes from a request, so it is only ever compared, and never becomes part of a path.

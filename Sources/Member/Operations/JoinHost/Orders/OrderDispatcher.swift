@@ -79,7 +79,7 @@ final class OrderDispatcher {
       reply.isRecovering =
         recoveries > 0
         || Handover.received.recoveryBump != nil && loop.now - startedAt < Limits.Join.restartTime
-        || Handover.received.installsData
+        || taker.roll.own.takeover != nil
         || Handover.received.receipt != nil && loop.now - startedAt < Limits.Join.replyLifetime
       if case let roll = taker.roll, roll.own.hasLeader, roll.own.activity == nil,
         roll.own.cluster?.history != nil,
@@ -118,7 +118,9 @@ final class OrderDispatcher {
       taker.examine { [unowned self] roll, _ in
         var reply = RecoveryReply()
         reply.roll = roll
-        if recoveries > 0 { reply.roll?.doubt = "\(roll.own.name) is carrying out an earlier command" }
+        if recoveries > 0 || roll.own.takeover != nil {
+          reply.roll?.doubt = "\(roll.own.name) is carrying out an earlier command"
+        }
         do { reply.restore = try restorer?.deliverReport(for: order) } catch { reply.refusal = "\(error)" }
         done(reply)
       }
@@ -149,7 +151,9 @@ final class OrderDispatcher {
 
   private func withRestorer(_ order: RecoveryOrder, _ work: (Restorer) throws -> Void) -> RecoveryReply {
     guard let restorer else { return RecoveryReply(refusal: "only a process with --join can be restored") }
-    guard recoveries == 0 else { return RecoveryReply(refusal: "the member is carrying out another command") }
+    guard recoveries == 0, taker.roll.own.takeover == nil else {
+      return RecoveryReply(refusal: "the member is carrying out another command")
+    }
     // The orders of release 0.4.0 never replace data.
     if order.ticket == nil || order.action == .restore, let refusal = taker.roll.refusalToRestore {
       if !restorer.isInstalling { try? restorer.discard(order) }
@@ -166,7 +170,10 @@ final class OrderDispatcher {
     judge(order) { [unowned self] roll, _ in
       guard let restorer else { return "only a process with --join can be restored" }
       if let refusal = roll.refusalToInstall(replacing: order.replaces) { return refusal }
-      do { try restorer.seal(order, roll) } catch { return "\(error)" }
+      if !order.isForced, let refusal = roll.refusalToTakeOver(isRestore: true) { return refusal }
+      let ticket = System.random(in: 1...UInt64.max)
+      handover.takeover = OrderedTakeover(roll, ticket: ticket, isRestore: true, isForced: order.isForced)
+      do { try restorer.seal(order, roll, ticket: ticket) } catch { return "\(error)" }
       return nil
     } then: { [unowned self] in
       leave(handover, "restore the cluster on this member", order, unless: $0, done)
@@ -188,14 +195,20 @@ final class OrderDispatcher {
   }
 
   private func recover(_ order: RecoveryOrder, _ done: @escaping Done) {
-    var handover = Handover(to: .member)
+    let usesJoin = restorer != nil
+    var handover = Handover(to: usesJoin ? .lobby : .member)
     let bump = order.bump ?? Limits.Backup.skippedRevisions
     handover.recoveryBump = bump
     handover.recoveryRevision = order.bump == nil ? min(firstRevision(order), Limits.History.revisionBump) : 0
     handover.receipt = order.receipt
     judge(order) { roll, _ in
       let isValid = bump >= 0 && bump <= Limits.History.revisionBump - (roll.own.revision ?? 0)
-      return isValid ? roll.refusalToRecover : "--bump-revision \(bump) is out of range"
+      guard isValid else { return "--bump-revision \(bump) is out of range" }
+      if usesJoin {
+        handover.takeover = OrderedTakeover(
+          roll, ticket: System.random(in: 1...UInt64.max), isRestore: false, isForced: !order.needsMajority)
+      }
+      return roll.refusalToRecover ?? (order.needsMajority ? roll.refusalToTakeOver(isRestore: false) : nil)
     } then: { [unowned self] in
       leave(handover, "recover the cluster from this member's data", order, unless: $0, done)
     }
@@ -243,7 +256,8 @@ final class OrderDispatcher {
   private func leave(
     _ handover: Handover, _ purpose: String, _ order: RecoveryOrder, unless refusal: String?, _ done: Done
   ) {
-    let refusal = isLeaving ? "the member is carrying out another command" : refusal
+    let refusal =
+      isLeaving || taker.roll.own.takeover != nil ? "the member is carrying out another command" : refusal
     done(RecoveryReply(refusal: refusal))
     guard refusal == nil, order.isConfirmed else { return }
     log(.warning, "an operator has given the command to \(purpose)")

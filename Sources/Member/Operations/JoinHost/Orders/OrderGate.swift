@@ -16,6 +16,8 @@ struct OrderGate {
   let credentials: JoinCredentials?
   private(set) var challenge: String = ""
   private let verifiesPeers: Bool
+  /// With a shared CA, nothing else tells a peer's certificate from a client's.
+  private let needsHosts: Bool
   private let requireRoot: RootCheck?
 
   /// - Parameter requireRoot: nil if the process has no open store, and so no users.
@@ -23,6 +25,9 @@ struct OrderGate {
     credentials =
       settings.join.secretFile.isEmpty ? nil : try JoinCredentials(forOrders: settings.join.secretFile)
     verifiesPeers = !settings.peerTLS.trustedCAFile.isEmpty
+    needsHosts =
+      settings.peerTLS.allowedCommonNames.isEmpty && settings.peerTLS.outgoingCertificateFile.isEmpty
+      && !settings.peerTLS.skipsNameCheck
     self.requireRoot = requireRoot
     renewChallenge()
   }
@@ -44,11 +49,17 @@ struct OrderGate {
   /// Calls `serve`, or refuses the request.
   func admit(_ request: PageRequest, _ body: Bytes, isPeerPort: Bool, _ serve: @escaping () -> Void) {
     let exchange = request.exchange
-    if isPeerPort, verifiesPeers, exchange.connection?.certificateName != nil { return serve() }
+    let hasCertificate = isPeerPort && verifiesPeers && exchange.connection?.certificateName != nil
+    if hasCertificate, exchange.connection?.certificateNamesHosts == true || !needsHosts { return serve() }
     if let credentials, let signature = exchange.headers[RecoveryOrder.signatureField] {
       if credentials.verifies(signature, of: body, replyingTo: challenge.bytes) { return serve() }
       return PlainText.reply(
         exchange, 403, "the join secret differs, or another recovery command ran at the same time\n")
+    }
+    if hasCertificate {
+      return PlainText.reply(
+        exchange, 401,
+        "the certificate lists no address or host name, so it is not accepted as that of a peer\n")
     }
     if let requireRoot, !isPeerPort { return requireRoot(request, serve) }
     PlainText.reply(

@@ -19,6 +19,20 @@ import Glibc
 package final class Restorer {
   private static let variable: String = "MEMBER_RESTORE"
 
+  /// Starts the program with these arguments and further variables, and returns a function that kills it. The last closure gets the
+  /// reason for a failure and the standard error.
+  package typealias Launcher = ([String], [String: String], EventLoop, @escaping (String?, [String]) -> Void)
+    throws -> () -> Void
+
+  package static let launcher: PerProcess<Launcher> = PerProcess {
+    { arguments, variables, loop, done in
+      let child = try InstalledProgram.run(arguments.map(\.bytes), variables: variables, loop) {
+        done($0, $2.map(String.init))
+      }
+      return { child.send(SIGKILL) }
+    }
+  }
+
   private struct Job {
     let ticket: UInt64?
     var heardAt: Instant
@@ -37,8 +51,8 @@ package final class Restorer {
   private let isServing: Bool
   /// The command that owns the scratch space. Another command takes it over, so that an interrupted one can be repeated at once.
   private var job: Job?
-  /// Includes those that were killed, until they are reaped.
-  private var children: [UInt64: ChildProcess] = [:]
+  /// The functions that kill them. It includes those that were killed, until they are reaped.
+  private var children: [UInt64: () -> Void] = [:]
   private var report: RestoreReport?
   /// The warnings of a successful restore would be lost with this stage, so it lasts until `etcdctl` has had time to fetch them.
   private var lingersUntil: Instant = Instant(nanoseconds: 0)
@@ -48,7 +62,7 @@ package final class Restorer {
     guard let scratch = ProcessEnvironment[variable] else { return false }
     cshim_die_with_parent()
     // A container may have no other writable directory.
-    setenv("TMPDIR", scratch, 1)
+    ProcessEnvironment["TMPDIR"] = scratch
     return true
   }
 
@@ -61,6 +75,7 @@ package final class Restorer {
 
   var isInstalling: Bool { job?.installsAtOnce == true || loop.now < lingersUntil }
   var isBusy: Bool { job != nil || isInstalling }
+  private var preparedHistory: HistoryFile { HistoryFile(disk, member: prepared.directory.member) }
   private var snapshotPath: String { prepared.scratch + "/snapshot.db" }
 
   /// Nil while the child is running.
@@ -81,7 +96,7 @@ package final class Restorer {
   /// For the end of this program. After an upgrade, the next one would not know the child.
   func stop() {
     job = nil
-    for child in children.values { child.send(SIGKILL) }
+    for (_, kill) in children.sorted(by: { $0.key < $1.key }) { kill() }
   }
 
   func discard(_ order: RecoveryOrder) throws {
@@ -116,29 +131,36 @@ package final class Restorer {
     guard order.isConfirmed else { return }
     if order.upload == nil { try begin(order) } else { try checkUpload(order) }
     log(.notice, "an operator has given the command to prepare a restore on this member")
-    let variables = [
+    var variables = [
       Self.variable: prepared.scratch, "MEMBER_RESTORE_REVISION": "\(order.bump == nil ? firstRevision : 0)",
     ]
+    variables["MEMBER_RESTORE_WAL"] = order.copy.flatMap(KeptData(settings.directory).walDirectory)
     let key = System.random(in: 1...UInt64.max)
-    children[key] = try InstalledProgram.run(arguments.map(\.bytes), variables: variables, loop) {
-      [unowned self] failure, _, errors in
+    children[key] = try Self.launcher.value(arguments, variables, loop) { [unowned self] failure, errors in
       children[key] = nil
-      if job?.child == key { finish(failure: failure, errors.map(String.init)) }
+      if job?.child == key { finish(failure: failure, errors) }
     }
     job?.child = key
     job?.installsAtOnce = order.action == .restore
   }
 
   /// The last checks before the switch. It adds the record of what the prepared member replaces.
-  func seal(_ order: RecoveryOrder, _ roll: RollCall) throws {
+  func seal(_ order: RecoveryOrder, _ roll: RollCall, ticket: UInt64) throws {
     try resume(order)
-    guard let report, !report.hasFailed else { throw JoinFailure("the restore has not been prepared") }
+    guard let report, !report.hasFailed, var branch = preparedHistory.branch else {
+      throw JoinFailure("the restore has not been prepared")
+    }
     guard order.bump != nil || report.firstRevision > roll.highestRevision else {
       throw JoinFailure("the cluster has passed the revision of the prepared data. Run the command again")
     }
     if roll.own.stage != .empty { try JoinFiles(disk, settings.directory).checkRoomForCopy() }
-    try JoinFiles(disk, prepared.directory).write(
-      roll.recordOfRestore(member: report.member, receipt: order.receipt))
+    branch.replaced = roll.replacedTimelines(
+      shown: order.shownRevisions.isEmpty ? roll.revisions : order.shownRevisions)
+    try preparedHistory.write(branch: branch)
+    var record = roll.recordOfRestore(member: report.member, receipt: order.receipt)
+    record.ticket = ticket
+    record.isUncontested = !order.isForced
+    try JoinFiles(disk, prepared.directory).write(record)
   }
 
   private func begin(_ order: RecoveryOrder) throws {
@@ -230,10 +252,7 @@ package final class Restorer {
 
   private func verify(_ result: inout RestoreReport, _ records: [JSONValue]) throws {
     func field(_ name: String) -> String? { records.compactMap { $0[name]?.string }.last }
-    let branch = HistoryFile(disk, member: prepared.directory.member).read()?["branch"].flatMap {
-      Branch(json: $0)
-    }
-    guard let branch, let keys = field("keys").flatMap({ Int64($0) }),
+    guard let branch = preparedHistory.branch, let keys = field("keys").flatMap({ Int64($0) }),
       let member = field("added-peer-id").flatMap({ MemberID(json: .string($0)) }),
       let store = try disk.status(of: prepared.directory.snap + "/db")
     else { throw JoinFailure("the restored data is incomplete") }
@@ -242,6 +261,9 @@ package final class Restorer {
     result.firstRevision = branch.firstRevision
     result.lastChange = field("last-change")
     result.keys = keys
+    result.v2Keys = field("v2-keys").flatMap { Int64($0) }
+    result.alarms = field("alarms")?.split(separator: ",").map(String.init) ?? []
+    result.quotaBytes = backendQuota(given: settings.quotaBackendBytes)
     result.member = member
     result.storeBytes = Int64(store.size)
     try disk.removeTree(snapshotPath)

@@ -25,12 +25,22 @@ func recoverCluster(_ invocation: Invocation) throws(Failure) {
   var order = RecoveryOrder(.recover, for: chosen)
   order.bump = bump
   order.receipt = receipt
+  order.needsMajority = invocation.flags.isChanged("force") && !invocation.flags.bool("force")
   if session.isConfirmed { try session.requireRoute(to: chosen) }
   if session.takesOrders(chosen) { try session.client.send(order) }
   let plan = RecoveryPlan(session)
   plan.showSources()
   try plan.requireSpace(toRecover: chosen)
+  if !invocation.flags.bool("force"), let refusal = session.roll.refusalForFrozenVoters {
+    throw Failure(.error, refusal)
+  }
   try plan.refuseIfOthersAreAlive()
+  if order.needsMajority, !chosen.canPledge {
+    throw Failure(
+      .error,
+      "\(chosen.name) cannot stop the other members, because it runs without --join or with a release before 0.6.0"
+    )
+  }
   plan.show(recovering: chosen)
   guard session.isConfirmed else { throw try proposal(chosen, named: name, plan, session) }
   order.isConfirmed = true
@@ -44,8 +54,13 @@ private func proposal(_ chosen: Presence, named name: String?, _ plan: RecoveryP
   throws(Failure) -> Failure
 {
   let purpose = "continue with the data of \(chosen.name), and lose any writes that have not reached it"
+  // If the plan has named nobody as missing, the confirmation must not go ahead without them.
+  let isStrict =
+    chosen.canPledge && !session.invocation.flags.isChanged("force")
+    && session.roll.unstoppable(isRestore: false).isEmpty
   let command = try session.command(
-    ["recover", name ?? chosen.name, session.confirmation(of: [chosen.historyLabel])],
+    ["recover", name ?? chosen.name, session.confirmation(of: [chosen.historyLabel])]
+      + (isStrict ? ["--force=false"] : []),
     keeping: ["bump-revision", "force"],
     at: session.takesOrders(chosen) || chosen.clientURLs.isEmpty ? nil : chosen.clientURLs)
   guard name == nil, session.roll.own.answer != nil, let source = plan.bestSource(aheadOf: chosen) else {

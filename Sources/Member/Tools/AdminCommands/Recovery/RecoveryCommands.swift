@@ -15,7 +15,8 @@ extension Command {
       use: "restore [FILE]", short: "Restores a cluster from its backups or from a snapshot",
       long: """
         Restores the process at the endpoint from its --backup-dir, or from a snapshot file that the command sends to it (- for the
-        standard input). The data is prepared and verified first, while the cluster keeps serving. The other members then join it.
+        standard input). The data is prepared and verified first, while the cluster keeps serving. A majority of the members must then stop, or
+        the command needs --force. The other members join the restored one.
         If any member has data, --confirm also needs --replace-history.
         """,
       flags: planFlags + [
@@ -65,6 +66,9 @@ extension Command {
       .text(
         "replace-history", "Proceed only if the members have this history, as a run without --confirm prints it"
       ),
-      .bool("force", "Proceed even if unreachable members still write backups"),
+      .bool(
+        "force",
+        "Proceed even if former members may keep running. With --force=false, a recovery too needs a majority of them to stop"
+      ),
     ]
 }

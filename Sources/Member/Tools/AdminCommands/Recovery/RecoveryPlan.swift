@@ -152,23 +152,43 @@ struct RecoveryPlan {
   func show(recovering member: Presence) {
     let state = member.revision.map { "revision \($0)" } ?? "log index \(member.endOfLog.index)"
     Output.errorLine("Result:   the data of \(member.name) at \(state)\(Self.count(member.keys))")
+    Output.errorLine("Revision: \(jump(from: member.revision))")
     Output.errorLine("Given up: all writes that have not reached \(member.name)")
     if let source = bestSource(aheadOf: member) { warn("there is more recent data in \(source.title)") }
     if member.isStoreDamaged { warn("the store of \(member.name) has damaged values") }
     for obstacle in obstacles(to: roll.survivors.filter { $0 != member }, storeBytes: 0) { warn(obstacle) }
-    warnOfRisks(from: member.revision)
+    showMembers(around: member, isRestore: false)
+    warnOfRisks(from: member.revision, isRestore: false)
   }
 
-  func show(restoring report: RestoreReport, from title: String) {
+  func show(restoring report: RestoreReport, from title: String, copy: String?) {
     Output.errorLine(
       "Result:   revision \(report.revision) of history \(report.history ?? "unknown")\(Self.count(report.keys))"
+        + (report.v2Keys.map { ", \($0) v2 \($0 == 1 ? "key" : "keys")" } ?? "")
         + (report.lastChange.map { ", last changed at \($0)" } ?? ""))
+    let quota = report.quotaBytes.map { " of a quota of \(sizeText($0))" } ?? ""
+    Output.errorLine("Size:     \(sizeText(report.storeBytes))\(quota)")
+    if report.v2Keys != nil {
+      Output.errorLine("Alarms:   \(report.alarms.isEmpty ? "none" : ClusterFacts.list(report.alarms))")
+    }
+    if report.firstRevision > report.revision {
+      Output.errorLine(
+        "Revision: jumps from \(report.revision) to \(session.isConfirmed ? "" : "about ")\(report.firstRevision), which cannot be undone"
+      )
+    }
     for member in roll.survivors {
       Output.errorLine(
         "Given up: the data of \(member.name)\(member.revision.map { " at revision \($0)" } ?? "")\(Self.count(member.keys))"
       )
     }
-    warnOfRisks(from: report.revision)
+    showMembers(around: roll.own, isRestore: true)
+    warnOfAlarms(report)
+    warnOfRisks(from: report.revision, isRestore: true)
+    if let source = copyAhead(of: copy) {
+      warn(
+        "\(source.title) reaches further. To restore that one, run `\((try? command(restoring: source)) ?? "")`"
+      )
+    }
     guard let history = report.history else {
       return warn("nothing shows which cluster the data in \(title) belongs to")
     }
@@ -185,11 +205,58 @@ struct RecoveryPlan {
     }
   }
 
-  private func warnOfRisks(from revision: Int64?) {
-    if roll.quorum == nil {
-      let names = roll.missing.isEmpty ? "" : " (\(ClusterFacts.list(roll.missing)))"
+  private func jump(from revision: Int64?) -> String {
+    guard let bump = try? session.invocation.revisionBump() else {
+      let first = roll.firstRevision(
+        above: highestRevision, wallNanoseconds: session.invocation.loop.wallNanoseconds)
+      return "jumps to about \(first), which cannot be undone"
+    }
+    return bump == 0 ? "continues without a jump" : "jumps by \(bump), which cannot be undone"
+  }
+
+  private func showMembers(around first: Presence, isRestore: Bool) {
+    let later = first.answer == nil ? [] : roll.all.filter { $0 != first && $0.answer != nil }.map(\.name)
+    let size =
+      (roll.survivors.compactMap(\.size).max() ?? first.size).map { "; the cluster size is \($0.voters)" } ?? ""
+    Output.errorLine(
+      "Members:  \(first.name)\(later.isEmpty ? " alone" : ", joined by \(ClusterFacts.list(later))")\(size)")
+    for seat in roll.dropped where seat.id != first.id {
       warn(
-        "members that cannot be reached\(names) may be alive and accept writes. Make sure that they are stopped"
+        "the \(seat.isWitness ? "witness" : "standby") \(seat.title) is not part of the new cluster, and must be added again. "
+          + "`etcdctl doctor` shows how")
+    }
+  }
+
+  private func warnOfAlarms(_ report: RestoreReport) {
+    if report.storeBytes >= report.quotaBytes ?? .max {
+      warn(
+        "the data may exceed the quota, so that the cluster refuses writes until you compact it or raise the quota"
+      )
+    } else if report.alarms.contains("NOSPACE") {
+      warn(
+        "the cluster refuses writes until the NOSPACE alarm ends, which it does by itself once the data is well below the quota"
+      )
+    }
+    if report.alarms.contains("CORRUPT") {
+      warn(
+        "the data may be wrong, and the cluster refuses requests until you end the CORRUPT alarm with `etcdctl alarm disarm`"
+      )
+    }
+  }
+
+  /// The copy of the same history whose log reaches furthest, unless that is the given one of this process.
+  private func copyAhead(of name: String?) -> RecoverySource? {
+    guard let own = copies.first(where: { $0.member == roll.own.name && $0.copy == name }) else { return nil }
+    return copies.filter {
+      $0.history == own.history && ($0.lastTerm, $0.lastIndex) > (own.lastTerm, own.lastIndex)
+    }
+    .max { ($0.lastTerm, $0.lastIndex) < ($1.lastTerm, $1.lastIndex) }
+  }
+
+  private func warnOfRisks(from revision: Int64?, isRestore: Bool) {
+    if case let missing = roll.unstoppable(isRestore: isRestore), !missing.isEmpty {
+      warn(
+        "members that cannot be reached (\(ClusterFacts.list(missing))) may be alive and accept writes. Make sure that they are stopped"
       )
     }
     if let bump = try? session.invocation.revisionBump(), let revision,

@@ -6,16 +6,13 @@ import EtcdEvent
 import EtcdJoin
 import EtcdOfflineCommands
 import EtcdPlatform
-import EtcdStoreFiles
-import Glibc
 
 /// `etcdctl cluster restore`.
 func restoreCluster(_ invocation: Invocation) throws(Failure) {
   var order = try restoreOrder(invocation)
   let file = invocation.arguments.first?.text
-  let descriptor = file.map { $0 == "-" ? STDIN_FILENO : open($0, O_RDONLY | O_CLOEXEC) }
-  if descriptor == -1 { throw Failure(.error, "open \(file ?? ""): \(systemText(errno))") }
-  if let file, file != "-", order.options["skip-hash-check"] != "true" { try checkSnapshot(file) }
+  let input = try file.map(SnapshotInput.init)
+  if order.options["skip-hash-check"] != "true" { try input?.check() }
   if file == "-", case let user = invocation.flags.text("user"), !user.isEmpty, !user.contains(":"),
     invocation.flags.text("password").isEmpty
   {
@@ -28,7 +25,7 @@ func restoreCluster(_ invocation: Invocation) throws(Failure) {
     throw Failure(.error, "\(roll.own.name) runs without --join. Use `etcdutl snapshot restore` on each member")
   }
   if session.confirmedHistories != roll.histories, !session.successors.isEmpty {
-    let receipt = try readSource(order, descriptor, session) { _ in }
+    let receipt = try readSource(order, input, session) { _ in }
     if let successor = session.successors.first(where: { $0.receipt == receipt }) {
       return try session.reportRepetition(on: successor, verb: "Restored")
     }
@@ -36,15 +33,18 @@ func restoreCluster(_ invocation: Invocation) throws(Failure) {
   try session.checkConfirmation(against: roll.histories)
   order.process = roll.own.process
   let plan = RecoveryPlan(session)
-  guard roll.canPlan else { return try restoreUnplanned(order, descriptor, session) }
+  guard roll.canPlan else { return try restoreUnplanned(order, input, session) }
   if let refusal = roll.refusalToInstall(replacing: roll.histories) { throw Failure(.error, refusal) }
   plan.showSources()
   try plan.refuseIfOthersAreAlive()
-  order.ticket = .random(in: 1 ... .max)
+  order.isForced = invocation.flags.bool("force")
+  if !order.isForced, let refusal = roll.refusalToTakeOver(isRestore: true) { throw Failure(.error, refusal) }
+  order.ticket = System.random(in: 1 ... .max)
+  order.shownRevisions = roll.revisions
   order.highestRevision = plan.highestRevision
   order.replaces = roll.histories
   do {
-    try prepareAndSwitch(&order, descriptor, plan, session)
+    try prepareAndSwitch(&order, input, plan, session)
   } catch {
     order.action = .discard
     _ = try? session.client.attempt(order)
@@ -54,18 +54,18 @@ func restoreCluster(_ invocation: Invocation) throws(Failure) {
 }
 
 private func prepareAndSwitch(
-  _ order: inout RecoveryOrder, _ descriptor: Int32?, _ plan: RecoveryPlan, _ session: RecoverySession
+  _ order: inout RecoveryOrder, _ input: SnapshotInput?, _ plan: RecoveryPlan, _ session: RecoverySession
 ) throws(Failure) {
   let roll = session.roll
   order.action = .prepare
-  try start(&order, descriptor, session)
+  try start(&order, input, session)
   var report = try awaitReport(order, session)
   try check(report, session)
   report.history =
     report.history ?? plan.copies.first { $0.member == roll.own.name && $0.copy == order.copy }?.history
   let obstacles = plan.obstacles(to: roll.survivors, storeBytes: report.storeBytes)
   guard obstacles.isEmpty else { throw Failure(.error, obstacles.joined(separator: ".\n")) }
-  plan.show(restoring: report, from: order.sourceTitle)
+  plan.show(restoring: report, from: order.sourceTitle, copy: order.copy)
   // Scripts rely on `--confirm` alone never replacing data.
   guard session.isConfirmed, session.confirmedHistories ?? [] == roll.histories else {
     // Empty members have no history by which to recognize the cluster, but their backups do.
@@ -78,7 +78,7 @@ private func prepareAndSwitch(
 }
 
 /// A member of release 0.4.0 restores in one step, and only while all members are empty.
-private func restoreUnplanned(_ request: RecoveryOrder, _ descriptor: Int32?, _ session: RecoverySession)
+private func restoreUnplanned(_ request: RecoveryOrder, _ input: SnapshotInput?, _ session: RecoverySession)
   throws(Failure)
 {
   if let refusal = session.roll.refusalToRestore {
@@ -91,7 +91,7 @@ private func restoreUnplanned(_ request: RecoveryOrder, _ descriptor: Int32?, _ 
     try session.client.send(order)
     throw try proposal(order, session)
   }
-  try start(&order, descriptor, session)
+  try start(&order, input, session)
   var hasWarned = false
   try session.reportNewTimeline(of: session.roll.own, verb: "Restored") { reply throws(Failure) in
     if let report = reply.restore, !exchange(&hasWarned, with: true) { try check(report, session) }
@@ -113,7 +113,7 @@ private func proposal(_ order: RecoveryOrder, _ session: RecoverySession, adding
 }
 
 /// Uploads the snapshot, if there is one, and starts the restore.
-private func start(_ order: inout RecoveryOrder, _ descriptor: Int32?, _ session: RecoverySession)
+private func start(_ order: inout RecoveryOrder, _ input: SnapshotInput?, _ session: RecoverySession)
   throws(Failure)
 {
   // Not confirmed yet, so that a refusal comes before a long upload.
@@ -123,7 +123,7 @@ private func start(_ order: inout RecoveryOrder, _ descriptor: Int32?, _ session
   upload.action = .upload
   let progress = Progress()
   defer { progress.clear() }
-  order.receipt = try readSource(order, descriptor, session) { part throws(Failure) in
+  order.receipt = try readSource(order, input, session) { part throws(Failure) in
     try session.client.send(upload, payload: part)
     upload.offset += Int64(part.count)
     progress.show(at: session.invocation.loop.clock) { "sent \(sizeText(upload.offset))" }
@@ -160,7 +160,7 @@ private func check(_ report: RestoreReport, _ session: RecoverySession) throws(F
 private func restoreOrder(_ invocation: Invocation) throws(Failure) -> RecoveryOrder {
   var order = RecoveryOrder(.restore)
   (order.bump, order.copy) = (try invocation.revisionBump(), invocation.givenText("set-aside"))
-  order.upload = invocation.arguments.isEmpty ? nil : .random(in: 1 ... .max)
+  order.upload = invocation.arguments.isEmpty ? nil : System.random(in: 1 ... .max)
   for name in RecoveryOrder.restoreOptions { order.options[name] = invocation.givenText(name) }
   let sources = invocation.arguments.count + (order.copy == nil ? 0 : 1)
   guard sources <= 1 else { throw .badArguments("cluster restore accepts one snapshot file or --set-aside") }
@@ -179,25 +179,14 @@ private func restoreOrder(_ invocation: Invocation) throws(Failure) -> RecoveryO
   return order
 }
 
-/// A bad file should show before a long upload. A pipe can be read only once, so only the member checks it.
-private func checkSnapshot(_ path: String) throws(Failure) {
-  var file = stat()
-  guard stat(path, &file) == 0, file.st_mode & S_IFMT == S_IFREG else { return }
-  do { try SnapshotFile(path: path).checkDigest() } catch {
-    throw Failure(.error, "the snapshot cannot be restored: \(error)")
-  }
-}
-
 /// Passes on the parts of the snapshot, if there is one. Returns the receipt of the command, which covers the snapshot's content.
 private func readSource(
-  _ order: RecoveryOrder, _ descriptor: Int32?, _ session: RecoverySession,
+  _ order: RecoveryOrder, _ input: SnapshotInput?, _ session: RecoverySession,
   _ consume: (Bytes) throws(Failure) -> Void
 ) throws(Failure) -> String {
   var checksum = CRC32C()
   var bytes = 0
-  while let descriptor {
-    let (part, error) = BlockingIO.read(from: descriptor, limit: Limits.Join.uploadPartBytes)
-    if let error { throw Failure(.error, "cannot read the snapshot: \(systemText(error))") }
+  while let part = try input?.read(at: bytes) {
     if part.isEmpty, bytes == 0 { throw Failure(.error, "the snapshot is empty") }
     if part.isEmpty { break }
     checksum.update(part)

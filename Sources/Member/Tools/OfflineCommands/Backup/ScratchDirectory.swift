@@ -7,7 +7,7 @@ import Glibc
 package final class ScratchDirectory {
   private static let prefix: String = "etcdctl-scratch-"
   package let path: String
-  private let disk: SystemDisk = SystemDisk()
+  private let disk: any Disk = localDisk.value
   /// Tells other commands that the directory is in use.
   private let lock: any DiskLock
 
@@ -15,7 +15,7 @@ package final class ScratchDirectory {
     let given: String = ProcessEnvironment["TMPDIR"] ?? ""
     let parent: String = given.isEmpty ? "/tmp" : given
     Self.removeAbandoned(in: parent)
-    path = "\(parent)/\(Self.prefix)\(hex16(UInt64.random(in: 0...UInt64.max)))"
+    path = "\(parent)/\(Self.prefix)\(hex16(System.random(in: 0...UInt64.max)))"
     // It gets its name only when it is locked.
     let unlocked: String = "\(parent)/.\(lastPart(of: path))"
     try disk.makeDirectory(unlocked)
@@ -29,7 +29,7 @@ package final class ScratchDirectory {
   }
 
   private static func removeAbandoned(in parent: String) {
-    let disk: SystemDisk = SystemDisk()
+    let disk: any Disk = localDisk.value
     for name in (try? disk.names(in: parent)) ?? [] where name.hasPrefix(prefix) {
       let path: String = "\(parent)/\(name)"
       // Everybody may write to /tmp: follow no link, and enter no directory of another user.

@@ -1,0 +1,101 @@
+import EtcdBase
+import EtcdDiagnosis
+import Testing
+
+@testable import EtcdJoin
+
+@Suite struct TakeoverTests {
+  private let start = Instant(nanoseconds: 0)
+  private let all = ["a", "b", "c"]
+
+  private func member(_ id: UInt64) -> Presence {
+    var member = Presence.member(id, at: all[Int(id) - 1], answer: all)
+    member.canPledge = true
+    member.size = ClusterSize(3)
+    member.known = KnownMembership(of: member)
+    return member
+  }
+
+  private func empty(_ id: UInt64) -> Presence {
+    var empty = Presence.empty(at: all[Int(id) - 1], answer: all)
+    empty.name = "m\(id)"
+    empty.canPledge = true
+    return empty
+  }
+
+  private func stopped(_ process: Presence, for pledges: Takeover...) -> Presence {
+    var process = process
+    if process.stage != .empty { process.stage = .sidelined }
+    process.pledges = pledges
+    return process
+  }
+
+  private func roll(_ own: Presence, _ others: Presence...) -> RollCall {
+    RollCall(own, Survey(of: own, seeing: others, now: start), now: start)
+  }
+
+  private func takeover(by id: UInt64, ticket: UInt64) -> Takeover {
+    let others = (1...3).filter { $0 != id }.map(member)
+    return Takeover(roll(member(id), others[0], others[1]), ticket: ticket, isRestore: true)
+  }
+
+  @Test func `a majority must be able to stop`() {
+    #expect(roll(member(1), member(2)).unstoppable(isRestore: true) == [])
+    #expect(roll(member(1)).unstoppable(isRestore: true) == ["m2", "m3"])
+    var earlier = member(2)
+    earlier.canPledge = false
+    #expect(roll(member(1), earlier).refusalToTakeOver(isRestore: true)?.contains("Upgrade m2") == true)
+  }
+
+  @Test func `a machine without its volume counts as stopped, and a silent one does not`() {
+    #expect(roll(member(1), empty(2)).unstoppable(isRestore: false) == [])
+    #expect(roll(empty(1), empty(2)).unstoppable(isRestore: true) == [])
+    #expect(roll(empty(1)).unstoppable(isRestore: true) == ["b", "c"])
+  }
+
+  @Test func `the coordinator of an earlier takeover is a quorum by itself`() {
+    let earlier = takeover(by: 3, ticket: 5)
+    #expect(roll(member(1), stopped(member(2), for: earlier)).unstoppable(isRestore: true) == ["m3"])
+  }
+
+  @Test func `the coordinator switches only on pledges, and otherwise withdraws`() {
+    let own = takeover(by: 1, ticket: 5)
+    let fresh = TakeoverCheck(
+      stopped(member(1)), own, roll(member(1), member(2), member(3)).fence, isForced: false, now: start)
+    func step(_ check: inout TakeoverCheck, after span: TimeSpan, _ others: Presence...) -> TakeoverCheck.Step {
+      check.step(Survey(of: check.presence, seeing: others, now: start + span), now: start + span)
+    }
+    var check = fresh
+    #expect(step(&check, after: Limits.Join.pledgeTime, member(2), member(3)) != .commit)
+    #expect(step(&check, after: Limits.Join.pledgeTime, stopped(member(2), for: own)) == .commit)
+
+    check = fresh
+    let rival = takeover(by: 3, ticket: 6)
+    #expect(step(&check, after: Limits.Join.takeoverTime, stopped(member(2), for: rival, own)) != .commit)
+    #expect(check.presence.takeover == nil)
+    #expect(
+      step(&check, after: .seconds(60), stopped(member(2), for: own), stopped(member(3), for: own)) == .resume)
+  }
+
+  @Test func `only the coordinator's reply ends a pledge`() {
+    let pledge = takeover(by: 1, ticket: 5)
+    let check = PledgeCheck(stopped(member(2), for: pledge), now: start)
+    func step(_ others: Presence...) -> PledgeCheck.Step {
+      let later = start + .seconds(3_600)
+      return check.step(Survey(of: check.presence, seeing: others, now: later), now: later)
+    }
+    var announcing = stopped(member(1))
+    announcing.takeover = pledge
+    var switching = member(1)
+    switching.ticket = 5
+    var leader = member(3)
+    leader.leads = true
+    for result in [step(), step(leader), step(announcing), step(switching), step(empty(1))] {
+      if case .wait = result {} else { Issue.record("the member does not wait: \(result)") }
+    }
+    #expect(step(member(1)) == .release(5))
+    switching.cluster = ClusterKey(id: 8, history: "new")
+    switching.leads = true
+    #expect(step(switching) == .follow(switching, reason: StartCheck.restoreReason))
+  }
+}
