@@ -82,7 +82,7 @@ let member: [Target] = [
   program("Member/Server/etcd", uses: "Launch", "OfflineCommands"),
 
   module("Member/Tools/CLI", uses: "Discovery"),
-  module("Member/Tools/OfflineCommands", uses: "StateMachine", "Backup", "CLI"),
+  module("Member/Tools/OfflineCommands", uses: "Recovery", "Backup", "CLI"),
   module("Member/Tools/V2Commands", uses: "OfflineCommands"),
   module("Member/Tools/V3Support", uses: "StateMachine", "CLI"),
   module("Member/Tools/AdminCommands", uses: "Join", "JoinSecret", "OfflineCommands", "V3Support"),
@@ -121,7 +121,7 @@ let testing: [Target] = [
   tester("Fuzz/Program", name: "Fuzzer", uses: "FuzzTargets"),
   .target(name: prefixed("CFibers"), path: "Tests/Support/CFibers"),
   tester(
-    "Simulate", name: "Simulator", uses: "Launch", "OfflineCommands", "MemoryStore", "CFibers",
+    "Simulate", name: "Simulator", uses: "Launch", "V3Commands", "MemoryStore", "CFibers",
     exclude: ["Mutations", "UndrawnFlags.txt", "run.sh", "mutants.sh"], hasOneThread: true),
   tester("SimulateJoin", name: "JoinSimulator", uses: "Join"),
 

@@ -6,12 +6,13 @@ struct Arguments {
     case faults = ""
     case scenes = "--scenes"
     case accidents = "--accidents"
+    case restores = "--restores"
     case benchmark = "--benchmark"
   }
 
   private static let usage: String = """
-    usage: simulate [--seed N | --seeds A-B | --seconds S] [--minutes M] [--proxies N] [--scenes | --accidents | --benchmark]
-                    [--twice] [--keep-going] [--loud] [--commit C]
+    usage: simulate [--seed N | --seeds A-B | --seconds S] [--minutes M] [--proxies N]
+                    [--scenes | --accidents | --restores | --benchmark] [--twice] [--keep-going] [--loud] [--commit C]
     """
 
   var seeds: ClosedRange<UInt64> = 1...20

@@ -20,7 +20,7 @@ struct FailoverDrill {
   }
 
   static var isPossible: Bool {
-    world.accidents == nil && !proxies.isEmpty && world.members.count >= 3 && !world.plan.hasWitness
+    !world.hasManyHistories && !proxies.isEmpty && world.members.count >= 3 && !world.plan.hasWitness
       && !world.plan.hasPriorities
       && !world.plan.faults.isEmpty && SteadyFaults.isDecidable && isCalm
   }

@@ -118,7 +118,7 @@ extension Nemesis {
   }
 
   private func breakNames(_ fault: Fabric.NameFault) -> Bool {
-    guard world.plan.usesNames else { return false }
+    guard world.plan.usesNames || !fabric.groups.isEmpty else { return false }
     fabric.nameFault = fault
     later(within: .seconds(40)) { fabric.nameFault = nil }
     return true

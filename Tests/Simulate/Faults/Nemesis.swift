@@ -14,7 +14,8 @@ final class Nemesis {
 
   func strike(until end: Instant) {
     // Other faults mostly keep the liveness check from deciding, so the runs with the fewest faults begin with a partial fault alone.
-    var isOpening = world.plan.faultPause >= .seconds(8) && !world.plan.faults.isEmpty && world.accidents == nil
+    var isOpening =
+      world.plan.faultPause >= .seconds(8) && !world.plan.faults.isEmpty && !world.hasManyHistories
     while true {
       sleep(min(chance.span(upTo: world.plan.faultPause * 2), end - now))
       guard now < end else { return }
@@ -31,7 +32,7 @@ final class Nemesis {
       say("fault: \(fault)")
       counts.add("\(fault)")
       world.noteDisturbance()
-      if isAlone || chance.oneIn(fault.isPartial ? 2 : 12), world.accidents == nil,
+      if isAlone || chance.oneIn(fault.isPartial ? 2 : 12), !world.hasManyHistories,
         SteadyFaults.isDecidable
       {
         holdSteady()

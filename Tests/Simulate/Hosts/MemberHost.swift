@@ -80,6 +80,7 @@ final class MemberHost: ServerHost {
     } else if priority != 1 {
       options["leader-priority"] = "\(priority)"
     }
+    if !isWitness { world.plan.join?.configure(&options, for: self) }
     if isForced { options["force-new-cluster"] = "true" }
     return options.arguments
   }
@@ -95,7 +96,10 @@ final class MemberHost: ServerHost {
   }
 
   /// A start with an empty log needs DNS, and that of a joining member also needs the cluster.
-  override var mayExit: Bool { !hasHadEntries || isRemoved || isDamaged || world.accidents != nil }
+  /// With `--join`, a process waits instead of exiting.
+  override var mayExit: Bool {
+    world.restores == nil ? !hasHadEntries || isRemoved || isDamaged || world.accidents != nil : isWitness
+  }
 
   override func prepare() {
     let thread = SimulatedThread.current
@@ -105,7 +109,7 @@ final class MemberHost: ServerHost {
       storeReplacedAt = now
       if let accidents = world.accidents {
         accidents.started(self, replica)
-      } else {
+      } else if world.restores == nil {
         world.raft.started(self, replica)
       }
       // A repair would otherwise hide a bug that has made the member's own files unreadable.
@@ -128,7 +132,7 @@ final class MemberHost: ServerHost {
     // Its deinitializers must not run in another process.
     if let replica = replica.take() { _ = Unmanaged.passRetained(replica) }
     if isWitness { RoleChecker.checkHasNoKeys(self) }
-    if isRemoved, world.accidents == nil { isRetired = true }
+    if isRemoved, !world.hasManyHistories { isRetired = true }
   }
 
   private func observe(_ replica: Replica, isBetweenTurns: Bool) {
@@ -142,6 +146,7 @@ final class MemberHost: ServerHost {
       counts.add("installed snapshots")
     }
     if let accidents = world.accidents { return accidents.observe(self, replica, hasNewStore: isReplaced) }
+    if let restores = world.restores { return restores.timelines.observe(replica) }
     world.raft.observe(self, replica)
     if state.membership.removed.count > world.removedIDs.count {
       world.removedIDs = state.membership.removed.map(\.rawValue)

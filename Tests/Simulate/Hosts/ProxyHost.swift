@@ -38,7 +38,7 @@ final class ProxyHost: ServerHost {
   override func log(_ line: String) {
     super.log(line)
     expect(
-      world.accidents != nil || !line.contains("the history has changed"), "\(name) wrongly concludes: \(line)")
+      world.hasManyHistories || !line.contains("the history has changed"), "\(name) wrongly concludes: \(line)")
   }
 
   /// A proxy cannot find a cluster if all the members that it has known are gone.

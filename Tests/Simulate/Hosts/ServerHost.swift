@@ -1,6 +1,8 @@
 import EtcdBase
 import EtcdConfig
+import EtcdJoinHost
 import EtcdLaunch
+import EtcdLifecycle
 import EtcdMemoryStore
 import EtcdPlatform
 import EtcdServer
@@ -28,6 +30,7 @@ class ServerHost {
     machine = Machine(name)
     machine.files = Certificate.files
     machine.files[Options.tokenKeyPath] = "the key that signs tokens"
+    machine.files[JoinPlan.secretPath] = JoinPlan.secret
   }
 
   var name: String { machine.name }
@@ -56,19 +59,31 @@ class ServerHost {
   func start() {
     guard process == nil, !isRetired else { return }
     machine.hasPower = true
-    let process = SimulatedProcess(on: machine)
-    self.process = process
     isRestartedAfterJump = starts > 0 && machine.wallError != .zero
     (starts, startedAt, isStopping, returned) = (starts + 1, now, false, (0, 0, 0))
     world.noteDisturbance()
-    let arguments = arguments
     say("\(name) starts: etcd \(arguments.joined(separator: " "))")
+    execute(arguments, variables: [:])
+  }
+
+  /// Runs one program. With `--join`, a process executes another for each of its stages, and passes on only its environment.
+  private func execute(_ arguments: [String], variables: [String: String]) {
+    let process = SimulatedProcess(on: machine, variables: variables)
+    self.process = process
     process.onExit = { [self] reason in exited(because: reason, hasDiskFailed: process.disk.hasFailed) }
     process.spawn { [self] in
       ConfigInput.source.value = { self.input(arguments) }
       Knob.settings.value = world.plan.knobs
+      Restorer.launcher.value = process.launchRestore
       prepare()
-      process.exit(because: "\(SimulatedServer(host: self).launch())")
+      let end = SimulatedServer(host: self).launch()
+      if end == .upgrade, !isStopping, let variables = ProcessEnvironment.replacement.value {
+        process.onExit = { [self] _ in
+          processEnded()
+          execute(arguments, variables: variables)
+        }
+      }
+      process.exit(because: "\(end)")
     }
   }
 
@@ -155,6 +170,7 @@ private struct SimulatedServer: ServerProcess, LogSink, @unchecked Sendable {
   func write(errors: String) { write(output: errors) }
   func openLog(_ settings: Settings, notes: [ConfigNote]) -> Log { Log(self, package: "etcdmain") }
   static func obstacles(to settings: any ProgramSettings) -> (found: [String], remarks: [String]) { ([], []) }
+  func obstacle(toWritingIn path: String) -> String? { nil }
   func prepareRestart() -> Restart.Reason? { nil }
 
   // A quiet run formats the same lines as a loud one, so both have the same trace.

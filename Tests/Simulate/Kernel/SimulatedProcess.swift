@@ -20,17 +20,22 @@ final class SimulatedProcess: OperatingSystem, @unchecked Sendable {
   var pausesInTurn: Bool = false
   /// Called if the process exits by itself, with the reason.
   var onExit: (String) -> Void = { _ in }
+  /// What a command-line tool has written to its standard output and error.
+  var output: Bytes = []
+  /// They are killed with this process.
+  var children: [SimulatedProcess] = []
   private var threads: [SimulatedThread] = []
   private var wokenInPause: [SimulatedThread] = []
   private var waiters: [ObjectIdentifier: [SimulatedThread]] = [:]
 
-  init(on machine: Machine) {
+  init(on machine: Machine, variables: [String: String] = [:]) {
     self.machine = machine
     network = SimulatedNetwork(machine)
     disk = SimulatedDisk(machine.drive)
     Self.all.append(self)
     let caller = System.replacement
     enter()
+    ProcessEnvironment.replacement.value = variables
     localNetwork.value = network
     localDisk.value = disk
     localStoreEngine.value = SimulatedEngine()
@@ -55,6 +60,7 @@ final class SimulatedProcess: OperatingSystem, @unchecked Sendable {
   func kill(losesPower: Bool = false) {
     guard isAlive else { return }
     isAlive = false
+    for child in children { child.kill(losesPower: losesPower) }
     for thread in threads { thread.discard() }
     network.closeAll(silently: losesPower)
     disk.close()

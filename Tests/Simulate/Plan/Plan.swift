@@ -47,6 +47,9 @@ struct Plan {
   /// The mean time between two requests of a client.
   var clientPause: TimeSpan = .milliseconds(chance.among(30, 100, 400))
 
+  /// Nil unless the members run with `--join`.
+  var join: JoinPlan?
+
   var faults: [Fault] = Plan.drawFaults()
   /// The mean time between two faults.
   var faultPause: TimeSpan = .seconds(chance.among(1, 3, 8))
@@ -60,6 +63,7 @@ struct Plan {
     case .faults: break
     case .scenes: scene?.arrange(&self)
     case .accidents: arrangeForAccidents(proxyCount: arguments.proxies ?? 1)
+    case .restores: arrangeForRestores(proxyCount: arguments.proxies ?? 1)
     case .benchmark: arrangeForBenchmark()
     }
     if hasChurn { knobs[.deletionSliceKeys] = 1 }
@@ -118,6 +122,23 @@ struct Plan {
     knobs[.watchResponseBytes] = nil
     faults.removeAll { [.lostLog, .damagedStore, .bitRot].contains($0) }
     faultPause = .seconds(chance.among(6, 15, 30))
+  }
+
+  private mutating func arrangeForRestores(proxyCount: Int) {
+    (self.proxyCount, mirrorsAll) = (proxyCount, true)
+    (hasGoMembers, changesMembers, usesAuthentication, usesLeasing, hasPriorities) = (
+      false, false, false, false, false
+    )
+    memberCount = chance.among(1, 2, 3, 3, 3, 3, 3, 4, 5)
+    hasWitness = hasWitness && memberCount == 3
+    heartbeatInterval = .milliseconds(100)
+    join = JoinPlan(size: hasWitness ? 2 : memberCount)
+    memberOptions.keep(
+      only: "snapshot-count", "snapshot-catchup-entries", "pre-vote", "max-wals", "max-snapshots", "wal-dir")
+    knobs[.watchResponseBytes] = nil
+    faults.removeAll { [.lostLog, .damagedStore, .bitRot, .ioError, .ioErrorAtStart, .fullDisk].contains($0) }
+    faults += [.kill, .partition, .failingNames]
+    faultPause = .seconds(chance.among(3, 6, 15))
   }
 
   private mutating func arrangeForBenchmark() {

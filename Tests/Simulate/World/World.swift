@@ -14,6 +14,7 @@ final class World {
   let raft: RaftChecker = RaftChecker()
   /// Set if the run has many histories, which `truth` cannot judge.
   private(set) var accidents: Accidents?
+  private(set) var restores: Restores?
   private(set) var members: [MemberHost] = []
   private(set) var proxies: [ProxyHost] = []
   private(set) var watchClients: [WatchClient] = []
@@ -45,7 +46,10 @@ final class World {
     world = World(Plan(arguments, scene: scene))
     say("\(world.plan)")
     onDamage = { finding("a server takes its intact store for damaged: \($0)") }
-    Output.destination = { bytes, _ in say(String(utf8: bytes)) }
+    Output.destination = { bytes, _ in
+      SimulatedThread.current.process.output += bytes
+      if !bytes.isEmpty { say(String(utf8: bytes.dropLast())) }
+    }
     var hasEnded = false
     world.operatorProcess.spawn {
       world.build(hasAccidents: arguments.mode == .accidents)
@@ -71,13 +75,18 @@ final class World {
       proxies.append(ProxyHost("p\(number)", drawn))
     }
     if hasAccidents { accidents = Accidents() }
+    restores = plan.join.map(Restores.init)
     if plan.faults.contains(.killDuringSync) { operatorProcess.spawn(nemesis.interruptFirstStart) }
-    for host in servers { scheduler.after(chance.span(upTo: .milliseconds(500)), host.start) }
+    // With `--join`, the operator adds the witness to the running cluster.
+    for host in servers where restores == nil || (host as? MemberHost)?.isWitness != true {
+      scheduler.after(chance.span(upTo: .milliseconds(500)), host.start)
+    }
   }
 
   private func play(_ scene: Scene?, for span: TimeSpan) {
     let end = now + span
     if let accidents { return accidents.play(until: end) }
+    if let restores { return restores.play(until: end) }
     startClients()
     operatorProcess.spawn(OutageMonitor().run)
     for proxy in proxies where proxy.traits.hasMirror {
@@ -139,6 +148,7 @@ final class World {
 
   // MARK: Servers
 
+  var hasManyHistories: Bool { accidents != nil || restores != nil }
   var servers: [ServerHost] { members + proxies }
   var leader: MemberHost? {
     members.filter(\.isLeader).max { $0.replica?.node.term ?? 0 < $1.replica?.node.term ?? 0 }

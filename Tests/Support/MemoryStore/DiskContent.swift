@@ -34,6 +34,18 @@ package final class DiskContent {
     case unlink(String)
     case move(String, to: String)
 
+    /// The same change after a directory above it has been renamed.
+    func following(_ source: String, to target: String) -> NameChange {
+      func moved(_ path: String) -> String {
+        path.hasPrefix(source + "/") ? target + path.dropFirst(source.count) : path
+      }
+      return switch self {
+      case .link(let path, let inode): .link(moved(path), inode)
+      case .unlink(let path): .unlink(moved(path))
+      case .move(let path, let other): .move(moved(path), to: moved(other))
+      }
+    }
+
     var directories: [String] {
       switch self {
       case .link(let path, _), .unlink(let path): [parentPath(of: path)]
@@ -176,7 +188,11 @@ package final class DiskContent {
     change(.link(path, inode))
   }
 
-  func unlink(_ path: String) { change(.unlink(path)) }
+  func unlink(_ path: String) {
+    // Pending changes in a removed directory must not reach a later one with the same path.
+    if inodes[path]?.isDirectory == true { syncDirectory(path) }
+    change(.unlink(path))
+  }
   func move(_ path: String, to target: String) { change(.move(path, to: target)) }
 
   private func change(_ change: NameChange) {
@@ -185,10 +201,18 @@ package final class DiskContent {
   }
 
   func syncDirectory(_ path: String) {
-    for change in unsyncedNames where change.directories.contains(path) {
+    var pending: [NameChange] = []
+    for change in unsyncedNames {
+      guard change.directories.contains(path) else {
+        pending.append(change)
+        continue
+      }
       Self.apply(change, to: &durableInodes)
+      if case .move(let source, let target) = change {
+        pending = pending.map { $0.following(source, to: target) }
+      }
     }
-    unsyncedNames.removeAll { $0.directories.contains(path) }
+    unsyncedNames = pending
   }
 
   private static func apply(_ change: NameChange, to names: inout [String: Inode]) {

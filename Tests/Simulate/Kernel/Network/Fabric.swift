@@ -68,6 +68,8 @@ final class Fabric {
   /// What a connection buffers in each direction.
   var windowBytes: Int = 1 << 20
   var nameFault: NameFault?
+  /// The names that stand for several machines.
+  var groups: [String: [Machine]] = [:]
 
   /// Changes bytes as they are sent.
   var rewrite: ((Route, inout Bytes) -> Void)?
@@ -127,7 +129,7 @@ final class Fabric {
   /// Blocks the calling thread for the time of a lookup.
   func addresses(of name: String, port: UInt16) -> Resolver.Addresses {
     sleep(latency)
-    var found = machines.filter { $0.hostName == name }
+    var found = groups[name] ?? machines.filter { $0.hostName == name }
     switch nameFault {
     case .late(let delay): sleep(delay)
     case .partial: found.removeAll { _ in chance.oneIn(2) }

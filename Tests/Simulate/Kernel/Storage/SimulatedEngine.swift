@@ -32,7 +32,10 @@ struct SimulatedEngine: StoreEngine {
 
   func verify(path: String) throws(BackendError) { if hasStore(at: path) { _ = try Self.read(path) } }
   func defragment(path: String) {}
-  func image(of file: BoltFile, path: String) -> (any StoreImage)? { nil }
+  func image(of file: BoltFile, path: String) -> (any StoreImage)? {
+    file.bytes.starts(with: StoreJournal.signature)
+      ? Image(StoreJournal.replay(Bytes(file.bytes)).content) : nil
+  }
   func removeRemains(of path: String) {}
 
   private static func read(_ path: String) throws(BackendError) -> Bytes {
@@ -87,6 +90,26 @@ struct SimulatedEngine: StoreEngine {
       try BackendError.translating { () throws(DiskError) in try localDisk.value.rename(location, to: path) }
       location = path
       try StoreFile.syncDirectory(of: path)
+    }
+  }
+
+  private final class Image: StoreImage {
+    private static let buckets: [Bucket] = Bucket.allCases.sorted { $0.name < $1.name }
+    let bucketNames: [Bytes] = buckets.map(\.name.bytes)
+    let sizeBytes: Int64
+    private let view: any FrozenView
+
+    init(_ content: MemoryBackend) {
+      view = content.frozenView()
+      sizeBytes = content.sizeBytes
+    }
+
+    func check() {}
+
+    func scan(_ bucket: Int, after: Bytes?, _ visit: PairVisitor) {
+      view.scan(Self.buckets[bucket]) { key, value in
+        after?.lexicographicallyPrecedes(key) == false || visit(key, value)
+      }
     }
   }
 
