@@ -63,7 +63,7 @@ def lost(score):
     assert until(lambda: "--replace-history=none" in a.ctl(*shlex.split(command)[1:])[1], PATIENCE_SECONDS), a.status()
     a.follow(command)
     proves(score, "restoreCopy", command, lambda: value(await_voters(hosts)[2]) == "lost")
-    score.equal("data that was given up is not reported", [reports(host) for host in hosts], [True, False, False])
+    score.check("a write that no plan has shown is reported", until(lambda: reports(b) and reports(c), PATIENCE_SECONDS))
 
 
 def nothing_lost(score):

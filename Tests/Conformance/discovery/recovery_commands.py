@@ -216,6 +216,10 @@ def peer_certificate(score):
     a, b = await_voters(Fleet("--peer-cert-file", str(pair), "--peer-key-file", str(pair), "--peer-trusted-ca-file", str(ca), "--peer-client-cert-auth",
                               "--cluster-size", "2", command=JOIN[:-2]).add("m0", "m1"))
     a.must("put", "key", "value")
+    client, other = pki.make("/CN=client", authority, names=[]), pathlib.Path(scratch("client"))
+    other.write_bytes(client.pem + client.key_pem())
+    flags = ["--endpoints=https://%s:2380" % a.address, "--cacert=%s" % ca, "--join-name=" + NAME, "--cert=%s" % other, "--key=%s" % other]
+    refuses(score, "a client certificate of the same CA gives no orders", a, ["cluster", "rejoin", "m0", "--force", "--confirm", *flags], "lists no address")
     b.wipe()
     b.start()
     b.await_text("m0")

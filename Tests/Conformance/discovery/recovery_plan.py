@@ -84,7 +84,9 @@ def running_cluster(score):
     c.start()
     score.equal("all members join the restored one", [value(host) for host in await_voters(hosts)], ["saved"] * 3)
     copies = json.loads(a.must("cluster", "set-aside", "list", "-w", "json", KEY))["copies"]
-    score.equal("and keep what was given up", [copy["reason"] for copy in copies], ["an operator has replaced it with restored data"] * 3)
+    score.equal("and keep what was given up", [copy["reason"] for copy in copies], ["an operator has replaced it with restored data"] * 2
+                + ["an operator has restored or recovered the cluster without this member, and m0 leads it now. "
+                   "This data may have acknowledged writes that the cluster lacks"])
     a.must("put", "key", "new")
     b.must(*printed(text))
     score.equal("a repetition changes nothing", value(a), "new")
@@ -92,7 +94,7 @@ def running_cluster(score):
     refuses(score, "the confirmation is not valid for another restore", a, printed(text), "the confirmation is for history")
     system = re.search(r"--replace-history=(\w+)/", text)[1]
     text = plan(a, "restore", "--set-aside", next(name for name in os.listdir(a.volume) if name.startswith("removed.")))
-    score.check("the plan counts only visible keys, and tells of authentication", "2 keys" not in text and "Authentication is off" in text, text)
+    score.check("the plan counts only visible keys, and tells of authentication", " 2 keys" not in text and "Authentication is off" in text, text)
     score.check("a restored copy stays the same cluster", "It serves history %s/" % system in a.must(*printed(text)))
     refuses(score, "a piped snapshot is not taken for a password", a, ["cluster", "restore", "-", "--user=root"], "ETCDCTL_PASSWORD")
 

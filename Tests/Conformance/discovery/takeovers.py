@@ -10,7 +10,7 @@ import signal
 import threading
 
 from support import machines
-from support.fleet import PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
+from support.fleet import JOIN, PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
 from support.lib import Client, Score, need, run, scratch, until
 from support.own_releases import EARLIER
 
@@ -85,6 +85,20 @@ def missing_majority(score):
     score.equal("the former members join when they return", {value(host) for host in await_voters(hosts)}, {"saved"})
 
 
+def damaged_record(score):
+    a, b, c = Fleet().form()
+    c.kill()
+    record = c.volume / "member/join"
+    record.write_text(record.read_text()[:-20])
+    for flags, way in ((JOIN, "with"), (c.static_command(), "without")):
+        code, _, err = run(c.inside(flags))
+        score.check("a member that may have taken an order does not start %s --join" % way, code != 0 and "member/join cannot be read" in err, err)
+    record.unlink()
+    c.start()
+    await_voters([a, b, c])
+    score.equal("the advice works, and the member keeps its data", c.copies(), [])
+
+
 def earlier_release(score):
     need(EARLIER, "the last release")
     a, b, c = hosts = Fleet().add("m0", "m1", "m2", starts=False)
@@ -114,8 +128,8 @@ def witness(score):
         return until(lambda: re.search("(?m)^healthy.*failure tolerance 1", a.ctl("doctor")[1]), PATIENCE_SECONDS)
 
     def is_missed():
-        code, text = b.ctl("doctor")
-        return code != 0 and "witness w has not been added again" in text and text
+        text = b.ctl("doctor")[1]
+        return "witness w has not been added again" in text and not re.search("(?m)^healthy", text) and text
 
     assert add(["member", "add", "w", "--witness", "--peer-urls", "http://%s:2380" % third.address])
     file = save(a)
@@ -201,4 +215,4 @@ def twenty_under_load(score):
 
 if __name__ == "__main__":
     enter()
-    Score("takeovers").run([without_the_name, missing_majority, earlier_release, witness, going_back, under_load, twenty_under_load])
+    Score("takeovers").run([without_the_name, missing_majority, damaged_record, earlier_release, witness, going_back, under_load, twenty_under_load])

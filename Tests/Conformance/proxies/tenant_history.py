@@ -130,7 +130,7 @@ def only_for_writes():
     member, never = site.leader(), GRPC(front, "never")
     for number in range(84):
         never.put(b"%d" % number, PERCENT)
-    before = never.call("KV/DeleteRange", **under("")).header.revision - 1
+    before = never.call("KV/DeleteRange", key=b"0", range_end=b":").header.revision - 1
     never.put(b"small")
     site.kill()
     site.start()

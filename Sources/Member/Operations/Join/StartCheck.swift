@@ -17,7 +17,7 @@ package struct StartCheck {
   package static let restoreReason: String = "an operator has replaced it with restored data"
 
   static func reason(recoveredBy successor: Presence) -> String {
-    "an operator has recovered the cluster without this member, and \(successor.name) leads it now. "
+    "an operator has restored or recovered the cluster without this member, and \(successor.name) leads it now. "
       + "This data may have acknowledged writes that the cluster lacks"
   }
 
@@ -95,7 +95,9 @@ package struct StartCheck {
         "the leader still reaches this member at \(seat.peerURLs.joined(separator: ",")), so this volume may be a clone"
       )
     }
-    return survey.isComplete || now >= deadline ? .start : .wait("asking the other members")
+    // Only the lookup can confirm a successor, and a member that started without it would stop again.
+    let awaitsName = survey.answer(now: now).isPending && sightings.contains { $0.presence.supersedes(presence) }
+    return survey.isComplete || now >= deadline && !awaitsName ? .start : .wait("asking the other members")
   }
 
   /// A recovered member waits for a running leader of the former history too. The operator may have abandoned the recovery long ago.

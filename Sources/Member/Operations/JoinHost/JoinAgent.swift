@@ -157,7 +157,7 @@ package final class JoinAgent {
       log(.error, "another process runs on a clone of this member's volume, so this one stops")
       departure = Handover(twin: twin.title)
     } else if view.isSuperseded {
-      log(.warning, "an operator has recovered the cluster from another member, so this one stops")
+      log(.warning, "an operator has restored or recovered the cluster on another member, so this one stops")
       departure = Handover(to: .lobby)
     } else if view.isRemoved {
       departure = Handover(to: .removed)

@@ -98,12 +98,14 @@ struct LostWrites {
     let log = try StoppedLog(disk, directory)
     let stored = try SnapshotFile(path: storePath).consistentIndex()
     // The store must not get the other entries, or the copy could never return to its cluster.
-    try file.write(
-      JSONValue(["uncommitted": .integer(log.countWrites(after: max(stored, log.committedIndex)))]))
-    guard stored >= log.start.index, stored < log.committedIndex else { return }
+    let applied = max(stored, log.committedIndex)
+    let uncommitted = log.countWrites(after: applied)
+    try file.write(JSONValue(["uncommitted": .integer(uncommitted)]))
+    guard stored >= log.start.index, stored < applied || uncommitted > 0 else { return }
     try defaultStoreEngine.verify(path: storePath)
     let store = try defaultStoreEngine.open(path: storePath, unsafeNoSync: false, log: .silent) {}
     defer { store.close() }
-    try log.replay(into: store, through: log.committedIndex, maxLearners: settings.maxLearners)
+    let state = try log.replay(into: store, through: applied, maxLearners: settings.maxLearners)
+    try file.write(JSONValue(["uncommitted": .integer(log.countWrites(after: applied, in: state))]))
   }
 }

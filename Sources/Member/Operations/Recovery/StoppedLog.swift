@@ -1,6 +1,7 @@
 import EtcdBackend
 import EtcdBase
 import EtcdDisk
+import EtcdMVCC
 import EtcdStateMachine
 import EtcdV2Tree
 import EtcdWAL
@@ -22,20 +23,25 @@ package struct StoppedLog {
   package var committedIndex: UInt64 { wal.state.commit }
 
   /// An upper bound for the revisions that the entries after this index add.
-  package func countWrites(after index: UInt64) -> Int {
-    wal.entries.count { entry in
-      guard entry.index > index, entry.type == .normal else { return false }
-      return switch (try? InternalRaftRequest(decoding: entry.data ?? []))?.body {
-      case .put?, .txn?, .deleteRange?, .leaseRevoke?: true
-      default: false
-      }
+  ///
+  /// - Parameter state: as of that index. It shows which of the first entries delete nothing.
+  package func countWrites(after index: UInt64, in state: StateMachine? = nil) -> Int {
+    wal.entries.filter { $0.index > index && $0.type == .normal }.reduce(0) { count, entry in
+      let store = count == 0 ? state?.store : nil
+      let mayWrite =
+        switch (try? InternalRaftRequest(decoding: entry.data ?? []))?.body {
+        case .put?, .txn?: true
+        case .deleteRange(let request)?: store?.count(below: request.key, request.rangeEnd) != 0
+        case .leaseRevoke(let request)?: store?.keyCount(of: LeaseID(request.id)) != 0
+        default: false
+        }
+      return mayWrite ? count + 1 : count
     }
   }
 
-  /// Applies the entries that the member's store lacks, and returns the v2 keys. The store must reach `start`.
-  @discardableResult
+  /// Applies the entries that the member's store lacks. The store must reach `start`.
   package func replay(into store: any DurableStore, through index: UInt64, maxLearners: Int = .max) throws
-    -> V2Store
+    -> StateMachine
   {
     let tree = V2Store()
     let clusterID = ClusterID(try WALMetadata(decoding: wal.metadata).clusterID)
@@ -50,6 +56,6 @@ package struct StoppedLog {
       options: StateMachine.Options(quota: Quota(quotaBackendBytes: -1), seed: 0))
     _ = ForcedCluster.apply(wal.entries.filter { $0.index <= index }, after: start, to: state)
     try store.commitUnlessFull()
-    return tree
+    return state
   }
 }

@@ -4,6 +4,7 @@ import EtcdCLI
 import EtcdDisk
 import EtcdPlatform
 import EtcdRecovery
+import EtcdStateMachine
 import EtcdStoreFiles
 import EtcdV2Tree
 import EtcdWire
@@ -44,7 +45,7 @@ struct SalvagedStore {
     guard store.consistentIndex >= log.start.index else {
       throw Failure(.error, "its store ends before its WAL begins")
     }
-    let tree = try log.replay(into: store, through: .max)
+    let tree = try log.replay(into: store, through: .max).v2
     let v2 = V2TreeCopy(keyCount: tree.clientKeyCount ?? 0, tree: tree.save())
     let snapshot = scratch.path + "/snapshot.db"
     try SnapshotWriter(ExportSource(store.frozenView(), v2: v2, history: nil)).write(

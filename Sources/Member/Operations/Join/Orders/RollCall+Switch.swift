@@ -50,9 +50,9 @@ extension RollCall {
   package func refusalToTakeOver(isRestore: Bool) -> String? {
     let missing = unstoppable(isRestore: isRestore)
     guard !missing.isEmpty else { return nil }
+    // An earlier release does not pass on what the others say about takeovers.
     let outdated = all.filter {
-      !$0.canPledge && $0.answer != nil
-        && ($0 == own ? !canTakeOver : missing.contains($0.name) && $0.dropped == nil)
+      $0.answer != nil && (canTakeOver ? missing.contains($0.name) && $0.dropped == nil : $0 == own)
     }
     let remedy =
       outdated.isEmpty
