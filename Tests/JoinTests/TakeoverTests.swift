@@ -58,6 +58,29 @@ import Testing
     #expect(roll(member(1), stopped(member(2), for: earlier)).unstoppable(isRestore: true) == ["m3"])
   }
 
+  @Test func `half of an even size could form a quorum with a witness`() {
+    var own = Presence.empty(at: "a", answer: ["a", "b"])
+    own.size = ClusterSize(2)
+    #expect(roll(own).unstoppable(isRestore: true) == ["b"])
+  }
+
+  @Test func `a coordinator is recognized under another name`() {
+    var renamed = member(1)
+    renamed.name = "other"
+    #expect(
+      roll(stopped(member(2), for: takeover(by: 1, ticket: 5)), renamed).unstoppable(isRestore: true) == [])
+  }
+
+  @Test func `a restore that has stopped its cluster waits only for a later timeline`() {
+    func waits(hasStopped: [String]) -> Bool {
+      var check = RestoreCheck(empty(1))
+      return check.step(
+        Survey(of: check.presence, seeing: [member(2), member(3)], now: start), hasStopped: hasStopped,
+        now: start) != nil
+    }
+    #expect(!waits(hasStopped: [member(2).historyLabel]) && waits(hasStopped: ["an earlier history"]))
+  }
+
   @Test func `the coordinator switches only on pledges, and otherwise withdraws`() {
     let own = takeover(by: 1, ticket: 5)
     let fresh = TakeoverCheck(

@@ -16,9 +16,15 @@ package struct RestoreCheck {
   }
 
   /// Why the member must wait; nil if it may start.
-  package mutating func step(_ survey: Survey, now: Instant) -> String? {
+  ///
+  /// - Parameter hasStopped: the histories that the restore has stopped, unless it was forced. Their members wait for this one, so only
+  ///   a later timeline is a reason to wait.
+  package mutating func step(_ survey: Survey, hasStopped: [String]? = nil, now: Instant) -> String? {
     let rival = survey.others(now: now).first {
-      $0.mayShareName && [.starting, .member].contains($0.presence.stage)
+      ($0.mayShareName
+        || hasStopped != nil && $0.presence.superseded.contains { hasStopped?.contains($0) == true })
+        && [.starting, .member].contains($0.presence.stage)
+        && hasStopped?.contains($0.presence.historyLabel) != true
     }
     if rival?.relation == .confirmed {
       (rivalTitle, presence.stage) = (rivalTitle ?? rival?.presence.title, .sidelined)
@@ -30,6 +36,7 @@ package struct RestoreCheck {
       ).line
     }
     let reason = "this member has restored data, and checks that no other cluster is running"
+    if hasStopped != nil { return survey.isComplete ? nil : reason }
     for (address, reply) in survey.replies(now: now) {
       if let text = reply.foreignReason { return "\(reason). \(address) may have data: \(text)" }
     }

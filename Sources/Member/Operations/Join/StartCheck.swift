@@ -96,7 +96,8 @@ package struct StartCheck {
       )
     }
     // Only the lookup can confirm a successor, and a member that started without it would stop again.
-    let awaitsName = survey.answer(now: now).isPending && sightings.contains { $0.presence.supersedes(presence) }
+    let awaitsName =
+      survey.answer(now: now).isPending && sightings.contains { $0.presence.supersedes(presence) }
     return survey.isComplete || now >= deadline && !awaitsName ? .start : .wait("asking the other members")
   }
 

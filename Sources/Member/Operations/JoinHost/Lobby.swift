@@ -368,7 +368,10 @@ final class Lobby {
 
   private func step(_ former: RestoreCheck) {
     var check = former
-    guard !record.isUncontested, let reason = check.step(surveyor.survey, now: loop.clock) else {
+    guard
+      let reason = check.step(
+        surveyor.survey, hasStopped: record.isUncontested ? record.superseded : nil, now: loop.clock)
+    else {
       return enter(.member)
     }
     machine = .restored(check)

@@ -38,10 +38,7 @@ package struct Fence: Equatable, Sendable, JSONRecord {
 
   /// The names or addresses of those who could form a quorum; empty if nobody could.
   func missing(stopped: [Presence], running: [Presence]) -> [String] {
-    // A coordinator may have switched already, and is then a quorum by itself.
-    var missing = stopped.flatMap(\.pledges).map(\.coordinator.name).filter { name in
-      !stopped.contains { $0.name == name }
-    }
+    var missing = Self.absentCoordinators(of: stopped)
     var isExact = !memberships.isEmpty
     for voters in memberships.map(\.voters) {
       let others = voters.filter { seat in !stopped.contains { $0.id == seat.id } }
@@ -49,10 +46,16 @@ package struct Fence: Equatable, Sendable, JSONRecord {
       if left.count * 2 >= voters.count { missing += left.map(\.title) }
       isExact = isExact && others.count * 2 < voters.count
     }
-    // A lost volume may have been the only one here that knew of later members.
-    if missing.isEmpty, !isExact, Int64(silent.count) * 2 > size { missing = silent }
+    // A lost volume may have been the only one here that knew of later members, or of a witness.
+    if missing.isEmpty, !isExact, Int64(silent.count) * 2 >= size { missing = silent }
     if missing.isEmpty, memberships.isEmpty, isIncomplete { missing = ["the machines under the --join name"] }
     return Set(missing).sorted()
+  }
+
+  /// A coordinator may have switched already, and is then a quorum by itself.
+  static func absentCoordinators(of stopped: [Presence]) -> [String] {
+    stopped.flatMap(\.pledges).filter { !stopped.contains(where: $0.isCoordinator) }.map(\.coordinator.name)
+      .withoutDuplicates
   }
 
   /// The voter's machine now runs with other data, or none.

@@ -50,7 +50,7 @@ package struct PledgeCheck {
 
   private func hasWithdrawn(_ pledge: Takeover, _ other: Survey.Sighting) -> Bool {
     let found = other.presence
-    guard found.name == pledge.coordinator.name,
+    guard pledge.isCoordinator(found),
       other.relation.allowsPeer || found.peerURLs == pledge.coordinator.peerURLs,
       found.takeover?.ticket != pledge.ticket, found.ticket != pledge.ticket
     else { return false }

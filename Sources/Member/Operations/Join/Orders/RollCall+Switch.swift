@@ -50,6 +50,10 @@ extension RollCall {
   package func refusalToTakeOver(isRestore: Bool) -> String? {
     let missing = unstoppable(isRestore: isRestore)
     guard !missing.isEmpty else { return nil }
+    if case let absent = Fence.absentCoordinators(of: all), !absent.isEmpty {
+      return "an earlier command may already have begun a new timeline on \(ClusterFacts.list(absent)). "
+        + "Bring that member back, or stop its machine yourself and add --force"
+    }
     // An earlier release does not pass on what the others say about takeovers.
     let outdated = all.filter {
       $0.answer != nil && (canTakeOver ? missing.contains($0.name) && $0.dropped == nil : $0 == own)

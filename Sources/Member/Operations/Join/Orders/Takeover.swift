@@ -35,6 +35,12 @@ package struct Takeover: Equatable, Sendable, JSONRecord {
     processes = roll.participants(isRestore: isRestore).map(\.process)
   }
 
+  /// A machine keeps its name when it loses its volume, and its ID when it is renamed.
+  func isCoordinator(_ process: Presence) -> Bool {
+    process.name == coordinator.name
+      || process.stage != .empty && cluster != nil && process.id == coordinator.id
+  }
+
   package static var fields: [JSONField<Self>] {
     [
       JSONField("ticket", \.ticket), JSONField("coordinator", \.coordinator), JSONField("cluster", \.cluster),

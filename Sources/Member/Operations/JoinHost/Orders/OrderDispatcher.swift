@@ -170,7 +170,9 @@ final class OrderDispatcher {
     judge(order) { [unowned self] roll, _ in
       guard let restorer else { return "only a process with --join can be restored" }
       if let refusal = roll.refusalToInstall(replacing: order.replaces) { return refusal }
-      if !order.isForced, let refusal = roll.refusalToTakeOver(isRestore: true) { return refusal }
+      if !order.isForced, let refusal = roll.refusalToTakeOver(isRestore: true) {
+        return refusal + " (which needs etcdctl 0.6.0 or later)"
+      }
       let ticket = System.random(in: 1...UInt64.max)
       handover.takeover = OrderedTakeover(roll, ticket: ticket, isRestore: true, isForced: order.isForced)
       do { try restorer.seal(order, roll, ticket: ticket) } catch { return "\(error)" }

@@ -44,7 +44,9 @@ final class OrderRelay {
     fetch("GET", [:], [], other) { [unowned self] greeting in
       switch greeting {
       case .answered(let reply) where reply.isRecovering || reply.isEmpty && other.stage != .empty:
-        done("\(other.name) is carrying out another recovery command")
+        done(
+          "\(other.name) is carrying out another recovery command, or has just finished one. Run the command again in a few seconds"
+        )
       case .noAnswer(let reason) where other.stage != .empty:
         done("\(other.name) has just stopped replying (\(reason)). Run the command again")
       case .answered, .noAnswer, .refused, .notUnderstood: findRecovery(among: processes.dropFirst(), done)

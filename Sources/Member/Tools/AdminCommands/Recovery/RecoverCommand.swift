@@ -25,7 +25,8 @@ func recoverCluster(_ invocation: Invocation) throws(Failure) {
   var order = RecoveryOrder(.recover, for: chosen)
   order.bump = bump
   order.receipt = receipt
-  order.needsMajority = invocation.flags.isChanged("force") && !invocation.flags.bool("force")
+  order.needsMajority =
+    invocation.flags.isChanged("force") ? !invocation.flags.bool("force") : session.stopsAllOthers(for: chosen)
   if session.isConfirmed { try session.requireRoute(to: chosen) }
   if session.takesOrders(chosen) { try session.client.send(order) }
   let plan = RecoveryPlan(session)
@@ -49,15 +50,19 @@ func recoverCluster(_ invocation: Invocation) throws(Failure) {
   try session.reportNewTimeline(of: chosen, verb: "Recovered")
 }
 
+extension RecoverySession {
+  /// The plan names nobody as missing, so the recovery must not go ahead without a majority.
+  fileprivate func stopsAllOthers(for chosen: Presence) -> Bool {
+    chosen.canPledge && roll.unstoppable(isRestore: false).isEmpty
+  }
+}
+
 /// The recommended command comes last.
 private func proposal(_ chosen: Presence, named name: String?, _ plan: RecoveryPlan, _ session: RecoverySession)
   throws(Failure) -> Failure
 {
   let purpose = "continue with the data of \(chosen.name), and lose any writes that have not reached it"
-  // If the plan has named nobody as missing, the confirmation must not go ahead without them.
-  let isStrict =
-    chosen.canPledge && !session.invocation.flags.isChanged("force")
-    && session.roll.unstoppable(isRestore: false).isEmpty
+  let isStrict = !session.invocation.flags.isChanged("force") && session.stopsAllOthers(for: chosen)
   let command = try session.command(
     ["recover", name ?? chosen.name, session.confirmation(of: [chosen.historyLabel])]
       + (isStrict ? ["--force=false"] : []),
