@@ -51,6 +51,10 @@ def restored(score):
     assert run([OURUTL, "snapshot", "restore", file, "--data-dir", server.data, "--initial-cluster-token", "another"])[0] == 0
     server.start()
     score.check("the restored cluster accepts writes", until(lambda: client.attempt("KV/Put", key=b"k")[0] == "ok", 60), server.tail())
+    raise_alarm(client, STRANGER, NOSPACE)
+    server.stop()
+    server.start()
+    score.check("an operator's alarm outlasts a restart", not until(lambda: not alarms(client), 4), server.tail())
 
 
 Score("ended_alarms").run([former_leader, removed_member, restored])

@@ -220,6 +220,18 @@ def old_wal_after_a_restore(score):
         for name in lacks:
             os.remove(os.path.join(member.data, name))
         score.check("the old WAL is refused without %s" % lacks, "from before that restore" in last_words(member.start(wait=False)), member.tail())
+    # Go etcd 3.4 leaves a restored store as it is until a v3 key changes.
+    member = Server(GO, flags=["--enable-v2"])
+    member.stop()
+    shutil.rmtree(member.data)
+    assert run([OURUTL, "snapshot", "restore", path, "--data-dir", member.data])[0] == 0
+    member.start()
+    urllib.request.urlopen(urllib.request.Request(member.url + "/v2/keys/two", b"value=kept", method="PUT"), timeout=30).close()
+    member.stop()
+    member.binary = OURS
+    member.start()
+    with urllib.request.urlopen(member.url + "/v2/keys/two", timeout=30) as reply:
+        score.check("a WAL that Go has written since the restore is accepted", b"kept" in reply.read())
 
 
 def snapshots_of_one_revision(score):

@@ -3,6 +3,7 @@
 usage: lost_writes.py [CASE ...]
 """
 import hashlib
+import pathlib
 import re
 import shlex
 import signal
@@ -10,7 +11,7 @@ import subprocess
 
 from support import alerts, bulk
 from support.fleet import PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
-from support.lib import Score, until
+from support.lib import Score, scratch, until
 from support.remedies import proves
 
 KEY = "--join-secret-file=" + SECRET
@@ -64,6 +65,21 @@ def lost(score):
     a.follow(command)
     proves(score, "restoreCopy", command, lambda: value(await_voters(hosts)[2]) == "lost")
     score.check("a write that no plan has shown is reported", until(lambda: reports(b) and reports(c), PATIENCE_SECONDS))
+    score.check("and the restored ones no longer", until(lambda: "revisions 3 to 4" not in c.ctl("doctor")[1], PATIENCE_SECONDS))
+
+
+def last_write(score):
+    a, b, c = Fleet("--backend-batch-interval=1h").form()
+    c.kill(signal.SIGTERM)
+    a.must("put", "key", "only in the WAL")
+    for host in (a, b):
+        host.kill()
+    c.start()
+    recover(c, a, b)
+    score.check("a write without a recorded commit is reported", until(lambda: reports(a) and reports(b), PATIENCE_SECONDS))
+    folder = scratch("salvaged")
+    a.must("snapshot", "restore", str(a.copies()[0] / "member/snap/db"), "--salvage", "--data-dir", folder)
+    score.check("and the advice for reading it works", b"only in the WAL" in pathlib.Path(folder, "member/snap/db").read_bytes())
 
 
 def nothing_lost(score):
@@ -117,4 +133,4 @@ def chart_advice(score):
 
 if __name__ == "__main__":
     enter()
-    Score("lost_writes").run([lost, nothing_lost, stream, chart_advice])
+    Score("lost_writes").run([lost, last_write, nothing_lost, stream, chart_advice])

@@ -142,7 +142,7 @@ def witness(score):
     await_voters(hosts)
     text = until(is_missed, PATIENCE_SECONDS)
     score.check("the doctor misses it, also after a restart", text)
-    score.check("until it is added as printed", add(shlex.split(re.search("`etcdctl (member add [^`]*)`", text)[1])))
+    score.check("until it is added as printed", add(shlex.split(re.search("etcdctl (.*member add w .*)", text)[1])))
     confirm(a, plan(a, "restore", file))
     await_voters(hosts)
     assert until(is_missed, PATIENCE_SECONDS)

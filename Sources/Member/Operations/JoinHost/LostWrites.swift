@@ -11,7 +11,7 @@ import EtcdWire
 /// `member/lost-writes`: the revisions in data that was set aside which the new timeline lacks, and which no operator has given up.
 ///
 /// The lobby creates the record before it sets data aside. The member fills it in once it has joined the new history, which names the last
-/// revision that was kept or given up. The result then stays with the copy, whatever happens to the cluster later.
+/// revision that was kept or given up. The result then stays with the copy, until a restore brings those revisions back.
 struct LostWrites {
   struct Loss: Sendable {
     var revisions: ClosedRange<Int64>
@@ -36,11 +36,13 @@ struct LostWrites {
   func loss(beside history: History?) throws -> Loss? {
     guard let record = file.read() else { return nil }
     if let first = record["first"]?.int64, let last = record["last"]?.int64, first <= last {
+      // An operator may have gone back to this data since.
+      if history.flatMap({ lastCoveredRevision(among: $0.ancestors) }) ?? 0 >= last { return nil }
       return Loss(revisions: first...last, isCertain: record["isCertain"]?.bool ?? true)
     }
     guard let history else { return nil }
     let uncommitted = record["uncommitted"]?.int64 ?? 0
-    guard let covered = lastCoveredRevision(in: history),
+    guard let covered = lastCoveredRevision(among: history.ancestors + history.replaced),
       case let stored = try lastRevision(from: covered &- uncommitted),
       case let last = stored &+ uncommitted, last > covered
     else {
@@ -54,10 +56,10 @@ struct LostWrites {
     return loss
   }
 
-  /// Nil unless the history descends from the timeline of this data, or has replaced it.
-  private func lastCoveredRevision(in history: History) -> Int64? {
+  /// Nil unless the timeline of this data is among these.
+  private func lastCoveredRevision(among timelines: [History.Ancestor]) -> Int64? {
     guard let own = HistoryFile(disk, member: directory.member).history else { return nil }
-    return (history.ancestors + history.replaced).filter { $0.timeline == own.timeline }.map {
+    return timelines.filter { $0.timeline == own.timeline }.map {
       max($0.revision, own.firstRevision)
     }.max()
   }

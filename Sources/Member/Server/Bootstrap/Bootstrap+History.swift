@@ -83,6 +83,12 @@ extension Bootstrap {
     let isFresh = (try? snapshots.load(SnapName(term: 1, index: index))) != nil
     let hasLostRecord = recordFiles.copy.read() != nil && recordFiles.original.read()?["directory"] == nil
     guard isFresh || hasLostRecord else { return false }
+    // Go etcd 3.4 changes the file only when a v3 key changes, so the log may also have begun with this restore.
+    if !hasLostRecord, let log = try? StoppedLog(disk, directory),
+      log.start.index > index || log.start.index == index && log.countWrites(after: index) == 0
+    {
+      return false
+    }
     do { return try LogRepair(disk, wal: directory.wal, snapshots, options: walOptions).end().term > 1 } catch {
       if case .disk = error { throw error }
       return true

@@ -137,8 +137,9 @@ private func restore(_ invocation: Invocation) throws(Failure) {
   defer { withExtendedLifetime(salvaged) {} }
   let member = parentPath(of: parentPath(of: path))
   var source = salvaged.path
-  // Set by the `Restorer` of a member.
-  if let wal = ProcessEnvironment["MEMBER_RESTORE_WAL"] {
+  // The `Restorer` of a member knows where a separate WAL is.
+  let isCopy: Bool = lastPart(of: parentPath(of: member)).hasPrefix("removed.")
+  if let wal = ProcessEnvironment["MEMBER_RESTORE_WAL"] ?? (isCopy ? member + "/wal" : nil) {
     do { source = try salvaged.complete(from: DataDirectory(parentPath(of: member), wal: wal)) } catch {
       Output.errorLine(
         "Warning: the WAL of the copy cannot be replayed, so the result lacks its v2 keys and may lack its last writes: \(error)"

@@ -26,8 +26,8 @@ package final class HistoryTrimmer {
   private var neededBytes: Int64 = 0
   /// A write has arrived at a nearly full store since the last decision.
   private var isWanted: Bool = false
-  /// The store is full, and has no history that is worth compacting.
-  private var isExhausted: Bool = false
+  /// At this revision, the store was full and had no history that is worth compacting.
+  private var exhaustedRevision: Int64?
   private var lastSearch: (hasTenants: Bool, time: Instant)?
 
   init(_ member: MemberContext, _ usage: TenantUsage, _ storage: any StoreMaintenance) {
@@ -55,7 +55,7 @@ package final class HistoryTrimmer {
   /// Requests space for a write that exceeds the quota. False if none is to be expected, so that the alarm is due.
   package func requestSpace(cost: Int) -> Bool {
     isWanted = true
-    guard !isExhausted, !state.alarms.isActive(.nospace) else { return false }
+    guard exhaustedRevision != store.currentRevision, !state.alarms.isActive(.nospace) else { return false }
     if lastSearch?.hasTenants == false { lastSearch = nil }
     guard hasTenants() else { return false }
     if neededBytes == 0 { member.loop.post {} }
@@ -84,7 +84,7 @@ package final class HistoryTrimmer {
 
   /// Removed rows count against the quota until their removal is committed.
   private func settle() {
-    isExhausted = false
+    exhaustedRevision = nil
     pausedUntil = now + member.proposer.requestTimeout
     storage.whenDurable { [self, revision = store.compactRevision] in
       settledRevision = revision
@@ -114,7 +114,7 @@ package final class HistoryTrimmer {
   }
 
   private func decided(isExhausted: Bool) {
-    self.isExhausted = isExhausted
+    exhaustedRevision = isExhausted ? store.currentRevision : nil
     neededBytes = 0
     isWanted = false
   }

@@ -109,7 +109,7 @@ extension Renderer {
 
 extension Finding.Step {
   /// Private to this file, so that every command is a `RemedyCommand` and has a test.
-  fileprivate init(_ text: String, run command: String) {
+  init(_ text: String, run command: String) {
     self.init(text)
     self.command = command
   }

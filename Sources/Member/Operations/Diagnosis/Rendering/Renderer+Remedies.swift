@@ -174,7 +174,8 @@ extension Renderer {
         "check that both volumes are mounted, and that --data-dir and --wal-dir are correct. To start with this combination anyway, remove \(record)"
     case .restoreWithWAL(let wal):
       text =
-        "move the data directory and the content of \(wal) aside, and repeat the restore with --wal-dir \(wal)"
+        "move the data directory and the content of \(wal) aside, and repeat the restore with --wal-dir \(wal). "
+        + "If Go etcd has written this WAL after the restore, start that again instead, write a v3 key, and stop it cleanly"
     case .finishRestore: text = "repeat the restore, or remove that path to start with an empty store"
     case .mountWAL where usesJoin:
       text =
@@ -218,11 +219,13 @@ extension Renderer {
         "to read those keys and write them again, restore \(path)/member/snap/db with `etcdutl snapshot restore` and its flag --salvage, "
         + "and start a separate etcd on the result"
     case .addDropped(let name, let urls, let isWitness):
-      text =
-        "stop \(name), add it with `etcdctl member add \(name) --\(isWitness ? "witness" : "learner") --peer-urls \(urls.joined(separator: ","))`, "
-        + "and start it with the printed settings and an empty data directory"
+      return Finding.Step(
+        "stop \(name), and start it with an empty data directory and the settings that this command prints",
+        run: etcdctl(
+          "member", "add", name, isWitness ? "--witness" : "--learner",
+          "--peer-urls=" + urls.joined(separator: ",")))
     case .giveUpDropped(let size):
-      text = "to do without it, confirm the size with `etcdctl cluster resize \(size)`"
+      return Finding.Step("to do without it, confirm the size", run: etcdctl("cluster", "resize", String(size)))
     case .startFormerMembers:
       text = "start the members of that cluster, or restore a snapshot with `etcdctl cluster restore`"
     case .changeBackupDirectory: text = "use another --backup-dir"

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdInterfaces
+import EtcdMVCC
 import EtcdRecovery
 import EtcdStateMachine
 import EtcdWire
@@ -24,7 +25,9 @@ final class AlarmSweeper {
   /// Call it once the log of earlier runs is applied.
   func recall() {
     // A CORRUPT alarm stays, because the snapshot may be from the member that it names.
-    guard member.history.current?.origin == .restored else { return }
+    guard let history = member.history.current, history.origin == .restored else { return }
+    // After a write, the alarm may be one that an operator has raised.
+    guard state.store.currentRevision <= history.firstRevision else { return }
     inherited = state.alarms.active(.nospace).filter {
       $0.memberID != 0 && state.membership[MemberID($0.memberID)] == nil
     }
