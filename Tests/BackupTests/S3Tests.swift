@@ -19,6 +19,11 @@ import Testing
     #expect(found?.accessKey == "A" && found?.secretKey == "b/c=" && found?.sessionToken == "")
     #expect(AWSProfile("other", in: text).keys?.sessionToken == "f")
     #expect(AWSProfile("third", in: text).keys == nil)
+    let services = "[profile a]\nservices = b\n[services b]\ns3 =\n  endpoint_url = http://store\nregion = r\n"
+    #expect(AWSProfile("b", kind: "services", in: services)["s3.endpoint_url"] == "http://store")
+    #expect(
+      AWSProfile("b", kind: "services", in: services)["region"] == "r"
+        && AWSProfile("b", in: services)["region"] == nil)
   }
 
   @Test func `a nested setting is not one of the profile`() {

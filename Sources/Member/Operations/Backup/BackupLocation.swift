@@ -7,7 +7,7 @@ package enum BackupLocation: Sendable {
   case bucket(S3Location)
 
   /// - Parameters:
-  ///   - endpoint: URL of the object store. Empty: that of `AWS_ENDPOINT_URL_S3` or `AWS_ENDPOINT_URL`, or Amazon's.
+  ///   - endpoint: URL of the object store. Empty: that of `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL` or the AWS profile, or Amazon's.
   ///   - region: empty: that of `AWS_REGION` or `AWS_DEFAULT_REGION`, that of the AWS profile, or `us-east-1`.
   ///   - credentialsFile: empty: that of `AWS_SHARED_CREDENTIALS_FILE`, or `~/.aws/credentials` and `~/.aws/config`.
   ///   - addressing: `auto`, `path` or `virtual`. Empty: `auto`.

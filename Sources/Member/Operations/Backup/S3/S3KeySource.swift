@@ -39,11 +39,25 @@ final class S3KeySource: Sendable {
   }
 
   /// A setting of the profile, wherever the keys come from. As botocore: the credentials file overrides the config file.
-  func profileSetting(_ name: String) -> String? {
+  func profileSetting(_ name: String) -> String? { value(of: name) { AWSProfile(profileName, in: $0) } }
+
+  /// The endpoint for S3 that the profile names, itself or in its `services` section.
+  var profileEndpoint: String? {
+    let ignored: String? =
+      setting(or: "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") ?? profileSetting("ignore_configured_endpoint_urls")
+    guard ignored?.lowercased() != "true" else { return nil }
+    let ofService: String? = profileSetting("services").flatMap { name in
+      value(of: "s3.endpoint_url") { AWSProfile(name, kind: "services", in: $0) }
+    }
+    return ofService ?? profileSetting("s3.endpoint_url") ?? profileSetting("endpoint_url")
+  }
+
+  private func value(of name: String, in section: (String) -> AWSProfile) -> String? {
     for path in [sharedFile, configFile].compactMap({ $0 }) {
       let bytes: Bytes = BlockingIO.read(file: path, limit: Limits.Backup.credentialsBytes).bytes
-      let text: String = String(utf8: ByteOrderMark.decode(bytes))
-      if let value: String = AWSProfile(profileName, in: text)[name], !value.isEmpty { return value }
+      if let value: String = section(String(utf8: ByteOrderMark.decode(bytes)))[name], !value.isEmpty {
+        return value
+      }
     }
     return nil
   }
@@ -117,20 +131,22 @@ final class S3KeySource: Sendable {
 struct AWSProfile {
   private var values: [String: String] = [:]
 
-  /// Reads `[NAME]` and `[profile NAME]`.
-  init(_ name: String, in text: String) {
+  /// Reads `[NAME]` and `[KIND NAME]`. A setting that is indented below `s3 =` gets the prefix `s3.`.
+  init(_ name: String, kind: String = "profile", in text: String) {
     var isOurs: Bool = false
-    /// The indentation of a name without a value, such as `s3 =`. The deeper lines below it are not settings of the profile.
-    var parentDepth: Int?
+    /// The last name without a value, and its indentation.
+    var parent: (name: String, depth: Int)?
     for whole in text.split(whereSeparator: \.isNewline) {
       let (line, depth): (String, Int) = (Self.trimmed(whole), whole.prefix(while: \.isWhitespace).count)
-      if line.isEmpty || line.hasPrefix("#") || line.hasPrefix(";") || depth > parentDepth ?? .max { continue }
-      parentDepth = line.firstIndex(of: "=") == line.indices.last ? depth : nil
-      if line.hasPrefix("[") {
+      if line.isEmpty || line.hasPrefix("#") || line.hasPrefix(";") { continue }
+      if depth <= parent?.depth ?? 0 { parent = nil }
+      if parent == nil, line.hasPrefix("[") {
         let words: [String]? = CredentialProcess.words(String(line.dropFirst().prefix { $0 != "]" }))
-        isOurs = words == [name] || words == ["profile", name]
-      } else if isOurs, let (key, value): (String, String) = line.cut(at: "=") {
-        values[Self.trimmed(key[...]).lowercased()] = Self.trimmed(value[...])
+        isOurs = words == [name] && kind == "profile" || words == [kind, name]
+      } else if let (left, right): (String, String) = line.cut(at: "=") {
+        let (key, value): (String, String) = (Self.trimmed(left[...]).lowercased(), Self.trimmed(right[...]))
+        if isOurs { values[parent.map { "\($0.name).\(key)" } ?? key] = value }
+        if parent == nil, value.isEmpty { parent = (key, depth) }
       }
     }
   }

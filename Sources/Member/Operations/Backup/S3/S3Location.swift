@@ -31,7 +31,7 @@ package struct S3Location: Sendable {
   /// With a scheme, and without a slash at its end.
   var resolvedEndpoint: String {
     var url: String =
-      setting(endpoint, or: "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL")
+      setting(endpoint, or: "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") ?? keys.profileEndpoint
       ?? "https://s3.\(resolvedRegion).amazonaws.com"
     if !url.contains("://") { url = "https://" + url }
     while url.hasSuffix("/") { url.removeLast() }

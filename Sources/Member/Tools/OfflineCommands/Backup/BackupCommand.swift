@@ -43,7 +43,8 @@ extension Command {
       "With --encryption-key-file, also read files that are not encrypted, and so not authenticated"),
     .text(
       "s3-endpoint",
-      "URL of an S3-compatible store; defaults to $AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL, or Amazon's"),
+      "URL of an S3-compatible store; defaults to $AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL, the endpoint_url of the AWS profile, or Amazon's"
+    ),
     .text("s3-region", "Region of the bucket; defaults to $AWS_REGION, that of ~/.aws/config, or us-east-1"),
     .text(
       "s3-credentials-file",
