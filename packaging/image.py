@@ -15,6 +15,8 @@ CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 TEXTS = {
     "etc/passwd": "root:x:0:0:root:/:/sbin/nologin\netcd:x:100:101:etcd:/var/lib/etcd:/sbin/nologin\n",
     "etc/group": "root:x:0:\netcd:x:101:\n",
+    # Without this, glibc uses only the first line of a name in /etc/hosts.
+    "etc/host.conf": "multi on\n",
     "etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\n",
 }
 

@@ -13,7 +13,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir "$work/output"
 
 clang=(clang --target="$machine-linux-gnu" --sysroot="$sysroot" -O2 -fPIE -Wall -Werror)
-"${clang[@]}" -c packaging/static/startup.c -o "$work/startup.o"
+for file in startup own_name; do "${clang[@]}" -c "packaging/static/$file.c" -o "$work/$file.o"; done
 "${clang[@]}" -c -DCCURL_IS_LINKED -I Sources/Common/Core/System/CLibcurl/include Sources/Common/Core/System/CLibcurl/ccurl.c -o "$work/ccurl.o"
 
 # See startup.c.
@@ -25,9 +25,9 @@ for program in etcd etcdctl etcdutl; do
   grep -v '/ccurl\.c\.o' "$build/$program.product/Objects.LinkFileList" > "$work/objects"
   # Package.swift explains the multiple definitions. Swift finds its metadata through the start and stop symbols of sections.
   "${clang[@]}" -fuse-ld=lld -static-pie -s -o "$work/output/$program" "$swift/$machine/swiftrt.o" "@$work/objects" \
-    "$work"/{startup.o,ccurl.o,omitted.ld} "-Wl,--defsym=main=${program}_main,--allow-multiple-definition,--why-extract=$work/$program.used" \
+    "$work"/{startup.o,own_name.o,ccurl.o,omitted.ld} "-Wl,--defsym=main=${program}_main,--allow-multiple-definition,--why-extract=$work/$program.used" \
     -Wl,--no-dependent-libraries,-z,keep-text-section-prefix \
-    -Wl,--gc-sections,-z,nostart-stop-gc,-z,now,-z,pack-relative-relocs,--build-id,--wrap=swift_copyAuxiliaryExecutablePath -L "$swift" \
+    -Wl,--gc-sections,-z,nostart-stop-gc,-z,now,-z,pack-relative-relocs,--build-id,--wrap=swift_copyAuxiliaryExecutablePath,--wrap=getaddrinfo -L "$swift" \
     -l{swiftCore,swift_Concurrency,swift_StringProcessing,swift_RegexParser,swiftSynchronization,swiftGlibc,dispatch,BlocksRuntime} \
     -l{curl,nghttp2,nghttp3,brotlidec,brotlicommon,ssl,crypto,zstd,z,lmdb,event_core,yaml,crypt,expat,resolv,stdc++,m}
 done
