@@ -1,43 +1,107 @@
 import CEtcdShim
 import EtcdBase
 import Glibc
+import Synchronization
 
 /// A thread of `LinuxSystem`.
-final class PosixThread: @unchecked Sendable {
-  // `@unchecked` is safe: `handle` is set before another thread can have this object, and one caller at most joins.
-  private var handle = pthread_t()
-  private var isJoined = false
-  private static let politeness: Int32 = 6
-  private final class Body {
+///
+/// At a process limit, or without memory for a stack, no thread can be created for a while. The job then waits, and its caller goes on.
+final class PosixThread: Sendable {
+  private enum State {
+    case waiting
+    case running(pthread_t)
+    case joined
+  }
+
+  private final class Body: Sendable {
     let run: @Sendable () -> Void
     init(_ run: @escaping @Sendable () -> Void) { self.run = run }
   }
 
+  private static let politeness: Int32 = 6
+  private static let retryPause: TimeSpan = .milliseconds(100)
+  /// Nil in a program that has not called `ThreadShortage.prepare`.
+  fileprivate static let starter: PerProcess<Mailbox<PosixThread>?> = PerProcess { nil }
+
+  let name: String
+  private let body: Mutex<Body?>
+  private let state: Mutex<State> = Mutex(.waiting)
+
   init(name: String, givesWay: Bool, _ run: @escaping @Sendable () -> Void) {
-    let body: Body = Body {
-      cshim_name_thread(name)
-      // On Linux this is the calling thread alone.
-      if givesWay { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, PosixThread.politeness) }
-      run()
+    self.name = name
+    body = Mutex(
+      Body {
+        cshim_name_thread(name)
+        // On Linux this is the calling thread alone.
+        if givesWay { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, PosixThread.politeness) }
+        run()
+      })
+    if tryToStart() { return }
+    if let starter = Self.starter.value { starter.post(self) } else { startPatiently(within: .seconds(10)) }
+  }
+
+  private func tryToStart() -> Bool {
+    body.withLock { body in
+      guard let waiting = body else { return true }
+      let retained = Unmanaged.passRetained(waiting)
+      var handle = pthread_t()
+      let result = HeldSignals.withStopSignals {
+        pthread_create(
+          &handle, nil,
+          { pointer in
+            // The thread itself releases the body.
+            if let pointer { Unmanaged<Body>.fromOpaque(pointer).takeRetainedValue().run() }
+            return nil
+          }, retained.toOpaque())
+      }
+      guard result == 0 else {
+        retained.release()
+        return false
+      }
+      body = nil
+      state.withLock { [handle] in $0 = .running(handle) }
+      return true
     }
-    let result = HeldSignals.withStopSignals {
-      pthread_create(
-        &handle, nil,
-        { pointer in
-          // The thread itself releases the body.
-          if let pointer { Unmanaged<Body>.fromOpaque(pointer).takeRetainedValue().run() }
-          return nil
-        }, Unmanaged.passRetained(body).toOpaque())
+  }
+
+  fileprivate func startPatiently(within limit: TimeSpan? = nil) {
+    let began: Instant = System.now
+    while !tryToStart() {
+      if let limit, System.now - began > limit {
+        _ = BlockingIO.write(
+          "cannot start the thread \(name): the process limit is reached, or memory is short\n".bytes, to: 2)
+        _exit(1)
+      }
+      System.sleep(for: Self.retryPause)
     }
-    invariant(result == 0, "thread \(name) could not be started: error \(result)")
   }
 
   /// Waits for the thread to end. Call at most once.
   func join() {
-    isJoined = true
-    pthread_join(handle, nil)
+    startPatiently()
+    if case .running(let handle) = state.withLock({ exchange(&$0, with: .joined) }) {
+      pthread_join(handle, nil)
+    }
   }
 
   /// The system keeps a thread's stack until somebody joins it or says that nobody will.
-  deinit { if !isJoined { pthread_detach(handle) } }
+  deinit { if case .running(let handle) = state.withLock({ $0 }) { pthread_detach(handle) } }
+}
+
+/// Lets a server survive a time in which it cannot create threads.
+package enum ThreadShortage {
+  /// Starts the thread that retries for all others. Call it before the server starts any.
+  ///
+  /// - Parameter report: gets the name of the first job that has to wait, and nil when none waits any more.
+  package static func prepare(report: @escaping @Sendable (String?) -> Void) {
+    let waiting = Mailbox<PosixThread>()
+    _ = PosixThread(name: "etcd-starter", givesWay: false) {
+      while let threads = waiting.waitForAll() {
+        report(threads.first?.name)
+        for thread in threads { thread.startPatiently() }
+        report(nil)
+      }
+    }
+    PosixThread.starter.value = waiting
+  }
 }
