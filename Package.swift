@@ -21,19 +21,20 @@ let common: [Target] = [
 
   module("Common/Wire", uses: "Base", exclude: ["Protos", "WireGenerator"]),
   program("Common/Wire/WireGenerator", uses: "Platform"),
-  module("Common/Config", uses: "Platform", "CLibyaml"),
+  module("Common/Settings", uses: "Platform"),
+  module("Common/Config", uses: "Settings", "CLibyaml"),
 
   module("Common/Network/Event", uses: "Platform", "CLibevent"),
   module("Common/Network/TLS", uses: "Platform", "COpenSSL"),
   module("Common/Network/Compression", uses: "Base", "CZlib"),
   module("Common/Network/HTTP", uses: "Compression"),
-  module("Common/Network/Transport", uses: "Config", "Event", "TLS", "HTTP"),
+  module("Common/Network/Transport", uses: "Settings", "Event", "TLS", "HTTP"),
   module("Common/Network/Client", uses: "Wire", "Transport"),
   module("Common/Network/Fetch", uses: "TLS", "CLibcurl"),
 
   module("Common/Telemetry/Telemetry", uses: "Wire", "Transport"),
   module("Common/Telemetry/Tracing", uses: "Client", "Telemetry"),
-  module("Common/Lifecycle", uses: "Telemetry"),
+  module("Common/Lifecycle", uses: "Config", "Telemetry"),
 ]
 
 let discovery: [Target] = [
@@ -60,7 +61,7 @@ let member: [Target] = [
 
   module("Member/Operations/Diagnosis", uses: "Base"),
   module("Member/Operations/CertificateExpiry", uses: "Telemetry", "Diagnosis"),
-  module("Member/Operations/Monitoring", uses: "Replica", "CertificateExpiry", "Services"),
+  module("Member/Operations/Monitoring", uses: "Config", "Replica", "CertificateExpiry", "Services"),
   module("Member/Operations/Recovery", uses: "StateMachine"),
   module("Member/Operations/Backup", uses: "Fetch", "WAL", "Backend", "V2Tree", "Times", "Diagnosis", "CExpat"),
   module("Member/Operations/Join", uses: "Diagnosis"),
@@ -81,7 +82,7 @@ let member: [Target] = [
   module("Member/Server/Server", uses: "JoinHost", "MemberPages"),
   program("Member/Server/etcd", uses: "Launch", "OfflineCommands"),
 
-  module("Member/Tools/CLI", uses: "Discovery"),
+  module("Member/Tools/CLI", uses: "Config", "Discovery"),
   module("Member/Tools/OfflineCommands", uses: "Recovery", "Backup", "CLI"),
   module("Member/Tools/V2Commands", uses: "OfflineCommands"),
   module("Member/Tools/V3Support", uses: "StateMachine", "CLI"),
@@ -101,7 +102,7 @@ let proxy: [Target] = [
   module("Proxy/Answers/Sharing", uses: "Mirroring"),
   module("Proxy/Answers/Leasing", uses: "Sharing"),
 
-  module("Proxy/Pipeline/Policy", uses: "Wire", "Config", "TLS", "HTTP"),
+  module("Proxy/Pipeline/Policy", uses: "Wire", "Settings", "TLS", "HTTP"),
   module("Proxy/Pipeline/Tenancy", uses: "Forwarding"),
   module("Proxy/Pipeline/Pipeline", uses: "Console", "Leasing", "Tenancy"),
 
@@ -117,7 +118,7 @@ let testing: [Target] = [
   support("Support/MemoryNetwork", uses: "Event", "HTTP"),
   support("Support/MemoryStore", uses: "Backend"),
   support("Support/MemoryMember", uses: "MemberServices", "MemoryNetwork"),
-  support("Fuzz/Targets", name: "FuzzTargets", uses: "Discovery", "KeyIndexCheck", "MemoryStore"),
+  support("Fuzz/Targets", name: "FuzzTargets", uses: "Config", "Discovery", "KeyIndexCheck", "MemoryStore"),
   tester("Fuzz/Program", name: "Fuzzer", uses: "FuzzTargets"),
   .target(name: prefixed("CFibers"), path: "Tests/Support/CFibers"),
   tester(
@@ -312,7 +313,8 @@ func module(_ path: String, uses: String..., exclude: [String] = []) -> Target {
     ["-Xlinker", "--allow-multiple-definition"], .when(configuration: .release))
   // Reads and writes of keys do not pass these modules, so they are optimized for size.
   let isCold = isAmong(
-    "Config", "Diagnosis", "CertificateExpiry", "Console", "Fetch", "Discovery", "Bootstrap", "MemberPages",
+    "Settings", "Config", "Diagnosis", "CertificateExpiry", "Console", "Fetch", "Discovery", "Bootstrap",
+    "MemberPages",
     "Tools", "Join", "JoinSecret",
     "JoinHost", "Lifecycle", "StoreFiles", "Launch")
   // These modules compile while most others wait, so they use all cores. Each of the others is one unit for LLVM, which then compiles

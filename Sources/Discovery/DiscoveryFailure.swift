@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 
 /// Why discovery failed. The texts are those of etcd 3.4, with details in brackets added.
 /// As etcd 3.4: etcdserver/api/v2discovery/discovery.go.

@@ -1,6 +1,6 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
+import EtcdSettings
 
 /// Finds the peer URLs that `--join` stands for. Blocks its thread.
 package struct JoinLookup: Sendable {
@@ -26,13 +26,13 @@ package struct JoinLookup: Sendable {
   }
 
   /// A failure is reported as `partialFailure`, so that an `SRVWatcher` does not back off while the first records are about to appear.
-  package func run() -> SRVEndpoints {
+  package func run(_ memory: inout SRVMemory) -> SRVEndpoints {
     var result = SRVEndpoints(endpoints: [], timeToLive: Limits.Join.lookupInterval)
     do {
       switch target {
       case .urls(let urls): result.endpoints = urls.compactMap(Self.endpoint)
       case .name(let name, let port, let isSecure, let triesSRV):
-        result.endpoints = triesSRV ? services(of: name, isSecure: isSecure) : []
+        if triesSRV { try addServices(of: name, isSecure: isSecure, to: &result, &memory) }
         if result.endpoints.isEmpty {
           result.endpoints = try addresses(of: name, port: port, isSecure: isSecure)
         }
@@ -51,10 +51,19 @@ package struct JoinLookup: Sendable {
     url.portNumber.map { .init(isSecure: url.scheme.isSecure, host: url.host, port: $0) }
   }
 
-  private func services(of domain: String, isSecure: Bool) -> [SRVEndpoints.Endpoint] {
+  /// A failed query does not make the address records of a name count if it had SRV records. Some name servers fail every SRV query, so
+  /// those records do count until the first answer.
+  private func addServices(
+    of domain: String, isSecure: Bool, to result: inout SRVEndpoints, _ memory: inout SRVMemory
+  ) throws {
     let name = SRVName(
       service: SRVEndpoints.Service.members.rawValue, isSecure: isSecure, suffix: "", domain: domain)
-    return (try? SRVEndpoints([(name, DNSResolver.lookUp(name))]))?.endpoints ?? []
+    switch memory.lookUp([name]) {
+    case .success(let found): result.endpoints = found.endpoints
+    case .failure(let failure):
+      if memory.hasRecords(of: .members) { throw failure }
+      result.isGuess = !memory.isUnused(name)
+    }
   }
 
   private func addresses(of name: String, port: UInt16, isSecure: Bool) throws -> [SRVEndpoints.Endpoint] {

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 
 extension Limits.Discovery {
   /// Largest reply of a discovery service. 64 registrations need a few kilobytes.
@@ -9,8 +9,8 @@ extension Limits.Discovery {
   static var requestTimeout: TimeSpan { .seconds(5) }
   /// The wait between attempts doubles this often: 2 s, 4 s ... 256 s. As etcd 3.4: v2discovery/discovery.go.
   static var retryDoublings: Int { 8 }
-  /// Largest reply of a name server: what its length field over TCP can say.
-  static var dnsReplyBytes: Int { 65_535 }
+  /// Between an empty poll and the next, so that a service that ends each poll at once is not flooded.
+  static var pollPause: TimeSpan { .milliseconds(100) }
   /// Aliases (CNAME) followed from a name to its records.
   static var dnsAliases: Int { 8 }
   /// Wait before SRV records are read again while a target cannot be resolved.

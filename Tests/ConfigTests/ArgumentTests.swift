@@ -148,17 +148,19 @@ import Testing
 
   @Test func `weights and trusted proxies are checked, and the message says what is expected`() throws {
     let proxy = ["grpc-proxy", "start", "--endpoints=a:1,b:2"]
-    guard case .grpcProxy(let given) = outcome(proxy + ["--endpoint-weights=5,1"])
+    guard case .proxy(let given) = outcome(proxy + ["--endpoint-weights=5,1"])
     else {
       Issue.record("no proxy")
       return
     }
-    #expect(given.features.preference.weights == [5, 1] && !given.features.preference.prefersNearest)
+    #expect(
+      given.proxySettings.features.preference.weights == ["a:1": 5, "b:2": 1]
+        && !given.proxyFeatures.preference.prefersNearest)
     for weights in ["5", "5,0", "5,x"] {
       #expect(try ending(proxy + ["--endpoint-weights=\(weights)"]).errors.contains("endpoint-weights"))
     }
     let named = try settings(["--proxy-endpoint-weights=10.0.0.1:2379=5,[::1]:2379=2"])
-    #expect(named.proxyFeatures.preference.namedWeights == ["10.0.0.1:2379": 5, "[::1]:2379": 2])
+    #expect(named.proxyFeatures.preference.weights == ["10.0.0.1:2379": 5, "[::1]:2379": 2])
     #expect(try ending(["--proxy-endpoint-weights=5,1"]).errors.contains("must be HOST:PORT=WEIGHT"))
     #expect(try settings(["--trusted-proxies=10.0.0.0/8,::1"]).clientPorts.trustedProxies.count == 2)
     for text in ["proxy.local", "10.0.0.0/33", "10.0.0.0/", "::1/129"] {
@@ -169,18 +171,20 @@ import Testing
   }
 
   @Test func `the sub-commands have flags of their own, read as pflag reads them`() throws {
-    func gateway(_ words: String...) -> GatewaySettings? {
-      if case .gateway(let settings) = outcome(["gateway", "start"] + words) {
+    func gateway(_ words: String...) -> ProxyCommandLine? {
+      if case .proxy(let settings) = outcome(["gateway", "start"] + words) {
         return settings
       }
       return nil
     }
     let standard = try #require(gateway())
-    #expect(standard.listenAddress == "127.0.0.1:23790" && standard.endpoints == ["127.0.0.1:2379"])
-    #expect(standard.retryDelay == .seconds(60) && !standard.insecureDiscovery)
+    #expect(standard.older.listenAddress == "127.0.0.1:23790" && standard.given.endpoints == ["127.0.0.1:2379"])
+    #expect(standard.given.timings.failureWait == .seconds(60) && !standard.older.insecureDiscovery)
     let given = try #require(
       gateway("--endpoints", "a:1,b:2", "word", "--endpoints=c:3", "--retry-delay=0", "--insecure-discovery"))
-    #expect(given.endpoints == ["a:1", "b:2", "c:3"] && given.retryDelay == .zero && given.insecureDiscovery)
+    #expect(
+      given.given.endpoints == ["a:1", "b:2", "c:3"] && given.given.timings.failureWait == .zero
+        && given.older.insecureDiscovery)
     #expect(try ending(["gateway", "start", "--retry-delay=-1s"]).code == 1)
     #expect(try ending(["gateway", "start", "--foo"]).errors.hasPrefix("Error: unknown flag: --foo\n"))
     #expect(
@@ -191,28 +195,29 @@ import Testing
       ["--endpoints=a:1,b:2", "start"], ["--endpoints", "a:1,b:2", "start", "--insecure-discovery"],
       ["--insecure-discovery", "start", "x", "--endpoints", "a:1,b:2"],
     ] {
-      guard case .gateway(let settings) = outcome(["gateway"] + words) else {
+      guard case .proxy(let settings) = outcome(["gateway"] + words) else {
         #expect(Bool(false), "\(words)")
         continue
       }
-      #expect(settings.endpoints == ["a:1", "b:2"])
+      #expect(settings.given.endpoints == ["a:1", "b:2"])
     }
     guard
-      case .grpcProxy(let mixed) = outcome(["grpc-proxy", "--endpoints", "a:1", "start", "--namespace=n"])
+      case .proxy(let mixed) = outcome(["grpc-proxy", "--endpoints", "a:1", "start", "--namespace=n"])
     else { return #expect(Bool(false), "grpc-proxy") }
-    #expect(mixed.endpoints == ["a:1"] && mixed.features.namespace == "n")
+    #expect(mixed.given.endpoints == ["a:1"] && mixed.proxyFeatures.namespace == "n")
     let forgotten = try ending(["gateway", "--endpoints=a:1"])
     #expect(
       forgotten.code == 1 && forgotten.errors.hasPrefix("Error: unknown flag: --endpoints (it belongs to"))
     #expect(try ending(["gateway", "--help", "start"]).output.contains("--retry-delay"))
     guard
-      case .grpcProxy(let proxy) = outcome(["grpc-proxy", "start", "--namespace", "n"])
+      case .proxy(let proxy) = outcome(["grpc-proxy", "start", "--namespace", "n"])
     else {
       Issue.record("no proxy")
       return
     }
     #expect(
-      proxy.features.namespace == "n" && proxy.maxSendBytes == 1_572_864 && proxy.maxConcurrentStreams == .max)
+      proxy.proxyFeatures.namespace == "n" && proxy.older.sendBytes == 1_572_864
+        && proxy.clientPorts.maxConcurrentStreams == .max)
     for (words, text) in [
       (["--resolver-prefix", "p"], "invalid resolver-ttl 0\n"),
       (["--resolver-ttl", "1"], "invalid resolver-prefix \"\"\n"),
@@ -232,11 +237,11 @@ import Testing
     ]
     let http = try settings(own).proxyFeatures
     guard
-      case .grpcProxy(let grpc) = outcome([
+      case .proxy(let grpc) = outcome([
         "grpc-proxy", "start", "--namespace=n/", "--mirror=a,b", "--stale=10m",
       ])
     else { return #expect(Bool(false), "grpc-proxy") }
-    #expect(http == grpc.features && http.mirror.prefixes == ["a", "b"])
+    #expect(http == grpc.proxySettings.features && http.mirror.prefixes == ["a", "b"])
     #expect(try !settings([]).proxyFeatures.handlesCalls)
     #expect(try ending(["--proxy=on", "--proxy-stale=x"]).errors.contains("--proxy-stale"))
   }

@@ -26,7 +26,7 @@ import Testing
       file:
         "election-timeout: 2000\ngrpc-keepalive-timeout: 5000\nbackup-dir: b\nbackup-retention: 604800000000000"
     )
-    #expect(read.electionTimeout == .seconds(2) && read.keepAliveTimeout.nanoseconds == 5000)
+    #expect(read.electionTimeout == .seconds(2) && read.clientPorts.keepAliveTimeout.nanoseconds == 5000)
     #expect(read.backup.retention == .seconds(604_800))
   }
 

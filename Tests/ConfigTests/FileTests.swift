@@ -110,7 +110,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
   @Test func `JSON is YAML; an empty file leaves every default`() throws {
     #expect(try settings(["--config-file", "f"], file: "{\"name\":\"x\",\"max-wals\":3}").maxWALs == 3)
     #expect(try settings(["--config-file", "f"], file: "").name == "default")
-    #expect(try settings(["--config-file", "f"], file: "log-outputs: []").logOutputs == ["default"])
+    #expect(try settings(["--config-file", "f"], file: "log-outputs: []").logging.outputs == ["default"])
     #expect(try settings(["--config-file", "f"], file: "# nothing\n").name == "default")
   }
 
@@ -173,12 +173,12 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
 
   @Test func `a file with every key of etcd's own sample loads`() throws {
     let read = try settings(["--config-file", "etcd.conf.yml"], file: upstreamKeys)
-    #expect(read.logFormat == .zap)
-    #expect(read.logLevel == .debug)
-    #expect(read.logOutputs == ["stderr"])
+    #expect(read.logging.format == .zap)
+    #expect(read.logging.level == .debug)
+    #expect(read.logging.outputs == ["stderr"])
     #expect(!read.strictReconfigCheck)
     #expect(read.autoCompaction == .periodic(.seconds(3600)))
-    #expect(read.cipherSuites.count == 2)
+    #expect(read.tls.cipherSuites.count == 2)
     #expect(read.initialCluster == "default=http://localhost:2380")
   }
 

@@ -95,8 +95,8 @@ import Testing
   }
 
   @Test func `a log format selects the logger that has it`() throws {
-    #expect(try settings(["--log-format=console"]).logFormat == .zap)
-    #expect(try settings(["--log-format=json", "--logger=capnslog"]).logFormat == .capnslog)
+    #expect(try settings(["--log-format=console"]).logging.format == .zap)
+    #expect(try settings(["--log-format=json", "--logger=capnslog"]).logging.format == .capnslog)
     let end = try ending(["--log-format=console", "--logger=capnslog"])
     #expect(end.errors.contains("--log-format=console needs --logger=zap"))
   }
@@ -152,10 +152,10 @@ import Testing
   @Test func `old log files are rotated by lumberjack's settings, and mistakes in them are named`() throws {
     let words = ["--log-outputs=/var/log/etcd.log", "--enable-log-rotation"]
     let read = try settings(words)
-    #expect(read.logFormat == .zap)
-    #expect(read.logRotation?.maxBytes == 100 << 20)
+    #expect(read.logging.format == .zap)
+    #expect(read.logging.rotation?.maxBytes == 100 << 20)
     let json = #"{"maxsize":1,"maxage":2,"maxbackups":3,"localtime":true,"compress":true}"#
-    let all = try #require(try settings(words + ["--log-rotation-config-json=\(json)"]).logRotation)
+    let all = try #require(try settings(words + ["--log-rotation-config-json=\(json)"]).logging.rotation)
     #expect(all.maxBytes == 1 << 20 && all.maxAge == .seconds(172_800) && all.maxBackups == 3)
     #expect(all.usesLocalTime && all.compresses)
     for (json, reason) in [
@@ -218,9 +218,9 @@ import Testing
 
   @Test func `a token in another cluster replaces --initial-cluster`() throws {
     let read = try settings(registry)
-    #expect(read.initialCluster.isEmpty && read.usesToken)
-    #expect(read.registry.endpoints == ["http://b:2379", "http://a:2379"])
-    #expect(read.registry.requestTimeout == .seconds(5) && read.registry.isInsecure)
+    #expect(read.initialCluster.isEmpty && read.discovery.usesToken)
+    #expect(read.discovery.registry.endpoints == ["http://b:2379", "http://a:2379"])
+    #expect(read.discovery.registry.requestTimeout == .seconds(5) && read.discovery.registry.isInsecure)
   }
 
   @Test func `the settings of a token stand in the file as in 3.6`() throws {
@@ -237,10 +237,11 @@ import Testing
         reuse-port: true
       """
     let read = try settings(["--config-file=f"], file: file)
-    #expect(read.registry.token == "t" && read.registry.endpoints == ["http://a:2379"])
-    #expect(read.registry.dialTimeout == .seconds(1) && !read.registry.isInsecure)
+    #expect(read.discovery.registry.token == "t" && read.discovery.registry.endpoints == ["http://a:2379"])
+    #expect(read.discovery.registry.dialTimeout == .seconds(1) && !read.discovery.registry.isInsecure)
     #expect(
-      read.registry.trustedCAFile == "ca.pem" && read.registry.user == "u" && read.registry.password == "p")
+      read.discovery.registry.trustedCAFile == "ca.pem" && read.discovery.registry.user == "u"
+        && read.discovery.registry.password == "p")
     #expect(read.reusesPort && read.initialCluster.isEmpty)
     #expect(try notes(["--config-file=f"], file: file).contains { $0.contains("\"client.other\"") })
   }

@@ -113,7 +113,7 @@ struct OriginalTests {
   private func compare(_ mistake: Mistake) throws {
     let ours: Ended
     switch outcome(mistake.arguments, environment: mistake.environment, file: mistake.file) {
-    case .run, .proxy, .gateway, .grpcProxy, .token, .check:
+    case .run, .proxy, .token, .check:
       ours = Ended(code: -1, output: "", errors: "started")
     case .exit(let code, let output, let errors): ours = Ended(code: code, output: output, errors: errors)
     }

@@ -6,8 +6,8 @@ import Testing
 @Suite struct ProxyFileTests {
   private let command = ["grpc-proxy", "start", "--config-file", "f.yml"]
 
-  private func read(_ file: String, _ flags: [String] = []) throws -> GRPCProxySettings {
-    guard case .grpcProxy(let settings) = outcome(command + flags, file: file) else {
+  private func read(_ file: String, _ flags: [String] = []) throws -> ProxyCommandLine {
+    guard case .proxy(let settings) = outcome(command + flags, file: file) else {
       throw try ending(command + flags, file: file)
     }
     return settings
@@ -17,8 +17,10 @@ import Testing
     let read = try read(
       "\u{FEFF}endpoints: [a:1, b:2]\r\nendpoint-weights: [5, 1]\r\nproxy-protocol: on\r\nmax-send-bytes: 2MiB\r\n",
       ["--readonly"])
-    #expect(read.endpoints == ["a:1", "b:2"] && read.features.preference.weights == [5, 1])
-    #expect(read.clientPorts.proxyProtocol == "on" && read.maxSendBytes == 2 << 20 && read.features.isReadOnly)
+    #expect(read.given.endpoints == ["a:1", "b:2"] && read.older.weights == ["5", "1"])
+    #expect(
+      read.clientPorts.proxyProtocol == "on" && read.older.sendBytes == 2 << 20 && read.proxyFeatures.isReadOnly
+    )
   }
 
   @Test(arguments: [
@@ -35,10 +37,10 @@ import Testing
 
   @Test func `a reload takes over only the reloadable flags, and shows no password`() throws {
     var running = try read("mirror-user: u:old")
-    let changes = running.update(["readonly"], from: try read("readonly: true\nmirror-user: u:new"))
+    let changes = running.update(.reloads, from: try read("readonly: true\nmirror-user: u:new"))
     #expect(
       changes.map(\.text) == [#"readonly from "false" to "true""#, #"mirror-user from "u:***" to "u:***""#])
-    #expect(running.features.isReadOnly && running.features.mirror.user == "u:old")
+    #expect(running.proxyFeatures.isReadOnly && running.proxyFeatures.mirror.user == "u:old")
   }
 
   @Test(arguments: [
@@ -64,7 +66,7 @@ import Testing
 
   @Test func `join may be a list, and its times need a unit`() throws {
     let (join, words) = ("join: [http://a:1, http://b:1]\n", ["--config-file", "f.yml"])
-    #expect(try read(join).join.text == "http://a:1,http://b:1")
+    #expect(try read(join).given.join == "http://a:1,http://b:1")
     #expect(try settings(words, file: join + "proxy: on").join.text == "http://a:1,http://b:1")
     #expect(try ending(words, file: join + "join-replace-after: 300").errors.contains("has no unit"))
   }

@@ -28,9 +28,9 @@ enum ReferencePage {
         "| Flag | Environment variable | Configuration key | Default | Description |\n|---|---|---|---|---|\n"
       out += flags.map(row).joined()
     }
-    out += "\n## `etcd proxy`\n\n\(UnifiedProxyFlag.sourcesText)\n"
-    for (title, flags) in UnifiedProxyFlag.groups { out += "\n### \(title)\n\n" + table(flags.map(\.flag)) }
-    return out + GatewaySettings.command.page + GRPCProxySettings.command.page
+    out += "\n## `etcd proxy`\n\n\(ProxyFlag.sourcesText)\n"
+    for (title, flags) in ProxyFlag.groups { out += "\n### \(title)\n\n" + table(flags) }
+    return out + ProxyCommand.gateway.page + ProxyCommand.grpcProxy.page
   }()
 
   static func table<Target>(_ flags: [Flag<Target>]) -> String {

@@ -32,7 +32,7 @@ func settings(
 ) throws -> Settings {
   switch outcome(arguments, environment: environment, file: file, host: host) {
   case .run(let settings, _): return settings
-  case .proxy, .gateway, .grpcProxy, .token, .check: throw Started()
+  case .proxy, .token, .check: throw Started()
   case .exit(let code, let output, let errors): throw Ended(code: code, output: output, errors: errors)
   }
 }
@@ -40,7 +40,7 @@ func settings(
 func notes(_ arguments: [String], environment: [String] = [], file: String? = nil) throws -> [String] {
   switch outcome(arguments, environment: environment, file: file) {
   case .run(_, let notes): return notes.map(\.message)
-  case .proxy, .gateway, .grpcProxy, .token, .check: throw Started()
+  case .proxy, .token, .check: throw Started()
   case .exit(let code, let output, let errors): throw Ended(code: code, output: output, errors: errors)
   }
 }
@@ -50,7 +50,7 @@ func ending(
   _ arguments: [String], environment: [String] = [], file: String? = nil
 ) throws -> Ended {
   switch outcome(arguments, environment: environment, file: file) {
-  case .run, .proxy, .gateway, .grpcProxy, .token: throw Started()
+  case .run, .proxy, .token: throw Started()
   case .check(_, let output, let errors): return Ended(code: 0, output: output, errors: errors)
   case .exit(let code, let output, let errors): return Ended(code: code, output: output, errors: errors)
   }

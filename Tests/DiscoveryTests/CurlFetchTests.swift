@@ -1,7 +1,7 @@
 import CEtcdShim
 import EtcdBase
-import EtcdConfig
 import EtcdPlatform
+import EtcdSettings
 import Glibc
 import Testing
 

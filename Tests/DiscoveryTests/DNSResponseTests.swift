@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdEvent
 import Testing
 
 @testable import EtcdDiscovery

@@ -67,8 +67,8 @@ extension [DiscoveredEndpoints.Effect] {
     #expect(silent.actions == [] && silent.warnings.count == 1)
     #expect(state.resolved(.failure(.temporary("slow"))) == [])
     #expect(state.resolved(answer()).warnings.count == 1)
-    // An incomplete reply changes nothing.
-    #expect(state.resolved(answer(plain("a"), partialFailure: "slow too")).actions == [])
+    let partial = state.resolved(answer(plain("a"), plain("b"), partialFailure: "slow too"))
+    #expect(partial.actions == [] && partial.warnings.count == 1)
     #expect(state.used == [plain("a"), plain("b")])
     // The same reply again changes nothing, and the recovery is logged.
     #expect(

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 import Testing
 
 @testable import EtcdDiscovery
@@ -230,8 +230,13 @@ private struct Talk {
     #expect(talk.asked == "GET /tok/_config/size")
     talk.size("2")
     talk.directory([("a", 10)])
-    talk.answer(200, "")
-    #expect(talk.step == .rest(.seconds(16)))
+    let poll = talk.asked
+    for _ in 0..<10 {
+      talk.answer(200, "")
+      #expect(talk.step == .rest(Limits.Discovery.pollPause), "an empty poll is no failure")
+      talk.step = talk.stateMachine.rested()
+      #expect(talk.asked == poll)
+    }
   }
 
   @Test func `a registration is made once, also when it was not answered`() throws {

@@ -1,5 +1,6 @@
 import EtcdBase
-import EtcdConfig
+import EtcdEvent
+import EtcdSettings
 import Testing
 
 @testable import EtcdDiscovery
@@ -43,6 +44,20 @@ import Testing
     #expect(
       half.partialFailure == "lookup _etcd-client-ssl._tcp.x.test: slow"
         && half.timeToLive == Limits.Discovery.failedRecordTime)
+  }
+
+  @Test func `a name whose query fails keeps its records, while those of the other change`() throws {
+    let names = SRVName.both("etcd-client", suffix: "", domain: "x.test")
+    var memory = SRVMemory()
+    func hosts(_ secure: Result<DNSResolver.Services, DNSFailure>, _ plain: String) throws -> [String] {
+      try memory.note([(names[0], secure), (names[1], services([plain], 9))]).get().endpoints.map(\.host)
+    }
+    #expect(try hosts(services(["a"], 9), "b") == ["a", "b"])
+    for failure in [DNSFailure.temporary("slow"), .refused, .malformed("cut")] {
+      #expect(try hosts(.failure(failure), "c") == ["a", "c"])
+    }
+    #expect(try hosts(.failure(.noSuchHost), "c") == ["c"])
+    #expect(try hosts(.failure(.temporary("slow")), "d") == ["d"])
   }
 
   @Test func `without records of either kind there is nothing, for now or for good`() {

@@ -21,7 +21,7 @@ private final class FalseResolver: Sendable {
     return answers[min(count, answers.count - 1)]
   }
 
-  func follow() -> SRVWatcher { SRVWatcher(look: { self.look() }, { self.reports.post($0) }) }
+  func follow() -> SRVWatcher { SRVWatcher(look: { _ in self.look() }, { self.reports.post($0) }) }
 
   /// The first so many reports.
   func first(_ count: Int) -> [SRVWatcher.LookupResult] {

@@ -13,7 +13,7 @@ DIRECT_USES = [
     (CALL % "pthread_create|pthread_cond_wait|pthread_cond_timedwait|nanosleep|usleep|sem_wait", "use `Thread`, `Mailbox` or `System.sleep`"),
     (r"SystemRandomNumberGenerator|RAND_bytes|(?<!System)\.(?:random|randomElement|shuffled|shuffle)\((?!.*using:)",
      "use `System.random`, a `SeededRandom` or `secureRandomBytes`"),
-    (CALL % "getaddrinfo|getnameinfo|accept4|cshim_accept|setsockopt|getsockopt|eventfd|cshim_dns_search" + r"|\bsocket\(AF_", "use `Network`"),
+    (CALL % "getaddrinfo|getnameinfo|accept4|cshim_accept|setsockopt|getsockopt|eventfd|cshim_dns_\\w+" + r"|\bsocket\(AF_", "use `Network`"),
     (CALL % "gethostname", "use `System.current.hostName`"),
     (r"\bSystemDisk\(\)", "use `localDisk`"),
     (r"nonisolated\(unsafe\)(?: static)? var|^(?:\w+ )?let \w+.*\b(?:Mutex|Atomic)\b|static let \w+.*\b(?:Mutex|Atomic)\b|static let shared\b",

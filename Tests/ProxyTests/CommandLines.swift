@@ -11,16 +11,17 @@ func configure(_ words: [String], file: String) -> ConfigOutcome {
       defaultHost: { .none(reason: "no default route") }))
 }
 
-func configuration(_ words: [String], file: String = "") throws -> ProxyConfiguration {
+func proxySettings(_ words: [String], file: String = "") throws -> ProxySettings {
   switch configure(words, file: file) {
-  case .proxy(let settings):
-    return try ProxyConfiguration(settings, usesServerRecords: settings.recordKind == "server")
+  case .proxy(let line): return line.proxySettings
+  case .run(let settings, _): return settings.proxySettings
   case .exit(_, _, let errors): throw ProxyFailure(errors)
-  case .run(let settings, _): return ProxyConfiguration(settings)
-  case .grpcProxy(let settings): return try ProxyConfiguration(settings)
-  case .gateway(let settings): return try ProxyConfiguration(settings)
   default: throw ProxyFailure("invalid flags: \(words)")
   }
+}
+
+func configuration(_ words: [String], file: String = "") throws -> ProxyConfiguration {
+  try ProxyConfiguration(proxySettings(words, file: file))
 }
 
 func configuration(_ line: String) throws -> ProxyConfiguration {

@@ -30,17 +30,14 @@ import Testing
       let urls = members.map(\.url)
       for member in members { (member.members, member.name) = (urls, memberName) }
       let own = try EndpointURL(parsing: "http://10.0.0.9:2379")
-      var settings = Settings()
-      settings.dataDirectory = directory.path
-      settings.listenClientURLs = [own]
-      settings.proxyFailureWait = .seconds(5)
-      settings.proxyRefreshInterval = .seconds(30)
-      settings.proxyDialTimeout = .seconds(1)
-      settings.maxConcurrentStreams = 100
-      settings.maxRequestBytes = 1 << 20
-      settings.proxyFeatures = features
+      var settings = try proxySettings([
+        "--proxy=on", "--data-dir", directory.path, "--listen-client-urls", own.text, "--threads=1",
+      ])
+      settings.clientPorts.maxConcurrentStreams = 100
+      settings.clientPorts.keepAliveInterval = .zero
+      settings.timings.writeTimeout = .zero
+      settings.features = features
       settings.initialCluster = "m=" + urls[0].text
-      settings.clientPorts.threads.wanted = 1
       engine = try ProxyEngine(loop, ProxyConfiguration(settings), seed: 1, log: .silent)
       let flushProxy = loop.onTurnEnd
       loop.onTurnEnd = { [members] in

@@ -34,13 +34,30 @@ import Testing
     #expect(try configuration(line).upstream.timings.failureWait == .milliseconds(milliseconds))
   }
 
+  @Test(
+    arguments: ["", "--share", "--mirror=all", "--tcp", "--namespace=n"],
+    ["--endpoints=a:1", "--join=p", "--discovery-srv=d"])
+  func `the defaults of the manual hold with every source of members`(mode: String, source: String) throws {
+    let upstream = try configuration("proxy \(mode) \(source)").upstream
+    let wait: Int64 = ["": 5_000, "--mirror=all": 500, "--tcp": 1_000][mode] ?? 2_000
+    #expect(upstream.timings.failureWait == .milliseconds(wait))
+    #expect(upstream.dialTimeout == .seconds(mode == "--tcp" ? 5 : 1) && upstream.sharedDialTimeout == nil)
+    #expect(upstream.writeTimeout == .seconds(mode == "--tcp" ? 0 : 5))
+    let set = try configuration("proxy \(mode) \(source) --failure-wait=5s --dial-timeout=1s").upstream
+    #expect(set.timings.failureWait == .seconds(5) && set.dialTimeout == .seconds(1))
+  }
+
   @Test func `the check finds bad endpoints and missing files`() throws {
-    try configuration("grpc-proxy start --endpoints=10.0.0.4:2379").check()
+    func check(_ flags: String) throws {
+      _ = try ProxyConfiguration.checked(
+        proxySettings(["grpc-proxy", "start"] + flags.split(separator: " ").map(String.init)))
+    }
+    try check("--endpoints=10.0.0.4:2379")
     for flags in [
       "--endpoints=", "--endpoints=10.0.0.1:port", "--endpoints=https://10.0.0.1:2379 --cacert=/missing",
       "--join=peers --peer-trusted-ca-file=/missing",
     ] {
-      #expect(throws: (any Error).self) { try configuration("grpc-proxy start " + flags).check() }
+      #expect(throws: (any Error).self) { try check(flags) }
     }
   }
 }

@@ -12,7 +12,7 @@ import Testing
 @Suite struct ProxyMigrationTests {
   /// The shipped files, Compose, Kubernetes, the chart and the three units, and then the flags that need a translation.
   static let lines = [
-    "--config-file configs/proxy-readonly.yml", "grpc-proxy start --config-file configs/tenants/proxy.yml",
+    "--config-file configs/proxy-readonly.yml", "proxy --config-file configs/tenants/proxy.yml",
     "proxy --endpoints a:1 --mirror a,b --failure-wait 5s",
     "--proxy=on --join=etcd:2380 --listen-client-urls=http://0.0.0.0:2379",
     "--proxy=readonly --join=etcd-peers:2380 --data-dir=/d",
@@ -42,8 +42,8 @@ import Testing
       upstream.sendsProxyProtocol, upstream.endpointTLS, source.namesPeers ? upstream.peerTLS : TLSSettings(),
     ]
     let requests: [Any] = [
-      features, made.ports, pipeline.access, pipeline.forwardsPages, pipeline.mirrorDirectory as Any,
-      pipeline.registration as Any, made.checksClientAddress,
+      features, made.ports, pipeline.forwardsPages, pipeline.mirrorDirectory as Any,
+      pipeline.registration as Any, made.settings.clientTLS.requiresClientCertificate,
     ]
     return (shared + (upstream.passesTLSThrough ? [] : requests)).map { "\($0)" }
   }
@@ -56,12 +56,68 @@ import Testing
       try words.first { $0.hasPrefix("configs/") }.map {
         try String(contentsOf: root.appending(path: $0), encoding: .utf8)
       } ?? ""
+    try compare(words, file: file)
+  }
+
+  /// Flags that differ only in their spelling have the same place. Nil: the command lacks it.
+  private static let spellings: [(unified: String, http: String?, grpc: String?, gateway: String?)] = [
+    ("--readonly", "--proxy=readonly", "--readonly", nil),
+    ("--namespace=n/", "--proxy-namespace=n/", "--namespace=n/", nil),
+    ("--mirror=/a/, /b/", "--proxy-mirror=/a/, /b/", "--mirror=/a/, /b/", nil),
+    ("--stale=1h", "--proxy-stale=1h", "--stale=1h", nil),
+    ("--namespace-isolation", "--proxy-namespace-isolation", "--namespace-isolation", nil),
+    ("--share", "--proxy-share", nil, nil),
+    ("--tenants-file=t", "--proxy-tenants-file=t", "--tenants-file=t", nil),
+    ("--data-dir=/d", "--data-dir=/d", "--data-dir=/d", nil),
+    ("--failure-wait=5s", "--proxy-failure-wait=5000", nil, "--retry-delay=5s"),
+    ("--dial-timeout=0", "--proxy-dial-timeout=0", nil, nil),
+    ("--refresh-interval=30s", "--proxy-refresh-interval=30000", "--endpoints-auto-sync-interval=30s", nil),
+    ("--cacert=a", "--trusted-ca-file=a", "--cacert=a", "--trusted-ca-file=a"),
+    ("--threads=3", "--threads=3", "--threads=3", "--threads=3"),
+    ("--nearest-first", "--proxy-nearest-first", "--nearest-first", "--nearest-first"),
+    ("--cors=https://a", "--cors=https://a", nil, nil),
+    ("--host-whitelist=a, b", "--host-whitelist=a, b", "--host-whitelist=a, b", nil),
+    ("--tcp", nil, nil, "--send-proxy-protocol"),
+    (
+      "--metrics-addr=:9", "--listen-metrics-urls=http://0.0.0.0:9", "--metrics-addr=http://0.0.0.0:9",
+      "--metrics-addr=0.0.0.0:9"
+    ),
+    ("--dial-keepalive-time=1m", nil, "--dial-keepalive-time=1m", nil),
+    ("--forward-pages=false", nil, "--forward-pages", nil),
+    ("--leasing-prefix=l", "--proxy-leasing-prefix=l", "--experimental-leasing-prefix=l", nil),
+    ("--advertise-self", "--proxy-advertise-self", "--advertise-client-url=", nil),
+    ("--log-level=warn", "--debug", "--debug", "--log-level=warn"),
+  ]
+
+  @Test(arguments: 0..<4)
+  func `random command lines print a file for the same proxy`(command: Int) throws {
+    var (random, started) = (SeededRandom(seed: UInt64(command)), 0)
+    for _ in 0..<150 {
+      let sources = [
+        "--join=p", "--discovery-srv=e.test",
+        command == 1 ? "--initial-cluster=m=http://a:1" : "--endpoints=a:1,b:2",
+      ]
+      var words =
+        [["proxy"], ["--proxy=on"], ["grpc-proxy", "start"], ["gateway", "start"]][command] + [
+          sources[random.below(3)]
+        ]
+      for row in Self.spellings where random.below(6) == 0 {
+        words += [[row.unified, row.http, row.grpc, row.gateway][command]].compactMap(\.self)
+      }
+      guard (try? configuration(words)) != nil else { continue }
+      try compare(words)
+      started += 1
+    }
+    #expect(started > 50)
+  }
+
+  private func compare(_ words: [String], file: String = "") throws {
     guard case .exit(0, let printed, _) = configure(words + ["--print-config"], file: file) else {
       throw ProxyFailure("nothing was printed")
     }
     let (old, new) = try (
       configuration(words, file: file), configuration(["proxy", "--config-file=f"], file: printed)
     )
-    for (before, after) in zip(behavior(old), behavior(new)) { #expect(before == after) }
+    for (before, after) in zip(behavior(old), behavior(new)) { #expect(before == after, "\(words)") }
   }
 }

@@ -47,7 +47,7 @@ import Testing
   ) {
     let made = try configuration(
       "gateway start --threads=1 --endpoints=\(endpoints.joined(separator: ",")) " + flags)
-    let program = try GatewayProgram(loop, made, listenAddress: "127.0.0.1:23790", seed: 1, log: .silent)
+    let program = try GatewayProgram(loop, made, seed: 1, log: .silent)
     program.prepare { _ in program.start() }
     #expect(run(loop) { program.gateway.ownAddress != nil })
     return (program, try #require(program.gateway.ownAddress))

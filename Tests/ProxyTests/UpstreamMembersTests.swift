@@ -21,7 +21,7 @@ import Testing
   init() throws {
     _ = MemoryNetwork(loop)
     fakes = [try FakeMember(loop, "http://10.0.0.1:2379"), try FakeMember(loop, "http://10.0.0.2:2379")]
-    let settings = UpstreamSettings.sharing(ProxyFeatures(), [])
+    let settings = try configuration("grpc-proxy start").upstream
     members = UpstreamMembers(
       loop, settings, tls: try UpstreamTLS(settings, ProxyFeatures(), .silent), connectionLimit: 10, seed: 1,
       log: .silent)

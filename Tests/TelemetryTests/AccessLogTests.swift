@@ -1,8 +1,8 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdMemoryNetwork
+import EtcdSettings
 import EtcdTransport
 import EtcdWire
 import Glibc

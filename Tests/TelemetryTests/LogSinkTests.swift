@@ -1,15 +1,15 @@
 import EtcdBase
-import EtcdConfig
 import EtcdPlatform
+import EtcdSettings
 import Glibc
 import Testing
 
 @testable import EtcdTelemetry
 
-private func zapSettings(_ outputs: [String]) -> Settings {
-  var settings = Settings.defaults
+private func zapSettings(_ outputs: [String]) -> LogSettings {
+  var settings = LogSettings()
   settings.logger = "zap"
-  settings.logOutputs = outputs
+  settings.outputs = outputs
   return settings
 }
 
@@ -51,7 +51,7 @@ private func zapSettings(_ outputs: [String]) -> Settings {
   @Test func `with --log-format=console, a line has columns and ends with its fields`() throws {
     let directory = try TemporaryDirectory()
     var settings = zapSettings([directory.path + "/a.log"])
-    settings.logLineFormat = "console"
+    settings.lineFormat = "console"
     let sink = try DescriptorLogSink(settings)
     let time = WallTime(nanoseconds: 0)
     sink.write(.info, package: "p", message: "m", fields: [], at: time)
@@ -73,8 +73,8 @@ private func zapSettings(_ outputs: [String]) -> Settings {
   }
 
   @Test func `packages may have levels of their own`() throws {
-    var settings = Settings.defaults
-    settings.logPackageLevels = "raft=ERROR"
+    var settings = LogSettings()
+    settings.packageLevelsText = "raft=ERROR"
     let sink = try DescriptorLogSink(settings)
     #expect(!sink.accepts(.info, package: "raft"))
     #expect(sink.accepts(.info, package: "etcdserver"))

@@ -1,6 +1,6 @@
 import EtcdBase
-import EtcdConfig
 import EtcdHTTP
+import EtcdSettings
 import Testing
 
 @testable import EtcdTelemetry
@@ -57,7 +57,7 @@ import Testing
   }
 
   @Test func `hosts are open unless they are named, origins are not`() {
-    var settings = Settings.defaults
+    var settings = ClientPortSettings()
     let standard = AccessControl(settings)
     #expect(standard.allows(host: "any") && standard.allowedOrigin("http://a") == nil)
     settings.corsOrigins = ["*"]
@@ -69,13 +69,14 @@ import Testing
     #expect(closed.allows(host: "a.example") && !closed.allows(host: "b") && !closed.allows(host: ""))
     #expect(closed.allowedOrigin("http://a:80") == "http://a:80")
     #expect(closed.allowedOrigin("http://b:80") == nil && closed.allowedOrigin(nil) == nil)
+    #expect(closed.allowedOrigin("http://a") == "http://a")
     settings.hostWhitelist = ["a.example", "*"]
     #expect(AccessControl(settings).allows(host: "b"))
   }
 
   /// What the page of a port answers to a request with these fields.
   private func answer(_ origins: [String], _ method: String, _ fields: String) -> String {
-    var settings = Settings.defaults
+    var settings = ClientPortSettings()
     settings.corsOrigins = origins
     var table = PageTable()
     table["/page"] = .any { PlainText.page($0.exchange, "told") }

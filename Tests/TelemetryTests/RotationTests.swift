@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 import Foundation
 import Testing
 

@@ -9,4 +9,8 @@
 // parser, the environment variable, the key in the configuration file, the help text, `docs/flags.md` and
 // `configs/etcd.conf.yml` follow from the row; `Tests/ConfigTests` writes the last two.
 //
-// Flags of the proxies are in `Proxies/`. `Validation.swift` refuses settings that contradict each other.
+// `CommonFlags.swift` declares the flags that members and proxies share, and `Proxies/` the others of `etcd proxy`, with the translations
+// of the older commands. `Validation.swift` refuses settings that contradict each other.
+
+// The properties of `Settings` have its types.
+@_exported import EtcdSettings

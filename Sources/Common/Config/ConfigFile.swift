@@ -211,7 +211,8 @@ struct ConfigFile {
       throw Self.mismatch(other.typeName, field + "string")
     }
     switch flag.flag.kind {
-    case .uniqueList(let path, _), .list(let path): settings[keyPath: path] = items.map { $0.string ?? "" }
+    case .uniqueList(let path, _), .list(let path):
+      settings[keyPath: path] = items.map { withoutOuterSpaces($0.string ?? "") }
     default: broken("--\(flag.name) is no list")
     }
   }

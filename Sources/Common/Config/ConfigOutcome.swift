@@ -4,35 +4,14 @@ import EtcdBase
 package enum ConfigOutcome: Sendable {
   /// Start with these settings. Log the notes first, in their order.
   case run(Settings, notes: [ConfigNote])
-  /// `etcd proxy`.
-  case proxy(UnifiedProxySettings)
-  /// `etcd gateway start`.
-  case gateway(GatewaySettings)
-  /// `etcd grpc-proxy start`.
-  case grpcProxy(GRPCProxySettings)
+  /// `etcd proxy`, `etcd gateway start` or `etcd grpc-proxy start`.
+  case proxy(ProxyCommandLine)
   /// `etcd discovery-token`.
   case token(DiscoveryTokenSettings)
   /// `--check-config`: print this text, then every reason why a start with these settings would fail, and end.
   case check(any ProgramSettings, standardOutput: String, standardError: String)
   /// Print and end. Exit codes as etcd 3.4: 0 done, 1 refused, 2 unknown flag or bad value.
   case exit(code: Int32, standardOutput: String, standardError: String)
-}
-
-/// A message from before the log exists. Logged or printed later.
-package struct ConfigNote: Sendable {
-  /// Nil: printed on standard error without the form of a log line. As etcd 3.4 for warnings about old flags.
-  package var level: LogLevel?
-  /// Package named in the log line.
-  package var package: String = ""
-  package var message: String
-  /// Fields that the zap format adds to the message.
-  package var fields: [LogField] = []
-
-  /// The line to print, with its newline.
-  package func line(_ format: LogFormat, at time: WallTime) -> String {
-    guard let level else { return message + "\n" }
-    return format.line(level, package: package, message: message, fields: fields, at: time)
-  }
 }
 
 /// Everything that `configure` reads.

@@ -11,12 +11,9 @@ package func configure(_ input: ConfigInput) -> ConfigOutcome {
 func configure(_ input: ConfigInput, _ reader: inout ConfigReader) -> ConfigOutcome {
   let words = input.arguments.map { Argument($0) }
   switch input.arguments.first {
-  case UnifiedProxySettings.commandName:
-    return UnifiedProxyReader(input: input).outcome(Array(words.dropFirst()))
-  case GatewaySettings.command.name:
-    return GatewaySettings.command.outcome(words.dropFirst(), input) { .gateway($0) }
-  case GRPCProxySettings.command.name:
-    return GRPCProxySettings.command.outcome(words.dropFirst(), input) { .grpcProxy($0) }
+  case "proxy": return ProxyReader(input: input).outcome(Array(words.dropFirst()))
+  case "gateway": return ProxyCommand.gateway.outcome(words.dropFirst(), input)
+  case "grpc-proxy": return ProxyCommand.grpcProxy.outcome(words.dropFirst(), input)
   case "discovery-token": return DiscoveryTokenSettings.outcome(words.dropFirst())
   // For packages: the manual page.
   case "__manual": return .exit(code: 0, standardOutput: ManualPage.text, standardError: "")
@@ -54,9 +51,7 @@ struct ConfigReader {
       }
     }
     if let word = operands.first?.text {
-      let commands: [String] = [
-        GatewaySettings.command.name, GRPCProxySettings.command.name, "discovery-token", "proxy", "reload",
-      ]
+      let commands: [String] = ["gateway", "grpc-proxy", "discovery-token", "proxy", "reload"]
       return refusal(.verifying("'\(word)' is not a valid flag\(didYouMean(word, commands))"))
     }
     if settings.printsVersion {
@@ -65,7 +60,7 @@ struct ConfigReader {
     do { try readRest() } catch { return refusal(error) }
     if settings.printsConfig {
       return isProxy
-        ? ProxyMigration(settings, input).outcome
+        ? settings.proxySettings.withSavedPeers(input).printed
         : refusal(.verifying("--print-config is for proxies; a member has --check-config"))
     }
     return settings.checksOnly ? page() : .run(settings, notes: notes)
@@ -76,9 +71,10 @@ struct ConfigReader {
 
   private mutating func refusal(_ failure: ConfigFailure) -> ConfigOutcome {
     self.failure = failure
-    let format = isLogChecked ? settings.logFormat : .capnslog
+    let format = isLogChecked ? settings.logging.format : .capnslog
     let text = notes.map { $0.line(format, at: input.now) }.joined() + failure.lines(format, at: input.now)
-    return .exit(code: failure == unknownLevel ? 2 : 1, standardOutput: "", standardError: text)
+    return .exit(
+      code: failure == settings.logging.unknownLevel ? 2 : 1, standardOutput: "", standardError: text)
   }
 
   private mutating func readArguments(
@@ -126,7 +122,7 @@ struct ConfigReader {
 
   /// A line whose text in etcd differs between the two formats.
   private mutating func note(_ level: LogLevel, _ message: String, zap: ZapLine) {
-    guard settings.logFormat == .zap else { return note(level, "etcdmain", message) }
+    guard settings.logging.format == .zap else { return note(level, "etcdmain", message) }
     notes.append(ConfigNote(level: zap.level, package: "etcdmain", message: zap.message, fields: zap.fields))
   }
 
@@ -221,7 +217,7 @@ struct ConfigReader {
 
   /// As etcd 3.4: etcdmain/config.go, configFromCmdLine.
   private mutating func applyDependentDefaults() {
-    if settings.usesDiscovery, settings.origins["initial-cluster"] == nil {
+    if settings.discovery.isOn, settings.origins["initial-cluster"] == nil {
       settings.initialCluster = ""
       settings.origins["initial-cluster"] = .derived("discovery")
     }
@@ -258,7 +254,7 @@ struct ConfigReader {
       given.contains("config-file") ? .flag : .environment("ETCD_CONFIG_FILE")
     notes += file.notes
     if case .verifying = failure { noteLoading() }
-    if settings.usesDiscovery, settings.initialCluster == Settings.defaults.initialCluster {
+    if settings.discovery.isOn, settings.initialCluster == Settings.defaults.initialCluster {
       settings.initialCluster = ""
     }
     if let failure { throw failure }
@@ -267,6 +263,14 @@ struct ConfigReader {
       outside.removeAll { $0.name == "ETCD_PROXY" }
     }
     outside += given.compactMap { Restriction("--" + $0, key: $0, value: commandLine.text(ofFlag: $0)) }
+    let isConfined: Bool =
+      !settings.proxyFeatures.namespace.isEmpty || settings.proxyFeatures.hasTenants
+      || outside.contains { $0.name.hasPrefix("--") }
+    if !isProxy, commandLine.proxy == "on", isConfined {
+      throw .bare(
+        "--proxy and its restrictions would be ignored, because only the configuration file counts. Add \"proxy: on\" to the file"
+      )
+    }
     // Nor may a member start in the place of a readonly proxy.
     try require(
       outside.filter { isProxy || ["--proxy", "ETCD_PROXY"].contains($0.name) },
@@ -287,7 +291,7 @@ struct ConfigReader {
   }
 
   private mutating func noteVersion() {
-    guard settings.logFormat == .capnslog else { return }
+    guard settings.logging.format == .capnslog else { return }
     for line in Help.version.split(separator: "\n") { note(.info, "etcdmain", String(line)) }
   }
 
@@ -346,5 +350,5 @@ struct ConfigReader {
 
 extension Settings {
   /// This process may become a proxy. As etcd 3.4: etcdmain/config.go, mayBeProxy.
-  var mayBeProxy: Bool { proxy != "off" || (!discoveryURL.isEmpty && discoveryFallback == "proxy") }
+  var mayBeProxy: Bool { proxy != "off" || (!discovery.url.isEmpty && discoveryFallback == "proxy") }
 }

@@ -1,20 +1,5 @@
 import EtcdBase
 
-extension Limits {
-  /// Discovery services and DNS discovery.
-  package enum Discovery {
-    /// Members of a discovered cluster. Seven are advised. A larger size is a typing error, for which 3.4 would wait
-    /// forever.
-    package static var members: Int { 64 }
-  }
-
-  /// How all three proxies find, probe and leave their endpoints.
-  package enum Upstream {
-    /// With `--join`, the member list is read this often, and after each failure or change in DNS.
-    package static var joinRefreshInterval: TimeSpan { .seconds(15) }
-  }
-}
-
 extension Limits.Backup {
   /// The shortest backup interval, backup retention and compaction period. Anything shorter is a wrong unit, such as `5ms` for `5m`.
   static var shortestSetting: TimeSpan { .seconds(1) }
@@ -43,11 +28,6 @@ extension Limits.Input {
 extension Limits.Join {
   /// The largest cluster size. More voters only slow down writes, so a larger number is most likely a typing error.
   package static var voters: Int { 9 }
-}
-
-extension Limits.Server {
-  /// Threads for connections, whatever is wanted. Machines with more processors have other work for them too.
-  static var threads: Int { 64 }
 }
 
 extension Limits.Witness {

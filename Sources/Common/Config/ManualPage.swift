@@ -24,10 +24,10 @@ enum ManualPage {
       }
     }
     page.section("ETCD PROXY")
-    page.paragraph(UnifiedProxyFlag.sourcesText)
-    for flag in UnifiedProxySettings.allFlags { page.entry("--\(flag.name)", flag.defaultText, flag.help) }
-    GatewaySettings.command.describe(in: &page)
-    GRPCProxySettings.command.describe(in: &page)
+    page.paragraph(ProxyFlag.sourcesText)
+    for flag in ProxyFlag.all { page.entry("--\(flag.name)", flag.defaultText, flag.help) }
+    ProxyCommand.gateway.describe(in: &page)
+    ProxyCommand.grpcProxy.describe(in: &page)
     page.section("SIGNALS")
     page.entry("SIGTERM, SIGINT", "", "Transfer leadership, finish in-flight requests, and exit.")
     page.entry("SIGHUP", "", "Reopen the log files and reload the configuration file.")

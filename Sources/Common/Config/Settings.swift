@@ -1,27 +1,5 @@
 import EtcdBase
 
-/// TLS settings of one side: towards clients, or between members.
-package struct TLSFiles: Hashable, Sendable {
-  package var certificateFile = ""
-  package var keyFile = ""
-  package var trustedCAFile = ""
-  package var revocationFile = ""
-  package var requiresClientCertificate = false
-  /// For connections that this program opens. Empty: the pair above.
-  package var outgoingCertificateFile = ""
-  package var outgoingKeyFile = ""
-  /// A client certificate must carry one of these names. Empty accepts all.
-  package var allowedHostnames: [String] = []
-  package var allowedCommonNames: [String] = []
-  /// Create a self-signed certificate in the data directory if no files are given.
-  package var isAutomatic = false
-  /// Do not compare a peer's address with the names in its certificate.
-  package var skipsNameCheck = false
-
-  /// True if neither certificate nor key is set. As etcd 3.4: transport.TLSInfo.Empty.
-  package var isEmpty: Bool { certificateFile.isEmpty && keyFile.isEmpty }
-}
-
 /// Rule of the automatic compaction.
 package enum AutoCompaction: Hashable, Sendable {
   case off
@@ -52,7 +30,7 @@ package enum SettingOrigin: Hashable, Sendable {
 }
 
 /// All settings of a member, checked and typed. Their defaults are in the table of flags.
-package struct Settings: ClientPortOwner {
+package struct Settings: CommonFlagOwner {
   // Member
   package var name = ""
   package var dataDirectory = ""
@@ -77,10 +55,6 @@ package struct Settings: ClientPortOwner {
   package var backendBatchLimit = 0
   package var maxTxnOps = 0
   package var maxRequestBytes = 0
-  package var maxConcurrentStreams: UInt32 = 0
-  package var keepAliveMinTime = TimeSpan.zero
-  package var keepAliveInterval = TimeSpan.zero
-  package var keepAliveTimeout = TimeSpan.zero
   package var skipsSync = false
   package var reusesPort = false
   /// How long a link to another member may be silent, and how long it may accept nothing.
@@ -105,14 +79,9 @@ package struct Settings: ClientPortOwner {
   /// Empty: the cluster's version follows its members.
   package var initialClusterVersion = ""
   package var preferredClusterVersion: String = "3.5"
-  package var discoveryURL = ""
   package var discoveryFallback = ""
-  package var discoveryProxy = ""
-  package var discoveryDomain = ""
-  package var discoveryServiceName = ""
-  package var discoveryTimeout = TimeSpan.zero
   package var join: JoinSettings = JoinSettings()
-  package var registry = RegistrySettings()
+  package var discovery: DiscoverySettings = DiscoverySettings()
   package var servesDiscovery = false
   package var strictReconfigCheck = false
   package var preVote = false
@@ -137,16 +106,7 @@ package struct Settings: ClientPortOwner {
   /// Common names of the client certificates that may name another user as the caller.
   package var identityProxies: [String] = []
   package var identityProxiesMayBeRoot: Bool = false
-  /// Years that a certificate of `--auto-tls` is valid.
-  package var selfSignedYears = 0
-  /// IANA names, best first. Empty: the TLS library chooses.
-  package var cipherSuites: [String] = []
-  package var tlsMinVersion = ""
-  package var tlsMaxVersion = ""
-  /// Allowed origins. `*` or an empty list allows all.
-  package var corsOrigins: [String] = []
-  /// Host names allowed in unencrypted HTTP. `*` or an empty list allows all.
-  package var hostWhitelist: [String] = []
+  package var tls: TLSOptions = TLSOptions()
   package var listenClientHTTPURLs: [EndpointURL] = []
 
   // Auth
@@ -164,28 +124,13 @@ package struct Settings: ClientPortOwner {
   package var clientPorts = ClientPortSettings()
 
   // Logging
-  package var logger = ""
-  /// `json` or `console`. Only zap has the second.
-  package var logLineFormat = ""
-  package var logLevelName = ""
-  package var logOutputs: [String] = []
+  package var logging: LogSettings = LogSettings()
   package var oldLogOutputs: [String] = []
-  package var debug = false
-  package var logPackageLevels = ""
-  package var rotatesLog = false
-  /// JSON, as given.
-  package var logRotationText = ""
-  /// Parsed from `logRotationText`; nil without `--enable-log-rotation`.
-  package internal(set) var logRotation: LogRotation?
 
   // Proxy
   package var proxy = ""
-  package var proxyFailureWait = TimeSpan.zero
-  package var proxyRefreshInterval = TimeSpan.zero
-  package var proxyDialTimeout = TimeSpan.zero
-  package var proxyWriteTimeout = TimeSpan.zero
-  package var proxyReadTimeout = TimeSpan.zero
-  package var drain: DrainSettings = DrainSettings()
+  var proxyTimings: ProxyTimings = ProxyTimings()
+  var drain: DrainSettings = DrainSettings()
   /// `isReadOnly` follows from `proxy`.
   package var proxyFeatures = ProxyFeatures()
 
@@ -224,12 +169,10 @@ package struct Settings: ClientPortOwner {
   var printsConfig: Bool = false
 
   /// Source of each value, by flag name. A flag that is missing here has its default.
-  package internal(set) var origins: [String: SettingOrigin] = [:]
+  package var origins: [String: SettingOrigin] = [:]
 
   /// Every property is empty. Use `Settings.defaults` for the defaults of the flags.
   init() {}
-
-  package func origin(of flag: String) -> SettingOrigin { origins[flag] ?? .byDefault }
 }
 
 extension Settings {
@@ -252,11 +195,6 @@ extension Settings {
       url.hasAddress && !url.host.hasPrefix("127.") && !["::1", "::", "0.0.0.0"].contains(url.host)
     }?.host
   }
-  /// An HTTP proxy without client TLS files connects to the members' client ports with its peer files.
-  /// As etcd 3.4: etcdmain/etcd.go, startProxy.
-  package var proxyUsesPeerFiles: Bool {
-    clientTLS.isEmpty && clientTLS.trustedCAFile.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
-  }
   package var isNewCluster: Bool { initialClusterState == "new" }
   /// Store size at which writes are refused. Nil: no quota.
   package var quotaBytes: Int64? { backendQuota(given: quotaBackendBytes) }
@@ -270,22 +208,5 @@ extension Settings {
   /// Rows that one step of a compaction removes.
   package var compactionBatchRows: Int {
     compactionBatchLimit > 0 ? compactionBatchLimit : Limits.Compaction.sliceRows
-  }
-  package var logFormat: LogFormat { LogFormat(rawValue: logger) ?? .capnslog }
-  /// Level for all packages. `--debug` lowers it.
-  package var logLevel: LogLevel { debug ? .debug : LogLevel(flagValue: logLevelName) ?? .info }
-  /// Parsed from `--log-package-levels`. Empty if it is invalid; the start has logged a warning then.
-  package var packageLogLevels: PackageLogLevels {
-    guard !logPackageLevels.isEmpty, logFormat == .capnslog else { return PackageLogLevels() }
-    do { return try PackageLogLevels(parsing: logPackageLevels) } catch { return PackageLogLevels() }
-  }
-  /// True if the first members are found by a token, in the v2 API or in v3 keys of another cluster.
-  package var usesToken: Bool { !discoveryURL.isEmpty || !registry.endpoints.isEmpty }
-  /// The token, with its service. It is also the cluster token of the new cluster. As etcd 3.6: embed/config.go,
-  /// PeerURLsMapAndToken.
-  package var tokenText: String { discoveryURL.isEmpty ? registry.token : discoveryURL }
-  /// True if the first members are found through a discovery service or DNS.
-  package var usesDiscovery: Bool {
-    usesToken || !discoveryDomain.isEmpty || !discoveryServiceName.isEmpty
   }
 }

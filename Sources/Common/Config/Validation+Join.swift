@@ -35,7 +35,7 @@ extension ConfigReader {
     derive("initial-cluster", from: "--join") { $0.initialCluster = "" }
     if !isSet("proxy-refresh-interval") {
       derive("proxy-refresh-interval", from: "--join") {
-        $0.proxyRefreshInterval = Limits.Upstream.joinRefreshInterval
+        $0.proxyTimings.refreshInterval = Limits.Upstream.joinRefreshInterval
       }
     }
     guard settings.proxy == "off" else {

@@ -1,20 +1,16 @@
 import EtcdBase
 
-/// Checks of the log's settings.
-extension ConfigReader {
-  mutating func checkLogging() throws(ConfigFailure) {
-    try mergeOutputs()
-    selectLogger()
-    if settings.logLineFormat == "console", settings.logger != LogFormat.zap.rawValue {
+extension LogSettings {
+  /// Selects the logger if no flag has, and checks that the settings fit together.
+  mutating func complete(_ origins: inout [String: SettingOrigin]) throws(ConfigFailure) {
+    selectLogger(&origins)
+    if lineFormat == "console", logger != LogFormat.zap.rawValue {
       throw .verifying("--log-format=console needs --logger=zap")
     }
-    warnOfOldLogging()
-    let outputs = settings.logOutputs
-    if settings.rotatesLog { settings.logRotation = try rotation() }
-    switch settings.logger {
+    if rotates { try checkRotation() }
+    switch logger {
     case "capnslog":
-      if !settings.debug { try checkLevel() }
-      checkPackageLevels()
+      if !debug { try checkLevel() }
       guard outputs.count == 1, let output = outputs.first else {
         throw .verifying("--logger=capnslog supports only 1 value in '--log-outputs', got \(goQuoted(outputs))")
       }
@@ -34,45 +30,61 @@ extension ConfigReader {
       try checkLevel()
     default:
       throw .verifying(
-        "unknown logger option \(goQuoted(settings.logger))" + choiceHint(LogFormat.allCases.map(\.rawValue)))
+        "unknown logger option \(goQuoted(logger))" + choiceHint(LogFormat.allCases.map(\.rawValue)))
     }
+  }
+
+  var unknownLevel: ConfigFailure {
+    let levels: [String] = ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"]
+    return .verifying("unknown level \(goQuoted(levelName))" + choiceHint(levels))
   }
 
   /// etcd 3.4 panics here, with exit code 2. We print an error and keep the exit code.
   private func checkLevel() throws(ConfigFailure) {
-    if LogLevel(flagValue: settings.logLevelName) == nil { throw unknownLevel }
+    if LogLevel(flagValue: levelName) == nil { throw unknownLevel }
   }
 
   /// The outputs that the plain log supports, one at a time.
   private static let plainOutputs: [String] = ["default", "stderr", "stdout"]
 
   /// Since 3.5 zap is etcd's only logger, so configurations for those releases do not name it. Select it when a setting needs it.
-  private mutating func selectLogger() {
-    guard settings.origins["logger"] == nil else { return }
+  private mutating func selectLogger(_ origins: inout [String: SettingOrigin]) {
+    guard origins["logger"] == nil else { return }
     // An empty name is a mistake that the checks of the plain log report.
-    let outputs: [String] = settings.logOutputs.filter { !$0.isEmpty }
-    let needsZap: Bool = outputs.count > 1 || !outputs.allSatisfy(Self.plainOutputs.contains)
-    let laterFlag: String? = ["log-format", "enable-log-rotation"].first { settings.origins[$0] != nil }
+    let named: [String] = outputs.filter { !$0.isEmpty }
+    let needsZap: Bool = named.count > 1 || !named.allSatisfy(Self.plainOutputs.contains)
+    let laterFlag: String? = ["log-format", "enable-log-rotation"].first { origins[$0] != nil }
     guard let cause: String = laterFlag ?? (needsZap ? "log-outputs" : nil) else { return }
-    settings.logger = LogFormat.zap.rawValue
-    settings.origins["logger"] = .derived("--\(cause)")
+    logger = LogFormat.zap.rawValue
+    origins["logger"] = .derived("--\(cause)")
   }
 
   /// As etcd 3.5: embed/config_logging.go, setupLogRotation.
-  private func rotation() throws(ConfigFailure) -> LogRotation {
-    let files = settings.logOutputs.filter { !["default", "stderr", "stdout", "systemd/journal"].contains($0) }
-    guard files.count == 1 else {
+  private func checkRotation() throws(ConfigFailure) {
+    guard outputs.count(where: { !Self.plainOutputs.contains($0) && $0 != "systemd/journal" }) == 1 else {
       throw .verifying("--log-outputs requires a single file path when --log-rotate-config-json is defined")
     }
-    return try LogRotation(parsing: settings.logRotationText)
+    _ = try LogRotation(parsing: rotationText)
+  }
+}
+
+/// The log flags that only `etcd` has.
+extension ConfigReader {
+  mutating func checkLogging() throws(ConfigFailure) {
+    try mergeOutputs()
+    warnOfOldLogging()
+    var logging: LogSettings = settings.logging
+    defer { settings.logging = logging }
+    try logging.complete(&settings.origins)
+    if logging.format == .capnslog { checkPackageLevels() }
   }
 
   private mutating func mergeOutputs() throws(ConfigFailure) {
     let old = settings.oldLogOutputs
-    let new = settings.logOutputs
+    let new = settings.logging.outputs
     if old.count > new.count {
       note(bare: "'--log-output' flag has been deprecated! Please use '--log-outputs'!")
-      settings.logOutputs = old
+      settings.logging.outputs = old
     } else if old.count == new.count {
       if old.count > 1 {
         throw .verifying("both '--log-output' and '--log-outputs' are set; only set '--log-outputs'")
@@ -87,35 +99,35 @@ extension ConfigReader {
         note(bare: "[WARNING] Deprecated '--log-output' flag is set to \(goQuoted(old))")
         note(bare: "Please use '--log-outputs' flag")
         // etcd 3.4 only warns and ignores the old flag. We use its value.
-        if new == ["default"] { settings.logOutputs = old }
+        if new == ["default"] { settings.logging.outputs = old }
       }
     }
   }
 
   private mutating func warnOfOldLogging() {
-    if settings.debug {
+    if settings.logging.debug {
       note(bare: "[WARNING] Deprecated '--debug' flag is set to true (use '--log-level=debug' instead)")
-      if settings.logLevelName != "debug" {
+      if settings.logging.levelName != "debug" {
         note(
           bare:
-            "[WARNING] Deprecated '--debug' flag is set to true with inconsistent '--log-level=\(settings.logLevelName)' flag"
+            "[WARNING] Deprecated '--debug' flag is set to true with inconsistent '--log-level=\(settings.logging.levelName)' flag"
         )
       }
     }
-    if settings.logger == "capnslog", settings.origins["logger"] != nil {
+    if settings.logging.logger == "capnslog", settings.origins["logger"] != nil {
       note(bare: "[WARNING] Deprecated '--logger=capnslog' flag is set; use '--logger=zap' flag instead")
     }
-    if !settings.logPackageLevels.isEmpty {
+    if !settings.logging.packageLevelsText.isEmpty {
       note(
         bare:
-          "[WARNING] Deprecated '--log-package-levels=\(settings.logPackageLevels)' flag is set; use '--logger=zap' flag instead"
+          "[WARNING] Deprecated '--log-package-levels=\(settings.logging.packageLevelsText)' flag is set; use '--logger=zap' flag instead"
       )
     }
   }
 
   private mutating func checkPackageLevels() {
-    guard !settings.logPackageLevels.isEmpty else { return }
-    do { _ = try PackageLogLevels(parsing: settings.logPackageLevels) } catch {
+    guard !settings.logging.packageLevelsText.isEmpty else { return }
+    do { _ = try PackageLogLevels(parsing: settings.logging.packageLevelsText) } catch {
       note(.warning, "embed", "couldn't parse log level string: \(error.text), continuing with default levels")
     }
   }

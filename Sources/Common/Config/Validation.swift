@@ -19,7 +19,7 @@ extension ConfigReader {
     try checkAdvertised(settings.advertisePeerURLs, "--initial-advertise-peer-urls")
     try checkAdvertised(settings.advertiseClientURLs, "--advertise-client-urls")
     try checkBootstrap()
-    try checkRegistry()
+    try settings.discovery.check()
     try checkV2()
     try checkTimes()
     raisePeerTimeouts()
@@ -36,7 +36,8 @@ extension ConfigReader {
     try checkLeases()
     try checkBump()
     let features = settings.proxyFeatures
-    if let fault = features.preference.faultOfNames ?? features.fault(flagPrefix: "proxy-") ?? settings.drain
+    if let fault = features.preference.fault(flag: "proxy-endpoint-weights") ?? features.fault(
+      flagPrefix: "proxy-") ?? settings.drain
       .fault(flagPrefix: "proxy-")
       ?? settings.clientPorts.fault ?? settings.backup.fault ?? settings.faultOfIdentity
     {
@@ -48,9 +49,7 @@ extension ConfigReader {
 
   /// Checks that etcd 3.4 makes when the member starts.
   mutating func checkStart() throws(ConfigFailure) {
-    for suite in settings.cipherSuites where cipherSuiteNames[suite] == nil {
-      throw .fatal("unexpected TLS cipher suite \(goQuoted(suite))")
-    }
+    if let fault = settings.tls.fault { throw .fatal(fault) }
     for tls in [settings.peerTLS, settings.clientTLS]
     where !tls.allowedCommonNames.isEmpty && !tls.allowedHostnames.isEmpty {
       throw .fatal(
@@ -62,11 +61,6 @@ extension ConfigReader {
     settings.autoCompaction = try autoCompaction()
     try checkAuth()
     boundRequests()
-  }
-
-  var unknownLevel: ConfigFailure {
-    let levels: [String] = ["debug", "info", "warn", "error", "dpanic", "panic", "fatal"]
-    return .verifying("unknown level \(goQuoted(settings.logLevelName))" + choiceHint(levels))
   }
 
   // MARK: Addresses
@@ -101,34 +95,12 @@ extension ConfigReader {
     guard states.contains(settings.initialClusterState) else {
       throw .verifying("unexpected clusterState \(goQuoted(settings.initialClusterState))" + choiceHint(states))
     }
-    let ways = [settings.discoveryURL, settings.initialCluster, settings.discoveryDomain]
-    let isRegistered = !settings.registry.endpoints.isEmpty
+    let ways = [settings.discovery.url, settings.initialCluster, settings.discovery.domain]
+    let isRegistered = !settings.discovery.registry.endpoints.isEmpty
     if ways.count(where: { !$0.isEmpty }) + (isRegistered ? 1 : 0) > 1 {
       throw .verifying(
         "multiple discovery or bootstrap flags are set. Choose one of \"initial-cluster\", \"discovery\""
           + (isRegistered ? ", \"discovery-endpoints\"" : "") + " or \"discovery-srv\"")
-    }
-  }
-
-  /// As etcd 3.6: embed/config.go, Validate.
-  func checkRegistry() throws(ConfigFailure) {
-    let registry = settings.registry
-    guard registry.isUsed else { return }
-    if !settings.discoveryProxy.isEmpty {
-      throw .verifying(
-        "both v2 discovery settings (discovery, discovery-proxy) and v3 discovery settings (discovery-token, "
-          + "discovery-endpoints, discovery-cert, discovery-key, discovery-cacert, discovery-user, discovery-password) are set"
-      )
-    }
-    if registry.token.isEmpty != registry.endpoints.isEmpty {
-      throw .verifying("both --discovery-token and --discovery-endpoints must be set")
-    }
-    if registry.endpoints.contains(where: { $0.allSatisfy(\.isWhitespace) }) {
-      throw .verifying("--discovery-endpoints must not contain empty endpoints")
-    }
-    let parts = registry.token.split(separator: "/")
-    if parts.contains("..") || parts.allSatisfy({ $0 == "." }) && !registry.token.isEmpty {
-      throw .verifying("--discovery-token is part of a key: \(goQuoted(registry.token)) cannot be used")
     }
   }
 
@@ -221,16 +193,12 @@ extension ConfigReader {
   // MARK: Start
 
   /// As etcd 3.5: pkg/transport/listener.go, baseConfig; embed/config.go, configFromFile.
-  private mutating func checkCertificates() throws(ConfigFailure) {
+  private func checkCertificates() throws(ConfigFailure) {
     for tls in [settings.clientTLS, settings.peerTLS]
     where tls.outgoingCertificateFile.isEmpty != tls.outgoingKeyFile.isEmpty {
       throw .fatal(
         "ClientKeyFile and ClientCertFile must both be present or both absent: key: \(tls.outgoingKeyFile), "
           + "cert: \(tls.outgoingCertificateFile)]")
-    }
-    if settings.selfSignedYears == 0 { settings.selfSignedYears = 1 }
-    if settings.selfSignedYears > 1_000 {
-      throw .fatal("--self-signed-cert-validity must be a number of years up to 1000")
     }
   }
 
@@ -325,5 +293,15 @@ extension ConfigReader {
       settings.maxRequestBytes = Limits.Raft.entryBytes
       settings.origins["max-request-bytes"] = .derived("the longest entry of the log")
     }
+  }
+}
+
+extension TLSOptions {
+  /// Why the settings cannot be used; nil if they can.
+  var fault: String? {
+    if let suite = cipherSuites.first(where: { cipherSuiteNames[$0] == nil }) {
+      return "unexpected TLS cipher suite \(goQuoted(suite))"
+    }
+    return selfSignedYears > 1_000 ? "--self-signed-cert-validity must be a number of years up to 1000" : nil
   }
 }

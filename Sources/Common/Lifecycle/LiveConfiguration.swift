@@ -12,7 +12,8 @@ package final class LiveConfiguration {
 
   private let checks: ConfigurationChecks
   private let log: Log
-  private var reloadable: Set<String> = ["log-level", "debug"]
+  /// Those of the flags that a reload applies.
+  private var reloadable: FlagTraits = .reloadsInMember
   private var apply: (any ProgramSettings, @escaping () -> Void) throws -> Void = { $1() }
   /// Another SIGHUP arrived during a reload, which may have read the file too early for it.
   private var isOutdated: Bool = false
@@ -28,27 +29,16 @@ package final class LiveConfiguration {
     didSet { record.write(to: recordFile) }
   }
 
-  /// A change of one of these flags opens the log anew.
-  private static let logOutputFlags: Set<String> = [
-    "logger", "log-format", "log-outputs", "log-output", "log-package-levels", "enable-log-rotation",
-    "log-rotation-config-json",
-  ]
-
   package init(_ settings: any ProgramSettings, _ checks: ConfigurationChecks, log: Log) {
     (self.settings, self.checks, self.log) = (settings, checks, log)
   }
 
-  /// Makes these flags and all log settings reloadable. By default, only the log level is.
+  /// For a proxy. Otherwise, a reload applies only the log level.
   ///
   /// - Parameter apply: either throws before it has changed anything, or calls `done` when the settings are in effect.
-  package func allowReload<Own: ProgramSettings>(
-    of flags: Set<String>, _ apply: @escaping (Own, _ done: @escaping () -> Void) throws -> Void
-  ) {
-    reloadable.formUnion(flags.union(Self.logOutputFlags))
-    self.apply = { settings, done in
-      guard let own = settings as? Own else { broken("a program got the settings of another command") }
-      try apply(own, done)
-    }
+  package func allowReload(_ apply: @escaping (ProxySettings, _ done: @escaping () -> Void) throws -> Void) {
+    reloadable = .reloads
+    self.apply = { try apply($0.proxySettings, $1) }
   }
 
   /// Has each reload begin with another file, which is accepted or rejected on its own.
@@ -118,13 +108,13 @@ package final class LiveConfiguration {
   private func adopt(_ new: any ProgramSettings, _ loop: EventLoop) throws {
     var merged = settings
     let changes = merged.update(reloadable, from: new)
-    let applied = changes.filter { reloadable.contains($0.flag) }
+    let applied = changes.filter { $0.traits.contains(reloadable) }
     let opened =
-      try applied.contains { Self.logOutputFlags.contains($0.flag) } ? DescriptorLogSink(merged.logging) : nil
+      try applied.contains { $0.traits.contains(.reopensLog) } ? DescriptorLogSink(merged.logging) : nil
     try apply(merged) { [self] in
       settings = merged
       let sink = log.sink as? DescriptorLogSink
-      let (before, level) = (sink?.level ?? .info, merged.logging.logLevel)
+      let (before, level) = (sink?.level ?? .info, merged.logging.level)
       if let opened { sink?.adopt(opened) }
       // The report is written at the more verbose of the two levels.
       sink?.level = min(before, level)

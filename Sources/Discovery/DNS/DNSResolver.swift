@@ -1,27 +1,50 @@
-import CEtcdShim
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
+import EtcdPlatform
+import EtcdSettings
 import Glibc
 
-/// Queries the name servers of `/etc/resolv.conf` through glibc's resolver, which applies the search list and the
-/// timeouts, and changes to TCP for large responses. Blocks its thread.
+/// Looks up SRV records. Blocks its thread.
+///
+/// It applies the search list itself, as Go does. glibc stops at a wildcard in a search domain, and can report a failed query as an
+/// absence of records.
 enum DNSResolver {
   struct Services {
     var records: [SRVRecord]
     /// Time after which the records must be looked up again.
     var timeToLive: TimeSpan
+    /// The name, with its search domain, that has the records.
+    var owner: String = ""
   }
 
-  static func lookUp(_ name: SRVName) -> Result<Services, DNSFailure> {
-    Result { () throws(DNSFailure) in try services(of: name.text, in: name.domain) }
+  /// - Parameter owner: that of the last result. If its query fails, records under another search domain do not replace its own.
+  static func lookUp(_ name: SRVName, owner: String? = nil) -> Result<Services, DNSFailure> {
+    let (domains, dots) = localNetwork.value.searchList()
+    let searched: [String] =
+      name.text.hasSuffix(".") ? [] : domains.filter { $0 != "." }.map { "\(name.text).\($0)" }
+    let isAsWrittenFirst: Bool = name.text.count { $0 == "." } >= dots
+    var failures: [String: DNSFailure] = [:]
+    for candidate in isAsWrittenFirst ? [name.text] + searched : searched + [name.text] {
+      do throws(DNSFailure) {
+        var found = try services(of: candidate, in: name.domain)
+        found.owner = candidate
+        return .success(found)
+      } catch {
+        if candidate == owner, !error.isAnswer { return .failure(error) }
+        failures[candidate] = error
+      }
+    }
+    // As in glibc, a broken search domain does not cast doubt on a name that has enough dots to stand for itself.
+    let doubt: DNSFailure? =
+      isAsWrittenFirst ? nil : searched.compactMap { failures[$0] }.first { !$0.isAnswer && $0 != .refused }
+    return .failure(doubt ?? failures[name.text] ?? .noSuchHost)
   }
 
   /// Service records, sorted by priority. Follows aliases.
   private static func services(of name: String, in domain: String) throws(DNSFailure) -> Services {
     var (name, seconds) = (name, UInt32.max)
     for _ in 0...Limits.Discovery.dnsAliases {
-      switch try DNSResponse(parsing: query(name)).content {
+      switch try DNSResponse(parsing: localNetwork.value.serviceResponse(for: name).get()).content {
       case .services(let records, let timeToLive):
         // Targets are absolute names (RFC 2782), but URLs and certificates have them without the trailing dot. One outside the
         // domain may be a short name that relies on a search domain, which Go etcd allows.
@@ -35,38 +58,11 @@ enum DNSResolver {
           records: records.sorted { ($0.priority, $0.target, $0.port) < ($1.priority, $1.target, $1.port) },
           timeToLive: .seconds(Int64(min(seconds, timeToLive))))
       case .alias(let next, let timeToLive):
-        // The dot at the end turns the search list off.
-        (name, seconds) = (next + ".", min(seconds, timeToLive))
+        (name, seconds) = (next, min(seconds, timeToLive))
       }
     }
     throw .malformed("more than \(Limits.Discovery.dnsAliases) aliases")
   }
-
-  private static func query(_ name: String) throws(DNSFailure) -> Bytes {
-    let serviceKind: Int32 = 33
-    var response = Bytes(repeating: 0, count: Limits.Discovery.dnsReplyBytes)
-    var reason: Int32 = 0
-    let count = Int(cshim_dns_search(name, serviceKind, &response, Int32(response.count), &reason))
-    guard count >= 0 else {
-      switch reason {
-      case HOST_NOT_FOUND: throw .noSuchHost
-      case NO_DATA: throw .noRecords
-      case _ where isRefusal(response): throw .refused
-      case TRY_AGAIN: throw .temporary("the name server does not answer, or cannot say")
-      default: throw .temporary("the name server refuses or fails")
-      }
-    }
-    guard count <= response.count else { throw .malformed("it is truncated") }
-    return Bytes(response[..<count])
-  }
-}
-
-/// True if the last response in the buffer is a refusal (REFUSED or NOTIMP). After a refusal, glibc tries the next
-/// server and finally reports only that none replied, but the response is still in the buffer.
-func isRefusal(_ response: Bytes) -> Bool {
-  let isResponse = response[2] & 0x80 != 0
-  let code = response[3] & 15
-  return isResponse && (code == 4 || code == 5)
 }
 
 /// Resolves host names by the system's rules (`/etc/hosts`, `nsswitch.conf`, DNS).

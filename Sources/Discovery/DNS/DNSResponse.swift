@@ -1,6 +1,7 @@
 import CEtcdResolver
 import EtcdBase
-import EtcdConfig
+import EtcdEvent
+import EtcdSettings
 
 /// One service record (RFC 2782).
 package struct SRVRecord: Hashable, Sendable {

@@ -1,5 +1,6 @@
 import EtcdBase
-import EtcdConfig
+import EtcdEvent
+import EtcdSettings
 
 /// Endpoints of a cluster, from the service records of a domain: `_etcd-client-ssl._tcp.DOMAIN` and
 /// `_etcd-client._tcp.DOMAIN`, or the same with `etcd-server` for peer ports.
@@ -28,50 +29,48 @@ package struct SRVEndpoints: Hashable, Sendable {
   package var endpoints: [Endpoint]
   /// Look the records up again after this time. Between `Limits.Discovery.shortestRecordTime` and `longestRecordTime`.
   package var timeToLive: TimeSpan
-  /// Why the lookup of one of the two services failed. Its endpoints are missing here. Nil: both succeeded.
+  package var service: Service = .members
+  /// Why the lookup of one of the two names failed. Nil: both succeeded.
   package var partialFailure: String?
+  /// The endpoints of the name whose lookup failed, as of its last answer.
+  var remembered: Set<Endpoint> = []
   /// For `--join`: the failure is a name server's answer that the name has no addresses.
   package var isAbsent: Bool = false
+  /// For `--join`: these are address records, although the name has had SRV records, or may have some.
+  var isGuess: Bool = false
 }
 
 extension SRVEndpoints {
-  /// Queries the name servers for both services, with and without TLS. Blocks its thread.
-  /// As etcd 3.4: pkg/srv/srv.go, GetClient.
-  package static func lookUp(
-    _ service: Service, domain: String, serviceName: String
-  ) throws(SRVFailure) -> SRVEndpoints {
-    try SRVEndpoints(
-      SRVName.both(service.rawValue, suffix: serviceName, domain: domain).map { ($0, DNSResolver.lookUp($0)) })
-  }
-
-  /// Merges the responses for both services.
-  init(_ responses: [(name: SRVName, found: Result<DNSResolver.Services, DNSFailure>)]) throws(SRVFailure) {
-    var endpoints: [Endpoint] = []
-    var timeToLive = Limits.Discovery.longestRecordTime
-    var failures: [(text: String, isTemporary: Bool)] = []
-    var isRefused = false
+  /// Merges the responses for both names.
+  ///
+  /// - Parameter last: the records that stay in effect for a name whose lookup has failed.
+  init(
+    _ responses: [(name: SRVName, found: Result<DNSResolver.Services, DNSFailure>)],
+    last: [SRVName: DNSResolver.Services] = [:]
+  ) throws(SRVFailure) {
+    self.init(endpoints: [], timeToLive: Limits.Discovery.longestRecordTime)
+    var failures: [(text: String, isUnknown: Bool)] = []
     for (name, found) in responses {
-      switch found {
-      case .success(let services):
-        timeToLive = min(timeToLive, services.timeToLive)
-        endpoints += services.records.map {
-          Endpoint(
-            isSecure: name.isSecure, host: $0.target, port: $0.port, priority: $0.priority, weight: $0.weight)
-        }
-      case .failure(let failure):
-        let isTemporary = if case .temporary = failure { true } else { false }
-        if failure == .refused { isRefused = true }
-        failures.append(("lookup \(name.text): \(failure)", isTemporary))
+      let services: DNSResolver.Services? = (try? found.get()) ?? last[name]
+      let listed: [Endpoint] = (services?.records ?? []).map {
+        Endpoint(
+          isSecure: name.isSecure, host: $0.target, port: $0.port, priority: $0.priority, weight: $0.weight)
       }
+      endpoints += listed
+      timeToLive = min(timeToLive, services?.timeToLive ?? timeToLive)
+      guard case .failure(let failure) = found else { continue }
+      let text: String = "lookup \(name.text): \(failure)"
+      failures.append((text, !failure.isAnswer))
+      remembered.formUnion(listed)
+      // A name server that has never served this name refuses it for good.
+      if !failure.isAnswer, failure != .refused || services != nil { partialFailure = partialFailure ?? text }
     }
     if failures.count == responses.count {
       let text = "dns lookup errors: \(failures.map(\.text).joined(separator: " and "))"
-      throw isRefused || failures.contains(where: \.isTemporary) ? .temporary(text) : .noRecords(text)
+      throw failures.contains(where: \.isUnknown) ? .temporary(text) : .noRecords(text)
     }
-    self.endpoints = endpoints
-    partialFailure = failures.first(where: \.isTemporary)?.text
     // Use a partial result, but look up the missing part soon.
     if partialFailure != nil { timeToLive = min(timeToLive, Limits.Discovery.failedRecordTime) }
-    self.timeToLive = max(timeToLive, Limits.Discovery.shortestRecordTime)
+    timeToLive = max(timeToLive, Limits.Discovery.shortestRecordTime)
   }
 }

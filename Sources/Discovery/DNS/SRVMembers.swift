@@ -1,6 +1,7 @@
 import EtcdBase
-import EtcdConfig
+import EtcdEvent
 import EtcdPlatform
+import EtcdSettings
 
 /// Finds the first members by service records. Blocks its thread.
 package struct SRVMembers {

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdEvent
 
 /// Computes a member's `--initial-cluster` from service records. The member's own record gets its name. The other
 /// members get numbers as names until they publish their own. The caller resolves the names.

@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdPlatform
+import EtcdSettings
 
 /// Looks service records up on its own thread, again each time that they expire. After failures it tries again with
 /// growing pauses.
@@ -11,19 +11,25 @@ package final class SRVWatcher: Sendable {
 
   /// - Parameters:
   ///   - look: queries the name servers. May block.
+  ///   - longestRetry: shortens the longest pause after a failure.
   ///   - report: called on the watcher's thread after each lookup. After a failure, the records of the last success
   ///     remain in use.
   package init(
-    look: @escaping @Sendable () -> LookupResult, _ report: @escaping @Sendable (LookupResult) -> Void
+    longestRetry: TimeSpan? = nil, look: @escaping @Sendable (inout SRVMemory) -> LookupResult,
+    _ report: @escaping @Sendable (LookupResult) -> Void
   ) {
     let cancellation = cancellation
     _ = Thread(name: "srv") {
       var pauses = RetryPauses()
+      var memory = SRVMemory()
       while true {
-        let result = look()
+        let result = look(&memory)
         if cancellation.wait(for: .zero) { return }
         report(result)
-        let pause = pauses.next(after: result)
+        var pause = pauses.next(after: result)
+        if let longestRetry, (try? result.get()).map({ $0.partialFailure != nil }) ?? true {
+          pause = min(pause, max(longestRetry, Limits.Discovery.shortestRecordTime))
+        }
         if cancellation.wait(for: pause) { return }
       }
     }

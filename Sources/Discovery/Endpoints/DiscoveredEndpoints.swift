@@ -24,6 +24,7 @@ struct DiscoveredEndpoints {
   }
 
   static let recovery: String = "SRV records can be read again"
+  static let partialLookup: String = "some SRV records cannot be read, and keep their last values"
   let acceptsInsecure: Bool
   /// Empty until there are some.
   private(set) var used: [Endpoint] = []
@@ -50,10 +51,13 @@ struct DiscoveredEndpoints {
     switch answer {
     case .failure(let failure): return keep("\(failure)", \.queryFailure)
     case .success(let found):
-      // An incomplete reply removes no endpoint.
-      if let failure = found.partialFailure, !named.isEmpty { return keep(failure, \.queryFailure) }
       if found.endpoints.isEmpty { return keep(found.partialFailure ?? "there are no records", \.queryFailure) }
-      return install(found.endpoints)
+      let isNew: Bool = exchange(&queryFailure, with: found.partialFailure ?? "") != found.partialFailure ?? ""
+      let urls: [String] = found.endpoints.map(\.url)
+      let note: Effect =
+        found.partialFailure.map { .log(.warning, Self.partialLookup, endpoints: urls, error: $0) }
+        ?? .log(.info, Self.recovery, endpoints: urls)
+      return (isNew ? [note] : []) + install(found.endpoints)
     }
   }
 
@@ -79,10 +83,6 @@ struct DiscoveredEndpoints {
 
   private mutating func install(_ found: [Endpoint]) -> [Effect] {
     var effects: [Effect] = []
-    if !queryFailure.isEmpty {
-      queryFailure = ""
-      effects.append(.log(.info, Self.recovery, endpoints: found.map(\.url)))
-    }
     // An endpoint with records of both kinds is called with TLS: that record comes first.
     var seen: Set<String> = []
     let found = found.filter { seen.insert($0.authority).inserted }

@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
+import EtcdSettings
 import EtcdTLS
 import EtcdTransport
 

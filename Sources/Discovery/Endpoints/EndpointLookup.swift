@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdPlatform
+import EtcdSettings
 import EtcdTLS
 import EtcdTransport
 
@@ -13,6 +13,10 @@ package final class EndpointLookup {
   package var onFailure: (String) -> Void = { _ in }
   /// Called after each lookup and each check.
   package var onAnswer: () -> Void = {}
+  /// Called instead of the others when the proxy should change between client records and peer records.
+  package var onOtherRecords: () -> Void = {}
+  /// See `SRVEndpoints.isGuess`.
+  package private(set) var isGuess: Bool = false
   /// Exactly what the last lookup found, which is nothing after a failure.
   package private(set) var answer: [EndpointURL] = []
   /// The last answer that a name server has given, which may be empty. Nil before the first.
@@ -28,14 +32,15 @@ package final class EndpointLookup {
   private var checks: [String: EndpointCheck] = [:]
   private var recheckTimer: Timer?
 
-  package init(_ query: EndpointQuery, _ loop: EventLoop, log: Log) throws(TLSError) {
+  /// - Parameter longestRetry: see `SRVWatcher`.
+  package init(_ query: EndpointQuery, _ loop: EventLoop, longestRetry: TimeSpan?, log: Log) throws(TLSError) {
     (self.query, self.loop, self.log, resolver) = (query, loop, log, Resolver(loop))
-    if case .clientRecords(_, _, let settings?) = query { tls = try TLSContext(.client, settings) }
+    if case .clientRecords(_, let settings?) = query { tls = try TLSContext(.client, settings) }
     tls?.logTrustChanges(to: log)
     state = DiscoveredEndpoints(acceptsInsecure: tls == nil)
     let replies = Inbox<SRVWatcher.LookupResult>()
     watch = replies.watch(on: loop) { [unowned self] in received($0) }
-    watcher = SRVWatcher(look: { query.lookUp() }) { replies.post($0) }
+    watcher = SRVWatcher(longestRetry: longestRetry, look: query.lookUp) { replies.post($0) }
   }
 
   /// One URL for each host and port. An endpoint with records of both kinds is called by https, because that record comes first.
@@ -50,7 +55,11 @@ package final class EndpointLookup {
     // The registrations of a token never change.
     if case .token = query { watcher = nil }
     let records: SRVEndpoints? = try? reply.get()
-    answer = Self.urls(records?.endpoints ?? [])
+    if let records, query.records != nil, (records.service == .members) != query.namesPeers {
+      return onOtherRecords()
+    }
+    answer = Self.urls(records?.endpoints.filter { records?.remembered.contains($0) == false } ?? [])
+    isGuess = records?.isGuess == true
     if let records, records.partialFailure == nil || records.isAbsent { named = Set(answer) }
     perform(state.resolved(reply))
   }
@@ -74,12 +83,10 @@ package final class EndpointLookup {
 
   private func write(_ effect: DiscoveredEndpoints.Effect) {
     let source: String =
-      if case .peerRecords(let domain, _, _) = query { "SRV records of \(domain)" } else {
-        "the addresses of --join"
-      }
+      query.records.map { "SRV records of \($0.domain)" } ?? "the addresses of --join"
     switch (query, effect) {
-    case (.clientRecords(let domain, _, _), .log(let level, let text, let endpoints, let error)):
-      let (server, list) = (LogField("srv-server", domain), LogField("endpoints", .texts(endpoints)))
+    case (.clientRecords(let records, _), .log(let level, let text, let endpoints, let error)):
+      let (server, list) = (LogField("srv-server", records.domain), LogField("endpoints", .texts(endpoints)))
       error.isEmpty ? log(level, text, server, list) : log(level, text, server, list, LogField("error", error))
     case (.clientRecords, _), (.token, _): break
     case (_, .use(let peers)): log(.info, "DNS names the peers [\(peers.map(\.url).joined(separator: " "))]")

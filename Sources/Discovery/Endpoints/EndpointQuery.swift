@@ -1,17 +1,24 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 import EtcdTLS
 
 /// A name that leads a proxy to the members' client ports or peer ports.
 package enum EndpointQuery: Sendable {
   /// With `tls`, only endpoints with a valid certificate count.
-  case clientRecords(domain: String, serviceName: String, tls: TLSSettings?)
-  case peerRecords(domain: String, serviceName: String, patience: TimeSpan)
+  case clientRecords(RecordSource, tls: TLSSettings?)
+  case peerRecords(RecordSource)
   /// The settings have a discovery URL or a v3 token.
-  case token(Settings)
+  case token(DiscoverySettings)
   case join(JoinTarget, proxy: String)
 
   package var namesPeers: Bool { if case .clientRecords = self { false } else { true } }
+
+  package var records: RecordSource? {
+    switch self {
+    case .clientRecords(let source, _), .peerRecords(let source): source
+    case .token, .join: nil
+    }
+  }
 
   /// The peer URLs for the first start of a proxy, which does not register itself. Blocks until the records exist, or until all members
   /// of a token have registered. The other queries have no such wait.
@@ -22,9 +29,10 @@ package enum EndpointQuery: Sendable {
       do { return try peerURLs(findFirstMembers(settings, as: .observer, seed: seed, log: log)) } catch {
         throw Failure(description: "failed to join discovery cluster (\(error))")
       }
-    case .peerRecords(let domain, let serviceName, let patience):
+    case .peerRecords(let source):
       let members = SRVMembers(
-        domain: domain, serviceName: serviceName, patience: patience, log: log.named("embed"))
+        domain: source.domain, serviceName: source.serviceName, patience: source.patience,
+        log: log.named("embed"))
       do {
         return try peerURLs(members.find(name: "", advertised: [], isProxy: true).joined(separator: ","))
       } catch {
@@ -36,14 +44,12 @@ package enum EndpointQuery: Sendable {
   private struct Failure: Error, CustomStringConvertible { let description: String }
 
   /// Blocks its thread.
-  func lookUp() -> SRVWatcher.LookupResult {
+  func lookUp(_ memory: inout SRVMemory) -> SRVWatcher.LookupResult {
     switch self {
-    case .clientRecords(let domain, let serviceName, _), .peerRecords(let domain, let serviceName, _):
-      Result { () throws(SRVFailure) in
-        try .lookUp(namesPeers ? .members : .clients, domain: domain, serviceName: serviceName)
-      }
-    case .token: .success(JoinLookup(.urls((try? waitForPeers(seed: 1, .silent)) ?? [])).run())
-    case .join(let target, let proxy): .success(JoinLookup(target, proxy: proxy).run())
+    case .clientRecords(let source, _): source.lookUp(.clients, &memory)
+    case .peerRecords(let source): source.lookUp(.members, &memory)
+    case .token: .success(JoinLookup(.urls((try? waitForPeers(seed: 1, .silent)) ?? [])).run(&memory))
+    case .join(let target, let proxy): .success(JoinLookup(target, proxy: proxy).run(&memory))
     }
   }
 }

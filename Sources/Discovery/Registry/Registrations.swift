@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 import EtcdWire
 
 /// The members that have registered themselves under a token in v3 keys. Has no connection.

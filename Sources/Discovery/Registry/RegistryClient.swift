@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
+import EtcdSettings
 import EtcdTLS
 import EtcdWire
 

@@ -1,6 +1,6 @@
 import EtcdBase
-import EtcdConfig
 import EtcdFetch
+import EtcdSettings
 
 /// Sends requests to a discovery service, one at a time. Blocks its thread.
 ///

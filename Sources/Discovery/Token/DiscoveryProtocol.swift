@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 
 /// The client side of the discovery protocol, as a state machine: receives responses and returns the next step. It has
 /// no socket and no clock.
@@ -40,6 +40,7 @@ package struct DiscoveryProtocol {
   private var state = State.size
   private var isRegistered = false
   private var attempts = 0
+  private var resumesPoll: Bool = false
 
   package init(_ url: DiscoveryURL, as role: Role, log: Log) {
     self.url = url
@@ -54,6 +55,9 @@ package struct DiscoveryProtocol {
 
   /// Call this when the time of `rest` is over.
   package mutating func rested() -> Step {
+    if exchange(&resumesPoll, with: false), case .others(_, _, let next) = state {
+      return wait(url.path, next, recursive: true)
+    }
     if case .own(let index) = state { return wait(ownKey, index, recursive: false) }
     return requestSize()
   }
@@ -82,8 +86,10 @@ package struct DiscoveryProtocol {
     case (.own, .node), (.own, .error(401, _)), (.others, .error(401, _)):
       isRegistered = true
       return requestSize()
+    // A service or a proxy in front of it ends a poll that has lasted too long. That is no failure.
     case (.own, .empty), (.others, .empty):
-      return retry("waiting for other nodes", "the service ended the wait")
+      resumesPoll = true
+      return .rest(Limits.Discovery.pollPause)
     case (_, .error(_, let text)): return .failed(.refused(text))
     case (_, .empty): return .failed(.badEndpoint("an empty answer"))
     case (_, .foreign(let text)): return .failed(.badEndpoint(text))

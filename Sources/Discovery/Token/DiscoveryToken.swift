@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 
 /// Creates tokens. A token is a directory of the v2 API in which the members of a new cluster register.
 package enum DiscoveryToken {

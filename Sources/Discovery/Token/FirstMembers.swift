@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 
 /// Finds the first members by the token of the settings: at a discovery service, or in v3 keys of another cluster. Blocks its
 /// thread.
@@ -9,21 +9,21 @@ import EtcdConfig
 ///   - willRegister: called before a new ID is sent to a v2 service, which accepts it only once. A v3 registration can be repeated.
 /// - Returns: the members in the form of `--initial-cluster`.
 package func findFirstMembers(
-  _ settings: Settings, as role: DiscoveryProtocol.Role, seed: UInt64, log: Log,
+  _ settings: DiscoverySettings, as role: DiscoveryProtocol.Role, seed: UInt64, log: Log,
   willRegister: () throws -> Void = {}
 ) throws(DiscoveryFailure) -> String {
   let log = log.named("discovery")
   guard settings.registry.endpoints.isEmpty else {
     return try RegistryClient(settings.registry, seed: seed, log: log).find(role)
   }
-  return try DiscoveryClient(settings.discoveryURL, proxy: settings.discoveryProxy, log: log).find(
+  return try DiscoveryClient(settings.url, proxy: settings.proxy, log: log).find(
     role, willRegister: willRegister)
 }
 
 /// Throws if the settings of the token are wrong. Calls nobody.
-package func checkTokenSettings(_ settings: Settings) throws(DiscoveryFailure) {
+package func checkTokenSettings(_ settings: DiscoverySettings) throws(DiscoveryFailure) {
   if settings.registry.endpoints.isEmpty {
-    _ = try DiscoveryClient(settings.discoveryURL, proxy: settings.discoveryProxy, log: .silent)
+    _ = try DiscoveryClient(settings.url, proxy: settings.proxy, log: .silent)
   } else {
     _ = try RegistryClient(settings.registry, seed: 1, log: .silent)
   }

@@ -17,7 +17,7 @@ package protocol ServerProcess: SendableMetatype {
   func write(output: String)
   func write(errors: String)
   /// Opens the log of a server, and writes the notes from before it existed.
-  func openLog(_ settings: Settings, notes: [ConfigNote]) throws(LogSinkFailure) -> Log
+  func openLog(_ settings: LogSettings, notes: [ConfigNote]) throws(LogSinkFailure) -> Log
   /// The reasons why a start with these settings would fail on this machine, and other remarks.
   static func obstacles(to settings: any ProgramSettings) -> (found: [String], remarks: [String])
   /// Why this process cannot create files in a directory, which need not exist yet.
@@ -43,15 +43,10 @@ extension ServerProcess {
       return .code(found.isEmpty ? 0 : 1)
     case .token(let settings):
       return printToken(settings)
-    case .proxy(let settings):
-      return serve(settings, as: "etcdmain") { runProxy(settings, $0, log: $1, seed: seed, complain: complain) }
-    case .gateway(let settings):
-      return serve(settings, as: "gateway") {
-        runGateway(settings, $0, log: $1, seed: seed, complain: complain)
-      }
-    case .grpcProxy(let settings):
-      return serve(settings, as: "grpcproxy") {
-        runGRPCProxy(settings, $0, log: $1, seed: seed, complain: complain)
+    case .proxy(let line):
+      let settings: ProxySettings = line.proxySettings
+      return serve(line, as: settings.compatibility.wording.logPackage) {
+        runProxy(settings, $0, log: $1, seed: seed, complain: complain)
       }
     case .run(let settings, let notes):
       return serve(settings, as: "etcdmain", notes: JoinStage.current == nil ? notes : []) {

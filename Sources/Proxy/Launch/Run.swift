@@ -30,7 +30,10 @@ func run(_ settings: Settings, _ configuration: LiveConfiguration, _ log: Log, i
   func member() -> ProgramEnd {
     if let end = runLobby(
       settings, configuration, log: log, obstacleToWriting: process.obstacle(toWritingIn:),
-      runProxy: { runProxy($0, configuration, log: log, seed: seed, companion: $1) })
+      runProxy: {
+        runProxy(
+          $0.proxySettings, configuration, log: log, seed: seed, complain: process.complain, companion: $1)
+      })
     {
       return end
     }
@@ -40,7 +43,9 @@ func run(_ settings: Settings, _ configuration: LiveConfiguration, _ log: Log, i
     }
   }
 
-  func proxy() -> ProgramEnd { runProxy(settings, configuration, log: log, seed: seed) }
+  func proxy() -> ProgramEnd {
+    runProxy(settings.proxySettings, configuration, log: log, seed: seed, complain: process.complain)
+  }
 }
 
 private func announceUse(_ use: DataDirectory.Use, _ settings: Settings, _ log: Log) {

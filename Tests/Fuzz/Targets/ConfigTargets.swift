@@ -36,10 +36,8 @@ private func once(_ arguments: [String], _ environment: [String], _ file: Bytes?
     defaultHost: { .address("10.0.0.1") })
   switch configure(input) {
   case .run(let settings, let notes):
-    return [settings.name, settings.initialCluster] + notes.map { $0.line(settings.logFormat, at: time) }
-  case .proxy(let settings): return settings.endpoints + settings.warnings
-  case .gateway(let settings): return ["\(settings)"]
-  case .grpcProxy(let settings): return ["\(settings)"]
+    return [settings.name, settings.initialCluster] + notes.map { $0.line(settings.logging.format, at: time) }
+  case .proxy(let settings): return settings.proxySettings.endpoints + settings.warnings
   case .token(let settings): return ["\(settings)"]
   case .check(_, let output, let errors): return [output, errors]
   case .exit(let code, let output, let errors): return [String(code), output, errors]

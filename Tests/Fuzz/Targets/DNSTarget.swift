@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdDiscovery
+import EtcdEvent
 
 /// A reply of a name server. It may be invalid, but every name taken from it must be usable in a URL.
 func fuzzDNS(_ bytes: UnsafeRawBufferPointer) {

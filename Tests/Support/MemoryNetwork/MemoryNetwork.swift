@@ -174,6 +174,11 @@ package final class MemoryNetwork: Network, @unchecked Sendable {
   package func addresses(of host: String, port: String, searchList: Resolver.SearchList) -> Resolver.Addresses {
     system.addresses(of: host, port: port, searchList: searchList)
   }
+
+  package func serviceResponse(for name: String) -> Result<Bytes, DNSFailure> {
+    system.serviceResponse(for: name)
+  }
+  package func searchList() -> (domains: [String], dots: Int) { system.searchList() }
 }
 
 extension EventLoop {

@@ -2,20 +2,31 @@ import EtcdBase
 
 /// One flag of a program or command: a row of its table. `Target` is the type that stores the values.
 package struct Flag<Target: Sendable>: Sendable {
-  package let name: String
+  package var name: String
   /// A second, shorter name: `w` of `-w`, or `corrupt-check-time` of `experimental-corrupt-check-time`.
-  package let shorthand: String?
-  package let kind: Kind
+  package var shorthand: String?
+  package var kind: Kind
   /// In the form that the command line accepts.
-  package let defaultText: String
-  package let help: String
+  package var defaultText: String
+  package var help: String
+  package var traits: FlagTraits
 
-  package init(_ name: String, _ kind: Kind, _ defaultText: String, _ help: String, shorthand: String? = nil) {
+  package init(
+    _ name: String, _ kind: Kind, _ defaultText: String, _ help: String, shorthand: String? = nil,
+    _ traits: FlagTraits = []
+  ) {
     self.name = name
     self.kind = kind
     self.defaultText = defaultText
     self.help = help
     self.shorthand = shorthand
+    self.traits = traits
+  }
+
+  /// The same setting, as another command line spells it.
+  func spelled(name: String? = nil, kind: Kind? = nil, default text: String? = nil, help: String? = nil) -> Flag
+  {
+    Flag(name ?? self.name, kind ?? self.kind, text ?? defaultText, help ?? self.help, traits)
   }
 
   package typealias Path<Value> = WritableKeyPath<Target, Value> & Sendable
@@ -36,7 +47,7 @@ package struct Flag<Target: Sendable>: Sendable {
     /// A number with a unit: `1m30s`.
     case duration(any Path<TimeSpan>)
     case urls(any Path<[EndpointURL]>)
-    /// URLs, or `*` for all.
+    /// The origins of web pages, or `*` for all.
     case origins(any Path<[String]>)
     /// Words separated by commas, in their order.
     case list(any Path<[String]>)
@@ -113,7 +124,8 @@ extension Flag {
       // An empty list keeps the former value. As etcd 3.4: pkg/flags/unique_urls.go.
       if !text.isEmpty { target[keyPath: path] = try readURLs(text) }
     case .origins(let path):
-      target[keyPath: path] = text == "*" ? ["*"] : text.isEmpty ? [] : try readURLs(text).map(\.text)
+      target[keyPath: path] =
+        text == "*" ? ["*"] : text.isEmpty ? [] : Set(try commaSeparated(text).map(readOrigin)).sorted()
     case .list(let path):
       let words: [String] = text.isEmpty ? [] : dialect == .pflag ? listedWords(text) : commaSeparated(text)
       target[keyPath: path] = isRepeated && dialect == .pflag ? target[keyPath: path] + words : words
@@ -198,12 +210,29 @@ extension Flag {
 package func listedWords(_ text: String) -> [String] {
   commaSeparated(text).map { word in
     let rest: Substring = word.trimmingPrefix("\"")
-    return String(rest.hasSuffix("\"") ? rest.dropLast() : rest)
+    return withoutOuterSpaces(rest.hasSuffix("\"") ? rest.dropLast() : rest)
   }
 }
 
-private func commaSeparated(_ text: String) -> [String] {
-  text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+/// In every list, spaces around an item are not part of it.
+func commaSeparated(_ text: String) -> [String] {
+  text.split(separator: ",", omittingEmptySubsequences: false).map(withoutOuterSpaces)
+}
+
+func withoutOuterSpaces(_ word: some StringProtocol) -> String {
+  String(word.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+}
+
+/// `SCHEME://HOST` with an optional port (RFC 6454).
+private func readOrigin(_ text: String) throws(InvalidFlagValue) -> String {
+  // This throws Go etcd's error.
+  if !text.contains("://") { _ = try readURLs(text) }
+  let origin: String = text.hasSuffix("/") ? String(text.dropLast()) : text
+  let parts: [Substring] = origin.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
+  guard parts.count == 2, !parts.contains(""),
+    !parts[1].contains(where: { "/?#@*".contains($0) || $0.isWhitespace })
+  else { throw InvalidFlagValue(reason: "\(goQuoted(text)) is not an origin such as https://app.example") }
+  return origin
 }
 
 /// The error text is the same in both dialects. As etcd 3.4: pkg/flags/uint32.go.

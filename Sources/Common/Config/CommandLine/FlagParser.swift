@@ -44,7 +44,17 @@ package struct FlagParser<Target: Sendable> {
         try parseFlag(word, &rest, &target)
       }
     }
+    if dialect == .pflag, let lost = rest.compactMap(named).first(where: { $0.traits.contains(.restricts) }) {
+      throw .malformed("the flag --\(lost.name) would be ignored, because it follows --")
+    }
     return operands + rest
+  }
+
+  /// The flag that a word names, with one dash or two.
+  private func named(by word: Argument) -> Flag<Target>? {
+    guard word.bytes.first == UInt8(ascii: "-") else { return nil }
+    let name = word.text.trimmingPrefix("-").trimmingPrefix("-").prefix { $0 != "=" }
+    return flags.first { $0.name == name }
   }
 
   private var longNames: [String] {
@@ -65,6 +75,11 @@ package struct FlagParser<Target: Sendable> {
       throw .malformed(dialect.unknown(name))
     }
     var value = parts.count == 2 ? parts[1] : nil
+    if value == nil, !flag.isSwitch, let next = rest.first.flatMap(named),
+      !(flag.traits.union(next.traits)).isDisjoint(with: .restricts)
+    {
+      throw .malformed(dialect.missingValue(name) + " (it is followed by the flag --\(next.name))")
+    }
     if value == nil { value = flag.isSwitch ? "true" : rest.popFirst()?.text }
     guard let value else { throw .malformed(dialect.missingValue(name)) }
     try set(flag, as: name, value, &target)

@@ -9,17 +9,19 @@ package struct MemberFlag: Sendable {
 
   init(
     _ name: String, _ kind: Flag<Settings>.Kind, _ defaultText: String, _ group: Group, file: FileKey = .top,
-    support: Support = .full, nameSince36: String? = nil, _ help: String
+    support: Support = .full, nameSince36: String? = nil, _ help: String, _ traits: FlagTraits = []
   ) {
-    flag = Flag(name, kind, defaultText, help, shorthand: nameSince36)
+    flag = Flag(name, kind, defaultText, help, shorthand: nameSince36, traits)
     self.group = group
     self.file = file
     self.support = support
   }
 
   /// A flag that other programs have too.
-  init(_ flag: Flag<Settings>, _ group: Group) {
-    self.flag = flag
+  ///
+  /// - Parameter note: follows its help text.
+  init(_ flag: Flag<Settings>, _ group: Group, _ note: String? = nil) {
+    self.flag = flag.spelled(help: note.map { flag.help + " " + $0 })
     self.group = group
     file = .top
     support = .full

@@ -6,14 +6,22 @@ extension MemberFlag {
   package static let all: [MemberFlag] =
     memberFlags + backupFlags + socketFlags + clusteringFlags + joinFlags + registryFlags + securityFlags
     + servingFlags
-    + Settings.clientPortFlags.map { MemberFlag($0, .clientPorts) } + tracingFlags + proxyFlags
+    + Settings.clientPortFlags.map { MemberFlag($0, .clientPorts, "Not in Go etcd.") } + tracingFlags
+    + proxyFlags
     + proxyFeatureFlags
     + experimentalFlags
     + unbuiltFlags + startupFlags
     + ignoredFlags
 
-  private static let tracingFlags: [MemberFlag] = Settings.tracingFlags { name, kind, standard, help in
-    MemberFlag("experimental-" + name, kind, standard, .clientPorts, nameSince36: name, help)
+  static let common: [Flag<Settings>] =
+    Settings.logFlags + Settings.discoveryFlags + Settings.connectionFlags + Settings.securityFlags
+
+  private static let registryFlags: [MemberFlag] = Settings.registryFlags.map {
+    MemberFlag($0, .clustering, "Since 3.6.")
+  }
+
+  private static let tracingFlags: [MemberFlag] = Settings.tracingFlags.map {
+    MemberFlag("experimental-" + $0.name, $0.kind, $0.defaultText, .clientPorts, nameSince36: $0.name, $0.help)
   }
 
   private static let memberFlags: [MemberFlag] = [
@@ -78,19 +86,11 @@ extension MemberFlag {
       "Maximum number of operations in a transaction."),
     MemberFlag(
       "max-request-bytes", .uint(\.maxRequestBytes), "1572864", .member,
-      "Maximum size of a client request, in bytes."),
-    MemberFlag(
-      "max-concurrent-streams", .uint32(\.maxConcurrentStreams), "4294967295", .member,
-      "Maximum number of concurrent streams per client connection."),
-    MemberFlag(
-      "grpc-keepalive-min-time", .duration(\.keepAliveMinTime), "5s", .member,
-      "Minimum interval between client keepalive pings. Clients that ping more often are disconnected."),
-    MemberFlag(
-      "grpc-keepalive-interval", .duration(\.keepAliveInterval), "2h0m0s", .member,
-      "Idle time after which a client is sent a keepalive ping. 0 disables pings."),
-    MemberFlag(
-      "grpc-keepalive-timeout", .duration(\.keepAliveTimeout), "20s", .member,
-      "Time to wait for a client to acknowledge a ping before closing its connection. 0 disables the timeout."),
+      "Maximum size of a client request, in bytes.", .reloads),
+    MemberFlag(common[flag: "max-concurrent-streams"], .member),
+    MemberFlag(common[flag: "grpc-keepalive-min-time"], .member),
+    MemberFlag(common[flag: "grpc-keepalive-interval"], .member),
+    MemberFlag(common[flag: "grpc-keepalive-timeout"], .member),
     MemberFlag(
       "experimental-memory-mlock", .bool(\.locksMemory), "false", .member, nameSince36: "memory-mlock",
       "Lock the process memory, including store pages that have been read, in RAM. Requires permission to lock memory. Since 3.5."
@@ -146,7 +146,7 @@ extension MemberFlag {
     ),
     MemberFlag(
       "backup-s3-endpoint", .text(\.backup.endpoint), "", .backup,
-      "URL of an S3-compatible object store. Defaults to $AWS_ENDPOINT_URL_S3 or $AWS_ENDPOINT_URL, then to Amazon S3. Not in Go etcd."
+      "URL of an S3-compatible object store. Defaults to $AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL or the endpoint_url of the AWS profile, then to Amazon S3. Not in Go etcd."
     ),
     MemberFlag(
       "backup-s3-region", .text(\.backup.region), "", .backup,
@@ -184,7 +184,8 @@ extension MemberFlag {
       "Peer URLs to advertise to the other members. Host names are allowed."),
     MemberFlag(
       "initial-cluster", .text(\.initialCluster), "default=http://localhost:2380", .clustering,
-      "Initial members, as comma-separated name=URL pairs. Repeat the name of a member that has several URLs."),
+      "Initial members, as comma-separated name=URL pairs. Repeat the name of a member that has several URLs.",
+      .reloads),
     MemberFlag(
       "initial-cluster-state", .choice(\.initialClusterState, ["new", "existing"]), "new", .clustering,
       "Use 'new' to bootstrap a cluster, or 'existing' to join a running cluster."),
@@ -204,26 +205,16 @@ extension MemberFlag {
     MemberFlag(
       "advertise-client-urls", .urls(\.advertiseClientURLs), "http://localhost:2379", .clustering,
       "Client URLs to advertise. They must be reachable from the clients."),
-    MemberFlag(
-      "discovery", .text(\.discoveryURL), "", .clustering,
-      "Discovery token URL used to bootstrap the cluster."),
+    MemberFlag(common[flag: "discovery"], .clustering),
     MemberFlag(
       "discovery-fallback", .choice(\.discoveryFallback, ["proxy", "exit"]), "proxy", .clustering,
       file: .proxy,
       "Behavior if the discovered cluster is already full: 'proxy' or 'exit'. With --join, a standby serves as a proxy only if 'proxy' is set explicitly."
     ),
-    MemberFlag(
-      "discovery-proxy", .text(\.discoveryProxy), "", .clustering,
-      "HTTP or SOCKS5 proxy for requests to the discovery service."),
-    MemberFlag(
-      "discovery-srv", .text(\.discoveryDomain), "", .clustering,
-      "DNS domain whose SRV records list the initial members."),
-    MemberFlag(
-      "discovery-srv-name", .text(\.discoveryServiceName), "", .clustering,
-      "Suffix of the SRV service name, to distinguish clusters in the same domain."),
-    MemberFlag(
-      "discovery-timeout", .duration(\.discoveryTimeout), "30s", .clustering,
-      "Time to wait for host names in SRV records to resolve before startup fails. Not in Go etcd."),
+    MemberFlag(common[flag: "discovery-proxy"], .clustering),
+    MemberFlag(common[flag: "discovery-srv"], .clustering),
+    MemberFlag(common[flag: "discovery-srv-name"], .clustering),
+    MemberFlag(common[flag: "discovery-timeout"], .clustering, "Not in Go etcd."),
     MemberFlag(
       "serve-discovery", .bool(\.servesDiscovery), "false", .clustering,
       "Act as a discovery service for other clusters. Anyone can then create a token at /new?size=N on the client port. Not in Go etcd."
@@ -292,76 +283,52 @@ extension MemberFlag {
     MemberFlag(
       "enable-grpc-gateway", .bool(\.enableGateway), "true", .monitoring,
       "Serve the v3 JSON API at /v3/."),
-    MemberFlag(
-      "logger", .text(\.logger), "capnslog", .logging,
-      "Logger to use: 'capnslog' for plain text, or 'zap' for one JSON object per line."),
-    MemberFlag(
-      "log-format", .choice(\.logLineFormat, ["json", "console"]), "json", .logging,
-      "Format of the zap logger: 'json', or 'console' for human-readable output. Implies --logger=zap unless --logger is set. Since 3.6."
-    ),
-    MemberFlag(
-      "log-outputs", .uniqueList(\.logOutputs, goType: "[]string"), "default", .logging,
-      "Comma-separated log destinations: 'default' (the journal under systemd, otherwise stderr), 'stderr', 'stdout', 'systemd/journal' or a file path. The last two, or multiple destinations, imply --logger=zap unless --logger is set."
-    ),
-    MemberFlag(
-      "log-level", .text(\.logLevelName), "info", .logging,
-      "Minimum log level: debug, info, warn, error, dpanic, panic or fatal."),
-    MemberFlag(
-      "enable-log-rotation", .bool(\.rotatesLog), "false", .logging,
-      "Rotate the log file when it reaches its maximum size. --log-outputs must contain exactly one file. Implies --logger=zap unless --logger is set. Since 3.5."
-    ),
-    MemberFlag(
-      "log-rotation-config-json", .text(\.logRotationText), LogRotation.standardText, .logging,
-      "Log rotation settings as JSON: maxsize (file size in MB), maxage (days to retain) and maxbackups (files to retain). 0 disables a retention limit. Since 3.5."
-    ),
+    MemberFlag(common[flag: "logger"], .logging),
+    MemberFlag(common[flag: "log-format"], .logging, "Since 3.6."),
+    MemberFlag(common[flag: "log-outputs"], .logging),
+    MemberFlag(common[flag: "log-level"], .logging),
+    MemberFlag(common[flag: "enable-log-rotation"], .logging, "Since 3.5."),
+    MemberFlag(common[flag: "log-rotation-config-json"], .logging, "Since 3.5."),
     MemberFlag(
       "log-output", .uniqueList(\.oldLogOutputs, goType: "[]string"), "default", .deprecated,
-      "Old name of --log-outputs."),
+      "Old name of --log-outputs.", .reopensLog),
     MemberFlag(
-      "debug", .bool(\.debug), "false", .deprecated,
-      "Enable debug logging. Equivalent to --log-level=debug."),
+      "debug", .bool(\.logging.debug), "false", .deprecated,
+      "Enable debug logging. Equivalent to --log-level=debug.", .reloadsInMember),
     MemberFlag(
-      "log-package-levels", .text(\.logPackageLevels), "", .deprecated,
-      "Per-package log levels for capnslog, such as 'etcdmain=CRITICAL,etcdserver=DEBUG'."),
+      "log-package-levels", .text(\.logging.packageLevelsText), "", .deprecated,
+      "Per-package log levels for capnslog, such as 'etcdmain=CRITICAL,etcdserver=DEBUG'.", .reopensLog),
   ]
 
   private static let proxyFlags: [MemberFlag] = [
     MemberFlag(
       "proxy", .choice(\.proxy, ["off", "readonly", "on"]), "off", .proxy, file: .proxy,
-      "Run as an HTTP proxy in front of a cluster instead of a member: 'off', 'readonly' or 'on'."),
+      "Run as an HTTP proxy in front of a cluster instead of a member: 'off', 'readonly' or 'on'.",
+      [.reloads, .restricts]),
     MemberFlag(
-      "proxy-failure-wait", .time(\.proxyFailureWait, unit: .milliseconds(1)), "5000", .proxy, file: .proxy,
-      "Maximum backoff before a failed endpoint is retried, in milliseconds."),
+      "proxy-failure-wait", .time(\.proxyTimings.failureWait, unit: .milliseconds(1)), "5000", .proxy,
+      file: .proxy,
+      "Maximum backoff before a failed endpoint is retried, in milliseconds.", .reloads),
     MemberFlag(
-      "proxy-refresh-interval", .time(\.proxyRefreshInterval, unit: .milliseconds(1)), "30000", .proxy,
-      file: .proxy, "Interval between refreshes of the member list, in milliseconds."),
+      "proxy-refresh-interval", .time(\.proxyTimings.refreshInterval, unit: .milliseconds(1)), "30000", .proxy,
+      file: .proxy, "Interval between refreshes of the member list, in milliseconds.", .reloads),
     MemberFlag(
-      "proxy-dial-timeout", .time(\.proxyDialTimeout, unit: .milliseconds(1)), "1000", .proxy, file: .proxy,
-      "Timeout for connecting to a member, in milliseconds. 0 disables the timeout."),
+      "proxy-dial-timeout", .time(\.proxyTimings.dialTimeout, unit: .milliseconds(1)), "1000", .proxy,
+      file: .proxy,
+      "Timeout for connecting to a member, in milliseconds. 0 disables the timeout.", .reloads),
     MemberFlag(
-      "proxy-write-timeout", .time(\.proxyWriteTimeout, unit: .milliseconds(1)), "5000", .proxy, file: .proxy,
-      "Timeout for writing to a member, in milliseconds. 0 disables the timeout."),
+      "proxy-write-timeout", .time(\.proxyTimings.writeTimeout, unit: .milliseconds(1)), "5000", .proxy,
+      file: .proxy,
+      "Timeout for writing to a member, in milliseconds. 0 disables the timeout.", .reloads),
     MemberFlag(
-      "proxy-read-timeout", .time(\.proxyReadTimeout, unit: .milliseconds(1)), "0", .proxy, file: .proxy,
-      "Timeout for reading an HTTP/1.1 response from a member, in milliseconds. 0 disables the timeout, which watches require."
-    ),
-    MemberFlag(
-      "proxy-drain-timeout", .duration(\.drain.timeout), "5s", .proxy,
-      DrainSettings.helpOfTimeout + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-drain-delay", .duration(\.drain.delay), "0s", .proxy,
-      DrainSettings.helpOfDelay + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-endpoint-weights", .list(\.proxyFeatures.preference.weightTexts), "", .proxy,
-      EndpointSettings.helpOfNamedWeights + " Not in Go etcd."),
-    MemberFlag(
-      "proxy-share", .bool(\.proxyFeatures.sharesCalls), "false", .proxy,
-      "Coalesce watches and lease renewals, and cache serializable reads, as 'etcd grpc-proxy' does. Not in Go etcd."
-    ),
+      "proxy-read-timeout", .time(\.proxyTimings.readTimeout, unit: .milliseconds(1)), "0", .proxy,
+      file: .proxy,
+      "Timeout for reading an HTTP/1.1 response from a member, in milliseconds. 0 disables the timeout, which watches require.",
+      .reloads),
   ]
 
-  private static let proxyFeatureFlags: [MemberFlag] = Settings.featureFlags {
-    MemberFlag("proxy-" + $0, $1, $2, .proxy, $3 + " Not in Go etcd.")
+  private static let proxyFeatureFlags: [MemberFlag] = (Settings.drainFlags + Settings.featureFlags).map {
+    MemberFlag($0.spelled(name: "proxy-" + $0.name), .proxy, "Not in Go etcd.")
   }
 
   private static let experimentalFlags: [MemberFlag] = [
@@ -452,16 +419,17 @@ extension MemberFlag {
   private static let startupFlags: [MemberFlag] = [
     MemberFlag(
       "config-file", .text(\.configFile), "", .startup, file: .none,
-      "Path to a YAML or JSON configuration file. If set, other flags and environment variables are ignored."),
+      "Path to a YAML or JSON configuration file. If set, other flags and environment variables are ignored.",
+      .startup),
     MemberFlag(
       "version", .bool(\.printsVersion), "false", .startup, file: .none, "Print the version and exit."),
     MemberFlag(
       "check-config", .bool(\.checksOnly), "false", .startup, file: .none,
-      "Print each setting and its source, validate the configuration, and exit. The exit code is 1 if a problem would prevent startup. Does not check the stored data. Writes no files and opens no ports. Not in Go etcd."
-    ),
+      "Print each setting and its source, validate the configuration, and exit. The exit code is 1 if a problem would prevent startup. Does not check the stored data. Writes no files and opens no ports. Not in Go etcd.",
+      .startup),
     MemberFlag(
       "print-config", .bool(\.printsConfig), "false", .startup, file: .none,
-      ProxyMigration.help + " Not in Go etcd."),
+      ProxyCommand.helpOfPrinting + " Not in Go etcd.", .startup),
   ]
 
   /// As etcd 3.4: etcdmain/config.go, ignored.

@@ -1,18 +1,14 @@
 import EtcdBase
 
-/// The flags that say what to do with the settings, and are no settings themselves.
-let startupFlagNames: Set<String> = ["config-file", "check-config", "print-config"]
-
 /// The configuration file of `etcd proxy`, the gateway and the gRPC proxy. Go etcd has none, so it can be stricter than a member's: a
 /// misspelled `readonly` or a truncated file must not result in a writable proxy.
-struct ProxyFile<Target: Sendable> {
+struct ProxyFile {
   let path: String
-  let flags: [Flag<Target>]
   /// Returns what follows an unknown key in the error; nil for a similar key.
   var advice: (_ key: String) -> String? = { _ in nil }
 
-  /// A key must not contradict a flag in `origins`.
-  func read(_ input: ConfigInput, into target: inout Target, _ origins: inout [String: SettingOrigin])
+  /// A key must not contradict a flag that `target` has.
+  func read(_ input: ConfigInput, into target: inout ProxyCommandLine)
     throws(ConfigFailure)
   {
     let (bytes, root): (Bytes, JSONValue)
@@ -27,7 +23,7 @@ struct ProxyFile<Target: Sendable> {
       throw .bare("\(path) contains more than one YAML document; remove the separator")
     }
     var seen: Set<String> = []
-    let known = flags.filter { !startupFlagNames.contains($0.name) }
+    let known = target.flags.filter { !$0.traits.contains(.startup) }
     for pair in pairs {
       guard let flag = known.first(where: { $0.name == pair.name.lowercased() }) else {
         throw .bare(
@@ -42,15 +38,15 @@ struct ProxyFile<Target: Sendable> {
       } catch {
         throw .bare("\(path): \(flag.name): \(error.reason)\(flag.valueHint)")
       }
-      if origins[flag.name] == .flag, flag.text(of: target) != before {
+      if target.origins[flag.name] == .flag, flag.text(of: target) != before {
         throw .bare("\(path): \(flag.name) contradicts the flag --\(flag.name); remove one of them")
       }
-      origins[flag.name] = origins[flag.name] ?? .file(key: pair.name)
+      target.origins[flag.name] = target.origins[flag.name] ?? .file(key: pair.name)
     }
   }
 
   /// The value in the form that the command line accepts.
-  private static func text(of value: JSONValue, for flag: Flag<Target>) throws(InvalidFlagValue) -> String {
+  private static func text(of value: JSONValue, for flag: ProxyFlag.Row) throws(InvalidFlagValue) -> String {
     if case .array(let items) = value, let list = flag.text(ofList: items) { return list }
     switch (flag.kind, value) {
     case (_, .string(let word)): return word

@@ -47,6 +47,10 @@ package protocol Network: AnyObject, Sendable {
 
   // These block the calling thread.
   func addresses(of host: String, port: String, searchList: Resolver.SearchList) -> Resolver.Addresses
+  /// The name server's response to a query for the SRV records of exactly this name.
+  func serviceResponse(for name: String) -> Result<Bytes, DNSFailure>
+  /// The `search` and `ndots` settings of the resolver.
+  func searchList() -> (domains: [String], dots: Int)
   /// The result of a reverse lookup; nil if there is none.
   func name(of address: SocketAddress) -> String?
 }

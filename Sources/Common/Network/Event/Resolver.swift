@@ -44,6 +44,8 @@ package final class Resolver {
     var staleTimer: Timer?
   }
 
+  /// The addresses to use for a name whose lookup has failed.
+  package var fallback: (String) -> Set<SocketAddress> = { _ in [] }
   private unowned let loop: EventLoop
   private let service: NameService
   private let replies: Inbox<Reply> = Inbox()
@@ -67,7 +69,13 @@ package final class Resolver {
     if let literal = SocketAddress(literal: name.isEmpty ? "127.0.0.1" : name, port: port) {
       return loop.post { done(.success([literal])) }
     }
-    let reply: (Addresses) -> Void = { done($0.map { $0.map { $0.with(port: port) } }) }
+    let reply: (Addresses) -> Void = { [weak self] result in
+      let found = result.flatMapError { failure -> Addresses in
+        let known = self?.fallback(name) ?? []
+        return known.isEmpty ? .failure(failure) : .success(known.sorted { $0.host < $1.host })
+      }
+      done(found.map { $0.map { $0.with(port: port) } })
+    }
     if let known = service.hosts.cache.withLock({ $0.freshResult(for: name, at: loop.now) }) {
       return loop.post { reply(known) }
     }
@@ -92,8 +100,13 @@ package final class Resolver {
 
   /// The addresses of a host; empty without any. Blocks the caller: for programs that have not started a loop.
   package static func addressesNow(of host: String, port: UInt16) -> [SocketAddress] {
-    if let literal = SocketAddress(literal: host, port: port) { return [literal] }
-    return (try? NameService.shared.hosts.resolve(host).get())?.map { $0.with(port: port) } ?? []
+    (try? resolveNow(host, port: port).get()) ?? []
+  }
+
+  /// The same, with the reason for a failure.
+  package static func resolveNow(_ host: String, port: UInt16) -> Addresses {
+    if let literal = SocketAddress(literal: host, port: port) { return .success([literal]) }
+    return NameService.shared.hosts.resolve(host).map { $0.map { $0.with(port: port) } }
   }
 
   /// The last addresses of each host that this process has looked up. The next program of the process can `inherit` them, so that it

@@ -1,3 +1,4 @@
+import EtcdSettings
 import EtcdTLS
 
 /// A key pair and a CA file, either of which may be absent, and what a program uses them for.
@@ -6,21 +7,12 @@ package struct CertificateUse: Sendable {
 
   package let purpose: Purpose
   private let files: TLSSettings
-  private let flag: String
-  /// The flags that would give outgoing connections a key pair of their own.
-  private let separateFlags: String?
-  /// The settings indicate that the remote side verifies the certificate.
-  let expectsVerification: Bool
+  private let flag: CertificateFlag
 
-  init(
-    _ purpose: Purpose, _ files: TLSSettings, flag: String, separateFlags: String? = nil,
-    expectsVerification: Bool = false
-  ) {
+  package init(_ purpose: Purpose, _ files: TLSSettings, _ flag: CertificateFlag) {
     self.purpose = purpose
     self.files = files
     self.flag = flag
-    self.separateFlags = separateFlags
-    self.expectsVerification = expectsVerification
   }
 
   /// Loads the files for inspection, not for connections. Nil if there are none, or if they cannot be used.
@@ -32,14 +24,15 @@ package struct CertificateUse: Sendable {
     return try? TLSContext(.client, files)
   }
 
-  /// Why the certificate does not fit its purpose, and the remedy. Nil if it fits.
-  var misuse: String? {
+  /// Why the certificate does not fit its purpose, and the remedy. Nil if it fits. That is only a warning, because the remote side may
+  /// not verify the certificate.
+  package var misuse: String? {
     let isServer = purpose == .servingClients || purpose == .servingPeers
     guard load()?.lacksUsage(for: isServer ? .server : .client) == true else { return nil }
     let usage = isServer ? "serverAuth" : "clientAuth"
     let remedy =
-      separateFlags.map { "both serverAuth and clientAuth, or add a client certificate with \($0)" } ?? usage
-    return "the certificate \(files.certFile) (\(flag)) lacks the extended key usage \(usage), "
+      flag.separate.map { "both serverAuth and clientAuth, or add a client certificate with \($0)" } ?? usage
+    return "the certificate \(files.certFile) (\(flag.name)) lacks the extended key usage \(usage), "
       + "so \(verifiers) will reject it. Use a certificate with \(remedy)"
   }
 
@@ -51,4 +44,12 @@ package struct CertificateUse: Sendable {
     case .callingPeers: "peer ports that require client certificates"
     }
   }
+}
+
+extension TLSFiles {
+  package var serving: TLSSettings {
+    TLSSettings(certFile: certificateFile, keyFile: keyFile, trustedCAFile: trustedCAFile)
+  }
+  /// The key pair and the CA file for connections that this program opens.
+  package var outgoing: TLSSettings { outgoingFiles.serving }
 }

@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
+import EtcdSettings
 import Synchronization
 
 /// Limits the requests of each client, over all its connections: how many are open, and how many begin in a second.

@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
+import EtcdSettings
 
 /// Finds the client of a request that came through proxies.
 struct ForwardedClient {

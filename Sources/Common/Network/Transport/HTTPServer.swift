@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
+import EtcdSettings
 import EtcdTLS
 
 /// Serves a program's ports: accepts connections, keeps them, and flushes them at the end of each turn.

@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
+import EtcdSettings
 import EtcdTLS
 
 /// An accepted connection until its first requests may come: until its header of the PROXY protocol has arrived, and its TLS

@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdPlatform
+import EtcdSettings
 import Glibc
 import Synchronization
 
@@ -38,14 +38,14 @@ package final class DescriptorLogSink: LogSink {
   private var outputs: [Output] { setup.withLock { $0.outputs } }
 
   /// Opens the outputs of the settings. Appends to files, and creates them with mode 0644.
-  package init(_ settings: Settings) throws(LogSinkFailure) {
+  package init(_ settings: LogSettings) throws(LogSinkFailure) {
     setup = Mutex(
       Setup(
-        format: settings.logFormat, isConsole: settings.logLineFormat == "console",
+        format: settings.format, isConsole: settings.lineFormat == "console",
         outputs: try Self.open(settings),
-        packageLevels: settings.packageLogLevels))
-    general = Atomic(settings.logLevel.rawValue)
-    isOneForAll = Atomic(settings.logPackageLevels.isEmpty)
+        packageLevels: settings.packageLevels))
+    general = Atomic(settings.level.rawValue)
+    isOneForAll = Atomic(settings.packageLevelsText.isEmpty)
   }
 
   /// Continues with the outputs, format and levels of another sink.
@@ -142,20 +142,20 @@ package final class DescriptorLogSink: LogSink {
 
   // MARK: Outputs
 
-  private static func open(_ settings: Settings) throws(LogSinkFailure) -> [Output] {
-    var names = Set(settings.logOutputs)
+  private static func open(_ settings: LogSettings) throws(LogSinkFailure) -> [Output] {
+    var names = Set(settings.outputs)
     // As in etcd 3.4 with zap: `/dev/null` among the outputs disables all of them.
     if names.contains("/dev/null") { return [] }
     var outputs: [Output] = []
     // As capnslog: the plain log goes to the journal if systemd started the process.
-    let isService = settings.logFormat == .capnslog && getppid() == 1
+    let isService = settings.format == .capnslog && getppid() == 1
     if names.remove("systemd/journal") != nil || names.contains("default") && isService {
       if let socket = JournalSocket() { outputs.append(.journal(socket)) } else { names.insert("stderr") }
     }
     if names.remove("default") != nil, outputs.isEmpty { names.insert("stderr") }
     for name in names.sorted() {
       // Only one process may rotate a file, so a bridge process leaves that to its parent.
-      if let rotation = settings.logRotation, !ListeningSockets.areBorrowed,
+      if let rotation = settings.rotation, !ListeningSockets.areBorrowed,
         !["stderr", "stdout"].contains(name)
       {
         outputs.append(.rotated(try RotatingLogFile(name, rotation)))

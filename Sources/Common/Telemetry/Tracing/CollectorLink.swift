@@ -1,8 +1,8 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
+import EtcdSettings
 import EtcdWire
 
 /// Exports the batches of a queue, one at a time. It lives on the exporter's thread.

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 import EtcdWire
 
 /// The messages of OpenTelemetry's trace service. The field numbers are those of `opentelemetry.proto.trace.v1`.

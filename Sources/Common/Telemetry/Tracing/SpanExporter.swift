@@ -1,8 +1,8 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
 import EtcdPlatform
+import EtcdSettings
 
 /// The thread that sends the spans of a process to the collector.
 package final class SpanExporter {

@@ -71,12 +71,12 @@ package struct MemberPages {
       answer: .form(limit: Limits.Page.bodyBytes) { request, body in
         authorizer.requireRoot(request) { LogLevelPage(log: log).handle(request, body) }
       })
-    if settings.enableProfiling || settings.debug {
+    if settings.enableProfiling || settings.logging.debug {
       ProfilePages(member.loop).install(in: &table)
       let top: TopPrefixesPage = TopPrefixesPage(prefixes: costs.topPrefixes, loop: member.loop)
       table["/debug/top"] = authorizer.rootPage(top.handle)
     }
-    if settings.debug {
+    if settings.logging.debug {
       table["/debug/requests"] = .any { debug.requests($0) }
       table["/debug/events"] = .any { debug.events($0) }
     }
@@ -91,10 +91,11 @@ package struct MemberPages {
     } else {
       console?.install(in: &table)
     }
-    guard let v2API else { return Pages(table, access: AccessControl(settings), log: log) }
+    guard let v2API else { return Pages(table, access: AccessControl(settings.clientPorts), log: log) }
     v2API.install(in: &table)
     let v2Log: Log = log.named("etcdserver/api/v2http")
-    return Pages(table, access: AccessControl(settings), log: log, note: { Self.logRequest($0, to: v2Log) })
+    return Pages(
+      table, access: AccessControl(settings.clientPorts), log: log, note: { Self.logRequest($0, to: v2Log) })
   }
 
   /// Logs each HTTP request to the client port, when the v2 API is on. As etcd 3.4: v2http/http.go, requestLogger.

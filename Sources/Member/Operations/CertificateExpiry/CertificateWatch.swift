@@ -16,10 +16,10 @@ package final class CertificateWatch {
   private var warnings: ExpiryWarnings = ExpiryWarnings()
   private var timer: Timer?
 
-  package init(_ loop: EventLoop, _ uses: CertificateUses, log: Log) {
+  package init(_ loop: EventLoop, _ uses: [CertificateUse], log: Log) {
     self.loop = loop
     self.log = log
-    contexts = uses.all.map { ($0.purpose, $0.load()) }
+    contexts = uses.map { ($0.purpose, $0.load()) }
     guard contexts.contains(where: { $0.1 != nil }) else { return }
     warn()
     timer = Timer(loop, every: Limits.Server.certificateCheckInterval) { [unowned self] in warn() }

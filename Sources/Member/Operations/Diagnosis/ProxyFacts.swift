@@ -32,7 +32,20 @@ package struct ProxyFacts: Sendable {
       case loading, following, stale, disconnected, full
     }
 
+    package struct Prefix: Sendable, JSONRecord {
+      package var prefix: String = ""
+      /// Nil while the mirror has no complete copy.
+      package var keys: Int64?
+
+      package init() {}
+
+      package static var fields: [JSONField<Self>] {
+        [JSONField("prefix", \.prefix), JSONField("keys", \.keys)]
+      }
+    }
+
     package var state: State = .loading
+    package var prefixes: [Prefix] = []
     package var age: TimeSpan?
     /// Nil while the mirror is following.
     package var lastError: String?
@@ -53,6 +66,8 @@ package struct ProxyFacts: Sendable {
   package var endpoints: [Endpoint] = []
   package var mirror: Mirror?
   package var lastReload: Reload?
+  /// It listens on loopback without TLS, and accepts any host name.
+  package var allowsRebinding: Bool = false
   /// The proxy's own result of `diagnose`. Each text continues "The proxy".
   package var findings: [Finding] = []
 
@@ -73,6 +88,13 @@ package struct ProxyFacts: Sendable {
     }
     if lastReload?.succeeded == false {
       found.append(Finding(.warning, .settings, "rejected a file at its last reload; its log has the reason"))
+    }
+    if allowsRebinding {
+      found.append(
+        Finding(
+          .note, .settings,
+          "accepts any host name on a loopback port without TLS, so a web page can reach it by DNS rebinding; set --host-whitelist localhost,127.0.0.1"
+        ))
     }
     return found
   }
@@ -109,7 +131,10 @@ extension ProxyFacts.Endpoint: JSONRecord {
 
 extension ProxyFacts.Mirror: JSONRecord {
   package static var fields: [JSONField<Self>] {
-    [JSONField("state", \.state), JSONField("ageSeconds", \.age), JSONField("lastError", \.lastError)]
+    [
+      JSONField("state", \.state), JSONField("ageSeconds", \.age), JSONField("lastError", \.lastError),
+      JSONField("prefixes", \.prefixes),
+    ]
   }
 }
 

@@ -33,9 +33,9 @@ final class Surveyor {
     survey = Survey(base, isURLList: isURLList, now: dialer.loop.clock)
     self.dialer = dialer
     let lookup = JoinLookup(
-      target, proxy: settings.discoveryProxy,
+      target, proxy: settings.discovery.proxy,
       registration: .init(name: settings.name, urls: settings.advertisePeerURLs, hasData: hasData))
-    watcher = SRVWatcher(look: { .success(lookup.run()) }) { [lookups] in
+    watcher = SRVWatcher(look: { .success(lookup.run(&$0)) }) { [lookups] in
       if case .success(let found) = $0 { lookups.post(found) }
     }
   }

@@ -111,7 +111,7 @@ package final class PeerNetwork {
   private func endpoints(of record: MemberRecord) -> [EndpointURL] {
     let urls = MemberRecord(id: record.id, peerURLs: route(record) ?? record.peerURLs).peerEndpoints
     // A restart reads no SRV records. Most peers were their targets, but one that was added later may have a relative name.
-    if !member.settings.discoveryDomain.isEmpty {
+    if !member.settings.discovery.domain.isEmpty {
       for url in urls { Resolver.restrictSearchList(for: url.host, to: .asFallback) }
     }
     return urls

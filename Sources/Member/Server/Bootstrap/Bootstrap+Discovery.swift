@@ -37,7 +37,8 @@ extension Bootstrap {
     phases.enter(.waiting, "this member waits until the discovery service lists all initial members")
     let text: String
     do throws(DiscoveryFailure) {
-      text = try findFirstMembers(settings, as: role, seed: seed, log: log, willRegister: willRegister)
+      text = try findFirstMembers(
+        settings.discovery, as: role, seed: seed, log: log, willRegister: willRegister)
     } catch {
       throw BootstrapError.discovery(error)
     }
@@ -54,10 +55,10 @@ extension Bootstrap {
 package func settingsWithSRVMembers(_ settings: Settings, _ log: Log, _ phases: PhaseTracker = PhaseTracker())
   throws -> Settings
 {
-  guard !settings.discoveryDomain.isEmpty else { return settings }
+  guard !settings.discovery.domain.isEmpty else { return settings }
   let members = SRVMembers(
-    domain: settings.discoveryDomain, serviceName: settings.discoveryServiceName,
-    patience: settings.discoveryTimeout, log: log)
+    domain: settings.discovery.domain, serviceName: settings.discovery.serviceName,
+    patience: settings.discovery.timeout, log: log)
   var settings = settings
   do throws(SRVFailure) {
     settings.initialCluster = try phases.during(
@@ -81,7 +82,7 @@ package func settingsWithSRVMembers(_ settings: Settings, _ log: Log, _ phases: 
 /// Logs a failed start. In the JSON format etcd calls every failure one of discovery.
 /// As etcd 3.4: etcdmain/etcd.go, startEtcdOrProxyV2.
 package func logFailedStart(_ error: any Error, _ settings: Settings, _ log: Log) {
-  if settings.logFormat == .zap { log(.warning, "failed to start etcd", LogField("error", "\(error)")) }
+  if settings.logging.format == .zap { log(.warning, "failed to start etcd", LogField("error", "\(error)")) }
   log.markFailedStart()
   log(.critical, "\(error)", zap: ZapLine(.critical, "discovery failed", LogField("error", "\(error)")))
 }
@@ -90,14 +91,14 @@ package func logFailedStart(_ error: any Error, _ settings: Settings, _ log: Log
 /// As etcd 3.4: etcdmain/etcd.go, startEtcdOrProxyV2.
 package func explain(_ failure: DiscoveryFailure, _ settings: Settings, _ log: Log) {
   let error = "\(BootstrapError.discovery(failure))"
-  switch settings.logFormat {
+  switch settings.logging.format {
   case .capnslog: explainInLines(failure, error, settings, log)
   case .zap: explainInFields(failure, error, settings, log)
   }
 }
 
 private func explainInLines(_ failure: DiscoveryFailure, _ error: String, _ settings: Settings, _ log: Log) {
-  let token = SecretFlags.redacted(url: settings.tokenText)
+  let token = SecretFlags.redacted(url: settings.discovery.tokenText)
   switch failure {
   case .duplicateID:
     log(
@@ -122,7 +123,7 @@ private func explainInLines(_ failure: DiscoveryFailure, _ error: String, _ sett
 }
 
 private func explainInFields(_ failure: DiscoveryFailure, _ error: String, _ settings: Settings, _ log: Log) {
-  let token = LogField("discovery-token", SecretFlags.redacted(url: settings.tokenText))
+  let token = LogField("discovery-token", SecretFlags.redacted(url: settings.discovery.tokenText))
   // Etcd leaves this line out if the process may become a proxy.
   if failure != .full { log(.warning, "failed to start etcd", LogField("error", error)) }
   switch failure {

@@ -14,13 +14,13 @@ extension Bootstrap {
   func checkInitialCluster() throws -> InitialCluster {
     // With a token the member knows only itself at first.
     let text =
-      settings.usesToken
+      settings.discovery.usesToken
       ? InitialCluster.text(name: settings.name, urls: settings.advertisePeerURLs) : settings.initialCluster
     let cluster = try InitialCluster(parsing: text)
     _ = try cluster.own(settings.name)
     try cluster.checkDuplicates()
     try cluster.checkAdvertised(settings.advertisePeerURLs, name: settings.name, resolve: \.resolved)
-    if !settings.isNewCluster, settings.usesToken {
+    if !settings.isNewCluster, settings.discovery.usesToken {
       throw BootstrapError.refused("discovery URL should not be set when joining existing initial cluster")
     }
     return cluster
@@ -55,7 +55,7 @@ extension Bootstrap {
   private func configuredMembership(isRepeated: Bool) throws -> Membership {
     let cluster = try checkInitialCluster()
     if !settings.isNewCluster { return try membershipOfRunningCluster(cluster) }
-    if !settings.usesToken { return try membershipOfNewCluster(cluster) }
+    if !settings.discovery.usesToken { return try membershipOfNewCluster(cluster) }
     // It has registered itself in the earlier run.
     if isRepeated { return try membershipOfNewCluster(discovered(as: .observer)) }
     let found = try register(own(of: records(cluster)).id)
@@ -67,7 +67,7 @@ extension Bootstrap {
 
   private func records(_ cluster: InitialCluster) -> [MemberRecord] {
     // The discovery token is the cluster token, so that two clusters of the same hosts get different ids.
-    let token = settings.usesToken ? settings.tokenText : settings.initialClusterToken
+    let token = settings.discovery.usesToken ? settings.discovery.tokenText : settings.initialClusterToken
     return cluster.members.map { name, urls in
       MemberRecord(name: name, peerURLs: urls.map(\.text), clusterToken: token)
     }.sorted { $0.id < $1.id }
@@ -91,7 +91,7 @@ extension Bootstrap {
     let membership = Membership(
       own: own, members: records, clusterID: MemberRecord.clusterID(of: records.map(\.id)), isNewCluster: true)
     // A discovery service refuses a second registration.
-    if settings.discoveryURL.isEmpty { try checkPeersOfNewCluster(membership) }
+    if settings.discovery.url.isEmpty { try checkPeersOfNewCluster(membership) }
     return membership
   }
 

@@ -136,9 +136,9 @@ package struct Bootstrap {
   package func check() throws {
     if let use: DataDirectory.Use = try? directory.use(disk) { try checkUse(use) }
     guard !disk.hasWAL(in: directory.wal), !settings.join.isOn else { return }
-    if settings.usesToken {
+    if settings.discovery.usesToken {
       _ = try checkInitialCluster()
-      try checkTokenSettings(settings)
+      try checkTokenSettings(settings.discovery)
     } else {
       _ = try membership()
     }
@@ -172,7 +172,7 @@ package struct Bootstrap {
   // MARK: A used directory
 
   private func restart(_ files: DataFiles) throws -> MemberStart {
-    if settings.usesToken { warnOfIgnoredToken(directory.wal) }
+    if settings.discovery.usesToken { warnOfIgnoredToken(directory.wal) }
     try refuseLaterCluster()
     let mayForce = try bumpFile.exists() || isForced || settings.forceNewCluster
     guard let start = try load(files, mayForce: mayForce) ?? load(files, mayForce: false) else {

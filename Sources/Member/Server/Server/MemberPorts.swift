@@ -4,6 +4,7 @@ import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
 import EtcdMemberServices
+import EtcdMonitoring
 import EtcdServices
 import EtcdTLS
 import EtcdTransport
@@ -58,9 +59,11 @@ final class MemberPorts {
   ) throws(ListenError) {
     let context: ServerContext = ServerContext(handler: handler)
     context.budget = server.bytes
-    context.maxConcurrentStreams = min(settings.maxConcurrentStreams, Limits.HTTP2.concurrentStreams)
-    context.pingPolicy = PingPolicy(minTime: settings.keepAliveMinTime)
-    context.keepalive = Keepalive(interval: settings.keepAliveInterval, timeout: settings.keepAliveTimeout)
+    context.maxConcurrentStreams = min(
+      settings.clientPorts.maxConcurrentStreams, Limits.HTTP2.concurrentStreams)
+    context.pingPolicy = PingPolicy(minTime: settings.clientPorts.keepAliveMinTime)
+    context.keepalive = Keepalive(
+      interval: settings.clientPorts.keepAliveInterval, timeout: settings.clientPorts.keepAliveTimeout)
     context.setDate(unixSeconds: loop.wallSeconds)
     contexts.append(context)
     for url in urls { try server.listen(url, context: context, tls: tls, isReserved: isReserved) }

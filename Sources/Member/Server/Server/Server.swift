@@ -67,21 +67,22 @@ package func runMember(
     var reporter: StatusThread?
     defer { reporter?.cancel() }
     // The member's own TLS depends on the SRV records, and its errors are reported after theirs.
-    if !isUsed, !settings.discoveryDomain.isEmpty {
+    if !isUsed, !settings.discovery.domain.isEmpty {
       reporter = try? StatusThread(
         settings, (makeTLS(settings, .silent), makePeerTLS(settings, .silent)), phases, log: log.named("embed"))
     }
     let settings = isUsed ? settings : try settingsWithSRVMembers(settings, log.named("embed"), phases)
-    let tls: MemberTLS = (
-      try makeTLS(settings, log.named("embed")), try makePeerTLS(settings, log.named("embed"))
-    )
+    let loaded = MemberPrerequisites(settings, isTrial: false, log)
+    if let failure = loaded.failures.first { throw failure }
+    for warning in [CertificateUse](member: settings).compactMap(\.misuse) {
+      log.named("embed")(.warning, warning)
+    }
+    let tls: MemberTLS = (try loaded.clientTLS.get(), try loaded.peerTLS.get())
     reporter = reporter ?? StatusThread(settings, tls, phases, log: log.named("embed"))
-    let tokens = try TokenProvider(settings, log.named("auth"))
-    let backupKeys: BackupKeyFile? = try BackupKeyFile(path: settings.backup.keyFile)
+    let tokens = try loaded.tokens.get()
+    let backupKeys: BackupKeyFile? = try loaded.backupKeys.get()
     var bootstrap: Bootstrap = Bootstrap(settings, peerTLS: tls.peers.client, log: log.named("etcdserver"))
     let joinFiles = JoinFiles(localDisk.value, settings.directory)
-    if !settings.join.isOn, settings.isNewCluster { try joinFiles.refuseBootstrap() }
-    if !settings.join.isOn, !settings.forceNewCluster { try joinFiles.refuseStartWithPledge() }
     bootstrap.assignment = settings.join.isOn ? joinFiles.assignment : nil
     bootstrap.recoveryBump = Handover.received.recoveryBump
     bootstrap.recoveryRevision = Handover.received.recoveryRevision
@@ -116,7 +117,7 @@ package func runMember(
     announceServing(settings, member: member.driver.id.hex, log.named("embed"))
   } catch BootstrapError.discovery(let failure) {
     // Only etcd 3.6 knows the other kind of token, and it has no such proxy.
-    if failure == .full, settings.discoveryFallback == "proxy", !settings.discoveryURL.isEmpty {
+    if failure == .full, settings.discoveryFallback == "proxy", !settings.discovery.url.isEmpty {
       announceFallback(settings, main)
       return .clusterIsFull
     }
@@ -138,7 +139,7 @@ package func runMember(
   member.run(wake)
   accessLog?.close()
   exporter?.close()
-  if settings.logFormat == .zap {
+  if settings.logging.format == .zap {
     log.named("embed")(.info, "closed etcd server", LogField("name", settings.name))
   }
   if let damage: Damage = member.checks.repair.damage, member.exit == .damaged {

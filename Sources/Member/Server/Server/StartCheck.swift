@@ -1,57 +1,68 @@
+import EtcdBackup
 import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
 import EtcdDisk
+import EtcdJoinHost
 import EtcdJoinSecret
 import EtcdMemberServices
+import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
+import EtcdTLS
+import EtcdTracing
 import EtcdTransport
 import EtcdWAL
 
-/// The reasons why a member would refuse to start, one sentence each; empty if it would start. For `--check-config`: it leaves
-/// no files, opens no port and does not read the data directory.
-package func obstaclesToMember(_ settings: Settings) -> [String] {
-  var found: [String] = []
-  func attempt(_ check: () throws -> Void) {
-    do { try check() } catch { found.append("\(error)") }
+/// What a member loads before it opens its data. A start stops at the first failure, and `--check-config` reports them all.
+struct MemberPrerequisites {
+  let clientTLS: Result<TLSContext?, any Error>
+  let peerTLS: Result<PeerTLS, any Error>
+  let tokens: Result<TokenProvider, any Error>
+  let backupKeys: Result<BackupKeyFile?, any Error>
+  /// In the order in which a start meets them.
+  private(set) var failures: [any Error] = []
+
+  /// - Parameter isTrial: no file is created.
+  init(_ settings: Settings, isTrial: Bool, _ log: Log) {
+    var failures: [any Error] = []
+    @discardableResult func attempt<Value>(_ load: () throws -> Value) -> Result<Value, any Error> {
+      let result = Result(catching: load)
+      if case .failure(let error) = result { failures.append(error) }
+      return result
+    }
+    attempt { try SpanExporter.collector(in: settings.clientPorts.tracing) }
+    clientTLS = attempt { try makeTLS(settings, log.named("embed"), isTrial: isTrial) }
+    peerTLS = attempt { try makePeerTLS(settings, log.named("embed"), isTrial: isTrial) }
+    tokens = attempt { try TokenProvider(settings, log.named("auth")) }
+    backupKeys = attempt { try BackupKeyFile(path: settings.backup.keyFile) }
+    let joinFiles = JoinFiles(localDisk.value, settings.directory)
+    if settings.join.isOn {
+      attempt { try JoinCredentials(settings) }
+    } else {
+      if settings.isNewCluster { attempt(joinFiles.refuseBootstrap) }
+      if !settings.forceNewCluster { attempt(joinFiles.refuseStartWithPledge) }
+    }
+    self.failures = failures
   }
-  if let problem = HTTPServer.tooFewDescriptors() { found.append(problem) }
-  attempt { _ = try makeTLS(settings.withoutAutomaticPairs, .silent) }
-  var peers = PeerTLS()
-  attempt { peers = try makePeerTLS(settings.withoutAutomaticPairs, .silent) }
-  attempt { _ = try TokenProvider(settings, .silent) }
-  if settings.join.isOn { attempt { _ = try JoinCredentials(settings) } }
-  let directory = settings.directory
-  let own = [directory.path, directory.member, directory.snap].lazy.compactMap(
-    StartChecks.obstacle(toWritingIn:))
-  if let problem = own.first { found.append(problem) }
-  if !settings.walDirectory.isEmpty, let problem = StartChecks.obstacle(toWritingIn: directory.wal) {
-    found.append(problem)
-  }
-  attempt {
-    // One DNS query, not half a minute of retries.
-    var settings = settings
-    settings.discoveryTimeout = .zero
-    if !localDisk.value.hasWAL(in: directory.wal) { settings = try settingsWithSRVMembers(settings, .silent) }
-    try Bootstrap(settings, peerTLS: peers.client, log: .silent).check()
-  }
-  return found
 }
 
-extension Settings {
-  /// A start creates the key pairs of `--auto-tls`. The check creates none, so it leaves out the URLs that need them.
-  fileprivate var withoutAutomaticPairs: Settings {
-    var settings = self
-    if clientTLS.isAutomatic, clientTLS.isEmpty {
-      settings.listenClientURLs = []
-      settings.listenClientHTTPURLs = []
-      settings.listenMetricsURLs = []
-    }
-    guard peerTLS.isAutomatic, peerTLS.isEmpty else { return settings }
-    settings.listenPeerURLs = []
-    settings.advertisePeerURLs = []
-    settings.initialCluster = ""
-    return settings
-  }
+/// The reasons why a member would refuse to start, one sentence each; empty if it would start. It leaves no files, opens no port and
+/// does not read the store.
+package func obstaclesToMember(_ settings: Settings) -> [String] {
+  let loaded = MemberPrerequisites(settings, isTrial: true, .silent)
+  let directory = settings.directory
+  var found: [String?] = [HTTPServer.tooFewDescriptors()] + loaded.failures.map { "\($0)" }
+  found.append(
+    [directory.path, directory.member, directory.snap].lazy.compactMap(StartChecks.obstacle(toWritingIn:)).first
+  )
+  if !settings.walDirectory.isEmpty { found.append(StartChecks.obstacle(toWritingIn: directory.wal)) }
+  do {
+    // One DNS query, not half a minute of retries.
+    var settings = settings
+    settings.discovery.timeout = .zero
+    if !localDisk.value.hasWAL(in: directory.wal) { settings = try settingsWithSRVMembers(settings, .silent) }
+    try Bootstrap(settings, peerTLS: try? loaded.peerTLS.get().client, log: .silent).check()
+  } catch { found.append("\(error)") }
+  return found.compactMap(\.self)
 }

@@ -6,7 +6,7 @@ import EtcdConfig
 /// Logs the settings: in capnslog's format a line each, in zap's one line with fields.
 /// As etcd 3.4: embed/etcd.go, print.
 func announceStart(_ settings: Settings, isUsed: Bool, _ log: Log) {
-  switch settings.logFormat {
+  switch settings.logging.format {
   case .capnslog: announceInLines(settings, isUsed: isUsed, log)
   case .zap: announceInFields(settings, isUsed: isUsed, log)
   }
@@ -15,7 +15,7 @@ func announceStart(_ settings: Settings, isUsed: Bool, _ log: Log) {
 
 /// Logs the addresses that are served. Capnslog's format has no such line. As etcd 3.4: embed/etcd.go, StartEtcd.
 func announceServing(_ settings: Settings, member: String, _ log: Log) {
-  guard settings.logFormat == .zap else { return }
+  guard settings.logging.format == .zap else { return }
   log(
     .info, "now serving peer/client/metrics", LogField("local-member-id", member),
     texts("initial-advertise-peer-urls", settings.advertisePeerURLs),
@@ -43,7 +43,7 @@ func announceQuota(_ settings: Settings, _ log: Log) {
       .warning, "backend quota \(limit) exceeds maximum recommended quota \(maximum)",
       zap: ZapLine(.warning, "quota exceeds the maximum value", name, bytes, text, most, mostText))
   }
-  guard settings.logFormat == .zap else { return }
+  guard settings.logging.format == .zap else { return }
   let isDefault = settings.quotaBackendBytes == 0
   log(.info, "enabled backend quota" + (isDefault ? " with default value" : ""), name, bytes, text)
 }
@@ -57,10 +57,10 @@ private func announceInLines(_ settings: Settings, isUsed: Bool, _ log: Log) {
   log(.info, "heartbeat = \(Int(settings.heartbeatInterval.milliseconds))ms")
   log(.info, "election = \(Int(settings.tickedElectionTimeout.milliseconds))ms")
   log(.info, "snapshot count = \(settings.snapshotCount)")
-  if !settings.discoveryURL.isEmpty {
-    log(.info, "discovery URL= \(SecretFlags.redacted(url: settings.discoveryURL))")
-    if !settings.discoveryProxy.isEmpty {
-      log(.info, "discovery proxy = \(SecretFlags.redacted(url: settings.discoveryProxy))")
+  if !settings.discovery.url.isEmpty {
+    log(.info, "discovery URL= \(SecretFlags.redacted(url: settings.discovery.url))")
+    if !settings.discovery.proxy.isEmpty {
+      log(.info, "discovery proxy = \(SecretFlags.redacted(url: settings.discovery.proxy))")
     }
   }
   log(.info, "advertise client URLs = \(settings.advertiseClientURLs.map(\.text).joined(separator: ","))")
@@ -89,24 +89,24 @@ private func announceInFields(_ settings: Settings, isUsed: Bool, _ log: Log) {
     texts("advertise-client-urls", settings.advertiseClientURLs),
     texts("listen-client-urls", settings.listenClientURLs),
     texts("listen-metrics-urls", settings.listenMetricsURLs),
-    LogField("cors", .texts(settings.corsOrigins.sorted())),
-    LogField("host-whitelist", .texts(settings.hostWhitelist.sorted())),
+    LogField("cors", .texts(settings.clientPorts.corsOrigins.sorted())),
+    LogField("host-whitelist", .texts(settings.clientPorts.hostWhitelist.sorted())),
     LogField("initial-cluster", isUsed ? "" : settings.initialCluster),
     LogField("initial-cluster-state", settings.initialClusterState),
     LogField("initial-cluster-token", settings.initialClusterToken),
     LogField("quota-backend-bytes", Int(settings.quotaBytes ?? settings.quotaBackendBytes)),
     LogField("max-request-bytes", settings.maxRequestBytes),
-    LogField("max-concurrent-streams", UInt64(settings.maxConcurrentStreams)),
+    LogField("max-concurrent-streams", UInt64(settings.clientPorts.maxConcurrentStreams)),
     LogField("pre-vote", settings.preVote), LogField("initial-corrupt-check", settings.initialCorruptCheck),
     LogField("corrupt-check-time-interval", settings.corruptCheckTime),
     LogField("compact-check-time-enabled", settings.compactHashCheck),
     LogField("compact-check-time-interval", settings.compactHashCheckTime),
     LogField("auto-compaction-mode", settings.autoCompactionMode),
     LogField("auto-compaction-retention", retention), LogField("auto-compaction-interval", retention),
-    LogField("discovery-url", SecretFlags.redacted(url: settings.discoveryURL)),
-    LogField("discovery-proxy", SecretFlags.redacted(url: settings.discoveryProxy)),
-    LogField("discovery-token", settings.registry.token),
-    LogField("discovery-endpoints", settings.registry.endpoints.joined(separator: ",")),
+    LogField("discovery-url", SecretFlags.redacted(url: settings.discovery.url)),
+    LogField("discovery-proxy", SecretFlags.redacted(url: settings.discovery.proxy)),
+    LogField("discovery-token", settings.discovery.registry.token),
+    LogField("discovery-endpoints", settings.discovery.registry.endpoints.joined(separator: ",")),
     LogField("downgrade-check-interval", settings.downgradeCheckTime))
 }
 

@@ -3,13 +3,14 @@ import EtcdConfig
 import EtcdDisk
 import EtcdEvent
 import EtcdLaunch
+import EtcdMonitoring
 import EtcdPeers
 import EtcdProxyServer
 import EtcdServer
-import EtcdTracing
 import EtcdTransport
 
-/// Every reason why a start with some settings would fail. `--check-config`, a reload and an upgrade all use it.
+/// Every reason why a start with some settings would fail. `--check-config`, a reload and an upgrade all use it. It runs what a
+/// start runs first, and probes the directories, log files and ports that a start opens.
 struct Obstacles {
   private(set) var found: [String] = []
   /// Warnings, and what could not be checked.
@@ -20,52 +21,47 @@ struct Obstacles {
   private let holdsPorts: Bool = !ListeningSockets.all.isEmpty
 
   init(to settings: any ProgramSettings) {
-    command = type(of: settings).commandName
+    command = settings.commandName
     warn(settings.warnings)
+    guard let member = settings as? Settings else {
+      checkProxy(settings.proxySettings)
+      return
+    }
+    var role = Role(member, use: .nothing)
+    do { role = try Role(member) } catch { found.append("\(error)") }
+    warn(role.warning.map { [$0] } ?? [])
+    role.isProxy ? checkProxy(member.proxySettings) : checkMember(member)
+  }
+
+  private mutating func checkProxy(_ settings: ProxySettings) {
+    checkLogs(settings.logging, settings.clientPorts)
     do {
-      switch settings {
-      case let settings as Settings:
-        check(settings)
-        _ = try SpanExporter.collector(in: settings.clientPorts.tracing)
-      case let settings as UnifiedProxySettings:
-        check(CertificateUses(settings), logs: settings.base.logOutputs + [settings.base.clientPorts.accessLog])
-        check(ports: try checkProxy(settings), isProxy: true)
-        _ = try SpanExporter.collector(in: settings.base.clientPorts.tracing)
-      case let settings as GRPCProxySettings:
-        check(CertificateUses(settings), logs: [settings.clientPorts.accessLog])
-        check(ports: try checkGRPCProxy(settings), isProxy: true)
-        _ = try SpanExporter.collector(in: settings.clientPorts.tracing)
-      case let settings as GatewaySettings:
-        check(CertificateUses(settings), logs: [])
-        check(ports: try checkGateway(settings), isProxy: true)
-      default: broken("etcd \(command) has no checks")
-      }
+      let configuration = try ProxyConfiguration.checked(settings)
+      warn(configuration.certificates.compactMap(\.misuse))
+      found += [configuration.neededDirectory.flatMap(StartChecks.obstacle(toWritingIn:))].compactMap(\.self)
+      check(ports: configuration.listenURLs + configuration.metricsURLs, isProxy: true)
     } catch { found.append("\(error)") }
   }
 
-  private mutating func check(_ settings: Settings) {
+  private mutating func checkMember(_ settings: Settings) {
     let directory = settings.directory
-    var role = Role(settings, use: .nothing)
-    do { role = try Role(settings) } catch { found.append("\(error)") }
-    warn(role.warning.map { [$0] } ?? [])
-    found += role.isProxy ? obstaclesToProxy(settings) : obstaclesToMember(settings)
-    check(
-      role.isProxy ? CertificateUses(proxy: settings) : CertificateUses(member: settings),
-      logs: settings.logOutputs + [settings.clientPorts.accessLog])
+    found += obstaclesToMember(settings)
+    warn([CertificateUse](member: settings).compactMap(\.misuse))
+    checkLogs(settings.logging, settings.clientPorts)
     if !holdsPorts, StartChecks.isLocked(anyOf: [directory.member, directory.snap + "/db"]) {
       return remarks.append("note: a member is running on \(directory.path), so its ports were not checked")
     }
-    let urls = settings.listenClientURLs + settings.listenClientHTTPURLs + settings.listenMetricsURLs
-    check(
-      ports: urls + (role.isProxy ? [] : settings.listenPeerURLs), isProxy: role.isProxy,
-      reusesPort: settings.reusesPort)
+    let urls =
+      settings.listenClientURLs + settings.listenClientHTTPURLs + settings.listenMetricsURLs
+      + settings.listenPeerURLs
+    check(ports: urls, isProxy: false, reusesPort: settings.reusesPort)
   }
 
   private mutating func warn(_ warnings: [String]) { remarks += warnings.map { "warning: \($0)" } }
 
-  private mutating func check(_ certificates: CertificateUses, logs: [String]) {
-    warn(certificates.warnings)
-    found += certificates.problems + logs.filter { !$0.isEmpty }.compactMap(StartChecks.obstacle(toLoggingTo:))
+  private mutating func checkLogs(_ logging: LogSettings, _ ports: ClientPortSettings) {
+    found += (logging.outputs + [ports.accessLog]).filter { !$0.isEmpty }.compactMap(
+      StartChecks.obstacle(toLoggingTo:))
   }
 
   private mutating func check(ports urls: [EndpointURL], isProxy: Bool, reusesPort: Bool = false) {

@@ -8,8 +8,9 @@ package enum DNSEndpoints {
   package static func find(domain: String, serviceName: String, acceptsInsecure: Bool) throws(Failure)
     -> [String]
   {
+    var memory = SRVMemory()
     let found: SRVEndpoints = try Failure.describing {
-      try SRVEndpoints.lookUp(.clients, domain: domain, serviceName: serviceName)
+      try memory.lookUp(.clients, domain: domain, serviceName: serviceName).get()
     }
     if acceptsInsecure { return found.endpoints.map(\.url) }
     for endpoint in found.endpoints where !endpoint.isSecure {

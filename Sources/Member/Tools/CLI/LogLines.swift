@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdInternalClient
+import EtcdPlatform
 import EtcdWire
 
 /// Log lines on standard error, for operators and for scripts that search for them.

@@ -24,6 +24,8 @@ package final class Mirror {
   package struct Options: Sendable {
     /// The mirrored keys.
     package var coverage = Coverage([.everything])
+    /// As the operator has written them, with their keys in the store. Only for reports.
+    package var prefixes: [(text: String, keys: KeyRange)] = []
     /// Each revision of the cluster changes a mirrored key.
     package var hasAllRevisions: Bool { coverage.isEverything }
     /// Bytes that the mirror may take in its store. If the keys need more, it stops (`--proxy-mirror-max-bytes`).

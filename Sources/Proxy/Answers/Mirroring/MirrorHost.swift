@@ -1,6 +1,5 @@
 import EtcdBackend
 import EtcdBase
-import EtcdConfig
 import EtcdDisk
 import EtcdEvent
 import EtcdForwarding
@@ -10,6 +9,7 @@ import EtcdMVCC
 import EtcdMirror
 import EtcdPolicy
 import EtcdProxyHistory
+import EtcdSettings
 import EtcdStateMachine
 import EtcdTelemetry
 import EtcdUpstream
@@ -34,7 +34,8 @@ package final class MirrorHost {
   /// The mirror's state at the previous tick. Watches move when it changes.
   private var previous: (isClusterAway: Bool, isFollowing: Bool, isStalled: Bool) = (false, false, false)
   /// Lasting problems that the log has named: the watch stream broke and no other one is open, and why members refuse the mirror's reads.
-  private var logged: (isInterrupted: Bool, refusal: RPCStatus?) = (false, nil)
+  /// It has also named the contents of the present copy.
+  private var logged: (isInterrupted: Bool, refusal: RPCStatus?, contents: Bool) = (false, nil, false)
   /// Why the last read or watch of the mirror failed; nil once the cluster has confirmed the copy again.
   package private(set) var lastError: String?
   private(set) var isClosed = false
@@ -74,7 +75,10 @@ package final class MirrorHost {
       throw ProxyFailure("the mirror cannot use \(directory): \(error)")
     }
     let relative = Coverage(prefixes: settings.mirrorsAll ? [] : settings.prefixes.map(\.bytes))
-    let options = Self.options(settings, Coverage(relative.ranges.map(namespace.into)), seed: own.seed)
+    var options = Self.options(settings, Coverage(relative.ranges.map(namespace.into)), seed: own.seed)
+    options.prefixes = (settings.mirrorsAll ? ["all"] : settings.prefixes).map { text in
+      (text, namespace.into(settings.mirrorsAll ? .everything : Coverage(prefixes: [text.bytes]).ranges[0]))
+    }
     var kept = files.openKept()
     if !namespace.isEmpty, let old = kept, let copy = RelativeCopy(in: old, relative: relative) {
       log(.info, "converting the mirror's copy from an earlier release")
@@ -174,6 +178,7 @@ package final class MirrorHost {
   private func tick() {
     // A running cluster may acquire its identity at any time.
     reportHistory()
+    if !exchange(&logged.contents, with: hasCopy), hasCopy { log(.info, "the mirror has \(contents)") }
     mirror.tick(now: loop.now)
     rights.isOutage = mirror.isClusterAway
     rights.tick(now: loop.now)
@@ -421,6 +426,23 @@ package final class MirrorHost {
 
   /// Nil if the mirror has never been loaded, or its saved copy has no date.
   package var knownAgeSeconds: UInt64? { mirror.age(now: loop.now) == .always ? nil : ageSeconds }
+  private var hasCopy: Bool { mirror.store.isCopy && !isLoading && !isOutOfSpace }
+
+  /// The number of keys in each prefix; nil while the mirror has no complete copy.
+  package var keyCounts: [(prefix: String, keys: Int?)] {
+    mirror.options.prefixes.map {
+      ($0.text, hasCopy ? mirror.store.count(below: $0.keys.key, $0.keys.rangeEnd) : nil)
+    }
+  }
+
+  /// The same for the log.
+  package var contents: String {
+    keyCounts.map { prefix, keys in
+      (keys.map { "\($0) key\($0 == 1 ? "" : "s")" } ?? "no copy yet")
+        + (prefix == "all" ? "" : " under \(goQuoted(prefix))")
+    }.joined(separator: ", ")
+  }
+
   package var isLoading: Bool { mirror.state == .loading }
   package var isOutOfSpace: Bool { mirror.state == .stopped }
   package var isServingStale: Bool { staleSeconds > 0 && answersDuringOutage }

@@ -1,10 +1,10 @@
 import EtcdBase
-import EtcdConfig
 import EtcdDownstream
 import EtcdForwarding
 import EtcdHTTP
 import EtcdPolicy
 import EtcdServices
+import EtcdSettings
 import EtcdTelemetry
 import EtcdTenancy
 import EtcdTransport
@@ -48,7 +48,7 @@ final class Admission {
   /// The same for a request below `/kv/`, which readonly mode and every namespace allow.
   func admitsKeyRead(_ exchange: Exchange) -> Bool {
     guard !members.via.isIn(exchange.headers) else { return refuse { members.via.refuse(exchange) } }
-    guard settings.access.admits(exchange, log) else { return false }
+    guard settings.access.admits(exchange, log, usesTags: true) else { return false }
     return exchange.method == .get || exchange.method == .head
       || refuse { PlainText.methodNotAllowed(exchange, allow: "GET, HEAD") }
   }

@@ -5,7 +5,7 @@ import EtcdUpstream
 
 /// Where clients reach a proxy.
 package struct AdvertisedURLs: Sendable {
-  /// The value of the gRPC proxy's flag, which gRPC clients get as the member list even by default. Empty at the HTTP proxy.
+  /// If it is not empty, gRPC clients get it as the member list even without `--advertise-self`.
   let address: String
   /// What the operator has set. A flag's default would lead clients to some other process.
   private let configured: [String]
@@ -13,6 +13,12 @@ package struct AdvertisedURLs: Sendable {
 
   package init(address: String = "", configured: [String], listening: [EndpointURL]) {
     (self.address, self.configured, self.listening) = (address, configured, listening)
+  }
+
+  var hasPlainLoopbackPort: Bool {
+    listening.contains {
+      $0.scheme == .http && (["localhost", "::1"].contains($0.host) || $0.host.hasPrefix("127."))
+    }
   }
 
   /// Without a setting, a client is told the address that it has used, which also holds behind a load balancer.

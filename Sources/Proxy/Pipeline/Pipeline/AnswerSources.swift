@@ -1,10 +1,10 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdForwarding
 import EtcdLeasing
 import EtcdMirroring
 import EtcdPolicy
+import EtcdSettings
 import EtcdSharing
 import EtcdTelemetry
 import EtcdTenancy
@@ -18,7 +18,7 @@ package final class AnswerSources {
   let memberList: ProxyMemberList
   /// Nil unless the proxy serves `/kv/`.
   let keyReads: KeyReads?
-  private(set) var mirrorHost: MirrorHost?
+  package private(set) var mirrorHost: MirrorHost?
   private(set) var v2Mirror: MirroredV2Keys?
   private var mirror: MirroredKV?
   private var leasing: LeasedKeys?

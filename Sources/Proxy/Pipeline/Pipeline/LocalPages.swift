@@ -1,11 +1,11 @@
 import EtcdBase
-import EtcdConfig
 import EtcdConsole
 import EtcdDiagnosis
 import EtcdDownstream
 import EtcdForwarding
 import EtcdHTTP
 import EtcdMirroring
+import EtcdSettings
 import EtcdTelemetry
 import EtcdTenancy
 import EtcdUpstream
@@ -26,6 +26,7 @@ package final class LocalPages {
   /// The proxy has the page itself, so that it can say that no member answers.
   private let console: ConsolePage
   private let hasConsole: Bool
+  private let allowsRebinding: Bool
   var isReadOnly: Bool
 
   init(_ link: ClusterLink, _ settings: PipelineSettings, _ sources: AnswerSources) {
@@ -33,6 +34,7 @@ package final class LocalPages {
     (hasConsole, isReadOnly) = (settings.hasConsole, settings.features.isReadOnly)
     mirror = sources.mirrorHost
     features = settings.features
+    allowsRebinding = settings.access.allowsAnyHost && settings.advertised.hasPlainLoopbackPort
     console = ConsolePage(isOn: hasConsole)
     metrics = MetricsPage(link.loop)
     status = Self.status(
@@ -113,7 +115,11 @@ package final class LocalPages {
       features.hasTenants || features.isolatesNamespace || exchange.headers["x-etcd-namespace"] != nil
     let state: JSONValue = JSONValue([
       "isReadOnly": .bool(isReadOnly), "endpoints": .array(endpoints),
-      "details": isConfined ? nil : ProxyFacts(members, features, isReadOnly: isReadOnly, mirror: mirror).json,
+      "details": isConfined
+        ? nil
+        : ProxyFacts(
+          members, features, isReadOnly: isReadOnly, allowsRebinding: allowsRebinding, mirror: mirror
+        ).json,
     ])
     exchange.respond(
       200, ["content-type": "application/json", "cache-control": "no-store"], body: state.serialized())

@@ -1,6 +1,6 @@
 import EtcdBase
-import EtcdConfig
 import EtcdForwarding
+import EtcdSettings
 import EtcdTelemetry
 import EtcdUpstream
 
@@ -11,7 +11,7 @@ package struct PipelineSettings: Sendable {
     grpcRequest: Limits.HTTPProxy.messageBytes, jsonRequest: Limits.HTTPProxy.messageBytes,
     reply: Limits.Client.receiveBytes)
   /// `--host-whitelist` and `--cors`.
-  package var access: AccessControl = AccessControl(.defaults)
+  package var access: AccessControl = AccessControl(ClientPortSettings())
   package var advertised: AdvertisedURLs = AdvertisedURLs(configured: [], listening: [])
   package var hasConsole: Bool = false
   /// Nil in a bridge process, whose parent has locked the mirror. Members then answer in its place.

@@ -1,15 +1,19 @@
 import EtcdBase
-import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdMirroring
+import EtcdSettings
 import EtcdTelemetry
 import EtcdUpstream
 
 extension ProxyFacts {
   /// Asks no member, so it works during an outage.
-  init(_ members: UpstreamMembers, _ features: ProxyFeatures, isReadOnly: Bool, mirror host: MirrorHost?) {
+  init(
+    _ members: UpstreamMembers, _ features: ProxyFeatures, isReadOnly: Bool, allowsRebinding: Bool,
+    mirror host: MirrorHost?
+  ) {
     self.init()
+    self.allowsRebinding = allowsRebinding
     let switches: KeyValuePairs<String, Bool> = [
       "sharing": features.sharesCalls, "mirror": features.mirror.isOn, "namespace": !features.namespace.isEmpty,
       "leasing": !features.leasingPrefix.isEmpty, "ordered reads": features.ordersReads,
@@ -58,6 +62,12 @@ extension ProxyFacts.Endpoint {
 extension ProxyFacts.Mirror {
   fileprivate init(_ host: MirrorHost) {
     self.init()
+    prefixes = host.keyCounts.map { counted in
+      var entry = Prefix()
+      entry.prefix = counted.prefix
+      entry.keys = counted.keys.map { Int64($0) }
+      return entry
+    }
     // Rounded up, because it is shown as an upper bound.
     age = host.knownAgeSeconds.map { .seconds(Int64(clamping: $0)) + .seconds(1) }
     if host.isOutOfSpace {

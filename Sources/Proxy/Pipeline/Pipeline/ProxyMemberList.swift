@@ -1,10 +1,10 @@
 import EtcdBase
-import EtcdConfig
 import EtcdForwarding
 import EtcdHTTP
 import EtcdPlatform
 import EtcdProxyHistory
 import EtcdServices
+import EtcdSettings
 import EtcdUpstream
 import EtcdWire
 

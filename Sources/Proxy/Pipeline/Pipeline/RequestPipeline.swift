@@ -1,11 +1,11 @@
 import EtcdBase
-import EtcdConfig
 import EtcdDownstream
 import EtcdForwarding
 import EtcdHTTP
 import EtcdMirroring
 import EtcdPolicy
 import EtcdServices
+import EtcdSettings
 import EtcdSharing
 import EtcdTelemetry
 import EtcdTenancy

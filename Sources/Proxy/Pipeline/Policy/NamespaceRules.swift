@@ -1,6 +1,6 @@
 import EtcdBase
-import EtcdConfig
 import EtcdHTTP
+import EtcdSettings
 import EtcdWire
 
 /// The namespace of some clients: which of their requests may pass according to `RouteTable`, and how their messages are rewritten.

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdConfig
 import EtcdPlatform
 import EtcdPolicy
+import EtcdSettings
 import EtcdUpstream
 
 /// The validated content of `--tenants-file`.

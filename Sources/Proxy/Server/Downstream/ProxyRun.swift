@@ -13,30 +13,23 @@ package typealias ProxyCompanion = (EventLoop, _ restart: @escaping () -> Void) 
 
 /// Runs a proxy until a signal ends it.
 ///
-/// - Parameters:
-///   - complain: prints why the proxy cannot start.
-///   - companion: cannot run in two processes at once, so a proxy that has one is upgraded without a bridge.
+/// - Parameter companion: cannot run in two processes at once, so a proxy that has one is upgraded without a bridge.
 package func runProgram(
-  _ configuration: LiveConfiguration, _ certificates: CertificateUses, log: Log, complain: (String) -> Void,
-  companion: ProxyCompanion? = nil, make: (EventLoop) throws -> any ProxyProgram
-) -> ProgramEnd {
+  _ configuration: LiveConfiguration, _ certificates: [CertificateUse], log: Log, companion: ProxyCompanion?,
+  make: (EventLoop) throws -> any ProxyProgram
+) throws -> ProgramEnd {
   signal(SIGPIPE, SIG_IGN)
   HeldSignals.hold()
   let loop: EventLoop = .forRestOfProcess()
-  do {
-    let program = try make(loop)
-    let expiry = CertificateWatch(loop, certificates, log: log)
-    program.metrics?.add { text in
-      for status in ReloadStatus.all { text.gauge(status.name, status.help, status.value) }
-      expiry.appendMetrics(to: &text)
-    }
-    let run = ProxyRun(program, loop, configuration, isBridged: companion == nil, log: log)
-    try companion?(loop, run.signals.restart)
-    return try withExtendedLifetime(expiry, run.untilEnd)
-  } catch {
-    complain("\(error)")
-    return .code(1)
+  let program = try make(loop)
+  let expiry = CertificateWatch(loop, certificates, log: log)
+  program.metrics?.add { text in
+    for status in ReloadStatus.all { text.gauge(status.name, status.help, status.value) }
+    expiry.appendMetrics(to: &text)
   }
+  let run = ProxyRun(program, loop, configuration, isBridged: companion == nil, log: log)
+  try companion?(loop, run.signals.restart)
+  return try withExtendedLifetime(expiry, run.untilEnd)
 }
 
 extension EventLoop {
@@ -110,7 +103,7 @@ private final class ProxyRun {
     isServing = true
     program.start()
     Notify.ready()
-    if BridgeChannel.toParent == nil { PortMarks.set(by: type(of: configuration.settings).commandName) }
+    if BridgeChannel.toParent == nil { PortMarks.set(by: configuration.settings.commandName) }
     signals.started(isBridged ? program : nil)
     ProgramPages.releaseAfterStart(loop)
   }
@@ -118,7 +111,7 @@ private final class ProxyRun {
   // MARK: End
 
   private func stop(_ reason: ProgramSignals.Stop, signal: String) {
-    let (times, wasStopping) = (configuration.settings.drain, exchange(&isStopping, with: true))
+    let (times, wasStopping) = (configuration.settings.proxySettings.drain, exchange(&isStopping, with: true))
     if reason == .immediately || wasStopping { return loop.stop() }
     guard reason == .shutdown else {
       log(.notice, "draining the connections of process \(getpid()) for the upgrade")

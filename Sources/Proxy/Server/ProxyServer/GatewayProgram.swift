@@ -1,30 +1,29 @@
 import EtcdBase
-import EtcdConfig
 import EtcdDownstream
 import EtcdEvent
 import EtcdPipeline
+import EtcdSettings
 import EtcdTCPGateway
 import EtcdTelemetry
 import EtcdTransport
 import EtcdUpstream
 
 /// A running TCP gateway: its endpoints, its port and its pages.
-final class GatewayProgram: ProxyProgram {
+final class GatewayProgram: ReloadableProxy {
   let gateway: TCPGateway
   let members: UpstreamMembers
   let metrics: MetricsPage?
   private let configuration: ProxyConfiguration
-  private let listenAddress: String
-  private let source: EndpointSource
+  let source: EndpointSource?
   private var pages: DownstreamServer?
   private var startTimer: Timer?
   private let log: Log
 
-  /// - Parameter listenAddress: as the operator wrote it.
-  init(_ loop: EventLoop, _ configuration: ProxyConfiguration, listenAddress: String, seed: UInt64, log: Log)
+  init(_ loop: EventLoop, _ configuration: ProxyConfiguration, seed: UInt64, log: Log)
     throws
   {
-    (self.configuration, self.listenAddress, self.log) = (configuration, listenAddress, log)
+    self.configuration = configuration
+    self.log = log
     let tls = try UpstreamTLS(configuration.upstream, configuration.pipeline.features, log)
     members = UpstreamMembers(loop, configuration.upstream, tls: tls, connectionLimit: 0, seed: seed, log: log)
     source = try EndpointSource(configuration.source, members, seed: seed)
@@ -43,13 +42,13 @@ final class GatewayProgram: ProxyProgram {
 
   /// Waits briefly for the first probes, so that no client is sent to a learner.
   func prepare(_ done: @escaping ((any Error)?) -> Void) {
-    source.start { [self] failure in
+    source?.start { [self] failure in
       if let failure { return done(failure) }
       do {
-        try configuration.checkHosts(of: members.endpoints.map(\.pool.url), listenAddress: listenAddress)
-      } catch {
-        return done(error)
-      }
+        if configuration.settings.endpoints.isEmpty {
+          try configuration.checkHosts(of: members.endpoints.map(\.pool.url))
+        }
+      } catch { return done(error) }
       let deadline: Instant = members.now + Limits.Gateway.startTime
       startTimer = Timer(members.loop, every: .milliseconds(5)) { [unowned self] in
         let states: [EndpointHealth.State] = members.table.records.map(\.state)
@@ -62,11 +61,7 @@ final class GatewayProgram: ProxyProgram {
   }
 
   private func listen() throws {
-    for url in configuration.listenURLs {
-      for address in Resolver.addressesNow(of: url.host, port: url.portNumber ?? 0) {
-        try gateway.listen(address)
-      }
-    }
+    for address in configuration.listenAddresses { try gateway.listen(address) }
     guard let url = configuration.metricsURLs.first, let metrics else { return }
     let server = DownstreamServer(members.loop, HTTPServer(members.loop, log: log))
     let status = StatusPages(
@@ -83,9 +78,9 @@ final class GatewayProgram: ProxyProgram {
     log(.notice, configuration.summary(members))
   }
 
-  func reload(_ new: ProxyConfiguration, _ done: () -> Void) throws {
+  func reload(_ new: ProxyConfiguration, _ done: @escaping () -> Void) throws {
     let (former, isIdentified) = (Set(members.pools.map(\.url)), members.history.decision.followed != nil)
-    try source.reconfigure(new.source)
+    try source?.reconfigure(new.source)
     members.reconfigure(new.upstream)
     // Nothing shows that the open connections lead to the same cluster.
     if !isIdentified, former.isDisjoint(with: members.pools.map(\.url)) { gateway.leaveFormerEndpoints() }
@@ -102,6 +97,6 @@ final class GatewayProgram: ProxyProgram {
   func close() {
     gateway.close()
     members.close()
-    source.close()
+    source?.close()
   }
 }

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 
 extension Limits {
   /// The TCP gateway (`etcd gateway`).

@@ -6,6 +6,7 @@ import EtcdForwarding
 import EtcdHTTP
 import EtcdLifecycle
 import EtcdMirror
+import EtcdMirroring
 import EtcdPipeline
 import EtcdTLS
 import EtcdTelemetry
@@ -15,9 +16,8 @@ import EtcdTransport
 import EtcdUpstream
 import EtcdWire
 
-/// A running proxy: the ports for its clients, and the pipeline that their requests pass. `etcd proxy`, `etcd --proxy` and `etcd grpc-proxy` are
-/// command lines of it.
-final class ProxyEngine: ProxyProgram {
+/// A running proxy: the ports for its clients, and the pipeline that their requests pass.
+final class ProxyEngine: ReloadableProxy {
   let server: DownstreamServer
   let pipeline: RequestPipeline
   private var accessLog: AccessLog?
@@ -30,7 +30,7 @@ final class ProxyEngine: ProxyProgram {
   let members: UpstreamMembers
   private(set) var configuration: ProxyConfiguration
   /// Nil on the further threads.
-  private let source: EndpointSource?
+  let source: EndpointSource?
   private let tls: TLSContext?
   private var retryTimer: Timer?
   private var isServing: Bool = false
@@ -48,14 +48,14 @@ final class ProxyEngine: ProxyProgram {
     let loopCount: Int = features.handlesCalls ? 1 : ports.threads.forProxy
     // A request over HTTP/1.1 has a connection on either side.
     let http = HTTPServer(
-      loop, clients: ports, log: configuration.portsPackage.map(log.named) ?? log,
-      checksClientAddress: configuration.checksClientAddress,
+      loop, clients: ports, log: configuration.wording.portsPackage.map(log.named) ?? log,
+      checksClientAddress: configuration.settings.clientTLS.requiresClientCertificate,
       descriptorsPerConnection: configuration.pipeline.forwardsPages ? 2 : 1, share: loopCount,
       limits: main?.limits,
       ioThreads: ioThreads)
     // The main thread logs what there is to say about the certificates and the members.
     let mainLog: Log = main == nil ? log : .silent
-    tls = try configuration.makeServerTLS(mainLog)
+    tls = try configuration.serverTLS(mainLog)
     members = UpstreamMembers(
       loop, configuration.upstream, tls: try UpstreamTLS(configuration.upstream, features, mainLog),
       via: main?.via ?? ViaMark(), ioThreads: ioThreads, connectionLimit: http.connectionLimit, seed: seed,
@@ -80,7 +80,7 @@ final class ProxyEngine: ProxyProgram {
         Tracer(queue, samplesPerMillion: ports.tracing.samplesPerMillion), loop)
     }
     recordRequests()
-    if configuration.includesMemberMetrics {
+    if configuration.pipeline.hasOwnHealth {
       pipeline.pages.metricsPort.extendMetrics = MemberMetrics(members).reply
     }
     if main == nil, loopCount > 1 { threads = ProxyThreads(self, count: loopCount, seed: seed, log: log) }
@@ -107,9 +107,9 @@ final class ProxyEngine: ProxyProgram {
   func prepare(_ done: @escaping ((any Error)?) -> Void) {
     source?.start { [self] failure in
       if let failure { return done(failure) }
-      do { if configuration.bindsEarly { try listen() } } catch { return done(error) }
+      do { if configuration.settings.compatibility.bindsEarly { try listen() } } catch { return done(error) }
       recoverOrdering { [self] in
-        do { if !configuration.bindsEarly { try listen() } } catch { return done(error) }
+        do { if !configuration.settings.compatibility.bindsEarly { try listen() } } catch { return done(error) }
         done(nil)
       }
     }
@@ -122,13 +122,17 @@ final class ProxyEngine: ProxyProgram {
     for url in configuration.metricsURLs {
       try server.http.listen(url, context: metrics, tls: tls, isReserved: true)
     }
-    if source != nil { configuration.logListening(log) }
+    if source != nil { log(configuration.wording.linesAtListening) }
   }
 
   private func configurePorts() {
+    let ports: ClientPortSettings = configuration.ports
     for context in server.contexts {
-      context.maxConcurrentStreams = configuration.maxConcurrentStreams
-      (context.pingPolicy, context.keepalive) = (configuration.pingPolicy, configuration.keepalive)
+      context.maxConcurrentStreams =
+        [0, .max].contains(ports.maxConcurrentStreams)
+        ? Limits.HTTP2.concurrentStreams : ports.maxConcurrentStreams
+      context.pingPolicy = PingPolicy(minTime: ports.keepAliveMinTime)
+      context.keepalive = Keepalive(interval: ports.keepAliveInterval, timeout: ports.keepAliveTimeout)
       context.setDate(unixSeconds: loop.wallSeconds)
     }
   }
@@ -168,8 +172,11 @@ final class ProxyEngine: ProxyProgram {
     }
     pipeline.sources.start()
     guard source != nil else { return }
-    configuration.logStart(log)
-    log(.notice, configuration.summary(members))
+    log(configuration.wording.linesAtStart)
+    log(
+      .notice,
+      configuration.summary(
+        members, mirror: pipeline.sources.mirrorHost.map { "the mirror has " + $0.contents }))
   }
 
   /// Sends what this turn produced. Bytes for one side may make the other side produce more, so it takes several rounds.
@@ -186,12 +193,6 @@ final class ProxyEngine: ProxyProgram {
   }
 
   // MARK: Reload
-
-  /// The flags that all these command lines have, and that a reload applies.
-  static let reloadableFlags: Set<String> = [
-    "access-log", "access-log-format", "max-open-requests-per-client", "max-requests-per-second-per-client",
-    "max-concurrent-streams", "grpc-keepalive-min-time", "grpc-keepalive-interval", "grpc-keepalive-timeout",
-  ]
 
   func reload(_ new: ProxyConfiguration, _ done: @escaping () -> Void) throws {
     // This is the only step that can fail after the check, so it comes first.

@@ -1,137 +1,99 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiscovery
+import EtcdDisk
 import EtcdDownstream
 import EtcdEvent
 import EtcdLifecycle
+import EtcdPlatform
 import EtcdTelemetry
 import EtcdTransport
 import EtcdUpstream
 import Glibc
 
-/// Runs `etcd proxy` until a signal.
-package func runProxy(
-  _ settings: UnifiedProxySettings, _ live: LiveConfiguration, log: Log, seed: UInt64,
-  complain: (String) -> Void
-) -> ProgramEnd {
-  signal(SIGUSR1, SIG_IGN)
-  return runProgram(live, CertificateUses(settings), log: log, complain: complain) { loop in
-    if let problem = HTTPServer.tooFewDescriptors() { throw ProxyFailure(problem) }
-    let usesServerRecords: Bool = settings.choosesServerRecords()
-    let configuration = try ProxyConfiguration(settings, usesServerRecords: usesServerRecords)
-    var flags: Set<String> = [
-      "endpoints", "initial-cluster", "endpoint-weights", "nearest-first", "failure-wait", "refresh-interval",
-      "dial-timeout", "drain-timeout", "drain-delay",
-    ]
-    func allowReload(_ apply: @escaping (ProxyConfiguration, @escaping () -> Void) throws -> Void) {
-      live.allowReload(of: flags) { (new: UnifiedProxySettings, done) in
-        guard new.endpoints.isEmpty == settings.endpoints.isEmpty,
-          new.base.initialCluster.isEmpty == settings.base.initialCluster.isEmpty
-        else {
-          throw ProxyFailure("another way of finding the members needs a restart or SIGUSR2")
-        }
-        try apply(ProxyConfiguration(new, usesServerRecords: usesServerRecords), done)
-      }
-    }
-    if settings.isTCP {
-      let program = try GatewayProgram(
-        loop, configuration, listenAddress: configuration.listenURLs[0].authority, seed: seed, log: log)
-      allowReload(program.reload)
-      return program
-    }
-    let engine = try ProxyEngine(loop, configuration, seed: seed, log: log)
-    engine.allowReloadOfTenants(live)
-    flags.formUnion(
-      ProxyEngine.reloadableFlags.union([
-        "readonly", "max-request-bytes", "max-response-bytes", "read-timeout", "write-timeout",
-        "dial-keepalive-time", "dial-keepalive-timeout", "permit-without-stream",
-      ]))
-    allowReload(engine.reload)
-    return engine
-  }
+/// A proxy whose configuration can change while it runs.
+protocol ReloadableProxy: ProxyProgram {
+  var source: EndpointSource? { get }
+  /// Either throws before it has changed anything, or calls `done` when the configuration is in effect.
+  func reload(_ new: ProxyConfiguration, _ done: @escaping () -> Void) throws
 }
 
-/// Runs `etcd --proxy on|readonly` until a signal. As etcd 3.4: etcdmain/etcd.go, startProxy.
+/// Runs a proxy until a signal.
 ///
-/// - Parameter seed: for the random waits between connection attempts.
-/// - Parameter companion: the lobby of a standby. Its configuration is a member's, and is reloaded as such.
+/// - Parameters:
+///   - seed: for the random waits between connection attempts.
+///   - complain: prints why the proxy cannot start.
+///   - companion: the lobby of a standby. Its configuration is a member's, and is reloaded as such.
 package func runProxy(
-  _ settings: Settings, _ configuration: LiveConfiguration, log: Log, seed: UInt64,
+  _ settings: ProxySettings, _ live: LiveConfiguration, log: Log, seed: UInt64, complain: (String) -> Void,
   companion: ProxyCompanion? = nil
 ) -> ProgramEnd {
   signal(SIGUSR1, SIG_IGN)
-  let log = log.named("etcdmain")
-  if let problem = HTTPServer.tooFewDescriptors() {
-    log(.critical, problem)
+  let wording: ProxyWording = settings.compatibility.wording
+  let log: Log = log.named(wording.logPackage)
+  log(wording.linesAtLaunch)
+  do {
+    let certificates: [CertificateUse] = try ProxyConfiguration.checked(settings).certificates
+    for warning in certificates.compactMap(\.misuse) { log(.warning, warning) }
+    return try runProgram(live, certificates, log: log, companion: companion) { loop in
+      let first = try ProxyConfiguration(settings, usesServerRecords: settings.startsWithServerRecords(log))
+      let program: any ReloadableProxy =
+        settings.isTCP
+        ? try GatewayProgram(loop, first, seed: seed, log: log)
+        : try ProxyEngine(loop, first, seed: seed, log: log)
+      (program as? ProxyEngine)?.allowReloadOfTenants(live)
+      follow(companion == nil ? live : nil, program, from: first, log: log)
+      return program
+    }
+  } catch {
+    wording.logsFailure ? log(.critical, "\(error)") : complain("\(error)")
     return .code(1)
   }
-  // A data directory with `proxy/` starts a proxy even without the flag.
-  let mode = settings.proxy == "readonly" ? "readonly" : "on"
-  log(
-    .notice, "proxy: \(mode) for the v2 API, the v3 API and its JSON form",
-    zap: ZapLine(.info, "v2 API proxy starting", LogField("mode", mode)))
-  return runProgram(
-    configuration, CertificateUses(proxy: settings), log: log, complain: { log(.critical, $0) },
-    companion: companion
-  ) { loop in
-    let engine = try ProxyEngine(loop, ProxyConfiguration(settings), seed: seed, log: log)
-    engine.allowReloadOfTenants(configuration)
-    let flags: Set<String> = ProxyEngine.reloadableFlags.union([
-      "proxy", "initial-cluster", "proxy-endpoint-weights", "proxy-nearest-first", "max-request-bytes",
-      "proxy-failure-wait", "proxy-refresh-interval", "proxy-dial-timeout", "proxy-read-timeout",
-      "proxy-write-timeout", "proxy-drain-timeout", "proxy-drain-delay",
-    ])
-    if companion == nil {
-      configuration.allowReload(of: flags) { (new: Settings, done) in
-        try engine.reload(ProxyConfiguration(new), done)
-      }
+}
+
+/// Reconfigures the proxy after a reload, and when DNS offers the other kind of SRV records.
+private func follow(
+  _ live: LiveConfiguration?, _ program: any ReloadableProxy, from first: ProxyConfiguration, log: Log
+) {
+  var current: ProxyConfiguration = first
+  let apply: (ProxySettings, Bool, @escaping () -> Void) throws -> Void = {
+    [unowned program] settings, usesServerRecords, done in
+    let new = try ProxyConfiguration(settings, usesServerRecords: usesServerRecords)
+    try program.reload(new, done)
+    current = new
+  }
+  program.source?.onOtherRecords = {
+    do { try apply(current.settings, !current.source.namesPeers) {} } catch {
+      log(.error, "the proxy cannot use the other SRV records: \(error)")
     }
-    return engine
+  }
+  live?.allowReload { new, done in
+    guard new.endpoints.isEmpty == first.settings.endpoints.isEmpty, new.listsPeers == first.settings.listsPeers
+    else {
+      throw ProxyFailure("another way of finding the members needs a restart or SIGUSR2")
+    }
+    try apply(new, current.source.namesPeers, done)
   }
 }
 
-/// Runs `etcd grpc-proxy start` until a signal.
-///
-/// - Parameter complain: prints why the proxy cannot start.
-package func runGRPCProxy(
-  _ settings: GRPCProxySettings, _ configuration: LiveConfiguration, log: Log, seed: UInt64,
-  complain: (String) -> Void
-) -> ProgramEnd {
-  if settings.skipsVerification {
-    log(
-      .warning,
-      "--insecure-skip-tls-verify was given, this grpc proxy process skips authentication of etcd server TLS "
-        + "certificates. This option should be enabled only for testing purposes.")
-  }
-  return runProgram(configuration, CertificateUses(settings), log: log, complain: complain) { loop in
-    let engine = try ProxyEngine(loop, ProxyConfiguration(settings), seed: seed, log: log)
-    engine.allowReloadOfTenants(configuration)
-    let flags: Set<String> = ProxyEngine.reloadableFlags.union([
-      "readonly", "endpoints", "endpoint-weights", "nearest-first", "endpoints-auto-sync-interval",
-      "max-send-bytes",
-      "max-recv-bytes", "dial-keepalive-time", "dial-keepalive-timeout", "permit-without-stream",
-      "drain-timeout", "drain-delay",
-    ])
-    configuration.allowReload(of: flags) { (new: GRPCProxySettings, done) in
-      try engine.reload(ProxyConfiguration(new), done)
-    }
-    return engine
+extension ProxySettings {
+  fileprivate var listsPeers: Bool { !initialCluster.isEmpty || compatibility.usesSavedPeers }
+
+  /// The kind of SRV records with which the proxy begins. It waits for DNS unless it can serve without.
+  fileprivate func startsWithServerRecords(_ log: Log) -> Bool? {
+    guard let records, recordKind != "server", compatibility.checksRecords == nil else { return nil }
+    let hasSavedPeers: Bool =
+      records.takesEitherKind && (try? localDisk.value.exists(dataDirectory + "/cluster")) == true
+    if features.mirror.isOn { return hasSavedPeers }
+    return records.awaitAnswer(needsTLS: callsWithTLS, isPatient: !hasSavedPeers, log).map { $0 == .members }
+      ?? hasSavedPeers
   }
 }
 
-/// Runs `etcd gateway start` until a signal.
-package func runGateway(
-  _ settings: GatewaySettings, _ configuration: LiveConfiguration, log: Log, seed: UInt64,
-  complain: (String) -> Void
-) -> ProgramEnd {
-  runProgram(configuration, CertificateUses(settings), log: log, complain: complain) { loop in
-    let program = try GatewayProgram(
-      loop, ProxyConfiguration(settings), listenAddress: settings.listenAddress, seed: seed, log: log)
-    let flags: Set<String> = [
-      "endpoints", "endpoint-weights", "nearest-first", "retry-delay", "drain-timeout", "drain-delay",
-    ]
-    configuration.allowReload(of: flags) { (new: GatewaySettings, done) in
-      try program.reload(ProxyConfiguration(new), done)
+extension Log {
+  func callAsFunction(_ notes: [ConfigNote]) {
+    for note in notes where sink.accepts(note.level ?? .info, package: package) {
+      sink.write(note.level ?? .info, package: package, message: note.message, fields: note.fields)
     }
-    return program
   }
 }

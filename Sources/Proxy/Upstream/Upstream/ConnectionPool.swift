@@ -1,8 +1,8 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdProxyHistory
+import EtcdSettings
 import EtcdTLS
 import EtcdTelemetry
 

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdProxyHistory
+import EtcdSettings
 import EtcdTLS
 
 /// Logs the changes of the endpoints' state. Programs wait for some of these lines, so each command line keeps its wording.
@@ -7,7 +8,7 @@ struct EndpointLog {
   let log: Log
   var settings: UpstreamSettings
 
-  private func log(as wording: UpstreamSettings.Wording) -> Log {
+  private func log(as wording: ProxyWording.Style) -> Log {
     settings.wordings.contains(wording) ? log : .silent
   }
   private var http: Log { log(as: .httpProxy).named("proxy/httpproxy") }

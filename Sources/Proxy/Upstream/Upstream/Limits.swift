@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 
 extension Limits {
   /// The HTTP proxy (`--proxy on` or `readonly`), and the forwarding that both proxies share.
@@ -107,6 +107,8 @@ extension Limits.ProxyHistory {
 }
 
 extension Limits.Upstream {
+  /// A proxy with a mirror begins to serve after this time, even if its first SRV lookup has not ended.
+  static var startLookupTime: TimeSpan { .seconds(2) }
   /// The pause between probes of an endpoint that gets few requests. With the member list and the other checks, an idle proxy stays
   /// below one request a second for each member.
   package static var idleProbeInterval: TimeSpan { .seconds(2) }

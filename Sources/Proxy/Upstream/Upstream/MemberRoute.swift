@@ -1,8 +1,8 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
+import EtcdSettings
 import EtcdWire
 
 /// The way of one request to a member. It chooses the member, waits for a connection, and chooses another member after a failure. Every

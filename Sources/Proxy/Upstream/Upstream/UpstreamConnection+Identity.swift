@@ -1,6 +1,6 @@
 import EtcdBase
-import EtcdConfig
 import EtcdHTTP
+import EtcdSettings
 import EtcdTelemetry
 
 extension UpstreamConnection {

@@ -1,9 +1,9 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
 import EtcdProxyHistory
+import EtcdSettings
 import EtcdTLS
 import EtcdTelemetry
 import EtcdTransport

@@ -1,9 +1,9 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
 import EtcdProxyHistory
+import EtcdSettings
 import EtcdTransport
 
 /// The endpoints of a proxy, their health, and a pool of connections to each.
@@ -61,6 +61,12 @@ package final class UpstreamMembers {
       pools.contains { $0 !== pool && $0.url == pool.url && table[$0.id]?.state.responds == true }
     }
     dialer.review = lateness.review(by:)
+    // An address that has left DNS may pass to another host, but not while the member there keeps answering.
+    resolver.fallback = { [weak self] host in
+      self?.availablePools.filter { $0.url.host == host }.reduce(into: []) {
+        $0.formUnion($1.endpoint.resolved)
+      } ?? []
+    }
     probeTimer = Timer(loop) { [unowned self] in probe() }
     ticker = Timer(loop, every: tickInterval) { [unowned self] in tick() }
   }
@@ -76,6 +82,7 @@ package final class UpstreamMembers {
   /// Applies reloaded settings. Open connections keep their keepalives.
   package func reconfigure(_ settings: UpstreamSettings) {
     (dialer.settings, log.settings) = (settings, settings)
+    tls.reconfigure(settings.endpointTLS)
     ticker?.every(tickInterval)
     for pool in pools { pool.rejection = nil }
     table.reconfigure(settings.timings, prefersNearest: settings.prefersNearest, at: now)

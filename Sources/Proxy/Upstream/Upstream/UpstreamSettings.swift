@@ -1,15 +1,13 @@
 import EtcdBase
 import EtcdHTTP
 import EtcdInternalClient
+import EtcdSettings
 import EtcdTLS
 
 /// The part of a `ProxyConfiguration` that says how members are probed, chosen and called.
 package struct UpstreamSettings: Sendable {
-  /// Each command line logs the state of its endpoints in its own words.
-  package enum Wording: Sendable { case httpProxy, grpcProxy, gateway }
-
   package var timings: EndpointTable.Timings
-  package var wordings: [Wording]
+  package var wordings: [ProxyWording.Style]
   /// Voters are probed with `GET /health`, which also reports alarms, instead of gRPC's health check.
   package var probesPage: Bool = false
   /// Clients make their own TLS connections to the members. The proxy has to find out whether an endpoint uses TLS, and may lack a
@@ -35,9 +33,9 @@ package struct UpstreamSettings: Sendable {
   package var endpointTLS: TLSSettings = TLSSettings()
   package var peerTLS: TLSSettings = TLSSettings()
   /// The files of `endpointTLS` are read at the start, so that a mistake shows.
-  package var checksEndpointTLS: Bool = true
+  package var certificateCheck: ProxyCompatibility.CertificateCheck = .calls
 
-  package init(failureWait: TimeSpan, dialTimeout: TimeSpan, _ wordings: [Wording]) {
+  package init(failureWait: TimeSpan, dialTimeout: TimeSpan, _ wordings: [ProxyWording.Style]) {
     (timings, self.dialTimeout, self.wordings) = (.init(failureWait: failureWait), dialTimeout, wordings)
   }
 }

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 import EtcdTLS
 import EtcdTransport
 
@@ -12,7 +12,7 @@ package final class UpstreamTLS {
   package let forwardsIdentity: Bool
   /// The certificate for endpoints is meant to have a common name, which members list in `--identity-proxies`.
   let needsListing: Bool
-  private let endpointSettings: TLSSettings
+  private var endpointSettings: TLSSettings
   private let peerSettings: TLSSettings
   private let log: Log
   private var made: [Side: TLSContext] = [:]
@@ -23,10 +23,11 @@ package final class UpstreamTLS {
   package init(_ settings: UpstreamSettings, _ features: ProxyFeatures, _ log: Log) throws {
     (forwardsIdentity, needsListing) = (features.forwardsIdentity, features.needsListing)
     (endpointSettings, peerSettings, self.log) = (settings.endpointTLS, settings.peerTLS, log)
-    if Self.namesFiles(endpointSettings), settings.checksEndpointTLS || forwardsIdentity {
+    if Self.namesFiles(endpointSettings), settings.certificateCheck == .calls || forwardsIdentity {
       _ = try context(.back1)
       _ = try context(.back2)
     }
+    if Self.namesFiles(endpointSettings), settings.certificateCheck == .metrics { _ = try context(.metrics) }
     if Self.namesFiles(peerSettings) { _ = try context(.peers) }
     if forwardsIdentity, !hasCommonName {
       throw ProxyFailure(
@@ -39,6 +40,20 @@ package final class UpstreamTLS {
         "proxy: the certificate \(endpointSettings.certFile) has a Common Name, which members would take for the user of every client. "
           + "Requests without credentials are therefore sent as anonymous ones. Use a certificate without a Common Name to avoid that."
       )
+    }
+  }
+
+  /// Only the names that an endpoint's certificate may have can change, with the kind of SRV records.
+  func reconfigure(_ settings: TLSSettings) {
+    guard
+      (settings.serverName, settings.alternativeName) != (
+        endpointSettings.serverName, endpointSettings.alternativeName
+      )
+    else { return }
+    endpointSettings = settings
+    for side in [Side.back1, .back2, .metrics] {
+      guard let former = made.removeValue(forKey: side) else { continue }
+      if (try? context(side)) == nil { made[side] = former }
     }
   }
 

@@ -117,6 +117,32 @@ final class LinuxNetwork: Network {
     return .success(found.filter { seen.insert($0).inserted })
   }
 
+  func serviceResponse(for name: String) -> Result<Bytes, DNSFailure> {
+    // The length field over TCP allows no more.
+    var response = Bytes(repeating: 0, count: Int(UInt16.max))
+    var reason: Int32 = 0
+    let count = Int(cshim_dns_query_services(name, &response, Int32(response.count), &reason))
+    if count >= 0 {
+      return count <= response.count
+        ? .success(Bytes(response[..<count])) : .failure(.malformed("it is truncated"))
+    }
+    // After a refusal (REFUSED or NOTIMP), glibc finally reports only that no server has replied, but the response is still in the buffer.
+    let isRefusal: Bool = response[2] & 0x80 != 0 && [4, 5].contains(response[3] & 15)
+    return switch reason {
+    case HOST_NOT_FOUND: .failure(.noSuchHost)
+    case NO_DATA: .failure(.noRecords)
+    case _ where isRefusal: .failure(.refused)
+    case TRY_AGAIN: .failure(.temporary("the name server does not answer, or cannot say"))
+    default: .failure(.temporary("the name server refuses or fails"))
+    }
+  }
+
+  func searchList() -> (domains: [String], dots: Int) {
+    var text = Bytes(repeating: 0, count: 2_048)
+    let dots = Int(cshim_dns_search_list(&text, Int32(text.count)))
+    return (String(utf8: text.prefix { $0 != 0 }).split(separator: " ").map(String.init), dots)
+  }
+
   func name(of address: SocketAddress) -> String? { Resolver.name(of: address, flags: NI_NAMEREQD) }
 }
 

@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
+import EtcdSettings
 import EtcdTransport
 
 /// Writes a line for each request of a client when it is over (`--access-log`).

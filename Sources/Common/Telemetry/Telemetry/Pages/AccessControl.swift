@@ -1,6 +1,6 @@
 import EtcdBase
-import EtcdConfig
 import EtcdHTTP
+import EtcdSettings
 
 /// Restricts the pages of the client port by the host name of a request and by the origin of a web page.
 /// As etcd 3.4: embed/serve.go, accessController, and etcdserver/server_access_control.go.
@@ -13,11 +13,18 @@ package struct AccessControl: Sendable {
   /// The header fields for replies that any origin may read.
   private let openFields: HeaderList = AccessControl.fields(allowing: "*")
 
-  package init(_ settings: Settings) {
+  package init(_ settings: ClientPortSettings) {
     hosts = Set(settings.hostWhitelist)
-    origins = Set(settings.corsOrigins)
+    origins = Set(settings.corsOrigins.flatMap { [$0, Self.asBrowsersSend($0)] })
     allowsAnyHost = hosts.isEmpty || hosts.contains("*")
     allowsAnyOrigin = origins.contains("*")
+  }
+
+  /// Browsers write an origin in lower case, and without the default port (RFC 6454, section 6.2).
+  private static func asBrowsersSend(_ origin: String) -> String {
+    let text: String = origin.lowercased()
+    let port: String = text.hasPrefix("https://") ? ":443" : text.hasPrefix("http://") ? ":80" : ""
+    return text.hasSuffix(port) ? String(text.dropLast(port.count)) : text
   }
 
   /// True if requests without TLS may name this host.
@@ -63,9 +70,17 @@ package struct AccessControl: Sendable {
   ///
   /// Browsers send forms and plain text to any host without a preflight request, and only hide the reply from the web page. So a
   /// foreign page's reads are served, as in etcd, but anything that may change data must be refused here.
-  package func admits(_ exchange: Exchange, _ log: Log) -> Bool {
+  ///
+  /// - Parameter usesTags: web pages may send `If-None-Match`, and read `ETag` and the fields beside it.
+  package func admits(_ exchange: Exchange, _ log: Log, usesTags: Bool = false) -> Bool {
     guard admitsHost(exchange, log) else { return false }
     if let fields = fields(for: exchange) { exchange.replyFields = fields }
+    if usesTags, exchange.headers.contains("origin"), let origin = allowedOrigin(exchange.headers["origin"]) {
+      exchange.replyFields = Self.fields(allowing: origin, headers: ", if-none-match")
+      exchange.replyFields.append([
+        "access-control-expose-headers": "etag, etcd-revision, etcd-stale-seconds", "vary": "origin",
+      ])
+    }
     if exchange.method == .options {
       exchange.respond(200)
       return false
@@ -111,10 +126,10 @@ package struct AccessControl: Sendable {
     """
   }
 
-  private static func fields(allowing origin: String) -> HeaderList {
+  private static func fields(allowing origin: String, headers: String = "") -> HeaderList {
     [
       "access-control-allow-methods": "POST, GET, OPTIONS, PUT, DELETE", "access-control-allow-origin": origin,
-      "access-control-allow-headers": "accept, content-type, authorization",
+      "access-control-allow-headers": "accept, content-type, authorization" + headers,
     ]
   }
 }

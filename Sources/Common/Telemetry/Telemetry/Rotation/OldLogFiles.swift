@@ -1,8 +1,8 @@
 import EtcdBase
 import EtcdCompression
-import EtcdConfig
 import EtcdEvent
 import EtcdPlatform
+import EtcdSettings
 import Glibc
 
 /// The full files of a rotated log: `etcd-2026-12-22T16-05-59.123.log` beside `etcd.log`, compressed with `.gz` behind it.

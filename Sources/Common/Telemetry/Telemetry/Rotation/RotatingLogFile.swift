@@ -1,6 +1,6 @@
 import EtcdBase
-import EtcdConfig
 import EtcdPlatform
+import EtcdSettings
 import Synchronization
 
 /// A log file that gets a new name when it is full, and begins anew. Any thread may write.

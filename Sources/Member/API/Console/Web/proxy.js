@@ -27,10 +27,12 @@ export class ProxyView {
     show(this.state, sign(kind), h('h1', null, title), lines.map(line => h('p', null, line)))
   }
 
-  draw({ mode, endpoints, mirror, lastReload, findings: [worst, ...others] }) {
-    this.drawState(worst?.severity ?? 'good', `The proxy ${worst?.text ?? 'is healthy'}`, others.map(({ text }) => `It ${text}.`))
+  draw({ mode, endpoints, mirror, lastReload, findings }) {
+    const worst = findings.find(({ severity }) => severity !== 'note')
+    this.drawState(worst?.severity ?? 'good', `The proxy ${worst?.text ?? 'is healthy'}`, findings.filter(each => each !== worst).map(({ text }) => `It ${text}.`))
     show(this.summary, h('dl.facts', null, fact('Mode', mode.join(', ')),
       mirror && [fact('Mirror', mirror.state), fact('Mirror age', 'ageSeconds' in mirror ? `at most ${duration(mirror.ageSeconds)}` : 'unknown')],
+      mirror?.prefixes?.map(({ prefix, keys }) => fact(prefix === 'all' ? 'Mirrored keys' : `Mirrored keys under ${prefix}`, keys === undefined ? 'no copy yet' : count(keys))),
       fact('Last reload', lastReload ? `${lastReload.succeeded ? 'succeeded' : 'failed'} ${ago(lastReload.ageSeconds)}` : 'none')))
     const total = endpoints.reduce((sum, { requests }) => sum + requests, 0)
     show(this.endpoints, h('header', null, h('h2', null, plural(endpoints.length, 'endpoint')), h('span.quiet.small', null, 'requests of the last 1 to 2 minutes')),

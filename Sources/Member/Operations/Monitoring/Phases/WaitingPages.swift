@@ -28,7 +28,7 @@ package struct WaitingPages {
 
   package init(_ settings: Settings, status: @escaping () -> MemberStatus) {
     (usesJoin, self.status) = (settings.join.isOn, status)
-    access = AccessControl(settings)
+    access = AccessControl(settings.clientPorts)
   }
 
   private var reason: String { status().activity ?? "the member is starting" }

@@ -3,6 +3,7 @@ import EtcdCertificateExpiry
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInterfaces
+import EtcdMonitoring
 import EtcdPeers
 import EtcdStateMachine
 import EtcdTLS

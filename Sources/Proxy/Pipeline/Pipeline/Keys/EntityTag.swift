@@ -1,5 +1,3 @@
-import EtcdHTTP
-
 /// The `ETag` of a `KeyPage`.
 struct EntityTag: Equatable {
   /// Covers the keys, values and revisions. Revisions alone would not do, because a restored cluster assigns them again.
@@ -11,9 +9,9 @@ struct EntityTag: Equatable {
 
   var text: String { "\"\(digest)\(revision.map { ".\($0)" } ?? "")\"" }
 
-  /// The tags in `If-None-Match`. The quotes are optional, since a shell easily removes them.
-  static func known(in headers: HeaderList) -> [EntityTag] {
-    headers.values("if-none-match").flatMap { $0.split { ", \t\"".contains($0) } }.filter { $0 != "W/" }.map {
+  /// Parses values of `If-None-Match`. The quotes are optional, since a shell easily removes them.
+  static func known(in lists: [String]) -> [EntityTag] {
+    lists.flatMap { $0.split { ", \t\"".contains($0) } }.filter { $0 != "W/" }.map {
       word in
       let digest = word.prefix { $0 != "." }
       return EntityTag(digest: String(digest), revision: Int64(word.dropFirst(digest.count + 1)))

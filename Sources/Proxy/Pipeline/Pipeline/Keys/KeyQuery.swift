@@ -7,6 +7,8 @@ struct KeyQuery {
   private var key: Bytes
   private(set) var isPrefix: Bool = false
   private(set) var wait: TimeSpan = .zero
+  /// Stands for `If-None-Match`, which caches withhold.
+  private(set) var tags: String = ""
   private var limit: Int = Limits.KeyReads.defaultPageKeys
   /// 0 for the current one.
   private var revision: Int64 = 0
@@ -54,6 +56,7 @@ struct KeyQuery {
       try Self.require(text.isEmpty || text == "true", "prefix takes no value, as in /kv/app/?prefix")
       isPrefix = true
     case "after": after = value
+    case "etag": tags = text
     case "limit":
       limit = Int(text) ?? 0
       try Self.require(
@@ -67,7 +70,8 @@ struct KeyQuery {
       }
       wait = span
     default:
-      throw Self.invalid("unknown parameter \(goQuoted(name)); use key, prefix, limit, after, revision or wait")
+      throw Self.invalid(
+        "unknown parameter \(goQuoted(name)); use key, prefix, limit, after, revision, wait or etag")
     }
   }
 

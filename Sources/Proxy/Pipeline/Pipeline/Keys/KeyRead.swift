@@ -48,7 +48,7 @@ final class KeyRead: Listed {
     self.calls = calls
     self.reads = reads
     credentials = calls.exchange.headers["authorization"].flatMap { BasicCredentials($0) }
-    knownTags = EntityTag.known(in: calls.exchange.headers)
+    knownTags = EntityTag.known(in: calls.exchange.headers.values("if-none-match") + [query.tags])
   }
 
   private var exchange: Exchange { calls.exchange }
@@ -107,7 +107,8 @@ final class KeyRead: Listed {
       if page.isEmpty, !query.isPrefix {
         return exchange.failKeyRead(RPCStatus(.notFound, "etcdproxy: key not found"))
       }
-      if known != nil { return exchange.respond(304) }
+      // A cache takes a 304 for an error unless it has sent a condition.
+      if known != nil { return exchange.respond(exchange.headers.contains("if-none-match") ? 304 : 204) }
       let body = page.body(for: query)
       exchange.respond(200, ["content-type": body.type], body: body.bytes)
     }

@@ -1,5 +1,5 @@
 import EtcdBase
-import EtcdConfig
+import EtcdSettings
 
 /// One record for each endpoint of a proxy. It decides where a request goes, when an endpoint is probed, and when its connections are
 /// given up. All three proxies use it, and it does no I/O.

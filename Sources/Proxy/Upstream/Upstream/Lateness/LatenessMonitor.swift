@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
+import EtcdSettings
 
 /// Notices within tens of milliseconds that a member has stopped responding. Each step needs more evidence than the one before:
 ///

@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdDiscovery
 import EtcdInternalClient
+import EtcdSettings
 
 /// The part of a `ProxyConfiguration` that says how the proxy finds its cluster.
 package struct ClusterSource: Sendable {
@@ -14,7 +14,7 @@ package struct ClusterSource: Sendable {
   }
 
   package var seeds: Seeds
-  /// No flag of the HTTP proxy names a cluster.
+  /// No flag names a cluster, so the saved peers apply.
   package var isDefault: Bool = false
   /// The pause between two reads of the member list. If the seeds are client ports, zero means that it is never read.
   package var refreshInterval: TimeSpan = .zero
@@ -50,8 +50,8 @@ package struct ClusterSource: Sendable {
       switch seeds {
       case .endpoints(let texts): ["endpoints"] + texts.sorted()
       case .peers: ["peers"] + peers.map(\.text).sorted()
-      case .query(.clientRecords(let domain, let name, _)), .query(.peerRecords(let domain, let name, _)):
-        ["srv", domain, name]
+      case .query(.clientRecords(let records, _)), .query(.peerRecords(let records)):
+        ["srv", records.domain, records.serviceName]
       case .query(.token(let settings)): ["token", settings.tokenText] + settings.registry.endpoints.sorted()
       case .query(.join(.name(let name, let port, _, _), _)): ["name", name, String(port)]
       case .query(.join(.urls(let urls), _)): ["peers"] + urls.map(\.text).sorted()

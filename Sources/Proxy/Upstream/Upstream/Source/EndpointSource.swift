@@ -1,10 +1,10 @@
 import EtcdBase
-import EtcdConfig
 import EtcdDiscovery
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
 import EtcdProxyHistory
+import EtcdSettings
 import EtcdWire
 
 /// Tells `UpstreamMembers` which endpoints there are, in all three proxies:
@@ -13,10 +13,12 @@ import EtcdWire
 ///
 /// Peer ports always lead through the member list, and client ports do so with auto-sync.
 package final class EndpointSource {
+  /// The domain now has the other kind of SRV records. The owner responds with `reconfigure`.
+  package var onOtherRecords: () -> Void = {}
   private let members: UpstreamMembers
   private var source: ClusterSource
   /// Nil if the seeds are client ports.
-  private let list: MemberListSource?
+  private var list: MemberListSource?
   private var lookup: EndpointLookup?
   /// The client ports that the flags or DNS name. Only these can introduce another cluster.
   private var configured: [MemberEndpoint] = []
@@ -26,6 +28,7 @@ package final class EndpointSource {
   private lazy var client: Client = Client(OwnCalls(members, ClientSettings(endpoints: [])))
   private var sync: MemberSync?
   private var startTimer: Timer?
+  private var outageTimer: Timer?
   private lazy var reviewTimer: Timer = Timer(members.loop) { [unowned self] in review() }
   private var onStart: (((any Error)?) -> Void)?
 
@@ -48,21 +51,31 @@ package final class EndpointSource {
   package func start(_ done: @escaping ((any Error)?) -> Void) {
     onStart = done
     reviewTimer.once(after: Limits.Upstream.lookupInterval)
+    if source.startsWithoutEndpoints, source.query?.records != nil {
+      outageTimer = Timer(members.loop, after: Limits.Upstream.startLookupTime) { [unowned self] in
+        onStart.take()?(nil)
+      }
+    }
+    do { try begin() } catch { onStart.take()?(error) }
+  }
+
+  private func begin() throws {
     scheduleSync()
-    do {
-      if let listed = try source.listedEndpoints() { return configure(listed) }
-      if let query = source.query { try follow(query) }
-    } catch { return onStart.take()?(error) ?? () }
+    if let listed = try source.listedEndpoints() { return configure(listed) }
+    if let query = source.query { try follow(query) }
     // Without a confirmed cluster, the first read of the member list waits briefly for the lookup.
-    let waits: Bool = lookup != nil && (members.history.choice.doubt != nil || source.joinTarget != nil)
+    let waits: Bool =
+      lookup != nil
+      && (members.history.choice.doubt != nil || source.joinTarget != nil || list?.hasPeers == false)
     startTimer = Timer(members.loop, after: waits ? Limits.ProxyHistory.surveyTime : .zero) { [list] in
       list?.read()
     }
   }
 
-  /// Applies reloaded settings. Of the flags that name the cluster, only the lists may have changed.
+  /// Applies reloaded settings. Of the flags that name the cluster, only the lists and the kind of SRV records may have changed.
   package func reconfigure(_ new: ClusterSource) throws {
     let (listed, former) = (try new.listedEndpoints(), exchange(&source, with: new))
+    if new.namesPeers != former.namesPeers { return try changeRecords() }
     if let list { return list.reconfigure(new) }
     let hasMoved: Bool = new.digest != former.digest
     if hasMoved { members.history.reconfigure(new, (listed ?? configured).map(\.url)) }
@@ -70,7 +83,23 @@ package final class EndpointSource {
     if hasMoved || new.refreshInterval != former.refreshInterval { scheduleSync() }
   }
 
+  /// The endpoints stay in use until the other records have led to new ones.
+  private func changeRecords() throws {
+    members.log.log(.notice, "proxy: DNS now names the members' \(source.namesPeers ? "peer" : "client") ports")
+    list?.close()
+    configured = []
+    members.history.choice.replace(.peers, by: [])
+    members.history.choice.replace(.dns, by: [])
+    members.history.vouch(for: nil)
+    list =
+      source.namesPeers
+      ? MemberListSource(members, source, InitialPeers(), endpoints: endpoints.isEmpty ? nil : endpoints) : nil
+    list?.onAttempt = { [unowned self] in use($0) }
+    try begin()
+  }
+
   package func close() {
+    outageTimer = nil
     (lookup, sync, startTimer, onStart) = (nil, nil, nil, nil)
     reviewTimer.cancel()
     list?.close()
@@ -79,12 +108,18 @@ package final class EndpointSource {
   private func follow(_ query: EndpointQuery) throws {
     // The token has been read, at this start or an earlier one.
     if case .token = query, members.history.choice.configured?.isEmpty != true { return }
-    let lookup = try EndpointLookup(query, members.loop, log: members.log.log)
+    let lookup = try EndpointLookup(
+      query, members.loop, longestRetry: source.refreshInterval > .zero ? source.refreshInterval : nil,
+      log: members.log.log)
     self.lookup = lookup
+    // The change releases this lookup, which is still at work.
+    lookup.onOtherRecords = { [unowned self, weak lookup] in
+      members.loop.post { [weak self, weak lookup] in if lookup != nil { self?.onOtherRecords() } }
+    }
     if let list {
       lookup.onChange = { list.remember(EndpointLookup.urls($0)) }
       lookup.onAnswer = { [unowned self, unowned lookup] in
-        list.answered(lookup.answer, named: lookup.named)
+        list.answered(lookup.answer, named: lookup.named, isGuess: lookup.isGuess)
         if startTimer?.isRunning == true { startTimer?.once(after: .zero) }
       }
       return

@@ -1,7 +1,7 @@
 import EtcdBase
-import EtcdConfig
 import EtcdDiscovery
 import EtcdProxyHistory
+import EtcdSettings
 
 /// What a proxy knows about its cluster when it starts.
 ///
@@ -16,8 +16,13 @@ package struct InitialPeers {
   private(set) var doubt: HistoryChoice<EndpointURL>.Doubt?
   let state: SavedState?
 
+  /// For a running proxy that changes to peer records.
+  init() { state = nil }
+
   /// Writes nothing, but blocks while it waits for a discovery token or SRV records.
-  package init(_ source: ClusterSource, seed: UInt64, _ log: Log) throws {
+  ///
+  /// - Parameter isTrial: it does not ask for either.
+  package init(_ source: ClusterSource, seed: UInt64, isTrial: Bool = false, _ log: Log) throws {
     let kept: [EndpointURL]? = source.savesPeers ? try source.clusterFile?.read() : []
     state = source.directory.map { SavedState(directory: $0, source, sharedPeers: kept, log: log) }
     guard let state, let file = source.clusterFile else {
@@ -37,7 +42,9 @@ package struct InitialPeers {
     if kept != nil {
       log(.notice, "proxy: ignoring the peers in \(goQuoted(file.path)), which were saved for other flags")
     }
-    if source.joinTarget != nil { return }
+    if isTrial, case .token(let settings)? = source.query { try checkTokenSettings(settings) }
+    let followsRecords: Bool = source.startsWithoutEndpoints && source.query?.records?.takesEitherKind == true
+    if source.joinTarget != nil || followsRecords || isTrial && source.query != nil { return }
     if case .peers(let text) = source.seeds {
       do { urls = try peerURLs(text) } catch { throw ProxyFailure(error.text) }
     }

@@ -23,6 +23,10 @@ struct JoinScope {
 
   /// The current answer; nil before the first.
   var named: Set<EndpointURL>?
+  /// The answer may be a load balancer's address in place of SRV records, so it does not rule out other addresses by itself.
+  var isGuess: Bool = false {
+    didSet { if isGuess, covered == nil { hasOnlySeeds = true } }
+  }
   private let isDNSName: Bool
   private var hasOnlySeeds: Bool
   /// The peer URLs of the last member list of whose voters the name listed a majority.
@@ -47,7 +51,9 @@ struct JoinScope {
     foreign.formIntersection(results.map(\.peer))
     judge(replies, by: listed.isEmpty ? replies.filter { trusted[$0.key] != nil } : listed)
     for (peer, reply) in listed where isDNSName && !foreign.contains(peer) { measureCoverage(of: reply.list) }
-    trusted = replies.filter { !foreign.contains($0.key) && isInScope($0.key, $0.value) }
+    trusted = replies.filter {
+      !foreign.contains($0.key) && isInScope($0.key, $0.value, isUnlisted: isGuess && listed.isEmpty)
+    }
     if !trusted.isEmpty {
       peersByClient = trusted.values.reduce(into: [:]) { $0.merge($1.list.peersByClient) { $0.union($1) } }
     }
@@ -71,10 +77,12 @@ struct JoinScope {
     return !current.isDisjoint(with: peers)
   }
 
-  private func isInScope(_ peer: EndpointURL, _ reply: PeerSurvey.Reply) -> Bool {
+  /// - Parameter isUnlisted: the answer counts as an empty one.
+  private func isInScope(_ peer: EndpointURL, _ reply: PeerSurvey.Reply, isUnlisted: Bool) -> Bool {
     guard !hasOnlySeeds, let named, !named.contains(peer) else { return true }
     guard trusted[peer]?.identity.conflicts(with: reply.identity) == false else { return false }
-    return named.isEmpty ? reply.list.peerURLs == covered : !named.isDisjoint(with: reply.list.peerURLs)
+    return named.isEmpty || isUnlisted
+      ? reply.list.peerURLs == covered : !named.isDisjoint(with: reply.list.peerURLs)
   }
 
   private mutating func judge(

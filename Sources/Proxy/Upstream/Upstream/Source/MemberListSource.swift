@@ -1,8 +1,8 @@
 import EtcdBase
-import EtcdConfig
 import EtcdDiscovery
 import EtcdEvent
 import EtcdProxyHistory
+import EtcdSettings
 import EtcdTLS
 import EtcdTransport
 
@@ -32,7 +32,12 @@ final class MemberListSource {
   /// What the log has said last.
   private var logged: (cluster: UInt64?, failure: String?, warning: String?)
 
-  init(_ members: UpstreamMembers, _ source: ClusterSource, _ initial: InitialPeers) {
+  /// - Parameter endpoints: in use until the first list is read.
+  init(
+    _ members: UpstreamMembers, _ source: ClusterSource, _ initial: InitialPeers,
+    endpoints: [MemberEndpoint]? = nil
+  ) {
+    self.endpoints = endpoints
     (self.members, self.source, remembered) = (members, source, (initial.shared ?? [], []))
     schedule = MemberListSchedule(peers: initial.urls, interval: source.refreshInterval)
     saved = initial.shared.map { $0 == initial.urls ? $0 : [] }
@@ -43,6 +48,7 @@ final class MemberListSource {
     updateFallback()
   }
 
+  var hasPeers: Bool { !schedule.peers.isEmpty }
   private var history: UpstreamHistory { members.history }
   private var log: Log { members.log.log }
 
@@ -76,11 +82,12 @@ final class MemberListSource {
   }
 
   /// Keeps the configured sites of the history equal to the current answer for the name or token in the flags.
-  func answered(_ peers: [EndpointURL], named: Set<EndpointURL>?) {
+  func answered(_ peers: [EndpointURL], named: Set<EndpointURL>?, isGuess: Bool) {
     history.choice.configured = Set(peers)
     if case .token? = source.query { history.saved?.note(tokenPeers: peers) }
     if let former = scope {
       scope?.named = named
+      scope?.isGuess = isGuess
       if former.named != named { doubt(isUrgent: false) }
       // Addresses of pods change hands within seconds, so a cluster counts only if a later lookup still lists its address.
       history.vouch(for: Set(history.choice.identitiesAtConfiguredSites))

@@ -1,9 +1,9 @@
 import EtcdBase
-import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
 import EtcdProxyHistory
+import EtcdSettings
 import EtcdWire
 
 /// The stage of an `EndpointSource` that reads the member list from client ports. A reload replaces it, because a reply may then come

@@ -50,9 +50,11 @@ void cshim_release_program_pages(void);
 /// Makes a page fault in the program's code map at most this many bytes, rounded up to whole pages.
 void cshim_limit_fault_around(size_t bytes);
 
-/// Asks the name servers of /etc/resolv.conf for the records of a kind (33: SRV), with its search list. The answer's
-/// length, which may be beyond `room`; or -1 and a `reason` of netdb.h (HOST_NOT_FOUND ...). Blocks.
-int cshim_dns_search(const char *name, int kind, unsigned char *answer, int room, int *reason);
+/// Asks the name servers of /etc/resolv.conf for the SRV records of exactly this name. The answer's length, which may be beyond
+/// `room`; or -1 and a `reason` of netdb.h (HOST_NOT_FOUND ...). Blocks.
+int cshim_dns_query_services(const char *name, unsigned char *answer, int room, int *reason);
+/// Writes the search domains, separated by spaces, and returns `ndots`.
+int cshim_dns_search_list(unsigned char *text, int room);
 
 /// `getaddrinfo` that asks DNS for the name as written first, and then applies the search list only if `may_search`. Blocks.
 struct addrinfo;

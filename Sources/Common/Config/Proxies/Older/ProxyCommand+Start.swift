@@ -1,0 +1,69 @@
+import EtcdBase
+
+/// `etcd gateway` or `etcd grpc-proxy`: a command whose only subcommand is `start`. Reads no environment variables.
+///
+/// As etcd 3.4: etcdmain/gateway.go, etcdmain/grpc_proxy.go.
+extension ProxyCommand {
+  /// - Parameter words: the arguments that follow the command's name.
+  func outcome(_ words: ArraySlice<Argument>, _ input: ConfigInput) -> ConfigOutcome {
+    var target: ProxyCommandLine = defaults
+    var parser = FlagParser(flags, .pflag)
+    let operands: [Argument]
+    do throws(FlagParser<ProxyCommandLine>.Stop) {
+      operands = try parser.parse(Array(words), into: &target)
+    } catch {
+      switch error {
+      case .help:
+        return .exit(
+          code: 0, standardOutput: words.contains("start") ? help : overview, standardError: "")
+      case .malformed(let text): return malformed(text, parser.suggestion)
+      }
+    }
+    guard operands.first == "start" else {
+      if operands.isEmpty, let flag = parser.given.first {
+        return malformed("unknown flag: --\(flag.name) (it belongs to `etcd \(name) start`)")
+      }
+      // As in cobra, an unknown subcommand is no error.
+      let meant: String = operands.first.map { didYouMean($0.text, ["start"]) } ?? ""
+      return .exit(
+        code: 0, standardOutput: overview,
+        standardError: meant.isEmpty ? "" : "unknown command \(goQuoted(operands[0].text))\(meant)\n")
+    }
+    for flag in parser.given { target.origins[flag.name] = .flag }
+    do throws(ConfigFailure) {
+      if !target.configFile.isEmpty { try ProxyFile(path: target.configFile).read(input, into: &target) }
+      if let conflict = verify(target) ?? target.faultOfAddresses ?? target.faultOfSharedValues {
+        throw .bare(conflict)
+      }
+      target.warnings = try Restriction.checkEnvironment(
+        input, of: target.proxyFeatures, reason: "`etcd \(name)` reads no variables")
+    } catch { return .exit(code: 1, standardOutput: "", standardError: error.text + "\n") }
+    target.warnings += target.warningsOfGRPCProxy
+    target.logging.logger = LogFormat.zap.rawValue
+    return target.printsConfig ? target.proxySettings.printed : target.outcome
+  }
+
+  /// As in etcd 3.4, the error comes before the usage and after it.
+  private func malformed(_ text: String, _ suggestion: String = "") -> ConfigOutcome {
+    .exit(code: 1, standardOutput: "", standardError: "Error: \(text)\n\(usage)\n\(text)\(suggestion)\n")
+  }
+
+  private var usage: String {
+    """
+    Usage:
+
+      etcd \(name) start [flags]
+        \(purpose)
+
+      etcd \(name) start -h | --help
+        Print every flag with its default.
+
+    """
+  }
+
+  private var overview: String { "\(name) related command\n\n\(usage)" }
+
+  private var help: String {
+    usage + "\nFlags:\n" + flags.map { Help.entry($0.name, $0.defaultText, $0.help) }.joined()
+  }
+}

@@ -1,0 +1,90 @@
+import EtcdBase
+
+/// `etcd --proxy on|readonly`. As etcd 3.4: etcdmain/etcd.go, startProxy.
+extension Settings {
+  package var proxySettings: ProxySettings {
+    var settings: ProxySettings = ProxyCommand.proxy.defaults.given
+    settings.initialCluster = initialCluster
+    settings.join = join.text
+    settings.discovery = discovery
+    if !discovery.domain.isEmpty { settings.recordKind = "server" }
+    settings.dataDirectory = dataDirectory + "/proxy"
+    settings.hasDirectory = true
+    settings.timings = proxyTimings
+    settings.timings.hasFailureWait = isSet("proxy-failure-wait")
+    settings.timings.hasWriteTimeout = isSet("proxy-write-timeout")
+    settings.listenAddresses = listenClientURLs.map(\.text)
+    settings.metricsAddresses = listenMetricsURLs.map(\.text)
+    settings.clientPorts = clientPorts
+    settings.features = proxyFeatures
+    // A data directory with `proxy/` starts a writable proxy even without the flag.
+    settings.features.isReadOnly = proxy == "readonly"
+    if !proxyFeatures.mirror.isOn { settings.features.mirror.stale = "never" }
+    if isSet("max-request-bytes") {
+      settings.maxRequestBytes = maxRequestBytes + Limits.Request.grpcOverheadBytes
+    }
+    if isSet("advertise-client-urls") { settings.advertisedURLs = advertiseClientURLs.map(\.text) }
+    settings.drain = drain
+    settings.logging = logging
+    settings.compatibility.usesSavedPeers =
+      !join.isOn && !discovery.usesToken && discovery.domain.isEmpty
+      && (!isSet("initial-cluster") || initialCluster.isEmpty)
+    settings.compatibility.servesKeys = false
+    settings.compatibility.pairFolder = "/clientCerts"
+    translateTLS(into: &settings)
+    translateLogLines(into: &settings.compatibility.wording, handlesCalls: proxyFeatures.handlesCalls)
+    return settings
+  }
+
+  /// The same flags serve both directions. Without client TLS files, the peer files are used for the members' client ports too.
+  private func translateTLS(into settings: inout ProxySettings) {
+    let usesPeerFiles: Bool =
+      clientTLS.isEmpty && clientTLS.trustedCAFile.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
+    settings.tls = tls
+    if (listenClientURLs + listenMetricsURLs).contains(where: \.scheme.isSecure) {
+      settings.clientTLS = clientTLS
+    }
+    settings.memberTLS = (usesPeerFiles ? peerTLS : clientTLS).outgoingFiles
+    settings.skipsVerification = clientTLS.isAutomatic
+    settings.peerTLS = peerTLS.outgoingFiles
+    settings.peerTLS.isAutomatic = peerTLS.isAutomatic
+    // Any peer TLS flag selects TLS for the name.
+    if case .name(_, _, true, _)? = join.target, settings.peerTLS == TLSFiles() {
+      settings.peerTLS.requiresClientCertificate = true
+    }
+    let peerFlag = peerTLS.certificateFlag(prefix: "--peer-")
+    settings.compatibility.wording.peerCertificate = peerFlag
+    settings.compatibility.wording.memberCertificate =
+      usesPeerFiles ? peerFlag : clientTLS.certificateFlag(prefix: "--")
+  }
+
+  private func translateLogLines(into wording: inout ProxyWording, handlesCalls: Bool) {
+    let (mode, isZap) = (proxy == "readonly" ? "readonly" : "on", logging.format == .zap)
+    wording.styles = handlesCalls ? [.httpProxy, .grpcProxy] : [.httpProxy]
+    wording.portsPackage = "embed"
+    wording.logsFailure = true
+    wording.linesAtLaunch = [
+      isZap
+        ? ConfigNote(level: .info, message: "v2 API proxy starting", fields: [LogField("mode", mode)])
+        : ConfigNote(level: .notice, message: "proxy: \(mode) for the v2 API, the v3 API and its JSON form")
+    ]
+    let started: String = "v2 proxy started listening on client requests"
+    wording.linesAtStart = listenClientURLs.map {
+      ConfigNote(
+        level: .info, message: isZap ? started : "\(started) on \(goQuoted($0.text))",
+        fields: isZap ? [LogField("host", $0.text)] : [])
+    }
+  }
+}
+
+extension ProxySettings {
+  /// `etcd proxy` needs a flag that names the cluster, so `--print-config` lists the peers that the proxy has saved.
+  func withSavedPeers(_ input: ConfigInput) -> ProxySettings {
+    guard compatibility.usesSavedPeers, let saved = try? input.readFile(dataDirectory + "/cluster").get(),
+      let peers = (try? JSONValue(parsing: saved))?["PeerURLs"]?.array?.compactMap(\.string), !peers.isEmpty
+    else { return self }
+    var settings: ProxySettings = self
+    settings.initialCluster = peers.enumerated().map { "peer\($0 + 1)=\($1)" }.joined(separator: ",")
+    return settings
+  }
+}

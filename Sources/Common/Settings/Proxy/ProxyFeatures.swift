@@ -1,0 +1,57 @@
+/// What a proxy does besides forwarding.
+package struct ProxyFeatures: Sendable, Equatable {
+  /// Only requests that read may pass.
+  package var isReadOnly = false
+  /// Clients share watches, lease renewals and replies to serializable reads.
+  package var sharesCalls = false
+  /// Put in front of every key of every v3 request. Empty: none.
+  package var namespace = ""
+  /// Clients of the namespace see only its own leases, and cannot administer the cluster.
+  package var isolatesNamespace: Bool = false
+  /// Members get the name in each client's certificate, and apply the permissions of that user.
+  package var forwardsIdentity: Bool = false
+  /// Maps callers to isolated namespaces. Empty: all clients share `namespace`.
+  package var tenantsFile: String = ""
+  /// Every member list names the proxy instead of the members.
+  package var advertisesSelf: Bool = false
+  /// Prefix of the keys by which proxies own other keys. Empty: they own none.
+  package var leasingPrefix = ""
+  /// No serializable read gets an older revision than a reply before.
+  package var ordersReads = false
+  package var mirror = MirrorSettings()
+  package var preference = EndpointSettings()
+
+  package init() {}
+
+  /// The proxy has to look into gRPC calls.
+  package var handlesCalls: Bool {
+    sharesCalls || changesCalls || ordersReads || mirror.isOn
+  }
+
+  /// A call must not reach a member as it came: it would miss the namespace, or bypass the owner of a key.
+  package var changesCalls: Bool { !namespace.isEmpty || !leasingPrefix.isEmpty || hasTenants }
+  /// A client that followed the real member list would leave an isolated namespace.
+  package var hidesMembers: Bool { advertisesSelf || isolatesNamespace || hasTenants }
+  package var hasTenants: Bool { !tenantsFile.isEmpty }
+
+  /// Why the features cannot be used; nil if they can.
+  package func fault(flagPrefix: String) -> String? {
+    if isolatesNamespace, namespace.isEmpty {
+      return "--\(flagPrefix)namespace-isolation requires --\(flagPrefix)namespace"
+    }
+    if hasTenants, !namespace.isEmpty {
+      return
+        "--\(flagPrefix)tenants-file cannot be used with --\(flagPrefix)namespace; each tenant has its own prefix"
+    }
+    if hasTenants, !leasingPrefix.isEmpty {
+      return
+        "--\(flagPrefix)tenants-file cannot be used with a leasing prefix, whose records would be outside every quota"
+    }
+    return mirror.fault(flagPrefix: flagPrefix)
+  }
+
+  package func faultOfIdentity(flagPrefix: String, trustedCAFile: String) -> String? {
+    guard forwardsIdentity, trustedCAFile.isEmpty else { return nil }
+    return "--\(flagPrefix)forward-identity requires --trusted-ca-file, to verify the clients' certificates"
+  }
+}
