@@ -20,9 +20,10 @@ PROXY_SEEDS ?= 1001-1200
 SCENE_SEEDS ?= 1-72
 ACCIDENT_SEEDS ?= 1-150
 RESTORE_SEEDS ?= 1-150
+DISCOVERY_SEEDS ?= 1-300
 JOIN_SEEDS ?= 1-200
 # `make proof` runs the first of these seeds, and `make soak` all of them.
-PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-18 ACCIDENT_SEEDS=1-16 RESTORE_SEEDS=1-16 JOIN_SEEDS=1-50
+PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-18 ACCIDENT_SEEDS=1-16 RESTORE_SEEDS=1-16 DISCOVERY_SEEDS=1-40 JOIN_SEEDS=1-50
 SECONDS ?=
 # How long `make soak` runs. For `make simulate`, the simulated time of each seed.
 MINUTES ?=
@@ -198,7 +199,8 @@ conformance: debug go-etcd
 # Whole clusters in simulated time, under faults; a failing seed prints how to see it again. A simulator has one thread.
 simulate: simulators
 	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(or $(MINUTES),1) && \
-	  SIMULATOR=simulate-join $(SIMULATE) --seeds $(JOIN_SEEDS) && $(SIMULATE) --restores --seeds $(RESTORE_SEEDS),\
+	  SIMULATOR=simulate-join $(SIMULATE) --seeds $(JOIN_SEEDS) && $(SIMULATE) --restores --seeds $(RESTORE_SEEDS) && \
+	  $(SIMULATE) --discovery --seeds $(DISCOVERY_SEEDS),\
 	  $(SIMULATE) --twice --proxies 2 --seeds 1-8 --minutes 0.5 && $(SIMULATE) --scenes --seeds $(SCENE_SEEDS) && \
 	  $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) && \
 	  $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)

@@ -7,12 +7,13 @@ struct Arguments {
     case scenes = "--scenes"
     case accidents = "--accidents"
     case restores = "--restores"
+    case discovery = "--discovery"
     case benchmark = "--benchmark"
   }
 
   private static let usage: String = """
     usage: simulate [--seed N | --seeds A-B | --seconds S] [--minutes M] [--proxies N]
-                    [--scenes | --accidents | --restores | --benchmark] [--twice] [--keep-going] [--loud] [--commit C]
+                    [--scenes | --accidents | --restores | --discovery | --benchmark] [--twice] [--keep-going] [--loud] [--commit C]
     """
 
   var seeds: ClosedRange<UInt64> = 1...20

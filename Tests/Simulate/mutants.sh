@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Shows that the simulator finds bugs. A copy of the source gets all of Mutations/*.patch, each behind a switch, and is built once. It then
 # runs with one mutant at a time until that is found: on ordinary seeds, and in the scenes, which are made for rare bugs. Mutants
-# named mirror-* and proxy-* run with three proxies, accident-* with accidents, restore-* with restores, and join-* in their own simulator.
+# named mirror-* and proxy-* run with three proxies, accident-* with accidents, restore-* with restores, discovery-* with
+# faults of DNS, and join-* in their own simulator.
 # Without a mutant, nothing may be found.
 #
 #   mutants.sh [name…]    SEEDS=1-600 SCENES=1-180 MINUTES=1 SCRATCH=…
@@ -50,6 +51,7 @@ if printf '%s\n' "$@" | grep -qv '^join-'; then simulate=$(build simulate); fi
 # What it prints goes to the file; fails where something was found.
 play_accidents() { "$simulate" --accidents --proxies 1 --seeds "$seeds" --minutes 2 > "$1" 2>&1; }
 play_restores() { "$simulate" --restores --seeds "$seeds" > "$1" 2>&1; }
+play_discovery() { "$simulate" --discovery --seeds "$seeds" > "$1" 2>&1; }
 play_join() { "$simulate_join" --seeds "${JOIN_SEEDS:-$seeds}" > "$1" 2>&1; }
 play_proxies() { play "$1" --proxies 3; }
 play() {
@@ -64,7 +66,7 @@ names=("$@")
 if [ ${#names[@]} = 0 ] || [ "$*" = none ]; then
   for patch in "$mutations"/*.patch; do names+=("$(basename "$patch" .patch)"); done
   if ! { play "$scratch/none.log" && play_proxies "$scratch/none.log" && play_accidents "$scratch/none.log" &&
-    play_restores "$scratch/none.log" && play_join "$scratch/none.log"; }; then
+    play_restores "$scratch/none.log" && play_discovery "$scratch/none.log" && play_join "$scratch/none.log"; }; then
     echo "found without any mistake:"; tail -3 "$scratch/none.log"; exit 1
   fi
   echo "without a mistake: nothing found in scenes $scenes and seeds $seeds"
@@ -76,6 +78,7 @@ for name in "${names[@]}"; do
   [[ $name = mirror-* || $name = proxy-* ]] && how=play_proxies
   [[ $name = accident-* ]] && how=play_accidents
   [[ $name = restore-* ]] && how=play_restores
+  [[ $name = discovery-* ]] && how=play_discovery
   [[ $name = join-* ]] && how=play_join
   if MUTANT=$name $how "$scratch/$name.log" || ! grep -q '^FINDING' "$scratch/$name.log"; then
     echo "MISSED  $name"; missed=$((missed + 1))

@@ -20,6 +20,7 @@ final class ProxyHost: ServerHost {
   }
   /// Without a saved list of members, `etcd --proxy` needs one of them to start. A TCP gateway needs DNS.
   override var mayExit: Bool {
+    if let drill = world.discovery { return drill.mayExit(self) }
     let needsOthers =
       plan.command == .http || world.plan.usesNames && (plan.command == .gateway || plan.options["tcp"] != nil)
     return needsOthers && now - startedAt < .seconds(60) && !world.isCalm(since: startedAt)
@@ -63,6 +64,8 @@ final class ProxyHost: ServerHost {
     if plan.command == .http {
       options["initial-cluster"] = MemberHost.initialCluster(of: configuredMembers)
       options["listen-client-urls"] = "http://" + address
+    } else if world.plan.usesDiscovery {
+      options["listen-addr"] = address
     } else {
       options["endpoints"] = (plan.upstream.map { [$0] } ?? configuredMembers as [ServerHost]).map(\.proxiedURL)
         .joined(separator: ",")

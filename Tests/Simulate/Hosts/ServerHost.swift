@@ -168,7 +168,7 @@ private struct SimulatedServer: ServerProcess, LogSink, @unchecked Sendable {
 
   func write(output: String) { if !output.isEmpty { host.log(output) } }
   func write(errors: String) { write(output: errors) }
-  func openLog(_ settings: Settings, notes: [ConfigNote]) -> Log { Log(self, package: "etcdmain") }
+  func openLog(_ settings: LogSettings, notes: [ConfigNote]) -> Log { Log(self, package: "etcdmain") }
   static func obstacles(to settings: any ProgramSettings) -> (found: [String], remarks: [String]) { ([], []) }
   func obstacle(toWritingIn path: String) -> String? { nil }
   func prepareRestart() -> Restart.Reason? { nil }

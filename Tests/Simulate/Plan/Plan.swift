@@ -47,6 +47,8 @@ struct Plan {
   /// The mean time between two requests of a client.
   var clientPause: TimeSpan = .milliseconds(chance.among(30, 100, 400))
 
+  /// The proxies find the members in DNS.
+  var usesDiscovery: Bool = false
   /// Nil unless the members run with `--join`.
   var join: JoinPlan?
 
@@ -64,6 +66,7 @@ struct Plan {
     case .scenes: scene?.arrange(&self)
     case .accidents: arrangeForAccidents(proxyCount: arguments.proxies ?? 1)
     case .restores: arrangeForRestores(proxyCount: arguments.proxies ?? 1)
+    case .discovery: arrangeForDiscovery(proxyCount: arguments.proxies ?? 3)
     case .benchmark: arrangeForBenchmark()
     }
     if hasChurn { knobs[.deletionSliceKeys] = 1 }
@@ -139,6 +142,13 @@ struct Plan {
     faults.removeAll { [.lostLog, .damagedStore, .bitRot, .ioError, .ioErrorAtStart, .fullDisk].contains($0) }
     faults += [.kill, .partition, .failingNames]
     faultPause = .seconds(chance.among(3, 6, 15))
+  }
+
+  private mutating func arrangeForDiscovery(proxyCount: Int) {
+    simplify()
+    self.proxyCount = proxyCount
+    usesNames = true
+    usesDiscovery = true
   }
 
   private mutating func arrangeForBenchmark() {

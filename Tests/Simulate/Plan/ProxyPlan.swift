@@ -66,6 +66,40 @@ struct ProxyPlan {
     options["insecure-skip-tls-verify"] = "true"
   }
 
+  private init() {
+    command = .unified
+    traits = Traits()
+    upstream = nil
+  }
+
+  /// `etcd proxy` in one of its modes, which finds the members in DNS.
+  static func discovering() -> ProxyPlan {
+    var plan = ProxyPlan()
+    plan.drawSource()
+    switch chance.below(5) {
+    case 0: plan.options["tcp"] = "true"
+    case 1: plan.options["share"] = "true"
+    case 2, 3: plan.drawMirror(coversAll: true)
+    default: plan.options.draw("threads", "2")
+    }
+    return plan
+  }
+
+  /// The flags by which a proxy finds the cluster.
+  private mutating func drawSource() {
+    options["refresh-interval"] = chance.among("2s", "5s")
+    options.draw("discovery-timeout", "3s")
+    switch chance.below(6) {
+    case 0: options["join"] = Zone.domain
+    case 1: options["endpoints"] = world.members.map(\.proxiedURL).joined(separator: ",")
+    default:
+      options["discovery-srv"] = Zone.domain
+      options.draw("discovery-srv-records", "client", "server", odds: 2)
+      // It then depends on the records alone.
+      if options["discovery-srv-records"] == "client" { options["refresh-interval"] = "0s" }
+    }
+  }
+
   private mutating func drawHTTPProxy() {
     traits.isReadOnly = chance.oneIn(4)
     options["proxy"] = traits.isReadOnly ? "readonly" : "on"

@@ -15,6 +15,7 @@ final class World {
   /// Set if the run has many histories, which `truth` cannot judge.
   private(set) var accidents: Accidents?
   private(set) var restores: Restores?
+  private(set) var discovery: DiscoveryDrill?
   private(set) var members: [MemberHost] = []
   private(set) var proxies: [ProxyHost] = []
   private(set) var watchClients: [WatchClient] = []
@@ -70,11 +71,15 @@ final class World {
     for number in 1...plan.memberCount { addMember(isWitness: plan.hasWitness && number == plan.memberCount) }
     for member in members { member.founders = members }
     for number in 0..<plan.proxyCount {
-      let drawn = ProxyPlan(
-        behind: proxies.last, mustLease: plan.usesLeasing && number < 2, mustMirror: plan.mirrorsAll)
+      let drawn =
+        plan.usesDiscovery
+        ? ProxyPlan.discovering()
+        : ProxyPlan(
+          behind: proxies.last, mustLease: plan.usesLeasing && number < 2, mustMirror: plan.mirrorsAll)
       proxies.append(ProxyHost("p\(number)", drawn))
     }
     if hasAccidents { accidents = Accidents() }
+    if plan.usesDiscovery { discovery = DiscoveryDrill() }
     restores = plan.join.map(Restores.init)
     if plan.faults.contains(.killDuringSync) { operatorProcess.spawn(nemesis.interruptFirstStart) }
     // With `--join`, the operator adds the witness to the running cluster.
@@ -87,6 +92,7 @@ final class World {
     let end = now + span
     if let accidents { return accidents.play(until: end) }
     if let restores { return restores.play(until: end) }
+    if let discovery { return discovery.play(until: end) }
     startClients()
     operatorProcess.spawn(OutageMonitor().run)
     for proxy in proxies where proxy.traits.hasMirror {

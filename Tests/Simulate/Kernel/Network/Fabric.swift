@@ -68,6 +68,8 @@ final class Fabric {
   /// What a connection buffers in each direction.
   var windowBytes: Int = 1 << 20
   var nameFault: NameFault?
+  /// Nil unless the run is about discovery.
+  var zone: Zone?
   /// The names that stand for several machines.
   var groups: [String: [Machine]] = [:]
 

@@ -129,8 +129,17 @@ final class SimulatedNetwork: Network, @unchecked Sendable {
     if let literal = SocketAddress(literal: host == "localhost" ? "127.0.0.1" : host, port: port) {
       return .success([literal])
     }
+    if let failure = fabric.zone?.failure(of: .addresses, from: machine) {
+      return .failure(Resolver.Failure(name: host, reason: "\(failure)", isTemporary: !failure.isAnswer))
+    }
     return fabric.addresses(of: host, port: port)
   }
+
+  func serviceResponse(for name: String) -> Result<Bytes, DNSFailure> {
+    fabric.zone?.response(for: name, from: machine) ?? .failure(.noSuchHost)
+  }
+
+  func searchList() -> (domains: [String], dots: Int) { fabric.zone?.searchList ?? ([], 1) }
 
   func name(of address: SocketAddress) -> String? { nil }
 }
