@@ -8,7 +8,7 @@ members=127.0.0.1:12379,127.0.0.1:22379,127.0.0.1:32379
 
 for name in m1 m2 m3; do start --config-file "$configs/cluster/$name.yml"; done
 await $members
-start --config-file "$configs/proxy-readonly.yml"
+start proxy --config-file "$configs/proxy.yml"
 await 127.0.0.1:2379
 # The members log the cluster version shortly after they start serving.
 sleep 1

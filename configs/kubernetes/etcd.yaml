@@ -137,10 +137,11 @@ spec:
           image: etcd:3.7.1
           command:
             - etcd
-            - --proxy=readonly
+            - proxy
+            - --readonly
             - --join=etcd-peers:2380
             - --data-dir=/var/lib/etcd/data
-            - --listen-client-urls=http://0.0.0.0:2379
+            - --listen-addr=0.0.0.0:2379
           ports:
             - {name: client, containerPort: 2379}
           livenessProbe:

@@ -1,13 +1,12 @@
-# A gRPC proxy that serves the tenants in tenants.yml on one port. See docs/tenants.md.
+# A proxy that serves the tenants in tenants.yml on one port. See docs/tenants.md.
 #
 # The members need client TLS and ETCD_IDENTITY_PROXIES, as in etcd.env, and the users in users.yml.
 # Copy these files to the directory in which you ran pki/certificates.sh, add the certificates, and start the proxy:
 #   sh "$CONFIGS"/pki/named-certificate.sh etcd-proxy 127.0.0.1
 #   for user in root apiserver-blue apiserver-green dashboard; do sh "$CONFIGS"/pki/named-certificate.sh $user; done
-#   etcd grpc-proxy start --config-file proxy.yml
+#   etcd proxy --config-file proxy.yml
 listen-addr: 127.0.0.1:23790
-advertise-client-url: https://127.0.0.1:23790
-metrics-addr: http://127.0.0.1:23791
+metrics-addr: 127.0.0.1:23791
 tenants-file: tenants.yml
 forward-identity: true
 

@@ -125,6 +125,10 @@ def pod_settings(score, objects):
                 {"startupProbe": None, "readinessProbe": 7})
     score.equal("the members have the service account", objects["ServiceAccount", pod["serviceAccountName"]]["metadata"]["annotations"], {"role": "backups"})
     score.check("peers are identified by name alone", "--peer-skip-client-san-verification" in member["args"])
+    for value, flag, first in (("extraFlags", "--share", "proxy"), ("extraArgs", "--proxy-share", "--proxy=readonly")):
+        rendered = render(None, "--set=proxies.readonly.enabled=true,proxies.readonly.%s={%s}" % (value, flag))
+        words = pod_templates(rendered)["etcd-readonly"]["spec"]["containers"][0]["args"]
+        score.equal(value + " go to their own command", (words[0], words[-1]), (first, flag))
     score.equal("unless the values say otherwise", str(pods("--set=extraArgs={--peer-skip-client-san-verification=false}")).count("skip-client-san"), 1)
     for setting, registry in {"registry=": "all.example", "registry=own.example": "own.example", "repository=own.example/etcd": "own.example"}.items():
         found = pods("--set=global.imageRegistry=all.example,global.imagePullSecrets={pull},image." + setting)
@@ -153,9 +157,9 @@ def tenants(score):
     roles = {role["name"]: role["permissions"] for role in accounts["roles"]}
     score.equal("each user has its tenant's permissions", [(user["name"], *roles[role]) for user in accounts["users"][1:] for role in user["roles"]],
                 [("apiserver-blue", {"type": "readwrite", "prefix": "/blue/"}), ("dashboard", {"type": "read", "prefix": "/blue/"})])
-    pods, file = pod_templates(objects), "--proxy-tenants-file=/etc/etcd/tenants/tenants.yaml"
+    pods, file = pod_templates(objects), "--tenants-file=/etc/etcd/tenants/tenants.yaml"
     for name, own in {"etcd": ["--identity-proxies=etcd-proxy", "--identity-proxies-allow-root"], "etcd-readonly": [file],
-                      "etcd-readwrite": ["--proxy-forward-identity", file]}.items():
+                      "etcd-readwrite": ["--forward-identity", file]}.items():
         tracing = ["address=[::1]:4317", "service-name=" + name, "instance-id=default/$(POD_NAME)", "sampling-rate=1000000"]
         score.equal("the flags of " + name, [flag for flag in pods[name]["spec"]["containers"][0]["args"] if re.search("identity|tenants|tracing", flag)],
                     [*own, "--enable-distributed-tracing", *("--distributed-tracing-" + flag for flag in tracing)])

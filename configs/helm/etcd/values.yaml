@@ -168,6 +168,9 @@ proxies:
     startupProbe: {}
     livenessProbe: {}
     readinessProbe: {}
+    # Further flags of `etcd proxy`.
+    extraFlags: []
+    # Flags of the older command `etcd --proxy`, which then runs instead. It does not serve /kv/.
     extraArgs: []
     podAnnotations: {}
     resources:

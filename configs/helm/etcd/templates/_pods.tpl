@@ -136,8 +136,6 @@ readinessProbe:
 - --join={{ include "etcd.joinName" . }}:2380
 - --data-dir=/var/lib/etcd/data
 - --log-level={{ .Values.logLevel }}
-- --listen-client-urls=https://0.0.0.0:2379
-- --listen-metrics-urls=http://0.0.0.0:2381
 - --peer-cert-file=/etc/etcd/peer/tls.crt
 - --peer-key-file=/etc/etcd/peer/tls.key
 - --peer-trusted-ca-file=/etc/etcd/peer/ca.crt

@@ -43,6 +43,8 @@ spec:
           command: [etcd]
           args:
             {{- include "etcd.serverArgs" . | nindent 12 }}
+            - --listen-client-urls=https://0.0.0.0:2379
+            - --listen-metrics-urls=http://0.0.0.0:2381
             - --name=$(POD_NAME)
             - --join-bootstrap=manual
             - --advertise-client-urls=https://$(POD_NAME).{{ include "etcd.joinName" . }}:2379

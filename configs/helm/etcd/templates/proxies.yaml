@@ -27,10 +27,24 @@ spec:
           {{- include "etcd.container" (list $ $proxy) | nindent 10 }}
           command: [etcd]
           args:
+            {{- /* The flags in extraArgs are those of `etcd --proxy`, so they keep that command. */}}
+            {{- $prefix := empty .extraArgs | ternary "--" "--proxy-" }}
+            {{- if .extraArgs }}
             - --proxy={{ eq $kind "readonly" | ternary "readonly" "on" }}
+            - --listen-client-urls=https://0.0.0.0:2379
+            - --listen-metrics-urls=http://0.0.0.0:2381
+            {{- else }}
+            - proxy
+            - --readonly={{ eq $kind "readonly" }}
+            - --listen-addr=0.0.0.0:2379
+            - --metrics-addr=0.0.0.0:2381
+            - --cert=/etc/etcd/proxy/tls.crt
+            - --key=/etc/etcd/proxy/tls.key
+            - --cacert=/etc/etcd/proxy/ca.crt
+            {{- end }}
             {{- include "etcd.serverArgs" $ | nindent 12 }}
-            - --proxy-advertise-self
-            - --proxy-drain-delay=5s
+            - {{ $prefix }}advertise-self
+            - {{ $prefix }}drain-delay=5s
             - --cert-file=/etc/etcd/proxy/tls.crt
             - --key-file=/etc/etcd/proxy/tls.key
             {{- if .requireClientCertificate }}
@@ -38,27 +52,29 @@ spec:
             - --trusted-ca-file=/etc/etcd/proxy/ca.crt
             {{- end }}
             {{- if .mirror.enabled }}
-            - {{ print "--proxy-mirror=" (join "," .mirror.prefixes | default "all" | replace "$" "$$") | quote }}
-            - --proxy-stale={{ .mirror.stale }}
+            - {{ print $prefix "mirror=" (join "," .mirror.prefixes | default "all" | replace "$" "$$") | quote }}
+            - {{ $prefix }}stale={{ .mirror.stale }}
             {{- end }}
             {{- if .forwardIdentity }}
-            - --proxy-forward-identity
+            - {{ $prefix }}forward-identity
             {{- end }}
             {{- if $.Values.tenancy.enabled }}
-            - --proxy-tenants-file=/etc/etcd/tenants/tenants.yaml
+            - {{ $prefix }}tenants-file=/etc/etcd/tenants/tenants.yaml
             {{- end }}
             {{- if $.Values.tracing.enabled }}
             {{- include "etcd.tracingArgs" (list $ (print "-" $kind)) | nindent 12 }}
             {{- end }}
-            {{- range .extraArgs }}
+            {{- range .extraArgs | default .extraFlags }}
             - {{ quote . }}
             {{- end }}
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            {{- if .extraArgs }}
             {{- /* Without --trusted-ca-file, this CA verifies the members. */}}
             - {name: SSL_CERT_FILE, value: /etc/etcd/proxy/ca.crt}
+            {{- end }}
             {{- if and .mirror.enabled $.Values.auth.rbac.create }}
             - name: MIRROR_PASSWORD
               valueFrom:
