@@ -56,16 +56,11 @@ def subcommand(name: str, endpoint: str) -> list[str]:
             *([f"--data-dir={scratch('data')}"] if name == "grpc-proxy" else [])]
 
 
-def expect(score: Score, title: str, flags: list[str], code: int, *findings: str) -> None:
-    """Each finding is `FILE FLAG USAGE`."""
+def expect(score: Score, title: str, flags: list[str], *findings: str) -> None:
+    """Each finding is `FILE FLAG USAGE`. It is a warning, because the program would start."""
     actual, _, err = run([OURS, *flags, "--check-config"])
     found: list[str] = [" ".join(parts) for parts in re.findall(r"/([\w-]+)\.pem \((\S+)\) lacks the extended key usage (\w+)", err)]
-    score.check(title, (actual, found) == (code, list(findings)), (actual, err))
-
-
-def used(kind: str) -> str:
-    os.makedirs(f"{(folder := scratch('data'))}/{kind}")
-    return f"--data-dir={folder}"
+    score.check(title, (actual, found) == (0, list(findings)), (actual, err))
 
 
 def member_usages(score: Score) -> None:
@@ -73,34 +68,32 @@ def member_usages(score: Score) -> None:
     server_only: list[str] = pair("server", "--peer-%s-file")
     mutual: list[str] = [*server_only, f"--peer-trusted-ca-file={PKI}/ca.pem"]
     finding: str = "server --peer-cert-file clientAuth"
-    expect(score, "the usual profiles", among + ["--client-cert-auth", f"--trusted-ca-file={PKI}/ca.pem"], 0)
-    expect(score, "a client certificate on the client port", among + pair("client"), 1, "client --cert-file serverAuth")
-    expect(score, "a client certificate on the peer port", among + pair("client", "--peer-%s-file"), 1, "client --peer-cert-file serverAuth")
-    expect(score, "a server certificate between peers that verify it", among + mutual, 1, finding)
-    expect(score, "peers that do not verify it", among + server_only, 0, finding)
-    expect(score, "no peers", alone + mutual, 0, finding)
-    expect(score, "a member that has run before", among + mutual + [used("member")], 0, finding)
-    expect(score, "a separate client certificate", among + mutual + pair("client", "--peer-client-%s-file"), 0)
-    expect(score, "files that no URL uses", member(url("http"), url("http")) + pair("client") + mutual, 0)
+    expect(score, "the usual profiles", among + ["--client-cert-auth", f"--trusted-ca-file={PKI}/ca.pem"])
+    expect(score, "a client certificate on the client port", among + pair("client"), "client --cert-file serverAuth")
+    expect(score, "a client certificate on the peer port", among + pair("client", "--peer-%s-file"), "client --peer-cert-file serverAuth")
+    expect(score, "a server certificate between peers that verify it", among + mutual, finding)
+    expect(score, "peers that do not verify it", among + server_only, finding)
+    expect(score, "no peers", alone + mutual, finding)
+    expect(score, "a separate client certificate", among + mutual + pair("client", "--peer-client-%s-file"))
+    expect(score, "files that no URL uses", member(url("http"), url("http")) + pair("client") + mutual)
 
 
 def http_proxy_usages(score: Score) -> None:
     flags: list[str] = http_proxy(url("http")) + pair("server")
     mutual: list[str] = flags + ["--client-cert-auth", f"--trusted-ca-file={PKI}/ca.pem"]
     finding: str = "server --cert-file clientAuth"
-    expect(score, "a server certificate with mutual TLS", mutual, 1, finding)
-    expect(score, "a proxy that has run before", mutual + [used("proxy")], 0, finding)
-    expect(score, "TLS termination", flags, 0, finding)
-    expect(score, "a separate client certificate", mutual + pair("client", "--client-%s-file"), 0)
-    expect(score, "the proxy certificate", mutual + pair("proxy"), 0)
+    expect(score, "a server certificate with mutual TLS", mutual, finding)
+    expect(score, "TLS termination", flags, finding)
+    expect(score, "a separate client certificate", mutual + pair("client", "--client-%s-file"))
+    expect(score, "the proxy certificate", mutual + pair("proxy"))
 
 
 def subcommand_usages(score: Score) -> None:
     issue("serving", "server auth")
     for name in ("grpc-proxy", "gateway"):
-        expect(score, f"{name}: the proxy certificate", subcommand(name, url()) + pair("proxy", "--%s"), 0)
-        expect(score, f"{name}: a server certificate for members", subcommand(name, url()) + pair("serving", "--%s"), 0, "serving --cert clientAuth")
-    expect(score, "a client certificate on the listener", subcommand("grpc-proxy", url()) + pair("client"), 1, "client --cert-file serverAuth")
+        expect(score, f"{name}: the proxy certificate", subcommand(name, url()) + pair("proxy", "--%s"))
+        expect(score, f"{name}: a server certificate for members", subcommand(name, url()) + pair("serving", "--%s"), "serving --cert clientAuth")
+    expect(score, "a client certificate on the listener", subcommand("grpc-proxy", url()) + pair("client"), "client --cert-file serverAuth")
 
 
 def expiry(score: Score) -> None:

@@ -15,7 +15,7 @@ SPLIT = [
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",
     "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64", "lease_timing", "live_watches", "takeovers",
-    "ended_alarms"]
+    "ended_alarms", "proxy_settings"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -47,6 +47,7 @@ MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") f
 
 # The long scenarios. A case that this list or a later one names is left out wherever a list names only its script.
 LONG = [
+    "proxy_settings many_seeds", "takeovers twenty_under_load",
     "health_table three", "backups clocks", "leader_priority once_a_minute", "console state keyboard full", "console rights fronts lists locks",
     "chaos stale_reads missing_fsync", "packages", "migration", "night", "recovery", "backups throttled", "backup_checks real_store",
     "backup_checks hanging", "backup_checks slow_completion", "hanging_disks single_member silent_behind_gateway full_disk_with_priority",

@@ -1,0 +1,185 @@
+"""Random command lines, variables and files for a member and each proxy command: `--check-config` agrees with a start, no requested
+restriction is lost, and `--print-config` gives a proxy that behaves the same. Also origins, tags and the summary of a mirror.
+
+usage: proxy_settings.py [CASE ...]
+"""
+import base64
+import json
+import os
+import pathlib
+import random
+import subprocess
+
+from support import pki
+from support.fronts import FrontProcess
+from support.lib import OURCTL, OURS, Client, Score, Server, free_port, run, scratch, until
+from support.proxies import ask
+
+RESTRICTIONS = {
+    "proxy": {"readonly": "true", "namespace": "n/"}, "grpc-proxy": {"readonly": "true", "namespace": "n/"},
+    "http": {"proxy": "readonly", "proxy-namespace": "n/"}, "gateway": {}, "member": {}}
+
+
+class Files:
+    def __init__(self):
+        authority, self.ca, self.pair, self.client, self.plain = pki.root(), *(scratch(name) for name in ("ca", "pair", "client", "plain"))
+        pathlib.Path(self.ca).write_bytes(authority.pem)
+        for path, usage in ((self.pair, pki.BOTH), (self.client, pki.BOTH[1:])):
+            made = pki.make("/O=proxy", authority, usage=usage)
+            pathlib.Path(path).write_bytes(made.pem + made.key_pem())
+        pathlib.Path(self.plain).write_text("not a certificate")
+
+    def pairs(self, certificate, key):
+        return [{certificate: path, key: path} for path in (self.pair, self.client, self.plain, "/missing")] + [{certificate: self.pair}]
+
+
+def choices(command, member, files):
+    """Lists of settings that exclude each other. Many of them are wrong."""
+    prefix, taken = "proxy-" * (command == "http"), member.endpoint
+    rows = [[{"threads": "1"}, {"threads": "x"}], [{"log-level": "debug"}]]
+    if command != "gateway":
+        rows += [[{"access-log": path} for path in (scratch("log"), "/missing/log")], [{"host-whitelist": "localhost, 127.0.0.1"}],
+                 [{"enable-distributed-tracing": "true", "distributed-tracing-address": address} for address in ("127.0.0.1:1", "a b")],
+                 [{"data-dir": files.plain + "/below"}]]
+    if command in ("proxy", "grpc-proxy", "http"):
+        rows += [[{prefix + "mirror": "all"}, {prefix + "mirror": "/a/, /b/", prefix + "stale": "1h"}, {prefix + "stale": "soon"}],
+                 [{prefix + "tenants-file": "/missing"}], [{prefix + "forward-identity": "true"}]]
+    if command in ("proxy", "grpc-proxy", "gateway"):
+        rows += [files.pairs("cert", "key"), [{"endpoints": text} for text in ("http://127.0.0.1:port", "", "http://%s, http://127.0.0.1:1" % taken)],
+                 [{"metrics-addr": "http://" * (command != "gateway") + address} for address in (taken, "127.0.0.1:%d" % free_port())]]
+    else:
+        rows += [files.pairs("cert-file", "key-file"), files.pairs("peer-cert-file", "peer-key-file"), [{"auto-tls": "true"}],
+                 [{"trusted-ca-file": path, "client-cert-auth": "true"} for path in (files.ca, "/missing")],
+                 [{"listen-metrics-urls": url} for url in ("http://" + taken, "https://127.0.0.1:%d" % free_port())]]
+    return rows + {
+        "proxy": [[{"tcp": "true"}], [{"cacert": "/missing"}], [{"cors": "https://a.example"}, {"cors": "a"}]],
+        "http": [[{"initial-cluster": "m=nonsense"}]],
+        "member": [[{"backup-dir": scratch("backups"), "backup-encryption-key-file": files.plain}], [{"auth-token": "jwt,priv-key=/missing"}],
+                   [{"wal-dir": files.plain + "/wal"}], [{"initial-cluster": "other=http://127.0.0.1:1"}]]}.get(command, [])
+
+
+class Start:
+    """One drawn command line, with its variables and its file."""
+
+    def __init__(self, chance, command, member, files):
+        self.port, self.command, self.variables = free_port(), command, {"PATH": os.environ["PATH"]}
+        address, peer = "127.0.0.1:%d" % self.port, "http://127.0.0.1:%d" % free_port()
+        settings = {
+            "http": {"proxy": "on", "listen-client-urls": "http://" + address, "initial-cluster": "m=http://127.0.0.1:%d" % member.peer},
+            "member": {"listen-client-urls": "http://" + address, "advertise-client-urls": "http://" + address, "listen-peer-urls": peer,
+                       "initial-advertise-peer-urls": peer, "initial-cluster": "default=" + peer, "unsafe-no-fsync": "true"},
+        }.get(command, {"listen-addr": address, "endpoints": "http://" + member.endpoint})
+        if command != "gateway":
+            settings["data-dir"] = scratch("data")
+        for row in choices(command, member, files):
+            settings.update(chance.choice(row) if chance.random() < 0.12 else {})
+        requested = {name: value for name, value in RESTRICTIONS[command].items() if chance.random() < 0.5}
+        self.is_readonly, self.has_namespace = any("readonly" in item for item in requested.items()), "n/" in requested.values()
+        self.words = [OURS, *{"proxy": ["proxy"], "http": [], "member": []}.get(command, [command, "start"])]
+        self.place(chance, {**settings, **requested}, requested)
+
+    def place(self, chance, settings, requested):
+        usual, lines = chance.choice(["flag", "flag", "file"]), []
+        # With a file, `etcd --proxy` would ignore the flag with its port.
+        places = ["flag", "variable", usual if self.command == "http" else "file"]
+        for name, value in settings.items():
+            where = chance.choice(places) if name in requested or self.command == "proxy" else usual
+            if where == "variable":
+                prefix = "ETCD_PROXY_" if self.command in ("proxy", "grpc-proxy") else "ETCD_"
+                self.variables[prefix + name.upper().replace("-", "_")] = value
+            elif where == "file":
+                lines.append("%s: %s\n" % (name, value if value == "true" or value.isdigit() else json.dumps(value)))
+            else:
+                # As after `--access-log $EMPTY`.
+                self.words += ["--access-log"] * (name in requested and chance.random() < 0.2) + ["--%s=%s" % (name, value)]
+        if lines:
+            pathlib.Path(path := scratch("settings")).write_text("".join(lines))
+            self.words.append("--config-file=" + path)
+        self.text = "%s %s %s" % (list(self.variables.items())[1:], self.words, lines)
+
+    def run(self, flag):
+        done = subprocess.run([*self.words, flag], env=self.variables, capture_output=True, text=True, timeout=60, check=False)
+        return done.returncode, done.stdout, done.stderr
+
+
+def behavior(words, variables, port, direct):
+    """None if the program exits. Otherwise where a write through it ends up, and its log."""
+    front = FrontProcess(words, port, env=variables, wait=False)
+    assert until(lambda: front.process.poll() is not None or "ready: " in front.tail(500), 5), (words, front.tail())
+    if front.process.poll() is not None:
+        return None, front.tail()
+    key, result = os.urandom(8).hex().encode(), "not tried"
+    if direct and "clients on https" not in front.tail(500):
+        client = Client(front.endpoint)
+        assert until(lambda: client.attempt("KV/Range", key=key, timeout=1)[0] == "ok", 5), (words, front.tail())
+        client.attempt("KV/Put", key=key)
+        result = [prefix for prefix in (b"", b"n/") if direct.call("KV/Range", key=prefix + key).kvs]
+    front.kill()
+    return result, front.tail()
+
+
+def agreement(score, seeds=range(1, 61)):
+    member, files, started = Server(OURS, flags=["--unsafe-no-fsync"]), Files(), 0
+    direct = Client(member.endpoint)
+    # Default data directories are relative.
+    os.mkdir(directory := scratch("directory"))
+    os.chdir(directory)
+    for seed in seeds:
+        start = Start(random.Random(seed), list(RESTRICTIONS)[seed % len(RESTRICTIONS)], member, files)
+        code, _, errors = start.run("--check-config")
+        result, log = behavior(start.words, start.variables, start.port, None if start.command == "member" else direct)
+        score.check("seed %d: the check and the start agree" % seed, (code == 0) == (result is not None), (start.text, errors, log))
+        if result in (None, "not tried"):
+            continue
+        started += 1
+        score.check("seed %d: the restrictions hold" % seed, result == ([] if start.is_readonly else [b"n/" * start.has_namespace]), (start.text, result))
+        pathlib.Path(path := scratch("printed")).write_text(start.run("--print-config")[1])
+        again, log = behavior([OURS, "proxy", "--config-file", path], {}, start.port, direct)
+        score.check("seed %d: the printed file gives the same proxy" % seed, again == result, (start.text, pathlib.Path(path).read_text(), log))
+    score.check("many of the proxies start", started > len(seeds) / 8, started)
+
+
+def many_seeds(score):
+    agreement(score, range(1000, 1600))
+
+
+def proxy(member, *flags):
+    port = free_port()
+    return FrontProcess([OURS, "proxy", "--endpoints", member.endpoint, "--listen-addr", "127.0.0.1:%d" % port, *flags], port)
+
+
+def origins_and_tags(score):
+    member = Server(OURS)
+    Client(member.endpoint).call("KV/Put", key=b"/k", value=b"1")
+    front, page = proxy(member, "--cors", "https://App.example:443, http://other.example"), [("Origin", "https://app.example")]
+    allowed = ask(front.port, "OPTIONS", "/kv/k", fields=page).get("access-control-allow-headers")
+    score.check("a page may send a tag", "if-none-match" in allowed, allowed)
+    reply = until(lambda: (reply := ask(front.port, "GET", "/kv/k", fields=page)).status == 200 and reply)
+    score.equal("and read one", (reply.get("access-control-allow-origin"), "etag" in reply.get("access-control-expose-headers")), (page[0][1], True))
+    score.check("another origin may not", not ask(front.port, "GET", "/kv/k", fields=[("Origin", "https://app.example:8443")]).get("access-control-allow-origin"))
+    target = "/kv/k?wait=100ms&etag=" + reply.get("etag").strip('"')
+    score.equal("a tag in the URL makes a request wait", ask(front.port, "GET", target).status, 204)
+    ask(front.port, "POST", "/v3/kv/put", json.dumps({"key": base64.b64encode(b"/k").decode(), "value": "Mg=="}).encode())
+    score.equal("until a change", ask(front.port, "GET", target).body, b"2")
+
+
+def what_it_reports(score):
+    member = Server(OURS)
+    for key in (b"n/app/a", b"n/app/b", b"/svc/c"):
+        Client(member.endpoint).call("KV/Put", key=key)
+    flags, counts = ["--namespace=n", "--mirror", "/app/, /svc/", "--data-dir", scratch("proxy")], '2 keys under "/app/", 0 keys under "/svc/"'
+    front = proxy(member, *flags)
+    score.check("the log counts the keys of each prefix", until(lambda: counts in front.tail()), front.tail())
+    details = json.loads(ask(front.port, "GET", "/console/proxy").body)["details"]
+    score.equal("and so does the console", details["mirror"]["prefixes"], [{"prefix": "/app/", "keys": 2}, {"prefix": "/svc/", "keys": 0}])
+    front.process.terminate()
+    front.process.wait()
+    front = proxy(member, *flags, "--host-whitelist=127.0.0.1")
+    score.check("and the next summary", until(lambda: any("ready: " in line and counts in line for line in front.tail().splitlines())), front.tail())
+    for each, is_open in ((front, False), (proxy(member), True)):
+        text = run([OURCTL, "--endpoints", each.endpoint, "doctor"])[1]
+        score.check("the doctor mentions DNS rebinding only without a list of names", ("rebinding" in text) == is_open, text)
+
+
+if __name__ == "__main__":
+    Score("proxy_settings").run([agreement, many_seeds, origins_and_tags, what_it_reports])
