@@ -137,7 +137,10 @@ final class DiscoveryDrill {
     let timeout: TimeSpan = served.contains(proxy.name) ? .seconds(3) : .milliseconds(300)
     let reply: Reply<RangeResponse> = caller.call("KV/Range", RangeRequest(key: Keys.key(0)), timeout: timeout)
       .0
-    if case .success = reply { return true }
+    guard case .success = reply else { return false }
+    // A restarted mirror answers reads from its saved copy, so only this shows that it has found a member.
+    let status: Reply<StatusResponse> = caller.call("Maintenance/Status", StatusRequest(), timeout: timeout).0
+    if case .success = status { return true }
     return false
   }
 }
