@@ -35,6 +35,8 @@ package final class UpstreamHistory {
   private let log: EndpointLog
   /// Checked, and not yet admitted or refused.
   private var held: [UpstreamConnection] = []
+  /// A further thread holds connections until then, because the main thread may be unable to reach the same endpoints.
+  private var followerDeadline: Instant = Instant(nanoseconds: 0)
   private var timer: Timer?
   /// Connections of other proxies, which have checked this one and rely on the result.
   private var downstream: ObjectTable<WeakConnection> = ObjectTable()
@@ -90,11 +92,15 @@ package final class UpstreamHistory {
   func verdict(on identity: ClusterIdentity) -> HistoryChoice<EndpointURL>.Verdict {
     let verdict = HistoryChoice<EndpointURL>.verdict(
       on: identity, followed: decision.followed, problem: decision.problem)
-    return verdict == .wait && isFollower ? .refuse("the proxy has not chosen a history yet") : verdict
+    let hasWaited: Bool = isFollower && loop.now >= followerDeadline
+    return verdict == .wait && hasWaited ? .refuse("the proxy has not chosen a history yet") : verdict
   }
 
   /// A new connection has its identity. It is admitted or closed, now or when the first choice is made.
   func checked(_ connection: UpstreamConnection) {
+    if isFollower, held.isEmpty, decision.followed == nil {
+      followerDeadline = loop.now + Limits.ProxyHistory.surveyTime * 2
+    }
     held.append(connection)
     if !isOutvoted(connection.pool) { choice.report(connection.identity, at: connection.pool.url) }
     review()
@@ -110,7 +116,9 @@ package final class UpstreamHistory {
       }
       publish()
       if let followed = choice.followed, isSettled { saved?.save(followed, isVerified: choice.doubt == nil) }
-      if let deadline = choice.deadline { timer?.once(after: max(.milliseconds(1), deadline - loop.now)) }
+    }
+    if let deadline = isFollower ? (followerDeadline > loop.now ? followerDeadline : nil) : choice.deadline {
+      timer?.once(after: max(.milliseconds(1), deadline - loop.now))
     }
     for connection in exchange(&held, with: []) {
       switch verdict(on: connection.identity) {
@@ -153,6 +161,7 @@ package final class UpstreamHistory {
   /// The main thread has decided.
   package func adopt(_ new: Decision) {
     let former: ClusterIdentity? = exchange(&decision, with: new).followed
+    defer { review() }
     guard former != new.followed else { return }
     onChoice()
     if new.followed.flatMap({ former?.conflicts(with: $0) }) != false { disconnectProxies() }
