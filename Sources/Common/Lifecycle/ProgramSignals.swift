@@ -82,6 +82,7 @@ package final class ProgramSignals {
   package func started(_ proxy: (any BridgedProxy)? = nil) {
     upgrade.proxy = proxy
     upgrade.programStarted()
+    ThreadShortage.tolerate()
   }
 
   /// Ends the program as an upgrade does, but without a check or a bridge.

@@ -5,7 +5,8 @@ import Synchronization
 
 /// A thread of `LinuxSystem`.
 ///
-/// At a process limit, or without memory for a stack, no thread can be created for a while. The job then waits, and its caller goes on.
+/// At a process limit, or without memory for a stack, no thread can be created for a while. In a running server, the job then waits, and
+/// its caller goes on. A server that is still starting exits, because it could not serve without its permanent threads.
 final class PosixThread: Sendable {
   private enum State {
     case waiting
@@ -14,13 +15,13 @@ final class PosixThread: Sendable {
   }
 
   private final class Body: Sendable {
-    let run: @Sendable () -> Void
-    init(_ run: @escaping @Sendable () -> Void) { self.run = run }
+    let run: @Sendable (_ hasOwnThread: Bool) -> Void
+    init(_ run: @escaping @Sendable (Bool) -> Void) { self.run = run }
   }
 
   private static let politeness: Int32 = 6
   private static let retryPause: TimeSpan = .milliseconds(100)
-  /// Nil in a program that has not called `ThreadShortage.prepare`.
+  /// Nil until `ThreadShortage.tolerate`.
   fileprivate static let starter: PerProcess<Mailbox<PosixThread>?> = PerProcess { nil }
 
   let name: String
@@ -30,14 +31,16 @@ final class PosixThread: Sendable {
   init(name: String, givesWay: Bool, _ run: @escaping @Sendable () -> Void) {
     self.name = name
     body = Mutex(
-      Body {
-        cshim_name_thread(name)
+      Body { hasOwnThread in
+        if hasOwnThread { cshim_name_thread(name) }
         // On Linux this is the calling thread alone.
-        if givesWay { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, PosixThread.politeness) }
+        if hasOwnThread, givesWay {
+          setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, PosixThread.politeness)
+        }
         run()
       })
     if tryToStart() { return }
-    if let starter = Self.starter.value { starter.post(self) } else { startPatiently(within: .seconds(10)) }
+    if let starter = Self.starter.value { starter.post(self) } else { startPatiently(within: .seconds(3)) }
   }
 
   private func tryToStart() -> Bool {
@@ -50,7 +53,7 @@ final class PosixThread: Sendable {
           &handle, nil,
           { pointer in
             // The thread itself releases the body.
-            if let pointer { Unmanaged<Body>.fromOpaque(pointer).takeRetainedValue().run() }
+            if let pointer { Unmanaged<Body>.fromOpaque(pointer).takeRetainedValue().run(true) }
             return nil
           }, retained.toOpaque())
       }
@@ -76,9 +79,9 @@ final class PosixThread: Sendable {
     }
   }
 
-  /// Waits for the thread to end. Call at most once.
+  /// Waits for the thread to end, or runs the job if it is still waiting for one. Call at most once.
   func join() {
-    startPatiently()
+    body.withLock { $0.take() }?.run(false)
     if case .running(let handle) = state.withLock({ exchange(&$0, with: .joined) }) {
       pthread_join(handle, nil)
     }
@@ -90,6 +93,8 @@ final class PosixThread: Sendable {
 
 /// Lets a server survive a time in which it cannot create threads.
 package enum ThreadShortage {
+  private static let prepared: PerProcess<Mailbox<PosixThread>?> = PerProcess { nil }
+
   /// Starts the thread that retries for all others. Call it before the server starts any.
   ///
   /// - Parameter report: gets the name of the first job that has to wait, and nil when none waits any more.
@@ -102,6 +107,9 @@ package enum ThreadShortage {
         report(nil)
       }
     }
-    PosixThread.starter.value = waiting
+    prepared.value = waiting
   }
+
+  /// Call it when the server has its permanent threads. Does nothing without `prepare`.
+  package static func tolerate() { PosixThread.starter.value = prepared.value }
 }

@@ -16,6 +16,8 @@ final class IOThread {
 
   private let shared: Shared
   private let thread: Thread
+  /// At a process limit, this can take a long time.
+  let started: AtomicFlag = AtomicFlag()
   /// For the thread, at the end of the turn.
   private var output = CarriedEvents()
   private var spare = SpareEvents()
@@ -25,7 +27,10 @@ final class IOThread {
   init(loopWake: Wake) {
     let shared = Shared(mailboxes: ThreadMailboxes(loopWake: loopWake))
     self.shared = shared
-    thread = Thread(name: "etcd-io") { Carrier(shared).run() }
+    thread = Thread(name: "etcd-io") { [started] in
+      started.raise()
+      Carrier(shared).run()
+    }
   }
 
   var connectionCount: Int { links.count }

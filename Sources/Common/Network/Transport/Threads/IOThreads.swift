@@ -51,12 +51,16 @@ package final class IOThreads {
   func place(_ connection: some CarriedConnection) {
     guard connection.isCarried != use.isWorthwhile, moves < Limits.IOThread.movesPerTurn else { return }
     moves += 1
-    if use.isWorthwhile { connection.move(to: leastUsed()) } else { connection.moveBack() }
+    if !use.isWorthwhile {
+      connection.moveBack()
+    } else if let thread = leastUsed() {
+      connection.move(to: thread)
+    }
   }
 
-  private func leastUsed() -> IOThread {
+  private func leastUsed() -> IOThread? {
     if threads.isEmpty { start() }
-    return threads.min { $0.connectionCount < $1.connectionCount } ?? threads[0]
+    return threads.lazy.filter(\.started.isRaised).min { $0.connectionCount < $1.connectionCount }
   }
 
   private func start() {
