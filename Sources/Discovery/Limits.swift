@@ -13,6 +13,8 @@ extension Limits.Discovery {
   static var pollPause: TimeSpan { .milliseconds(100) }
   /// Aliases (CNAME) followed from a name to its records.
   static var dnsAliases: Int { 8 }
+  /// A query that fails after this time has had no reply. `/etc/resolv.conf` allows no shorter timeout than a second.
+  static var shortestQueryTimeout: TimeSpan { .milliseconds(900) }
   /// Wait before SRV records are read again while a target cannot be resolved.
   static var srvRetryInterval: TimeSpan { .seconds(1) }
   /// SRV records are read again after their time to live, within these bounds. A zone with a time of 0 is not

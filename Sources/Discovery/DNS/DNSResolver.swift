@@ -24,7 +24,11 @@ enum DNSResolver {
       name.text.hasSuffix(".") ? [] : domains.filter { $0 != "." }.map { "\(name.text).\($0)" }
     let isAsWrittenFirst: Bool = name.text.count { $0 == "." } >= dots
     var failures: [String: DNSFailure] = [:]
+    var hasTimedOut: Bool = false
     for candidate in isAsWrittenFirst ? [name.text] + searched : searched + [name.text] {
+      // As in glibc, a timeout ends the search list, because each further domain would take as long.
+      if hasTimedOut, candidate != name.text, candidate != owner { continue }
+      let began: Instant = System.now
       do throws(DNSFailure) {
         var found = try services(of: candidate, in: name.domain)
         found.owner = candidate
@@ -32,6 +36,10 @@ enum DNSResolver {
       } catch {
         if candidate == owner, !error.isAnswer { return .failure(error) }
         failures[candidate] = error
+        if candidate != name.text, !error.isAnswer, System.now - began >= Limits.Discovery.shortestQueryTimeout
+        {
+          hasTimedOut = true
+        }
       }
     }
     // As in glibc, a broken search domain does not cast doubt on a name that has enough dots to stand for itself.

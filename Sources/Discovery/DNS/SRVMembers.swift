@@ -1,10 +1,9 @@
 import EtcdBase
 import EtcdEvent
-import EtcdPlatform
 import EtcdSettings
 
 /// Finds the first members by service records. Blocks its thread.
-package struct SRVMembers {
+package struct SRVMembers: Sendable {
   package var domain: String
   /// `--discovery-srv-name`; empty for none.
   package var serviceName: String
@@ -24,25 +23,15 @@ package struct SRVMembers {
   package func find(
     name: String, advertised: [EndpointURL], isProxy: Bool = false
   ) throws(SRVFailure) -> [String] {
-    let end = System.now + patience
-    var last: SRVFailure?
-    while true {
-      do throws(SRVFailure) {
-        let entries = try lookUp(name: name, advertised: advertised, isProxy: isProxy)
-        for entry in entries {
-          log(
-            .notice, "got bootstrap from DNS for etcd-server at \(entry)",
-            zap: ZapLine(.info, "got bootstrap from DNS for etcd-server", LogField("node", entry)))
-        }
-        return entries
-      } catch {
-        guard case .temporary(let text) = error else { throw error }
-        if error != last { log(.warning, "\(text); trying again for \(GoDuration.text(patience))") }
-        last = error
-        if System.now + Limits.Discovery.srvRetryInterval > end { throw error }
-      }
-      System.sleep(for: Limits.Discovery.srvRetryInterval)
+    let entries: [String] = try Patience(timeout: patience).retry(log) {
+      Result { () throws(SRVFailure) in try lookUp(name: name, advertised: advertised, isProxy: isProxy) }
     }
+    for entry in entries {
+      log(
+        .notice, "got bootstrap from DNS for etcd-server at \(entry)",
+        zap: ZapLine(.info, "got bootstrap from DNS for etcd-server", LogField("node", entry)))
+    }
+    return entries
   }
 
   private func lookUp(name: String, advertised: [EndpointURL], isProxy: Bool) throws(SRVFailure) -> [String] {

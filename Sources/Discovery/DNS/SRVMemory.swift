@@ -41,6 +41,9 @@ package struct SRVMemory {
   func hasRecords(of service: SRVEndpoints.Service) -> Bool {
     records.keys.contains { $0.service == service.rawValue }
   }
+  func hasEverFound(_ service: SRVEndpoints.Service) -> Bool {
+    everFound.contains { $0.service == service.rawValue }
+  }
   /// No answer has ever had records for this name, and there has been one.
   func isUnused(_ name: SRVName) -> Bool { answered.contains(name) && !everFound.contains(name) }
 }

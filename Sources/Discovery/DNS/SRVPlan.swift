@@ -28,7 +28,10 @@ struct SRVPlan {
   func entries(
     _ responses: [Response], _ log: Log, addresses: (String, String) -> Result<Set<String>, DNSFailure>
   ) throws(SRVFailure) -> [String] {
-    try checkResponses(responses)
+    // A proxy bootstraps nothing, so any one member is enough for it.
+    if mustContainOwn || responses.allSatisfy({ (try? $0.records.get()) == nil }) {
+      try checkResponses(responses)
+    }
     var entries: [String] = []
     var mismatch: String?
     var holdsOwn = false
@@ -43,7 +46,7 @@ struct SRVPlan {
           log(.warning, "\(place) stands in \(response.name.text) too; its https record counts")
           continue
         }
-        let found = try resolve(record, of: response.name, addresses)
+        let found: Set<String> = own.isEmpty ? [] : try resolve(record, of: response.name, addresses)
         let url = "\(response.name.scheme)://\(place)"
         guard let mine = own.first(where: { !$0.addresses.isDisjoint(with: found) }) else {
           if number == Int(memberName) { number += 1 }

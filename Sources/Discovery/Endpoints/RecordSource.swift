@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdPlatform
 import EtcdSettings
 
 /// The SRV records by which a proxy finds its members.
@@ -10,8 +9,11 @@ package struct RecordSource: Sendable {
   let patience: TimeSpan
   /// The proxy uses the client records while the domain has any, and otherwise the peer records.
   package let takesEitherKind: Bool
+  /// The proxy ignores client records without TLS.
+  private let needsTLS: Bool
 
-  package init(_ settings: DiscoverySettings, takesEitherKind: Bool) {
+  package init(_ settings: DiscoverySettings, takesEitherKind: Bool, needsTLS: Bool) {
+    self.needsTLS = needsTLS
     domain = settings.domain
     serviceName = settings.serviceName
     patience = settings.timeout
@@ -22,7 +24,8 @@ package struct RecordSource: Sendable {
   func lookUp(_ current: SRVEndpoints.Service, _ memory: inout SRVMemory) -> SRVWatcher.LookupResult {
     guard takesEitherKind else { return memory.lookUp(current, domain: domain, serviceName: serviceName) }
     let clients = memory.lookUp(.clients, domain: domain, serviceName: serviceName)
-    if memory.hasRecords(of: .clients) { return clients }
+    // Peer records may lead to ports without TLS, so a change in DNS alone must not make such a proxy use them.
+    if memory.hasRecords(of: .clients) || needsTLS && memory.hasEverFound(.clients) { return clients }
     let members = memory.lookUp(.members, domain: domain, serviceName: serviceName)
     return switch (current, clients, members) {
     case (.members, _, _), (_, _, .success), (_, .failure(.noRecords), .failure(.temporary)): members
@@ -30,31 +33,25 @@ package struct RecordSource: Sendable {
     }
   }
 
-  /// Waits until a name server has answered, for a proxy that cannot serve without one. Returns the service that has records, if any.
-  ///
-  /// - Parameter needsTLS: the answer for the client records without TLS is not enough.
-  package func awaitAnswer(needsTLS: Bool, isPatient: Bool, _ log: Log) -> SRVEndpoints.Service? {
-    let end: Instant = System.now + (isPatient ? patience : .zero)
+  /// Whether DNS has client records at the first attempt. Blocks its thread.
+  package func hasClientRecords() -> Bool {
     var memory = SRVMemory()
-    var logged: String?
-    while true {
-      let reason: String
+    return (try? memory.lookUp(.clients, domain: domain, serviceName: serviceName).get()) != nil
+  }
+
+  /// Waits until a name server has answered, for a proxy that cannot serve without one. Returns the service that has records, if any.
+  package func awaitAnswer(_ log: Log) throws(SRVFailure) -> SRVEndpoints.Service? {
+    try Patience(timeout: patience).retry(log) {
+      var memory = SRVMemory()
       switch lookUp(.clients, &memory) {
       case .success(let found):
         guard let failure = found.partialFailure, needsTLS, found.service == .clients,
           !found.endpoints.contains(where: \.isSecure)
-        else { return found.service }
-        reason = failure
-      case .failure(.temporary(let failure)): reason = failure
-      case .failure: return nil
+        else { return .success(found.service) }
+        return .failure(.temporary(failure))
+      case .failure(.temporary(let failure)): return .failure(.temporary(failure))
+      case .failure: return .success(nil)
       }
-      if System.now + Limits.Discovery.srvRetryInterval > end {
-        return memory.hasRecords(of: .clients) ? .clients : nil
-      }
-      if exchange(&logged, with: reason) != reason {
-        log(.warning, "\(reason); trying again for \(GoDuration.text(patience))")
-      }
-      System.sleep(for: Limits.Discovery.srvRetryInterval)
     }
   }
 }

@@ -482,5 +482,43 @@ def part_httpproxy(score):
         names.kill()
 
 
-FRONT_PARTS = {"gateway": part_gateway, "gateway_moves": part_gateway_moves, "gateway_tls": part_gateway_tls,
+def proxy_words(domain, port, *flags):
+    return [OURS, "proxy", "--discovery-srv", domain, "--listen-addr", "127.0.0.1:%d" % port, "--data-dir", scratch("proxy"), *flags]
+
+
+def part_proxy_start(score):
+    """`etcd proxy` while one query or all of them fail."""
+    domain, port = "p.test", free_port()
+    # dnsmasq forwards this query to a port that never replies.
+    names = Names(*zone(domain, ["n1"], service="etcd-server", port=2380), "server=/_etcd-server-ssl._tcp.p.test/127.0.0.1#9")
+    member = Member(OURS, "n1", domain, flags=["--initial-cluster", "s-n1=http://n1.p.test:2380"])
+    member.wait_ready(30)
+    front = FrontProcess(proxy_words(domain, port), port, env=dict(os.environ, RES_OPTIONS="timeout:1 attempts:1"))
+    score.check("one of the two peer records is enough", until(lambda: run([OURCTL, "--endpoints", front.endpoint, "get", "k"])[0] == 0), front.tail())
+    member.kill()
+    names.kill()
+    with socket.socket(type=socket.SOCK_DGRAM) as silent:
+        silent.bind(("127.0.0.1", 53))
+        words = proxy_words(domain, free_port(), "--discovery-timeout", "1s")
+        # Each query alone outlasts the limit of `run`.
+        code, _, err = run(words, env=dict(os.environ, RES_OPTIONS="timeout:30 attempts:5"))
+    score.check("a silent name server does not extend --discovery-timeout", code == 1 and "does not answer" in err, err)
+
+
+def part_proxy_keeps_tls(score):
+    """A change in DNS does not lead a proxy from ports with TLS to ports without."""
+    domain, port = "t.test", free_port()
+    names = Names(*zone(domain, ["n2"], service="etcd-client-ssl"))
+    member = Member(OURS, "n1", domain, flags=["--initial-cluster", "s-n1=http://n1.t.test:2380"])
+    member.wait_ready(30)
+    front = FrontProcess(proxy_words(domain, port, "--require-tls"), port)
+    names.set(*zone(domain, ["n1"], service="etcd-server", port=2380))
+    score.check("the loss of the records is logged", until(lambda: "known before stay in use" in front.tail(100)), front.tail())
+    score.check("the plain member is not used", run([OURCTL, "--endpoints", front.endpoint, "--command-timeout", "2s", "get", "k"])[0] != 0, front.tail())
+    member.kill()
+    names.kill()
+
+
+FRONT_PARTS = {"proxy_start": part_proxy_start, "proxy_keeps_tls": part_proxy_keeps_tls,
+               "gateway": part_gateway, "gateway_moves": part_gateway_moves, "gateway_tls": part_gateway_tls,
                "grpcproxy": part_grpcproxy, "grpcproxy_tls": part_grpcproxy_tls, "httpproxy": part_httpproxy}

@@ -15,7 +15,8 @@ import EtcdUpstream
 extension ProxySettings {
   /// Nil without `--discovery-srv`.
   var records: RecordSource? {
-    discovery.domain.isEmpty ? nil : RecordSource(discovery, takesEitherKind: recordKind == "auto")
+    discovery.domain.isEmpty
+      ? nil : RecordSource(discovery, takesEitherKind: recordKind == "auto", needsTLS: callsWithTLS)
   }
 }
 

@@ -80,13 +80,12 @@ extension ProxySettings {
   fileprivate var listsPeers: Bool { !initialCluster.isEmpty || compatibility.usesSavedPeers }
 
   /// The kind of SRV records with which the proxy begins. It waits for DNS unless it can serve without.
-  fileprivate func startsWithServerRecords(_ log: Log) -> Bool? {
+  fileprivate func startsWithServerRecords(_ log: Log) throws(SRVFailure) -> Bool? {
     guard let records, recordKind != "server", compatibility.checksRecords == nil else { return nil }
     let hasSavedPeers: Bool =
       records.takesEitherKind && (try? localDisk.value.exists(dataDirectory + "/cluster")) == true
     if features.mirror.isOn { return hasSavedPeers }
-    return records.awaitAnswer(needsTLS: callsWithTLS, isPatient: !hasSavedPeers, log).map { $0 == .members }
-      ?? hasSavedPeers
+    return try hasSavedPeers ? !records.hasClientRecords() : records.awaitAnswer(log) == .members
   }
 }
 
