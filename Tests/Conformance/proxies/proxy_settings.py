@@ -8,6 +8,8 @@ import json
 import os
 import pathlib
 import random
+import resource
+import signal
 import subprocess
 
 from support import pki
@@ -181,5 +183,58 @@ def what_it_reports(score):
         score.check("the doctor mentions DNS rebinding only without a list of names", ("rebinding" in text) == is_open, text)
 
 
+def refusals_and_warnings(score):
+    file, address = scratch("file"), "127.0.0.1:%d" % free_port()
+    pathlib.Path(file).write_text("namespace: n/\n")
+    for words, is_refused, text in (
+            (["gateway", "start", "--discovery-srv", "--readonly"], True, "followed by the flag --readonly"),
+            (["--name", "--readonly"], True, "followed by the flag --readonly"),
+            (["proxy", "--endpoints=a:1", "--listen-addr", address, "--metrics-addr", address], True, "both clients and metrics"),
+            (["proxy", "--endpoints=a:1", "--listen-addr", "unix:///missing/socket"], True, "/missing"),
+            (["proxy", "--endpoints=a:1", "--listen-addr", address, "--config-file", file, "--namespace="], False, 'removes its value "n/"')):
+        code, _, err = run([OURS, *words, "--check-config"])
+        score.check(" ".join(words), (code != 0) == is_refused and text in err, (code, err[-300:]))
+
+
+def first_requests(score):
+    """Each thread answers as soon as the proxy says that it is ready, although only the main thread chooses the cluster."""
+    member, statuses = Server(OURS), set()
+    for _ in range(20):
+        port = free_port()
+        words = [OURS, "proxy", "--endpoints", member.endpoint, "--listen-addr", "127.0.0.1:%d" % port, "--threads=4"]
+        with subprocess.Popen(words, stderr=subprocess.PIPE, text=True) as process:
+            try:
+                next(line for line in process.stderr if "ready: " in line)
+                statuses |= {ask(port, "GET", "/version").status for _ in range(4)}
+            finally:
+                process.kill()
+    score.equal("no request fails", statuses, {200})
+
+
+def process_limit(score):
+    """With any limit on its threads, a proxy either serves and stops, or exits with the reason."""
+    if os.geteuid() != 0:
+        print("SKIPPED process_limit: a user of its own needs root")
+        return
+    member, outcomes = Server(OURS), set()
+    # The user may be unable to reach the program by its path.
+    program = os.open(OURS, os.O_RDONLY)
+    for limit in (1, 4, 30):
+        port = free_port()
+        process = subprocess.Popen(
+            ["/proc/self/fd/%d" % program, "proxy", "--endpoints", member.endpoint, "--listen-addr", "127.0.0.1:%d" % port, "--threads=4"],
+            user=40000 + port % 20000, pass_fds=[program], cwd="/", stderr=subprocess.PIPE, text=True,
+            preexec_fn=lambda limit=limit: resource.setrlimit(resource.RLIMIT_NPROC, (limit, limit)))
+        try:
+            last = next((line for line in process.stderr if "ready: " in line or "cannot start the thread" in line), "")
+            if "ready: " in last:
+                score.equal("with %d threads, all clients are served" % limit, {ask(port, "GET", "/version").status for _ in range(8)}, {200})
+                process.terminate()
+            outcomes.add(("ready: " in last, process.wait(60)))
+        finally:
+            process.kill()
+    score.equal("it serves until SIGTERM, or exits", outcomes, {(True, -signal.SIGTERM), (False, 1)})
+
+
 if __name__ == "__main__":
-    Score("proxy_settings").run([agreement, many_seeds, origins_and_tags, what_it_reports])
+    Score("proxy_settings").run([agreement, many_seeds, origins_and_tags, what_it_reports, refusals_and_warnings, first_requests, process_limit])

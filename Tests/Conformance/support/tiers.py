@@ -22,7 +22,7 @@ SLOW = [
 # With SLOW, these cover every row of the acceptance list, which `run.py --proof` checks.
 API = [
     "json_gateway", "concurrency", *each("auth", "permissions signed life certificates exchange plain v2_users"), "v2_cluster mixed",
-    *each("tokens", "dead mixed bootstrap proxy bad name flags"), *each("srv_records", "https http missing gateway grpcproxy_tls"),
+    *each("tokens", "dead mixed bootstrap proxy bad name flags"), *each("srv_records", "https http missing gateway grpcproxy_tls proxy_start proxy_keeps_tls"),
     "kubernetes_calls calls", "range_streams members", "watch_history", *each("revoked_access", "simple_tokens certificate_users"),
     "console keys hostile off deleted certificate", "client_ports", *each("trust_files", "damaged revocations"), "http_transport frames"]
 
@@ -36,7 +36,7 @@ PROXIES = [
     *each("tenant_history", "no_more_than_needed only_for_writes"),
     *each("namespace_replies", "relative_keys empty_key"),
     *each("live_watches", "oversized as_at_a_member read_your_writes behind_go_proxy compacted_at_go_member mirror_without_access wrong_password"),
-    *each("proxy_settings", "agreement origins_and_tags what_it_reports"),
+    *each("proxy_settings", "agreement origins_and_tags what_it_reports refusals_and_warnings first_requests"),
     "member_metrics client_port", "unsent_writes", "proxy_history restores", *each("upstream_matrix", "frozen cut_off_proxy")]
 
 CLUSTERS = [

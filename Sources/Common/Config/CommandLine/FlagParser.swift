@@ -57,6 +57,17 @@ package struct FlagParser<Target: Sendable> {
     return flags.first { $0.name == name }
   }
 
+  /// The name of the flag in a word that must not become the value of `flag`, because a restriction would be lost.
+  private func flagName(in word: Argument, after flag: Flag<Target>) -> String? {
+    if let next = named(by: word) {
+      return flag.traits.union(next.traits).contains(.restricts) ? next.name : nil
+    }
+    // A server must not start without a restriction that only `etcd proxy` has.
+    guard Target.self is any ProgramSettings.Type else { return nil }
+    let name = word.text.prefix { $0 != "=" }
+    return ProxyFlag.all.first { $0.traits.contains(.restricts) && "--" + $0.name == name }?.name
+  }
+
   private var longNames: [String] {
     (flags.map(\.name) + flags.compactMap(\.shorthand) + ["help"]).filter { $0.count > 1 }
   }
@@ -75,10 +86,8 @@ package struct FlagParser<Target: Sendable> {
       throw .malformed(dialect.unknown(name))
     }
     var value = parts.count == 2 ? parts[1] : nil
-    if value == nil, !flag.isSwitch, let next = rest.first.flatMap(named),
-      !(flag.traits.union(next.traits)).isDisjoint(with: .restricts)
-    {
-      throw .malformed(dialect.missingValue(name) + " (it is followed by the flag --\(next.name))")
+    if value == nil, !flag.isSwitch, let next = rest.first.flatMap({ flagName(in: $0, after: flag) }) {
+      throw .malformed(dialect.missingValue(name) + " (it is followed by the flag --\(next))")
     }
     if value == nil { value = flag.isSwitch ? "true" : rest.popFirst()?.text }
     guard let value else { throw .malformed(dialect.missingValue(name)) }

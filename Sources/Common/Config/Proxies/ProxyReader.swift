@@ -51,7 +51,15 @@ struct ProxyReader {
       try read(variable: name, text, into: &settings)
     }
     for flag in ProxyFlag.all where flags.contains(flag.name) {
+      let former: String = flag.text(of: settings)
       flag.copy(from: given, to: &settings)
+      // An unset shell variable gives such a value.
+      if flag.traits.contains(.guarded), !former.isEmpty, flag.text(of: settings).isEmpty,
+        let origin = settings.origins[flag.name]
+      {
+        settings.warnings.append(
+          "--\(flag.name) is empty, which removes its value \(goQuoted(former)) (\(origin.text))")
+      }
       settings.origins[flag.name] = .flag
     }
     // These variables may be meant for a member in the same environment. The file may contain a restriction.

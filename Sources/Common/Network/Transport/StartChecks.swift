@@ -52,6 +52,8 @@ package enum StartChecks {
         return error?.errno == EADDRINUSE && isReplaced(address.port) ? nil : error?.description
       }
       let directory = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
+      // A start does not create this directory.
+      guard access(directory.isEmpty ? "/" : directory, F_OK) == 0 else { return refusal(directory, directory) }
       return obstacle(toWritingIn: directory)
     } catch { return error.description }
   }

@@ -12,6 +12,8 @@ package struct ProxyCompatibility: Sendable {
   package var syncsEndpoints: Bool = false
   /// Whether the endpoints in SRV records must show a valid certificate before they are used. Nil leaves that to the TLS settings.
   package var checksRecords: Bool?
+  /// What `--join` means on a member's command line, where the peer flags supply the port and the scheme of a name.
+  package var joinTarget: JoinTarget?
 
   // Members
   package var certificateCheck: CertificateCheck = .calls
@@ -21,6 +23,10 @@ package struct ProxyCompatibility: Sendable {
 
   // Clients
   package var servesKeys: Bool = true
+  /// The start fails if the limit on open files leaves too few for HTTP/1.1 clients.
+  package var checksDescriptors: Bool = true
+  /// A listen address is replaced by its IP address even if its host is `localhost`.
+  package var resolvesListenHost: Bool = false
   /// `/health` and the metrics port behave as without `forwardsPages`.
   package var hasOwnHealth: Bool = false
   /// With ordered reads, clients wait in the backlog for the first read instead of being refused.

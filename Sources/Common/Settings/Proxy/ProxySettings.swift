@@ -49,7 +49,9 @@ package struct ProxySettings: Sendable {
   package var callsWithTLS: Bool { requiresTLS || skipsVerification || memberTLS != TLSFiles() }
 
   package func joinTarget() throws(ConfigFailure) -> JoinTarget? {
-    join.isEmpty ? nil : try JoinTarget(parsing: join, isSecure: peerTLS != TLSFiles())
+    if join.isEmpty { return nil }
+    if let target = compatibility.joinTarget { return target }
+    return try JoinTarget(parsing: join, isSecure: peerTLS != TLSFiles())
   }
 
   package func listenURLs() throws(ConfigFailure) -> [EndpointURL] {
@@ -95,7 +97,10 @@ package struct ProxyTimings: Sendable {
   package init() {}
 }
 
-/// The `host:port` of an endpoint that may be written as a URL.
+/// The `host:port` or the socket path of an endpoint that may be written as a URL.
 package func authority(ofEndpoint text: String) -> String {
-  text.firstRange(of: "://").map { String(text[$0.upperBound...].prefix { $0 != "/" }) } ?? text
+  if let (scheme, path) = text.cut(at: ":"), ["unix", "unixs"].contains(scheme) {
+    return String(path.trimmingPrefix("//"))
+  }
+  return text.firstRange(of: "://").map { String(text[$0.upperBound...].prefix { $0 != "/" }) } ?? text
 }

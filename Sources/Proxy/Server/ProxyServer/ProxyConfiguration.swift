@@ -31,7 +31,10 @@ package struct ProxyConfiguration: Sendable {
   /// - Parameter usesServerRecords: nil unless DNS has decided that.
   init(_ settings: ProxySettings, usesServerRecords: Bool? = nil) throws {
     self.settings = settings
-    listenURLs = try settings.listenURLs().map(Self.bindable)
+    let keepsLocalhost: Bool = !settings.isTCP && !settings.compatibility.resolvesListenHost
+    listenURLs = try settings.listenURLs().map {
+      keepsLocalhost && $0.host == "localhost" ? $0 : try Self.bindable($0)
+    }
     metricsURLs = try settings.metricsURLs()
     source = try ClusterSource(
       settings, usesServerRecords: usesServerRecords ?? (settings.recordKind == "server"), ownURLs: listenURLs)
@@ -42,10 +45,18 @@ package struct ProxyConfiguration: Sendable {
   /// What a start does before it serves, and what `--check-config` and a reload do: throws whatever keeps the proxy from starting, as far
   /// as that is known without its members and its ports. It creates no files.
   package static func checked(_ settings: ProxySettings) throws -> ProxyConfiguration {
-    if settings.forwardsPages, !settings.isTCP, let problem = HTTPServer.tooFewDescriptors() {
+    if settings.forwardsPages, !settings.isTCP, settings.compatibility.checksDescriptors,
+      let problem = HTTPServer.tooFewDescriptors()
+    {
       throw ProxyFailure(problem)
     }
     let made = try ProxyConfiguration(settings)
+    if let url = made.metricsURLs.first(where: { own in
+      own.portNumber != 0 && made.listenURLs.contains { $0.authority == own.authority }
+    }) {
+      throw ProxyFailure(
+        "\(url.authority) is the address for both clients and metrics; choose another one for the metrics")
+    }
     try made.checkEndpoints()
     _ = try made.serverTLS(.silent, isTrial: true)
     _ = try UpstreamTLS(made.upstream, settings.features, .silent)
@@ -96,9 +107,7 @@ package struct ProxyConfiguration: Sendable {
 
   /// Where a TCP proxy listens.
   var listenAddresses: [SocketAddress] {
-    listenURLs.compactMap {
-      SocketAddress(literal: $0.host == "localhost" ? "127.0.0.1" : $0.host, port: $0.portNumber ?? 0)
-    }
+    listenURLs.compactMap { SocketAddress(literal: $0.host, port: $0.portNumber ?? 0) }
   }
 
   /// Nil if no port uses TLS. Unless it is a trial, it may generate a key pair.
@@ -128,7 +137,7 @@ package struct ProxyConfiguration: Sendable {
 
   /// Go listens on the first address of a name.
   private static func bindable(_ url: EndpointURL) throws -> EndpointURL {
-    if url.scheme.isUnix || url.hasAddress || url.host == "localhost" { return url }
+    if url.scheme.isUnix || url.hasAddress { return url }
     guard let first = Resolver.addressesNow(of: url.host, port: url.portNumber ?? 0).first else {
       throw ProxyFailure("failed to resolve listen host: \(url.host)")
     }

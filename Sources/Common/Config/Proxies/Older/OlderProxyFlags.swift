@@ -56,7 +56,8 @@ extension ProxyCommand {
 extension ProxyCommandLine {
   /// The part of the translation that the two commands share.
   func translateAddresses(into settings: inout ProxySettings) {
-    settings.listenAddresses = [older.listenAddress]
+    settings.listenAddresses = [(older.listenAddress.hasPrefix(":") ? "[::]" : "") + older.listenAddress]
+    settings.compatibility.resolvesListenHost = true
     settings.metricsAddresses = older.metricsAddress.isEmpty ? [] : [older.metricsAddress]
     settings.compatibility.syncsEndpoints = true
     settings.features.preference.weightTexts = zip(given.endpoints, older.weights).map {

@@ -91,6 +91,7 @@ extension ProxyCommand {
     result.limitsMemberCiphers = false
     result.sharesDialTimeout = false
     result.servesKeys = false
+    result.checksDescriptors = false
     result.hasOwnHealth = true
     result.bindsEarly = true
     // OpenShift gives a proxy that only serves metrics a certificate with a common name. Metrics can be fetched with it; gRPC

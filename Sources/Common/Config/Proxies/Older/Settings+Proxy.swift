@@ -6,6 +6,7 @@ extension Settings {
     var settings: ProxySettings = ProxyCommand.proxy.defaults.given
     settings.initialCluster = initialCluster
     settings.join = join.text
+    settings.compatibility.joinTarget = join.target
     settings.discovery = discovery
     if !discovery.domain.isEmpty { settings.recordKind = "server" }
     settings.dataDirectory = dataDirectory + "/proxy"
@@ -48,10 +49,6 @@ extension Settings {
     settings.skipsVerification = clientTLS.isAutomatic
     settings.peerTLS = peerTLS.outgoingFiles
     settings.peerTLS.isAutomatic = peerTLS.isAutomatic
-    // Any peer TLS flag selects TLS for the name.
-    if case .name(_, _, true, _)? = join.target, settings.peerTLS == TLSFiles() {
-      settings.peerTLS.requiresClientCertificate = true
-    }
     let peerFlag = peerTLS.certificateFlag(prefix: "--peer-")
     settings.compatibility.wording.peerCertificate = peerFlag
     settings.compatibility.wording.memberCertificate =

@@ -129,7 +129,9 @@ package final class EndpointSource {
       let usable: [MemberEndpoint] = records.filter { $0.isSecure || !source.ignoresPlainRecords }.compactMap(
         endpoint)
       guard !usable.isEmpty else {
-        return foundNothing("the proxy uses TLS, but DNS has no _etcd-client-ssl records")
+        return foundNothing(
+          "the proxy uses TLS, but DNS has no _etcd-client-ssl records (--discovery-srv-records=server selects the peer records)"
+        )
       }
       configure(usable)
     }

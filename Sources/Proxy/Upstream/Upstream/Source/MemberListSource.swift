@@ -218,9 +218,11 @@ final class MemberListSource {
 
   /// While the proxy may yet return to another history, a list does not replace a saved one.
   private func save(_ peers: [EndpointURL]) {
-    guard source.savesPeers, peers != saved, history.isSettled || saved == nil else { return }
+    guard source.savesPeers, let state = history.saved, peers != saved, history.isSettled || saved == nil else {
+      return
+    }
     saved = peers
-    history.saved?.save(peers)
+    state.save(peers)
     guard peers != schedule.peers else { return }
     log(
       .notice, "proxy: updated peer urls in cluster file from \(schedule.peers.bracketed) to \(peers.bracketed)"
