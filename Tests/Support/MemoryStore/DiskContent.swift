@@ -71,10 +71,6 @@ package final class DiskContent {
 
   // MARK: What befalls it
 
-  package func releaseLocks() {
-    for inode in inodes.values { inode.lockedBy = nil }
-  }
-
   /// The machine loses power: of what was not synced, parts chosen by `random` survive. Of a directory's changes a beginning
   /// does; of a file's all, none, a beginning, or single sectors in any order.
   package func losePower(_ random: inout SeededRandom) {

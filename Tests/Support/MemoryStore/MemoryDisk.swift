@@ -205,7 +205,7 @@ package final class MemoryDisk: Disk {
     func sync() throws(DiskError) { try syncData() }
 
     func lock() throws(DiskError) {
-      if inode.lockedBy != nil { throw DiskError(.lock, path, code: EWOULDBLOCK) }
+      if (inode.lockedBy as? File)?.owner.isDead == false { throw DiskError(.lock, path, code: EWOULDBLOCK) }
       inode.lockedBy = self
     }
 

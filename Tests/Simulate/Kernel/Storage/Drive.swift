@@ -43,8 +43,5 @@ final class Drive {
     while isHanging { sleep(.milliseconds(20)) }
   }
 
-  func processEnded() {
-    syncsInProgress = 0
-    content.releaseLocks()
-  }
+  func processEnded() { syncsInProgress = 0 }
 }
