@@ -44,7 +44,7 @@ package final class Resolver {
     var staleTimer: Timer?
   }
 
-  /// The addresses to use for a name whose lookup has failed.
+  /// The addresses to use for a name whose lookup has failed or is late.
   package var fallback: (String) -> Set<SocketAddress> = { _ in [] }
   private unowned let loop: EventLoop
   private let service: NameService
@@ -89,7 +89,8 @@ package final class Resolver {
     lookups[name, default: Lookup()].callers.append(reply)
     guard lookups[name]?.staleTimer == nil else { return }
     lookups[name]?.staleTimer = Timer(loop, after: Limits.Resolver.staleAfterTime) { [unowned self] in
-      guard let stale = staleResult(for: name) else { return }
+      let fallback: Addresses? = fallback(name).isEmpty ? nil : .failure(Failure(name: name, reason: "timeout"))
+      guard let stale = staleResult(for: name) ?? fallback else { return }
       for done in lookups.updateValue(Lookup(), forKey: name)?.callers ?? [] { done(stale) }
     }
   }
