@@ -31,8 +31,8 @@ extension Member {
   func endTurn() {
     let replica = driver.replica
     if let verdict = peers.input.verdict, exit == nil { follow(verdict) }
-    if let next = join?.departure { stop(next.stage == .removed ? .removed : .departed, then: next) }
-    if let handover { stop(.departed, then: handover) }
+    if let join, let next = join.departure { stop(next.stage == .removed ? .removed : .departed, then: next) }
+    if orders?.hasHandover == true { stop(.departed, then: handover) }
     if let reason = checks.history.reasonToStop { giveUp(reason) }
     if checks.repair.damage != nil { stop(.damaged) }
     if exit == nil {

@@ -11,7 +11,9 @@ import EtcdTransport
 /// The recovery orders of a running member, with or without `--join`.
 package final class MemberOrders: OrderTaker {
   /// Set when the member must stop, and go on as this says.
-  package var handover: Handover?
+  package var handover: Handover? { didSet { hasHandover = handover != nil } }
+  /// Each turn asks for this, and reading `handover` would copy hundreds of bytes.
+  private(set) var hasHandover: Bool = false
   private let member: MemberContext
   package let agent: JoinAgent?
   private let observer: any ClusterObserver
