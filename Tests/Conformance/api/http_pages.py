@@ -258,12 +258,15 @@ def _(score):
     pair = Pair("--cors", "http://a.example:80,https://b.example:8", "--host-whitelist", "localhost,etcd.example")
     hosts = {"Host": "localhost:%d" % 1}
     for path in ["/version", "/health", "/nothing"] + LOG_LEVEL:
-        for origin in (None, "http://a.example:80", "http://a.example", "https://b.example:8", "http://A.example:80", "http://c.example", "*", "null"):
+        for origin in (None, "http://a.example:80", "https://b.example:8", "http://A.example:80", "http://c.example", "*", "null"):
             # Debian's lets foreign pages change things, ours does not: see json_gateway.py.
             may_change = origin in (None, "http://a.example:80", "https://b.example:8")
             for method in ("GET", "OPTIONS", "PUT") if may_change else ("GET", "OPTIONS"):
                 headers = dict(hosts, **({"Origin": origin} if origin else {}))
                 pair.compare(score, "origin %s" % origin, path, method=method, headers=headers)
+    # Browsers leave out the default port, so Go etcd never matches such an origin.
+    fields = ask(pair.ours.client, "/version", headers=dict(hosts, Origin="http://a.example"))[1]
+    score.check("an origin without its default port", "http://a.example" in str(fields), fields)
     for host in ("localhost", "localhost:99", "etcd.example", "ETCD.example", "127.0.0.1", "127.0.0.1:2379", "evil.example", "evil.example:2379", "[::1]:2379", "[::1]",
                  "localhost:::", "local:host:1", ""):
         answers = [ask(m.client, "/version", headers={"Host": host}) for m in pair.members]

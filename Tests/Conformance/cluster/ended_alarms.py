@@ -53,7 +53,8 @@ def restored(score):
     score.check("the restored cluster accepts writes", until(lambda: client.attempt("KV/Put", key=b"k")[0] == "ok", 60), server.tail())
     raise_alarm(client, STRANGER, NOSPACE)
     server.stop()
-    server.start()
+    server.start(wait=False)
+    assert until(lambda: client.attempt("KV/Range", key=b"k")[0] == "ok", 60), server.tail()
     score.check("an operator's alarm outlasts a restart", not until(lambda: not alarms(client), 4), server.tail())
 
 

@@ -126,6 +126,9 @@ extension Flag {
     case .origins(let path):
       target[keyPath: path] =
         text == "*" ? ["*"] : text.isEmpty ? [] : Set(try commaSeparated(text).map(readOrigin)).sorted()
+    case .list(let path) where traits.contains(.keepsSpaces):
+      target[keyPath: path] =
+        text.isEmpty ? [] : text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
     case .list(let path):
       let words: [String] = text.isEmpty ? [] : dialect == .pflag ? listedWords(text) : commaSeparated(text)
       target[keyPath: path] = isRepeated && dialect == .pflag ? target[keyPath: path] + words : words

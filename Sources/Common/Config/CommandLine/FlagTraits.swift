@@ -1,8 +1,8 @@
 /// What a flag of a server means beyond its value.
 package struct FlagTraits: OptionSet, Sendable {
-  package let rawValue: UInt8
+  package let rawValue: UInt16
 
-  package init(rawValue: UInt8) { self.rawValue = rawValue }
+  package init(rawValue: UInt16) { self.rawValue = rawValue }
 
   /// A reload of a proxy applies it.
   package static let reloads: FlagTraits = FlagTraits(rawValue: 1)
@@ -20,4 +20,6 @@ package struct FlagTraits: OptionSet, Sendable {
   static let listenerTLS: FlagTraits = [.restricts, FlagTraits(rawValue: 64)]
   /// It says what to do with the settings, and is no setting itself.
   static let startup: FlagTraits = [.restricts, .tcp, FlagTraits(rawValue: 128)]
+  /// A list whose items may begin or end with a space, such as the parts of the common name `Example, Inc.`
+  static let keepsSpaces: FlagTraits = FlagTraits(rawValue: 256)
 }

@@ -74,7 +74,7 @@ extension MemberFlag {
       .restricts),
     MemberFlag(
       "peer-cert-allowed-cn", .list(\.peerTLS.allowedCommonNames), "", .security, file: .peer("allowed-cn"),
-      "Comma-separated common names. A peer certificate must have one of them.", .restricts),
+      "Comma-separated common names. A peer certificate must have one of them.", [.restricts, .keepsSpaces]),
     MemberFlag(
       "peer-cert-allowed-hostname", .list(\.peerTLS.allowedHostnames), "", .security,
       file: .peer("allowed-hostname"),
