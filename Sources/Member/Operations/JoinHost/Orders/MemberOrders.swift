@@ -13,7 +13,7 @@ package final class MemberOrders: OrderTaker {
   /// Set when the member must stop, and go on as this says.
   package var handover: Handover? { didSet { hasHandover = handover != nil } }
   /// Each turn asks for this, and reading `handover` would copy hundreds of bytes.
-  private(set) var hasHandover: Bool = false
+  package private(set) var hasHandover: Bool = false
   private let member: MemberContext
   package let agent: JoinAgent?
   private let observer: any ClusterObserver
