@@ -16,7 +16,9 @@ let common: [Target] = [
   system("Common/Core/System/CZlib", apt: "zlib1g-dev"),
   system("Common/Core/System/CExpat", apt: "libexpat1-dev"),
   system("Common/Core/System/CResolver", apt: "libc6-dev"),
-  module("Common/Core/Base", uses: "CShim"),
+  module("Common/Core/Runtime"),
+  module("Common/Core/Buffers", uses: "Runtime", "CShim"),
+  module("Common/Core/Base", uses: "Buffers"),
   module("Common/Core/Platform", uses: "Base"),
 
   module("Common/Wire", uses: "Base", exclude: ["Protos", "WireGenerator"]),
@@ -24,7 +26,7 @@ let common: [Target] = [
   module("Common/Settings", uses: "Platform"),
   module("Common/Config", uses: "Settings", "CLibyaml"),
 
-  module("Common/Network/Event", uses: "Platform", "CLibevent"),
+  module("Common/Network/Event", uses: "Platform", "CLibevent", "CResolver"),
   module("Common/Network/TLS", uses: "Platform", "COpenSSL"),
   module("Common/Network/Compression", uses: "Base", "CZlib"),
   module("Common/Network/HTTP", uses: "Compression"),
@@ -32,13 +34,14 @@ let common: [Target] = [
   module("Common/Network/Client", uses: "Wire", "Transport"),
   module("Common/Network/Fetch", uses: "TLS", "CLibcurl"),
 
-  module("Common/Telemetry/Telemetry", uses: "Wire", "Transport"),
+  module("Common/Telemetry/Process", uses: "Settings", "Event", "HTTP"),
+  module("Common/Telemetry/Telemetry", uses: "Wire", "Transport", "Process"),
   module("Common/Telemetry/Tracing", uses: "Client", "Telemetry"),
   module("Common/Lifecycle", uses: "Config", "Telemetry"),
 ]
 
 let discovery: [Target] = [
-  module("Discovery", uses: "Client", "Fetch", "CResolver")
+  module("Discovery", uses: "Client", "Fetch")
 ]
 
 let member: [Target] = [
@@ -72,9 +75,11 @@ let member: [Target] = [
   module("Member/Peers/Peers", uses: "Transfer"),
 
   cModule("Member/API/Console/CConsole"),
-  module("Member/API/Console", uses: "HTTP", "CConsole", exclude: ["Web", "CConsole"]),
+  module("Member/API/Console/ConsoleFiles", uses: "Base", "CConsole"),
+  module("Member/API/Console", uses: "HTTP", "ConsoleFiles", exclude: ["Web", "CConsole", "ConsoleFiles"]),
+  module("Member/API/Crypt", uses: "Base", "CCrypt"),
   module("Member/API/Services", uses: "Tracing", "StateMachine"),
-  module("Member/API/MemberServices", uses: "Discovery", "Interfaces", "CCrypt"),
+  module("Member/API/MemberServices", uses: "Discovery", "Interfaces", "Crypt"),
   module("Member/API/MemberPages", uses: "Peers", "Console", "MemberServices"),
 
   module("Member/Server/Interfaces", uses: "Monitoring"),
@@ -118,7 +123,8 @@ let testing: [Target] = [
   support("Support/MemoryNetwork", uses: "Event", "HTTP"),
   support("Support/MemoryStore", uses: "Backend"),
   support("Support/MemoryMember", uses: "MemberServices", "MemoryNetwork"),
-  support("Fuzz/Targets", name: "FuzzTargets", uses: "Config", "Discovery", "KeyIndexCheck", "MemoryStore"),
+  support(
+    "Fuzz/Targets", name: "FuzzTargets", uses: "Config", "Discovery", "Peers", "KeyIndexCheck", "MemoryStore"),
   tester("Fuzz/Program", name: "Fuzzer", uses: "FuzzTargets"),
   .target(name: prefixed("CFibers"), path: "Tests/Support/CFibers"),
   tester(
@@ -288,15 +294,15 @@ func prefixed(_ path: String) -> String {
 
 func dependencies(_ names: [String]) -> [Target.Dependency] { names.map { .target(name: prefixed($0)) } }
 
-/// Exclusivity checks would cost hundreds of instructions a request, so release builds omit them.
 func settings(isInlined: Bool = false, release: [String] = []) -> [SwiftSetting] {
-  var flags = release + ["-enforce-exclusivity=unchecked"]
+  var flags = release
   // The sanitized builds set this, to keep their stack traces, and so does the arm64 build, whose compiler rejects duplicate symbols.
   if Context.environment["DEFAULT_INLINING"] == nil {
     flags.append(isInlined ? "-enable-cmo-everything" : "-cross-module-optimization")
   }
   return [
     .enableUpcomingFeature("ExistentialAny"), .enableUpcomingFeature("MemberImportVisibility"),
+    .enableExperimentalFeature("Lifetimes"),
     .unsafeFlags(flags, .when(configuration: .release)),
   ]
 }
@@ -307,7 +313,7 @@ func module(_ path: String, uses: String..., exclude: [String] = []) -> Target {
   }
   // Ordinary cross-module optimization skips most `package` declarations. Nearly every function calls into these modules for a buffer
   // or a field of a message, so all of their code is made available for inlining and specialization.
-  let isInlined = isAmong("Base", "Platform", "Wire", "Checksums")
+  let isInlined = isAmong("Runtime", "Buffers", "Base", "Platform", "Wire", "Checksums")
   // They export their specializations of the standard library as strong symbols. The copies are equivalent, so the linker may pick any.
   let linking = LinkerSetting.unsafeFlags(
     ["-Xlinker", "--allow-multiple-definition"], .when(configuration: .release))
@@ -320,11 +326,27 @@ func module(_ path: String, uses: String..., exclude: [String] = []) -> Target {
   // These modules compile while most others wait, so they use all cores. Each of the others is one unit for LLVM, which then compiles
   // shared specializations once instead of once a file.
   let isAwaited = isAmong("Base", "Wire") || path.hasSuffix("/Server")
+  // A check of exclusive access costs some fifty instructions. Release builds omit them where each request would pass dozens.
+  let checksExclusivity =
+    isCold
+    || isAmong(
+      "Runtime", "Base", "Wire", "Compression", "Process", "Crypt", "Times", "Transfer", "Recovery",
+      "Backup", "ProxyHistory")
   let flags =
     (isCold ? ["-Osize"] : []) + (isAwaited ? [] : ["-Xfrontend", "-enable-single-module-llvm-emission"])
+    + (checksExclusivity ? [] : ["-enforce-exclusivity=unchecked"])
+  // The unsafe core: buffers, the system boundary, the wrappers of C libraries, storage and the key index. Tests/Lint reads this list.
+  let isUnsafeCore = isAmong(
+    "Runtime", "Buffers", "Platform", "Event", "Lifecycle", "Process", "TLS", "Compression", "Fetch", "Crypt",
+    "ConsoleFiles", "Storage", "MVCC")
+  // These pass paths to the C library, which counts as unsafe. They parse nothing from clients or peers, and lint refuses pointers there.
+  let callsLibc = isAmong("Config", "Backup", "Tools")
+  let safety: [SwiftSetting] =
+    isUnsafeCore || callsLibc ? [] : [.strictMemorySafety(), .treatWarning("StrictMemorySafety", as: .error)]
   return .target(
     name: prefixed(path), dependencies: dependencies(uses), path: "Sources/" + path, exclude: exclude,
-    swiftSettings: settings(isInlined: isInlined, release: flags), linkerSettings: isInlined ? [linking] : [])
+    swiftSettings: settings(isInlined: isInlined, release: flags) + safety,
+    linkerSettings: isInlined ? [linking] : [])
 }
 
 func program(_ path: String, uses: String...) -> Target {
@@ -346,7 +368,7 @@ func system(_ path: String, pkgConfig: String? = nil, apt: String) -> Target {
 func support(_ path: String, name: String? = nil, uses: String...) -> Target {
   .target(
     name: prefixed(name ?? path), dependencies: dependencies(uses), path: "Tests/" + path,
-    swiftSettings: settings())
+    swiftSettings: settings(release: ["-enforce-exclusivity=unchecked"]))
 }
 
 /// A test that is a program of its own.
@@ -357,7 +379,8 @@ func tester(_ path: String, name: String, uses: String..., exclude: [String] = [
 {
   .executableTarget(
     name: prefixed(name), dependencies: dependencies(uses), path: "Tests/" + path, exclude: exclude,
-    swiftSettings: settings() + (hasOneThread ? [.swiftLanguageMode(.v5)] : []))
+    swiftSettings: settings(release: ["-enforce-exclusivity=unchecked"])
+      + (hasOneThread ? [.swiftLanguageMode(.v5)] : []))
 }
 
 func tests(_ path: String, uses: String...) -> Target {

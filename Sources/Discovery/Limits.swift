@@ -11,8 +11,6 @@ extension Limits.Discovery {
   static var retryDoublings: Int { 8 }
   /// Between an empty poll and the next, so that a service that ends each poll at once is not flooded.
   static var pollPause: TimeSpan { .milliseconds(100) }
-  /// Aliases (CNAME) followed from a name to its records.
-  static var dnsAliases: Int { 8 }
   /// A query that fails after this time has had no reply. `/etc/resolv.conf` allows no shorter timeout than a second.
   static var shortestQueryTimeout: TimeSpan { .milliseconds(900) }
   /// Wait before SRV records are read again while a target cannot be resolved.

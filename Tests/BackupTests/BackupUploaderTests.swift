@@ -38,12 +38,11 @@ final class MemoryTarget: BackupTarget {
     files[path] = content
     writes += 1
   }
-  func read(_ path: String, _ receive: (UnsafeRawBufferPointer) throws(BackupError) -> Void) throws(BackupError)
-  {
+  func read(_ path: String, _ receive: (ByteSpan) throws(BackupError) -> Void) throws(BackupError) {
     try work()
     guard let content = files[path] else { throw BackupError("no \(path)") }
-    try content.withUnsafeBufferPointer { piece throws(BackupError) in
-      try receive(UnsafeRawBufferPointer(piece))
+    try content.withSpan { piece throws(BackupError) in
+      try receive(piece)
     }
   }
   func remove(_ path: String) throws(BackupError) {

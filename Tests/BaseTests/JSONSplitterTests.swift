@@ -10,7 +10,7 @@ private func split(_ text: String, size: Int, limit: Int = 1000) -> (values: [St
     while !rest.isEmpty {
       let piece = Array(rest.prefix(size))
       rest = rest.dropFirst(piece.count)
-      try piece.span.bytes.withUnsafeBytes { bytes throws(JSONSplitter.Fault) in
+      try piece.withSpan { bytes throws(JSONSplitter.Fault) in
         try splitter.receive(bytes) { value in
           values.append(String(utf8: value))
           return true
@@ -105,7 +105,7 @@ private func split(_ text: String, size: Int, limit: Int = 1000) -> (values: [St
   @Test func `nothing is looked at once the reader has enough`() throws {
     var splitter = JSONSplitter(limit: 100)
     var count = 0
-    try "{}{bad".bytes.withUnsafeBytes {
+    try "{}{bad".bytes.withSpan {
       try splitter.receive($0) { _ in
         count += 1
         return false

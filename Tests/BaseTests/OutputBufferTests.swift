@@ -13,12 +13,12 @@ import Testing
         put += bytes
       } else {
         let count = random.below(buffer.count + 1)
-        taken += buffer.unsent.prefix(count)
+        taken += buffer.writer.bytes.prefix(count)
         buffer.consume(count)
       }
     }
-    taken += buffer.unsent
-    #expect(taken == put && buffer.count == buffer.unsent.count)
+    taken += buffer.writer.bytes
+    #expect(taken == put && buffer.count == buffer.writer.bytes.count)
   }
 
   @Test func `buffers that share cached blocks keep their content through every size`() {
@@ -30,7 +30,7 @@ import Testing
       let bytes = Bytes(repeating: UInt8(round % 256), count: random.below(1 << (8 + random.below(12))))
       buffers[place].append(bytes)
       contents[place] += bytes
-      #expect(compareBytes(Bytes(buffers[place].unsent), contents[place]) == 0)
+      #expect(compareBytes(buffers[place].writer.bytes, contents[place]) == 0)
       let count = min(contents[place].count, random.below(2 * contents[place].count + 1))
       buffers[place].consume(count)
       contents[place].removeFirst(count)
@@ -41,14 +41,14 @@ import Testing
   func `decimal numbers have the digits of their type's ends`(number: Int) {
     let buffer = OutputBuffer()
     buffer.append(decimal: number)
-    #expect(String(utf8: buffer.unsent) == String(number))
+    #expect(String(utf8: buffer.writer.bytes) == String(number))
   }
 
   @Test func `bytes may be written in place, behind those that are there`() {
     let buffer = OutputBuffer()
     buffer.append("b" as StaticString)
     buffer.append("c" as String)
-    buffer.append(count: 3) { target in for place in target.indices { target[place] = 0x64 } }
-    #expect(String(utf8: buffer.unsent) == "bcddd")
+    buffer.append(count: 3) { target in for _ in 0..<3 { target.byte(0x64) } }
+    #expect(String(utf8: buffer.writer.bytes) == "bcddd")
   }
 }

@@ -21,7 +21,7 @@ final class Peer: SocketDelegate {
   }
   deinit { socket.delegate = nil }
 
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     received.append(contentsOf: bytes)
     onReceive?(self)
   }

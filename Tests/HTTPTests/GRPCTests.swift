@@ -11,7 +11,7 @@ import Testing
         var deframer = GRPCDeframer(limit: 10)
         var messages: [Bytes] = []
         for part in [body[..<first], body[first..<second], body[second...]] {
-          try Bytes(part).withUnsafeBytes { bytes in try deframer.receive(bytes) { messages.append(Bytes($0)) }
+          try Bytes(part).withSpan { bytes in try deframer.receive(bytes) { messages.append(Bytes($0)) }
           }
         }
         #expect(messages == [[1, 2, 3], [], [9]])
@@ -29,7 +29,7 @@ import Testing
     var matches: [Bool] = []
     for start in stride(from: 0, to: body.count, by: step) {
       let end = min(start + step, body.count)
-      try body[start..<end].withUnsafeBytes { bytes in
+      try body[start..<end].withSpan { bytes in
         try deframer.receive(bytes) { matches.append(Bytes($0) == message) }
       }
       try #require(deframer.partialCount == end % frame.count)
@@ -47,14 +47,14 @@ import Testing
       var deframer = GRPCDeframer(limit: 2_097_152)
       #expect(throws: GRPC.Fault(code: code, message: text)) {
         for part in [head[..<cut], head[cut...] + [0]] {
-          try Bytes(part).withUnsafeBytes { bytes in try deframer.receive(bytes) { _ in } }
+          try Bytes(part).withSpan { bytes in try deframer.receive(bytes) { _ in } }
         }
       }
     }
   }
 
   @Test func `timeouts are read and written as grpc-go does`() {
-    func read(_ text: String) -> Int64? { text.bytes.withUnsafeBytes { GRPC.timeout($0)?.nanoseconds } }
+    func read(_ text: String) -> Int64? { text.bytes.withSpan { GRPC.timeout($0)?.nanoseconds } }
     #expect(read("5S") == 5_000_000_000)
     #expect(read("100m") == 100_000_000)
     #expect(read("1H") == 3_600_000_000_000)

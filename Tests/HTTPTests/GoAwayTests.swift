@@ -116,10 +116,10 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     let bench = Bench()
     bench.connection.context.pingPolicy = PingPolicy(minTime: .zero, permitWithoutStream: true)
     let free = ServerConnection(bench.connection.context, now: start)
-    greeting.withUnsafeBytes { free.receive($0, at: start) }
+    greeting.withSpan { free.receive($0, at: start) }
     var count = 0
     while !free.wantsClose, count < 10_000 {
-      bandwidthPing.withUnsafeBytes { free.receive($0, at: start) }
+      bandwidthPing.withSpan { free.receive($0, at: start) }
       free.flush()
       free.output.removeAll()
       count += 1
@@ -132,10 +132,10 @@ private func farewells(_ output: Bytes) -> [(last: UInt32, reason: String)] {
     bench.connection.context.maxConcurrentStreams = 2
     let few = ServerConnection(bench.connection.context, start: .http2, now: start)
     bench.recorder.answer = { _ in }
-    (greeting + request(1) + request(3) + request(5)).withUnsafeBytes { few.receive($0, at: start) }
+    (greeting + request(1) + request(3) + request(5)).withSpan { few.receive($0, at: start) }
     few.flush()
     #expect(bench.recorder.exchanges.count == 2)
-    let refusal = frames(Bytes(few.output.unsent)).first { $0.type == 3 }
+    let refusal = frames(few.output.writer.bytes).first { $0.type == 3 }
     #expect(refusal?.stream == 5 && refusal?.payload == [0, 0, 0, 7])
   }
 

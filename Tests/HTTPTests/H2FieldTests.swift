@@ -261,7 +261,7 @@ private struct Greeted {
       let caller = Caller()
       _ = try #require(client.open(Request("GET", "/", authority: "h"), caller))
       while client.flush() { client.output.removeAll() }
-      (frame(4, 0, 0) + frame(1, 5, 1, block(fields))).withUnsafeBytes { client.receive($0, at: start) }
+      (frame(4, 0, 0) + frame(1, 5, 1, block(fields))).withSpan { client.receive($0, at: start) }
       while client.flush() { client.output.removeAll() }
       #expect(caller.events == ["failed reset(PROTOCOL_ERROR)"])
     }

@@ -9,7 +9,7 @@ final class Caller: CallHandler {
   var body = Bytes()
   var consumes = true
   func callBegan(_ call: Call) { events.append("began \(call.status)") }
-  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+  func callBody(_ call: Call, _ bytes: ByteSpan) {
     body.append(contentsOf: bytes)
     if consumes { call.consumed(bytes.count) }
   }
@@ -52,14 +52,14 @@ final class Pair {
     }
   }
 
-  private func move(_ output: OutputBuffer, _ receive: (UnsafeRawBufferPointer) -> Void) {
-    let bytes = Bytes(output.unsent)
+  private func move(_ output: OutputBuffer, _ receive: (ByteSpan) -> Void) {
+    let bytes = output.writer.bytes
     output.removeAll()
     var rest = bytes[...]
     while !rest.isEmpty {
       let part = Bytes(rest.prefix(piece))
       rest = rest.dropFirst(part.count)
-      part.withUnsafeBytes(receive)
+      part.withSpan(receive)
     }
   }
 
@@ -91,10 +91,10 @@ func frames(_ bytes: Bytes) -> [(type: UInt8, flags: UInt8, stream: UInt32, payl
 
 extension Bench {
   func feed(_ bytes: Bytes, at now: Instant = start) -> Bytes {
-    bytes.withUnsafeBytes { connection.receive($0, at: now) }
+    bytes.withSpan { connection.receive($0, at: now) }
     var out = Bytes()
     while connection.flush() {
-      out += Bytes(connection.output.unsent)
+      out += connection.output.writer.bytes
       connection.output.removeAll()
     }
     return out
@@ -276,7 +276,7 @@ extension Bench {
     pair.server.drain()
     // GOAWAY with NO_ERROR.
     #expect(
-      frames(Bytes(pair.server.output.unsent)).contains { $0.type == 7 && $0.payload[4...] == [0, 0, 0, 0] })
+      frames(pair.server.output.writer.bytes).contains { $0.type == 7 && $0.payload[4...] == [0, 0, 0, 0] })
     pair.run()
     #expect(!pair.client.isAvailable && !pair.server.wantsClose)
     pair.recorder.exchanges[0].respond(200)
@@ -371,7 +371,7 @@ extension Bench {
     _ = try #require(pair.client.open(Request("GET", "/", authority: "h"), pair.caller))
     pair.run()
     for _ in 0..<(2 * Limits.HTTP2.idleFrameBurst) {
-      frame(6, 0, 0, [2, 4, 16, 16, 9, 14, 7, 7]).withUnsafeBytes { pair.client.receive($0, at: start) }
+      frame(6, 0, 0, [2, 4, 16, 16, 9, 14, 7, 7]).withSpan { pair.client.receive($0, at: start) }
       while pair.client.flush() { pair.client.output.removeAll() }
     }
     #expect(!pair.client.wantsClose && pair.client.isAvailable)
@@ -463,7 +463,7 @@ extension Bench {
     ] {
       let pair = Pair(.http1)
       _ = try pair.open(Request("GET", "/", authority: "h"))
-      head.bytes.withUnsafeBytes { pair.client.receive($0, at: start) }
+      head.bytes.withSpan { pair.client.receive($0, at: start) }
       pair.client.connectionLost()
       #expect(pair.caller.events == ["began 200", event])
       #expect(pair.caller.body == "abc".bytes)
@@ -473,12 +473,12 @@ extension Bench {
   @Test func `interim replies are skipped, nonsense is refused`() throws {
     let pair = Pair(.http1)
     let call = try pair.open(Request("GET", "/", authority: "h"))
-    "HTTP/1.1 100 Continue\r\nA: b\r\n\r\nHTTP/1.1 204 No Content\r\nX: y\r\n\r\n".bytes.withUnsafeBytes {
+    "HTTP/1.1 100 Continue\r\nA: b\r\n\r\nHTTP/1.1 204 No Content\r\nX: y\r\n\r\n".bytes.withSpan {
       pair.client.receive($0, at: start)
     }
     #expect(call.status == 204 && call.headers["x"] == "y" && !call.headers.contains("a"))
     _ = try pair.open(Request("GET", "/", authority: "h"))
-    "SSH-2.0-OpenSSH\r\n\r\n".bytes.withUnsafeBytes { pair.client.receive($0, at: start) }
+    "SSH-2.0-OpenSSH\r\n\r\n".bytes.withSpan { pair.client.receive($0, at: start) }
     #expect(pair.caller.events.last == "failed malformed(\"malformed HTTP response \\\"SSH-2.0-OpenSSH\\\"\")")
     #expect(pair.client.wantsClose)
   }

@@ -14,7 +14,7 @@ import Testing
   private func decode(
     _ bytes: Bytes, _ kind: FieldBlock.Kind, with decoder: inout HPACKDecoder
   ) throws -> Decoded {
-    let result = try bytes.withUnsafeBytes { block throws(HPACK.Failure) in try decoder.decode(block, kind) }
+    let result = try bytes.withSpan { block throws(HPACK.Failure) in try decoder.decode(block, kind) }
     let (pseudo, fields) = (result.block.pseudo, result.block.fields)
     return Decoded(
       pseudo: kind == .request
@@ -86,14 +86,14 @@ import Testing
         var value = ["", "0", "application/grpc", "\(round % 7)"].randomElement(using: &random) ?? ""
         if name == "x-long" { value = String(repeating: value, count: 40) }
         wanted.fields.append("\(name): \(value)")
-        name.bytes.withUnsafeBytes { name in
-          value.bytes.withUnsafeBytes { encoder.append(name, $0, to: &output.writer) }
+        name.bytes.withSpan { name in
+          value.bytes.withSpan { encoder.append(name, $0, to: &output.writer) }
         }
       }
       if Bool.random(using: &random) {
         wanted.timeout = "\(round % 40)m"
-        "grpc-timeout".bytes.withUnsafeBytes { name in
-          "\(round % 40)m".bytes.withUnsafeBytes { encoder.append(name, $0, to: &output.writer) }
+        "grpc-timeout".bytes.withSpan { name in
+          "\(round % 40)m".bytes.withSpan { encoder.append(name, $0, to: &output.writer) }
         }
       }
       let found = try decode(output.writer.bytes, .reply, with: &decoder)

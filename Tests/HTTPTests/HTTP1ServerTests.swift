@@ -223,7 +223,7 @@ private let okReply = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le
       exchange.sendHeaders(200)
       while exchange.canSend { exchange.send(Bytes(repeating: 1, count: 50_000)) }
     }
-    "GET / HTTP/1.1\r\nHost: h\r\n\r\n".bytes.withUnsafeBytes { writer.connection.receive($0, at: start) }
+    "GET / HTTP/1.1\r\nHost: h\r\n\r\n".bytes.withSpan { writer.connection.receive($0, at: start) }
     #expect(writer.connection.output.count < Limits.Connection.outputHighWaterBytes + 100_000)
     writer.connection.flush()
     #expect(writer.recorder.events.last == "ended")

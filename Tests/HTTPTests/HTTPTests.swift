@@ -9,7 +9,7 @@ final class Recorder: ExchangeHandler {
   var exchanges: [Exchange] = []
   var answer: (Exchange) -> Void = { $0.respond(200, ["content-type": "text/plain"], body: "ok".bytes) }
   var began: ((Exchange) -> Void)?
-  var tookBody: ((Exchange, UnsafeRawBufferPointer) -> Void)?
+  var tookBody: ((Exchange, ByteSpan) -> Void)?
   var consumes = true
   var waits = false
   var notesBodies = true
@@ -19,7 +19,7 @@ final class Recorder: ExchangeHandler {
     events.append("began \(String(utf8: exchange.methodText)) \(String(utf8: exchange.target))")
     began?(exchange)
   }
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     tookBody?(exchange, bytes)
     // Pieces are joined: how the input was cut is not what these tests are about.
     let text = notesBodies ? String(utf8: bytes) : ""
@@ -58,7 +58,7 @@ struct Bench {
     while !rest.isEmpty {
       let part = Array(rest.prefix(piece))
       rest = rest.dropFirst(part.count)
-      part.withUnsafeBytes { connection.receive($0, at: start) }
+      part.withSpan { connection.receive($0, at: start) }
       out += take()
     }
     return out
@@ -67,9 +67,22 @@ struct Bench {
   func take() -> String {
     var out = Bytes()
     while connection.flush() {
-      out += Bytes(connection.output.unsent)
+      out += connection.output.writer.bytes
       connection.output.removeAll()
     }
     return String(utf8: out)
   }
+}
+
+@Test(arguments: [
+  "a", "te", "etag", "x-a-b", "abc-d", "abcdefg-h", "abcdefgh-i", "abcdefghijk-l", "x--y-9-{-`-z-",
+  "x-etcd-cluster-id-of-a-member",
+])
+func `a field name gets its capitals wherever its dashes are`(name: String) {
+  let output = OutputBuffer()
+  HTTP1Writer.fields(output, [name: "v"])
+  let words = name.split(separator: "-", omittingEmptySubsequences: false).map {
+    $0.prefix(1).uppercased() + $0.dropFirst()
+  }
+  #expect(String(utf8: output.writer.bytes) == words.joined(separator: "-") + ": v\r\n")
 }

@@ -17,7 +17,7 @@ extension Bench {
   func taken() -> Bytes {
     var out = Bytes()
     while connection.flush() {
-      out += Bytes(connection.output.unsent)
+      out += connection.output.writer.bytes
       connection.output.removeAll()
     }
     return out
@@ -201,7 +201,7 @@ private func goAway(_ output: Bytes) -> String? {
     let bench = Bench(.http2)
     _ = bench.feed(greeting)
     let many = Bytes((0..<1_500).flatMap { _ in frame(4, 0, 0) })
-    many.withUnsafeBytes { bench.connection.receive($0, at: start) }
+    many.withSpan { bench.connection.receive($0, at: start) }
     #expect(bench.connection.wantsClose && goAway(bench.taken()) == "11 too_many_frames")
   }
 
@@ -256,7 +256,7 @@ private func goAway(_ output: Bytes) -> String? {
     let page = Bytes(repeating: 0x61, count: 100_000)
     bench.recorder.answer = { $0.respond(200, body: page) }
     let many = String(repeating: "GET / HTTP/1.1\r\nHost: h\r\n\r\n", count: 100).bytes
-    many.withUnsafeBytes { bench.connection.receive($0, at: start) }
+    many.withSpan { bench.connection.receive($0, at: start) }
     #expect(bench.connection.output.count < Limits.Connection.outputHighWaterBytes + 200_000)
     #expect(!bench.connection.wantsRead)
     #expect(bench.recorder.exchanges.count < 12)
@@ -297,7 +297,7 @@ private func goAway(_ output: Bytes) -> String? {
       let many = Bytes((0..<2_000).flatMap { _ in frame(0, 0, 1, [0, 0, 0, 0, 2, 0x0A, 0]) })
       // One read of the socket, which TLS gives out record by record.
       for start in stride(from: 0, to: many.count, by: cut) {
-        many[start..<min(start + cut, many.count)].withUnsafeBytes {
+        many[start..<min(start + cut, many.count)].withSpan {
           bench.connection.receive($0, at: EtcdHTTPTests.start)
         }
       }

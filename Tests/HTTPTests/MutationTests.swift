@@ -28,7 +28,7 @@ import Testing
       call.finish()
     }
     while client.flush() {
-      bytes += Bytes(client.output.unsent)
+      bytes += client.output.writer.bytes
       client.output.removeAll()
     }
     return bytes
@@ -49,13 +49,13 @@ import Testing
   }
 
   private static func feed(
-    _ bytes: Bytes, _ random: inout SeededRandom, _ receive: (UnsafeRawBufferPointer) -> Void
+    _ bytes: Bytes, _ random: inout SeededRandom, _ receive: (ByteSpan) -> Void
   ) {
     var rest = bytes[...]
     while !rest.isEmpty {
       let part = Bytes(rest.prefix(1 + random.below(64)))
       rest = rest.dropFirst(part.count)
-      part.withUnsafeBytes(receive)
+      part.withSpan(receive)
     }
   }
 

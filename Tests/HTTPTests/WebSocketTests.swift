@@ -22,7 +22,7 @@ private func events(_ input: Bytes, piece: Int) -> [String] {
     let part = Array(rest.prefix(piece))
     rest = rest.dropFirst(part.count)
     do throws(WebSocketReader.Violation) {
-      try part.span.bytes.withUnsafeBytes { bytes throws(WebSocketReader.Violation) in
+      try part.withSpan { bytes throws(WebSocketReader.Violation) in
         try reader.receive(bytes) { event in
           switch event {
           case .data(let bytes):
@@ -99,7 +99,7 @@ private func events(_ input: Bytes, piece: Int) -> [String] {
         + "Upgrade: websocket\r\n\r\n")
     #expect(bench.recorder.events == ["began GET /chat", "body first"])
     let exchange = bench.recorder.exchanges[0]
-    exchange.send { WebSocket.append(.text, UnsafeRawBufferPointer(start: nil, count: 0), to: &$0) }
+    exchange.send { WebSocket.append(.text, ByteSpan(), to: &$0) }
     exchange.send { WebSocket.appendClose(.normal, to: &$0) }
     exchange.finish()
     #expect(bench.take() == String(utf8: [0x81, 0, 0x88, 2, 3, 0xe8] as Bytes))

@@ -29,9 +29,8 @@ EXEMPT = {
     "libraries that the simulator does not run": [
         "Member/Storage/LMDB/", "Common/Network/Fetch/", "Common/Network/TLS/CiphertextPipe.swift", "Discovery/DNS/DNSResolver.swift"],
     "the real process: its log, its crashes, and what it passes to the next program": [
-        "Common/Telemetry/Telemetry/LogRelay.swift", "Common/Core/Base/Invariant.swift", "Common/Core/Base/Aging.swift",
-        "Common/Core/Platform/PipedFiles.swift", "Common/Network/Event/ListeningSockets.swift", "Common/Lifecycle/",
-        "Member/Server/Server/Repair/Restart.swift"],
+        "Common/Telemetry/Process/LogRelay.swift", "Common/Core/Runtime/Invariant.swift", "Common/Core/Base/Aging.swift",
+        "Common/Core/Platform/PipedFiles.swift", "Common/Network/Event/ListeningSockets.swift", "Common/Lifecycle/"],
 }
 
 

@@ -16,7 +16,7 @@ C_LIBRARY_FOLDERS = {
     "CEtcdExpat": ["Sources/Member/Operations/Backup/S3/"],
     "CEtcdLMDB": [LMDB_FOLDER],
     "CEtcdLibyaml": ["Sources/Common/Config/"],
-    "CEtcdCrypt": ["Sources/Member/API/MemberServices/Auth/"],
+    "CEtcdCrypt": ["Sources/Member/API/Crypt/"],
     "CEtcdZlib": ["Sources/Common/Network/Compression/"],
 }
 # Bytes and values in, values out.

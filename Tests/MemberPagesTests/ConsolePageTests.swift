@@ -15,11 +15,11 @@ import Testing
     let now = Instant(nanoseconds: 1)
     let connection = ServerConnection(
       ServerContext(handler: Pages(table, access: nil, log: .silent)), start: .http1, now: now)
-    "\(method) \(path) HTTP/1.1\r\nHost: etcd:2379\r\n\(fields)\r\n".bytes.withUnsafeBytes {
+    "\(method) \(path) HTTP/1.1\r\nHost: etcd:2379\r\n\(fields)\r\n".bytes.withSpan {
       connection.receive($0, at: now)
     }
     connection.flush()
-    return String(utf8: Bytes(connection.output.unsent))
+    return String(utf8: connection.output.writer.bytes)
   }
 
   private let browser = "Accept: text/html,application/xhtml+xml,*/*;q=0.8\r\n"

@@ -102,7 +102,7 @@ import Testing
   @Test func `the kernel's line about a process, with blanks and brackets in its name`() {
     let line =
       "42 (a) b) (c) S 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 0 100 4096000 250 18446744073709551615"
-    let memory = line.bytes.withUnsafeBytes { ProcessFacts.memory(in: $0) }
+    let memory = line.bytes.withSpan { ProcessFacts.memory(in: $0) }
     #expect(memory.virtual == 4_096_000)
     #expect(memory.resident % 250 == 0 && memory.resident > 0)
     #expect(ProcessFacts.memory.threads >= 1 && ProcessFacts.memory.resident > 1 << 20)
@@ -128,7 +128,7 @@ import Testing
     (String(repeating: "x", count: 100), String(repeating: "x", count: 64)),
   ])
   func `a key belongs to the prefix up to its second slash`(key: String, prefix: String) {
-    let length = key.bytes.withUnsafeBytes { Key.prefixLength($0) }
+    let length = key.bytes.withSpan { Key.prefixLength($0) }
     #expect(String(key.prefix(length)) == prefix)
   }
 

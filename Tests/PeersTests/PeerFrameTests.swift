@@ -10,7 +10,7 @@ import Testing
     var encoder = PeerStreamEncoder(kind)
     var output = ByteWriter()
     for message in messages { encoder.encode(message, to: &output) }
-    return output.withUnsafeBytes { Bytes($0) }
+    return output.withSpan { Bytes($0) }
   }
 
   private static func decoded(
@@ -22,7 +22,7 @@ import Testing
     while !rest.isEmpty {
       let piece = Bytes(rest.prefix(pieces))
       rest = rest.dropFirst(piece.count)
-      try piece.withUnsafeBytes { try decoder.receive($0) { found.append($0) } }
+      try piece.withSpan { try decoder.receive($0) { found.append($0) } }
     }
     return found
   }
@@ -42,14 +42,14 @@ import Testing
   @Test func `a sign of life is one byte on the append stream, a whole heartbeat on the other`() {
     var output = ByteWriter()
     PeerStreamEncoder(.append).encodeHeartbeat(to: &output)
-    #expect(output.withUnsafeBytes { Bytes($0) } == [0])
+    #expect(output.withSpan { Bytes($0) } == [0])
     output.removeAll(keeping: 0)
     PeerStreamEncoder(.message).encodeHeartbeat(to: &output)
     // The frame captured from Go, without the two ids of its sender's link.
     let golden =
       "000000000000001e" + "0808" + "1000" + "1800" + "2000" + "2800" + "3000" + "4000"
       + "4a0a12080a0228001000180050005800"
-    #expect(hex(output.withUnsafeBytes { Bytes($0) }) == golden)
+    #expect(hex(output.withSpan { Bytes($0) }) == golden)
   }
 
   @Test func `an append that only moves the commit index is seventeen bytes, as captured from Go`() {

@@ -16,10 +16,10 @@ struct EncodedRangeReplyTests {
     )
     let encoded = reply.encoded()
     namespace.out(&reply)
-    let restored = try encoded.withUnsafeBytes { try EncodedRangeReply.removing(namespace.prefix, from: $0) }
+    let restored = try encoded.withSpan { try EncodedRangeReply.removing(namespace.prefix, from: $0) }
     #expect(restored == reply.encoded())
     #expect(throws: RPCStatus.self) {
-      try encoded.dropLast(20).withUnsafeBytes { try EncodedRangeReply.removing(namespace.prefix, from: $0) }
+      try encoded.dropLast(20).withSpan { try EncodedRangeReply.removing(namespace.prefix, from: $0) }
     }
   }
 }

@@ -99,7 +99,7 @@ final class FakeMember: ExchangeHandler {
     }
   }
 
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     exchange.consumed(bytes.count)
     if exchange.isGRPC { bodies[ObjectIdentifier(exchange), default: []].append(contentsOf: bytes) }
   }
@@ -166,7 +166,7 @@ final class RawClient: SocketDelegate {
 
   var text: String { String(utf8: received) }
   func finishSending() { socket?.finishSending() }
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     received.append(contentsOf: bytes)
   }
   func socketWritable(_ socket: Socket) {}
@@ -207,7 +207,7 @@ final class RawCall: ChannelOwner, CallHandler {
   }
   func channelEnded(_ channel: Channel, wasReady: Bool, reason: String) {}
   func callBegan(_ call: Call) { headers = call.headers }
-  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {}
+  func callBody(_ call: Call, _ bytes: ByteSpan) {}
   func callEnded(_ call: Call) {}
   func callFailed(_ call: Call, _ failure: CallFailure) {}
   func callDrained(_ call: Call) {}

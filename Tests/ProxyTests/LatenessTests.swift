@@ -130,12 +130,12 @@ import Testing
   @Test(arguments: [1, 4, 100])
   func `a stream keeps exactly its unanswered renewals, in whatever order replies come`(piece: Int) {
     func frames(_ messages: [some WireMessage]) -> Bytes {
-      messages.flatMap { $0.encoded().withUnsafeBytes { Bytes(framing: $0) } }
+      messages.flatMap { $0.encoded().withSpan { Bytes(framing: $0) } }
     }
     var (replies, open) = (RenewalReplies(), frames([1, 2, 3, 2].map { LeaseKeepAliveRequest(id: $0) }))
     let body = frames([2, 1].map { LeaseKeepAliveResponse(id: $0, ttl: 9) })
     for start in stride(from: 0, to: body.count, by: piece) {
-      open = body[start...].prefix(piece).withUnsafeBytes { replies.receive($0, answering: open) } ?? []
+      open = body[start...].prefix(piece).withSpan { replies.receive($0, answering: open) } ?? []
     }
     #expect(replies.isBetweenMessages && open == frames([3, 2].map { LeaseKeepAliveRequest(id: $0) }))
   }

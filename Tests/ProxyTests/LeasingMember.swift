@@ -83,7 +83,7 @@ final class LeasingMember: ExchangeHandler {
     deframers[ObjectIdentifier(exchange)] = GRPCDeframer(limit: 1 << 20)
   }
 
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     exchange.consumed(bytes.count)
     try? deframers[ObjectIdentifier(exchange)]?.receive(bytes) { try? answer(exchange, Bytes($0)) }
   }

@@ -19,13 +19,13 @@ import Testing
   private func there<Query: WireMessage>(_ path: String, _ query: Query) throws -> Query {
     let method = try #require(EtcdWire.Method.at(path))
     let rewrite = try #require(space.rewriting(of: method).request)
-    return try Query(decoding: query.encoded().withUnsafeBytes { bytes in try rewrite(bytes) })
+    return try Query(decoding: query.encoded().withSpan { bytes in try rewrite(bytes) })
   }
 
   private func upstream<Reply: WireMessage>(_ path: String, _ reply: Reply) throws -> Reply {
     let method = try #require(EtcdWire.Method.at(path))
     let rewrite = try #require(space.rewriting(of: method).reply)
-    return try Reply(decoding: reply.encoded().withUnsafeBytes { bytes in try rewrite(bytes) })
+    return try Reply(decoding: reply.encoded().withSpan { bytes in try rewrite(bytes) })
   }
 
   @Test func `transactions are changed to their depth`() throws {
@@ -91,11 +91,11 @@ import Testing
       var expected = try RangeRequest(decoding: message)
       space.into(&expected)
       var rewritten = Bytes()
-      if message.withUnsafeBytes({ EncodedRange.withPrefix(space.prefix, $0) { rewritten = Bytes($0) } }) {
+      if message.withSpan({ EncodedRange.withPrefix(space.prefix, $0) { rewritten = Bytes($0) } }) {
         inPlace += 1
         #expect(try RangeRequest(decoding: rewritten) == expected)
       }
-      #expect(try message.withUnsafeBytes { try EncodedRange.isSerializable($0) } == expected.serializable)
+      #expect(try message.withSpan { try EncodedRange.isSerializable($0) } == expected.serializable)
     }
     #expect(inPlace > 100)
   }
@@ -104,7 +104,7 @@ import Testing
     let keys = [("a/", "k"), ("b/", "k"), ("a/", "b/k"), ("a/b/", "k")].map { prefix, key in
       var request = RangeRequest(key: key.bytes)
       Namespace(prefix.bytes).into(&request)
-      return request.encoded().withUnsafeBytes { CachedReads.key(of: $0, hiddenKeyBytes: prefix.count) }
+      return request.encoded().withSpan { CachedReads.key(of: $0, hiddenKeyBytes: prefix.count) }
     }
     #expect(Set(keys).count == 4)
     let events = SharedEvents(WatchResponse(events: [KVEvent(kv: KeyValue(key: "a/b/k".bytes))]))

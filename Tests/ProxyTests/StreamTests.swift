@@ -15,7 +15,7 @@ import Testing
       var gauge = FrameGauge(limit: limit)
       for start in stride(from: 0, to: body.count, by: piece) {
         let part = Bytes(body[start..<min(start + piece, body.count)])
-        if part.withUnsafeBytes({ gauge.check($0) }) != nil { return false }
+        if part.withSpan({ gauge.check($0) }) != nil { return false }
       }
       return true
     }
@@ -28,17 +28,17 @@ import Testing
     let reply = RangeResponse(header: header, count: 3).encoded()
     let whole = 2 + Int(reply[1])
     for count in 0..<whole {
-      #expect(reply[..<count].withUnsafeBytes(ReplyHeader.revision(in:)) == nil, "\(count)")
+      #expect(reply[..<count].withSpan(ReplyHeader.revision(in:)) == nil, "\(count)")
     }
-    #expect(reply[..<whole].withUnsafeBytes(ReplyHeader.revision(in:)) == 77)
-    #expect(Bytes([0x10, 1]).withUnsafeBytes(ReplyHeader.revision(in:)) == 0)
+    #expect(reply[..<whole].withSpan(ReplyHeader.revision(in:)) == 77)
+    #expect(Bytes([0x10, 1]).withSpan(ReplyHeader.revision(in:)) == 0)
   }
 
   @Test func `of a stream's chunks only the last one has a revision`() {
     let last = RangeStreamResponse(rangeResponse: RangeResponse(header: ResponseHeader(revision: 77), count: 3))
     let earlier = RangeStreamResponse(rangeResponse: RangeResponse(kvs: [KeyValue(key: [1], modRevision: 5)]))
     let chunks = [last.encoded(), earlier.encoded(), [0x0A, 9, 0x0A], []]
-    #expect(chunks.map { $0.withUnsafeBytes(ReplyHeader.revision(inChunk:)) } == [77, 0, 0, 0])
+    #expect(chunks.map { $0.withSpan(ReplyHeader.revision(inChunk:)) } == [77, 0, 0, 0])
   }
 
   @Test func `each selection of events is encoded, and split into fragments between events`() throws {

@@ -33,7 +33,7 @@ import Testing
     }
 
     var endpoint: String { "127.0.0.1:\(listener.address.port)" }
-    func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+    func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
       let output = OutputBuffer()
       output.append(bytes)
       _ = socket.send(output)

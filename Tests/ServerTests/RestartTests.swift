@@ -1,6 +1,6 @@
 import Testing
 
-@testable import EtcdServer
+@testable import EtcdLifecycle
 
 @Suite struct RestartTests {
   @Test func `the reason tells a crash from damage`() {

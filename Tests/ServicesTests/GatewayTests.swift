@@ -15,7 +15,7 @@ private final class EchoService: Service {
   var ends = 0
   var lastCall: ServerCall?
 
-  func receive(_ bytes: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  func receive(_ bytes: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     received.append(Bytes(bytes))
     lastCall = call
     if let failure { throw failure }
@@ -64,7 +64,7 @@ private final class TestDispatcher: ExchangeHandler, CallOwner {
       messageLimit: 1000, json: JSONTranscoder(gateway, isSocket: isSocket), owner: self)
   }
   func returnWindow(_ call: ServerCall, _ count: Int) { call.exchange.consumed(count) }
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     exchange.consumed(bytes.count)
     if let call = exchange.userData as? ServerCall { call.json?.receive(bytes, for: call) }
   }
@@ -76,9 +76,9 @@ private final class TestDispatcher: ExchangeHandler, CallOwner {
     (exchange.userData as? ServerCall)?.cancel()
   }
   func exchangeDrained(_ exchange: Exchange) {}
-  func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall) { deliver(message, call) }
+  func dispatch(_ message: ByteSpan, _ call: ServerCall) { deliver(message, call) }
   func refuse(_ call: ServerCall, _ status: RPCStatus) { call.fail(status) }
-  func deliver(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
+  func deliver(_ message: ByteSpan, _ call: ServerCall) {
     do throws(RPCStatus) { try service.receive(message, for: call) } catch { call.fail(error) }
   }
   func sent(_ call: ServerCall, bytes: Int) {}
@@ -98,14 +98,14 @@ private struct Bench {
   }
 
   func answer(to input: Bytes) -> Bytes {
-    input.withUnsafeBytes { connection.receive($0, at: Instant(nanoseconds: 1)) }
+    input.withSpan { connection.receive($0, at: Instant(nanoseconds: 1)) }
     return take()
   }
 
   func take() -> Bytes {
     var out = Bytes()
     while connection.flush() {
-      out += Bytes(connection.output.unsent)
+      out += connection.output.writer.bytes
       connection.output.removeAll()
     }
     return out

@@ -65,7 +65,7 @@ private final class NearOrFar: Service {
     self.far = far
   }
 
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     if call.method.name == "Range" {
       let range = try decode(RangeRequest.self, message)
       if !range.key.starts(with: "far/".bytes) {
@@ -86,7 +86,7 @@ final class OtherServer: Service {
   private(set) var call: ServerCall?
   private(set) var cancelledCalls = 0
 
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) {
+  func receive(_ message: ByteSpan, for call: ServerCall) {
     requests.append(Bytes(message))
     self.call = call
   }

@@ -72,7 +72,7 @@ import Testing
     let reply = client.call("/etcdserverpb.KV/Range", request)
     #expect(server.other.requests == [request] && reply.status == nil)
     let response = RangeResponse(header: ResponseHeader(revision: 5), count: 3).encoded()
-    response.withUnsafeBytes { server.other.call?.reply(encoded: $0) }
+    response.withSpan { server.other.call?.reply(encoded: $0) }
     client.run()
     #expect(reply.messages == [response] && reply.status?.code == 0)
   }
@@ -108,12 +108,12 @@ import Testing
     // In JSON, bytes are base64: "far/".
     let client = MemoryClient(server.dispatcher)
     _ = client.request("POST", "/v3/kv/range", body: #"{"key":"ZmFyLw=="}"#.bytes)
-    RangeResponse(count: 3).encoded().withUnsafeBytes { server.other.call?.reply(encoded: $0) }
+    RangeResponse(count: 3).encoded().withSpan { server.other.call?.reply(encoded: $0) }
     #expect(MemoryClient.Reply(client.output()).body == #"{"count":"3"}"#)
 
     let stream = MemoryClient(server.dispatcher)
     _ = stream.request("POST", "/v3/lease/keepalive", body: #"{"ID":"7"}"#.bytes)
-    LeaseKeepAliveResponse(id: 7, ttl: 60).encoded().withUnsafeBytes { server.other.call?.send(encoded: $0) }
+    LeaseKeepAliveResponse(id: 7, ttl: 60).encoded().withSpan { server.other.call?.send(encoded: $0) }
     #expect(String(utf8: stream.output()).contains(#"{"result":{"ID":"7","TTL":"60"}}"#))
   }
 

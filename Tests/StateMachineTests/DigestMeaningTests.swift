@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdChecksums
 import EtcdV2Tree
 import EtcdWire
 import Testing

@@ -23,7 +23,7 @@ struct PlaceTests {
   }
 
   private var term: UInt64? {
-    backend.get(.meta, MetaKey.term.bytes).flatMap { $0.withUnsafeBytes(MetaKey.decode) }
+    backend.get(.meta, MetaKey.term.bytes).flatMap { $0.withSpan(MetaKey.decode) }
   }
 
   @Test

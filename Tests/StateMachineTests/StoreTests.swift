@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdChecksums
 import EtcdMVCC
 import EtcdMemoryStore
 import EtcdWatchers

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdChecksums
 import EtcdMemoryStore
 import EtcdPlatform
 import Foundation

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdChecksums
 import Testing
 
 @testable import EtcdBackend

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdChecksums
 import EtcdDisk
 import EtcdPlatform
 import Glibc

@@ -40,11 +40,11 @@ private final class IndexedStore {
     defer { store.close() }
     var (heads, whole): ([KeyValue?], [KeyValue?]) = ([], [])
     store.scanRowHeads(from: Revision(main: 0)) { _, _, record in
-      heads.append(try? KeyValue(decoding: record))
+      heads.append(try? KeyValue(decoding: record.span))
       return true
     }
     store.scanRows(from: Revision(main: 0), through: Revision(main: .max)) { _, _, record in
-      whole.append(try? KeyValue(decoding: record))
+      whole.append(try? KeyValue(decoding: record.span))
       whole[whole.count - 1]?.value = []
       return true
     }

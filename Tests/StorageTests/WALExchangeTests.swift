@@ -22,9 +22,9 @@ struct WALExchangeTests {
       while case .record(let record) = try reader.next() {
         switch WALRecordKind(rawValue: record.kind) {
         case .metadata: encoder.add(.metadata, bytes: Bytes(record.data))
-        case .entry: encoder.add(.entry, try Entry(decoding: record.data))
-        case .state: encoder.add(.state, try HardState(decoding: record.data))
-        case .snapshot: encoder.add(.snapshot, try WALSnapshot(decoding: record.data))
+        case .entry: encoder.add(.entry, try Entry(decoding: record.data.span))
+        case .state: encoder.add(.state, try HardState(decoding: record.data.span))
+        case .snapshot: encoder.add(.snapshot, try WALSnapshot(decoding: record.data.span))
         case .checksum:
           #expect(isFirst)
           encoder = WALEncoder(checksum: record.checksum)

@@ -103,17 +103,17 @@ final class Wire {
     return errors
   }
 
-  private func move(_ from: OutputBuffer, _ to: TLSSession, _ plain: (UnsafeRawBufferPointer) -> Void)
+  private func move(_ from: OutputBuffer, _ to: TLSSession, _ plain: (ByteSpan) -> Void)
     -> TLSError?
   {
-    let bytes = Bytes(from.unsent)
+    let bytes = from.writer.bytes
     from.removeAll()
     var rest = bytes[...]
     while !rest.isEmpty {
       let part = Bytes(rest.prefix(piece))
       rest = rest.dropFirst(part.count)
       do {
-        try part.withUnsafeBytes { try to.receive($0, plain) }
+        try part.withSpan { try to.receive($0, plain) }
       } catch { return error as? TLSError }
     }
     return nil
@@ -161,7 +161,7 @@ private let revocationOf1234 = """
     let shop = try Workshop()
     let wire = try Wire(shop.openServer(), shop.plainClient)
     func shake(_ session: TLSSession, with peer: TLSSession) throws {
-      try session.shakeHands(peer.output.unsent)
+      try session.shakeHands(peer.output.writer.bytes.span)
       peer.output.removeAll()
     }
     try wire.client.start()
@@ -255,7 +255,7 @@ private let revocationOf1234 = """
     let plain = try TLSContext(.client, shop.plainClient).session(host: "localhost")
     try plain.start()
     let answer = #expect(throws: TLSError.self) {
-      try "HTTP/1.1 400 Bad Request\r\n\r\n".bytes.withUnsafeBytes { try plain.receive($0) { _ in } }
+      try "HTTP/1.1 400 Bad Request\r\n\r\n".bytes.withSpan { try plain.receive($0) { _ in } }
     }
     #expect(answer?.cause == .notTLS)
   }
@@ -396,7 +396,7 @@ private let revocationOf1234 = """
     let shop = try Workshop()
     let session = try TLSContext(.server, shop.openServer()).session()
     let error = #expect(throws: TLSError.self) {
-      try "GET / HTTP/1.1\r\nHost: h\r\n\r\n".bytes.withUnsafeBytes { try session.receive($0) { _ in } }
+      try "GET / HTTP/1.1\r\nHost: h\r\n\r\n".bytes.withSpan { try session.receive($0) { _ in } }
     }
     #expect(error?.reason == "tls: first record does not look like a TLS handshake" && error?.cause == .notTLS)
   }

@@ -129,7 +129,7 @@ import Testing
   /// Answers each request with "ok".
   private final class Handler: ExchangeHandler {
     func requestBegan(_ exchange: Exchange) {}
-    func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) { exchange.consumed(bytes.count) }
+    func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) { exchange.consumed(bytes.count) }
     func requestEnded(_ exchange: Exchange) {
       exchange.noteUser("alice")
       exchange.respond(200, [:], body: "ok".bytes)

@@ -3,7 +3,7 @@ import EtcdPlatform
 import Glibc
 import Testing
 
-@testable import EtcdTelemetry
+@testable import EtcdProcess
 
 @Suite struct LogRelayTests {
   @Test func `a blocked output blocks no caller, and dropped lines are counted`() {

@@ -4,7 +4,7 @@ import EtcdSettings
 import Glibc
 import Testing
 
-@testable import EtcdTelemetry
+@testable import EtcdProcess
 
 private func zapSettings(_ outputs: [String]) -> LogSettings {
   var settings = LogSettings()

@@ -83,11 +83,11 @@ import Testing
     let pages = Pages(table, access: AccessControl(settings), log: .silent)
     let now = Instant(nanoseconds: 1)
     let connection = ServerConnection(ServerContext(handler: pages), start: .http1, now: now)
-    "\(method) /page HTTP/1.1\r\nHost: etcd:2379\r\n\(fields)\r\n".bytes.withUnsafeBytes {
+    "\(method) /page HTTP/1.1\r\nHost: etcd:2379\r\n\(fields)\r\n".bytes.withSpan {
       connection.receive($0, at: now)
     }
     connection.flush()
-    return String(utf8: Bytes(connection.output.unsent))
+    return String(utf8: connection.output.writer.bytes)
   }
 
   @Test(arguments: [

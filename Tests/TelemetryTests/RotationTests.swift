@@ -3,7 +3,7 @@ import EtcdSettings
 import Foundation
 import Testing
 
-@testable import EtcdTelemetry
+@testable import EtcdProcess
 
 @Suite struct RotationTests {
   /// Removed with all files at the end of the test.

@@ -10,10 +10,10 @@ import Testing
 private final class BriefServer: SocketDelegate {
   let listener: Listener
   private var sockets: [Socket] = []
-  private let answer: (UnsafeRawBufferPointer) -> Bytes?
+  private let answer: (ByteSpan) -> Bytes?
 
   /// `answer` nil: says nothing and stays.
-  init(_ loop: EventLoop, _ answer: @escaping (UnsafeRawBufferPointer) -> Bytes?) throws {
+  init(_ loop: EventLoop, _ answer: @escaping (ByteSpan) -> Bytes?) throws {
     self.answer = answer
     listener = try Listener(loop, .ip([127, 0, 0, 1], port: 0))
     listener.onAccept = { [unowned self] socket in
@@ -26,10 +26,10 @@ private final class BriefServer: SocketDelegate {
 
   var endpoint: String { "127.0.0.1:\(listener.address.port)" }
 
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     guard let reply = answer(bytes) else { return }
     let output = OutputBuffer()
-    reply.withUnsafeBytes { output.append($0) }
+    reply.withSpan { output.append($0) }
     _ = socket.send(output)
     socket.close()
   }
@@ -42,7 +42,7 @@ private final class BriefServer: SocketDelegate {
 
   /// A handshake's alert, as a server of TLS sends it.
   private static let alert: Bytes = [21, 3, 3, 0, 2, 2, 40]
-  private static func isTLS(_ bytes: UnsafeRawBufferPointer) -> Bool { bytes.first == 22 }
+  private static func isTLS(_ bytes: ByteSpan) -> Bool { bytes.first == 22 }
 
   /// What a call is told that has `span` to find a connection.
   private func failure(_ endpoints: [String], within span: TimeSpan) throws -> RPCFailure? {
@@ -74,7 +74,7 @@ private final class BriefServer: SocketDelegate {
   }
 
   @Test func `a port that wants TLS is told at once, whether it says so, sends an alert or hangs up`() throws {
-    let answers: [(UnsafeRawBufferPointer) -> Bytes?] = [
+    let answers: [(ByteSpan) -> Bytes?] = [
       { Self.isTLS($0) ? Self.alert : Bytes() }, { _ in Self.alert },
       { _ in "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n".bytes },
     ]

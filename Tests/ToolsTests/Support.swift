@@ -93,7 +93,7 @@ final class ScriptedCluster: SocketDelegate {
     listeners = []
   }
 
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     connections[ObjectIdentifier(socket)]?.received += bytes
     guard let (_, member, received) = connections[ObjectIdentifier(socket)],
       let request = Self.request(received, member)

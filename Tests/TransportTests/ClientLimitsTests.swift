@@ -14,7 +14,7 @@ import Testing
     func requestBegan(_ exchange: Exchange) {
       if exchange.path == "/quick" { exchange.respond(200) } else { waiting.append(exchange) }
     }
-    func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {}
+    func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {}
     func requestEnded(_ exchange: Exchange) {}
     func requestCancelled(_ exchange: Exchange) { waiting.removeAll { $0 === exchange } }
     func exchangeDrained(_ exchange: Exchange) {}

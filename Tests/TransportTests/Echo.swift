@@ -15,7 +15,7 @@ final class Echo: ExchangeHandler {
     if !exchange.isGRPC { exchange.userData = State() }
   }
 
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     exchange.consumed(bytes.count)
     guard let state = exchange.userData as? State else {
       // The common case: the whole message in one piece, no state at all.

@@ -48,7 +48,7 @@ import Testing
       self.failure = "\(failure)"
     }
     func callBegan(_ call: EtcdHTTP.Call) {}
-    func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {
+    func callBody(_ call: EtcdHTTP.Call, _ bytes: ByteSpan) {
       received.append(contentsOf: bytes)
       call.consumed(bytes.count)
     }
@@ -130,7 +130,7 @@ import Testing
     func requestBegan(_ exchange: Exchange) {
       exchange.respond(200, body: Bytes(repeating: 7, count: 16 << 20))
     }
-    func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {}
+    func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {}
     func requestEnded(_ exchange: Exchange) {}
     func requestCancelled(_ exchange: Exchange) {}
     func exchangeDrained(_ exchange: Exchange) {}

@@ -59,7 +59,7 @@ final class MemoryServer {
   /// Its replies do not fit into a connection.
   private final class Generous: ExchangeHandler {
     func requestBegan(_ exchange: Exchange) {}
-    func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {}
+    func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {}
     func requestEnded(_ exchange: Exchange) {
       exchange.respond(200, body: Bytes(repeating: 0, count: 1 << 20))
     }

@@ -22,7 +22,7 @@ import Testing
       self.failure = failure
     }
     func callBegan(_ call: EtcdHTTP.Call) {}
-    func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {}
+    func callBody(_ call: EtcdHTTP.Call, _ bytes: ByteSpan) {}
     func callEnded(_ call: EtcdHTTP.Call) {}
     func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) {}
     func callDrained(_ call: EtcdHTTP.Call) {}

@@ -89,7 +89,7 @@ import Testing
       let address = (exchange.connection?.owner as? Connection)?.clientAddress ?? "?"
       exchange.respond(200, [:], body: address.bytes)
     }
-    func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {}
+    func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {}
     func requestEnded(_ exchange: Exchange) {}
     func requestCancelled(_ exchange: Exchange) {}
     func exchangeDrained(_ exchange: Exchange) {}
@@ -124,7 +124,7 @@ import Testing
       socket?.delegate = nil
       socket?.close()
     }
-    func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) { reply.append(contentsOf: bytes) }
+    func socketReceived(_ socket: Socket, _ bytes: ByteSpan) { reply.append(contentsOf: bytes) }
     func socketWritable(_ socket: Socket) {}
     func socketEnded(_ socket: Socket, errno: Int32) { didEnd = true }
   }

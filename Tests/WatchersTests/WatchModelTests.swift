@@ -22,8 +22,8 @@ final class ListedHistory: ChangeHistory {
     {
       if change.revision.main > through { return }
       scannedRows += 1
-      let goesOn = change.key.withUnsafeBytes { key in
-        change.record.withUnsafeBytes {
+      let goesOn = change.key.withSpan { key in
+        change.record.withSpan {
           visit(
             StoredChange(
               revision: change.revision, isDelete: change.isDelete, isCreate: false, key: key, record: $0))
@@ -293,7 +293,7 @@ private struct ModelRun {
       }
       let probe = key(&random)
       var found: [Int32] = []
-      probe.withUnsafeBytes { index.match($0, into: &found) }
+      probe.withSpan { index.match($0, into: &found) }
       let expected = model.filter { _, range in
         if let end = range.end { return compareBytes(range.key, probe) <= 0 && compareBytes(probe, end) < 0 }
         return range.isOnward ? compareBytes(range.key, probe) <= 0 : range.key == probe

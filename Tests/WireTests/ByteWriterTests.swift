@@ -43,7 +43,7 @@ import Testing
     writer.append(bigEndian: UInt16(8))
     writer.append(varint: .max)
     writer.append("xy")
-    writer.withUnsafeBytes { buffer in
+    writer.withSpan { buffer in
       var reader = ByteReader(buffer)
       #expect(reader.bigEndian(UInt64.self) == 7)
       #expect(reader.bigEndian(UInt16.self) == 8)
@@ -51,7 +51,7 @@ import Testing
       #expect(reader.bytes(3) == nil)
       #expect(reader.bytes(2) == "xy".bytes)
       #expect(reader.byte() == nil && reader.varint() == nil && reader.bigEndian(UInt16.self) == nil)
-      #expect(reader.isAtEnd)
+      #expect(reader.remaining == 0)
     }
   }
 }

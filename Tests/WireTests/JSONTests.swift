@@ -75,7 +75,7 @@ import Testing
     var values: [JSONValue] = []
     var offsets: [Int] = []
     let text = "{\"a\":1}\n[2]  3 ".bytes
-    try text.withUnsafeBytes { buffer in
+    try text.withSpan { buffer in
       var parser = JSONParser(buffer)
       while let value = try parser.next() {
         values.append(value)

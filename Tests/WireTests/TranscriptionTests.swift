@@ -13,10 +13,10 @@ import Testing
     let range = try #require(Method.atGateway("/v3/kv/range"))
     var output = ByteWriter()
     #expect(throws: DecodeError.self) {
-      try unhex("0a05").withUnsafeBytes { try range.transcribeReply($0, to: &output) }
+      try unhex("0a05").withSpan { try range.transcribeReply($0, to: &output) }
     }
     output.removeAll()
-    try unhex("20 05 f8 07 01").withUnsafeBytes { try range.transcribeReply($0, to: &output) }
+    try unhex("20 05 f8 07 01").withSpan { try range.transcribeReply($0, to: &output) }
     #expect(String(utf8: output.bytes) == #"{"count":"5"}"#)
   }
 
@@ -34,30 +34,30 @@ import Testing
       piece += part.encoded()
       guard random.flag() else { continue }
       var output = ByteWriter()
-      try piece.withUnsafeBytes { try printer.append($0, to: &output) }
+      try piece.withSpan { try printer.append($0, to: &output) }
       text += output.bytes
       piece = []
     }
     var output = ByteWriter()
-    try piece.withUnsafeBytes { try printer.append($0, to: &output) }
+    try piece.withSpan { try printer.append($0, to: &output) }
     printer.end(&output)
     #expect(String(utf8: text + output.bytes) == String(utf8: response.json()))
   }
 
   @Test func `every method of the gateway reads its request and prints its reply`() throws {
     for method in Method.all {
-      let read = { try "{}".bytes.withUnsafeBytes { try method.request(json: $0) } }
+      let read = { try "{}".bytes.withSpan { try method.request(json: $0) } }
       guard !method.gatewayPaths.isEmpty else {
         #expect(throws: JSONMappingError.self) { try read() }
         continue
       }
       #expect(try read() == [], "\(method.path)")
       var output = ByteWriter()
-      try method.transcribeReply(UnsafeRawBufferPointer(start: nil, count: 0), to: &output)
+      try method.transcribeReply(ByteSpan(), to: &output)
       #expect(output.bytes == "{}".bytes)
     }
     let put = try #require(Method.atGateway("/v3/kv/put"))
-    let request = try #"{"key":"Zm9v"} x"#.bytes.withUnsafeBytes { try put.request(json: $0) }
+    let request = try #"{"key":"Zm9v"} x"#.bytes.withSpan { try put.request(json: $0) }
     #expect(request == PutRequest(key: "foo".bytes).encoded())
   }
 }

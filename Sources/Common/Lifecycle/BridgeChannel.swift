@@ -19,7 +19,8 @@ package final class BridgeChannel {
   deinit { close(descriptor) }
 
   /// The bridge's end; nil in any other process. Only the main thread sends or receives on it.
-  package nonisolated(unsafe) static let toParent: BridgeChannel? = {
+  package static var toParent: BridgeChannel? { inherited }
+  private nonisolated(unsafe) static let inherited: BridgeChannel? = {
     guard let descriptor = ProcessEnvironment[variable].flatMap({ Int32($0) }) else { return nil }
     // An orphan would keep the ports from the process that a supervisor starts next.
     cshim_die_with_parent()

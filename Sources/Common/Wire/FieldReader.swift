@@ -1,19 +1,21 @@
 import EtcdBase
 
 /// The fields of a message in the order written, for reading a small message without copying it.
-package struct FieldReader {
-  package enum Field {
+package struct FieldReader: ~Escapable {
+  package enum Field: ~Escapable {
     case number(UInt64, UInt64)
-    case bytes(UInt64, UnsafeRawBufferPointer)
+    case bytes(UInt64, ByteSpan)
     case other
   }
 
   private var reader: ByteReader
   package private(set) var isBroken = false
 
-  package init(_ bytes: UnsafeRawBufferPointer) { reader = ByteReader(bytes) }
+  @_lifetime(copy bytes)
+  package init(_ bytes: ByteSpan) { reader = ByteReader(bytes) }
 
   /// Nil at the end, or if the bytes are no message. Then `isBroken` is true.
+  @_lifetime(copy self)
   package mutating func next() -> Field? {
     if reader.isAtEnd || isBroken { return nil }
     guard let tag = reader.varint(), tag >> 3 != 0, tag >> 3 <= 0x1fff_ffff else { return broken() }
@@ -30,8 +32,10 @@ package struct FieldReader {
     }
   }
 
+  @_lifetime(copy self)
   private mutating func skip(_ count: Int) -> Field? { reader.raw(count) == nil ? broken() : .other }
 
+  @_lifetime(copy self)
   private mutating func broken() -> Field? {
     isBroken = true
     return nil

@@ -14,7 +14,7 @@ struct JSONMapping {
   /// Encodes the first JSON value in `bytes`. As in etcd 3.4's gateway, an empty body gives an empty message, and anything after
   /// the first value is ignored.
   static func encode(
-    _ bytes: UnsafeRawBufferPointer, as type: MessageDescriptor
+    _ bytes: ByteSpan, as type: MessageDescriptor
   ) throws(JSONMappingError) -> Bytes {
     let value: JSONValue?
     do throws(JSONError) {
@@ -49,7 +49,7 @@ struct JSONMapping {
   }
 
   private static func isSame(_ text: String, _ name: StaticString) -> Bool {
-    text.utf8.count == name.utf8CodeUnitCount && text.utf8.elementsEqual(name.raw)
+    text.utf8.count == name.utf8CodeUnitCount && text.withSpan { $0.equals(name) }
   }
 
   private mutating func field(_ field: FieldDescriptor, _ value: JSONValue) throws(JSONMappingError) {

@@ -23,7 +23,7 @@ extension JSONMessage {
   /// The message as one JSON object without spaces.
   package func json(_ style: JSONPrinter.Style = .gateway) -> Bytes {
     var output = ByteWriter()
-    encoded().withUnsafeBytes { bytes in
+    encoded().withSpan { bytes in
       do throws(DecodeError) {
         try JSONPrinter(style).append(bytes, as: Self.descriptor, to: &output)
       } catch { broken("\(Self.self) cannot be printed from its own bytes: \(error)") }
@@ -33,7 +33,7 @@ extension JSONMessage {
 
   /// Creates a message from the first JSON value in `bytes`, as `JSONMapping` reads it.
   package init(json bytes: Bytes) throws(JSONMappingError) {
-    let encoded = try bytes.span.bytes.withUnsafeBytes { buffer throws(JSONMappingError) in
+    let encoded = try bytes.withSpan { buffer throws(JSONMappingError) in
       try JSONMapping.encode(buffer, as: Self.descriptor)
     }
     do throws(DecodeError) { try self.init(decoding: encoded) } catch {

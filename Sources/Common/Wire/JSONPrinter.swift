@@ -20,7 +20,7 @@ package struct JSONPrinter {
 
   /// Appends the message as one JSON object without spaces.
   package func append(
-    _ encoded: UnsafeRawBufferPointer, as type: MessageDescriptor, to output: inout ByteWriter
+    _ encoded: ByteSpan, as type: MessageDescriptor, to output: inout ByteWriter
   ) throws(DecodeError) {
     var reader = WireReader(encoded)
     try object(type, &reader, to: &output)
@@ -103,12 +103,12 @@ package struct JSONPrinter {
     case .bool: output.append(try reader.bool() ? "true" : "false" as StaticString)
     case .string:
       var writer = JSONWriter()
-      writer.string(String(decoding: try reader.raw(), as: UTF8.self))
+      writer.string(String(utf8: try reader.raw()))
       output.append(writer.bytes)
     case .bytes:
       let content = try reader.raw()
       output.append(0x22)
-      output.append(count: Base64.encodedCount(content.count)) { Base64.encode(content, into: $0) }
+      output.append(count: Base64.encodedCount(content.count)) { Base64.encode(content, to: &$0) }
       output.append(0x22)
     case .message(let type):
       var inner = try reader.inner()
@@ -144,7 +144,7 @@ extension ByteWriter {
   fileprivate mutating func key(goName camelName: StaticString) {
     append(0x22)
     append(camelName.raw[0] & ~0x20)
-    append(UnsafeRawBufferPointer(rebasing: camelName.raw.dropFirst()))
+    append(camelName.raw.extracting(droppingFirst: 1))
     append("\":" as StaticString)
   }
 }

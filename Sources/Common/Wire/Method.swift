@@ -49,7 +49,7 @@ package final class Method: Sendable {
     uniqueKeysWithValues: all.flatMap { method in method.gatewayPaths.map { ($0, method) } })
 
   /// Encodes the request in a body of the gateway. An empty body is an empty request.
-  package func request(json: UnsafeRawBufferPointer) throws(JSONMappingError) -> Bytes {
+  package func request(json: ByteSpan) throws(JSONMappingError) -> Bytes {
     guard let gateway else { throw JSONMappingError("\(path) is not served by the gateway") }
     return try JSONMapping.encode(json, as: gateway.request.descriptor)
   }
@@ -58,7 +58,7 @@ package final class Method: Sendable {
 
   /// Appends an encoded reply as one JSON object. After an error, discard the output.
   package func transcribeReply(
-    _ reply: UnsafeRawBufferPointer, to output: inout ByteWriter
+    _ reply: ByteSpan, to output: inout ByteWriter
   ) throws(DecodeError) {
     guard let gateway else { return }
     try JSONPrinter().append(reply, as: gateway.response.descriptor, to: &output)

@@ -11,7 +11,7 @@ package struct ReplyTranscription {
   package init(_ method: Method) { message = method.replyDescriptor }
 
   /// The length of the next piece. It ends with the field that reaches `byteCount` bytes, or with the reply.
-  package static func pieceLength(of reply: UnsafeRawBufferPointer, atLeast byteCount: Int) throws(DecodeError)
+  package static func pieceLength(of reply: ByteSpan, atLeast byteCount: Int) throws(DecodeError)
     -> Int
   {
     var reader: WireReader = WireReader(reply)
@@ -21,7 +21,7 @@ package struct ReplyTranscription {
 
   /// Converts a piece. After an error, discard the output.
   package mutating func append(
-    _ piece: UnsafeRawBufferPointer, to output: inout ByteWriter
+    _ piece: ByteSpan, to output: inout ByteWriter
   ) throws(DecodeError) {
     var reader = WireReader(piece)
     while let field = try message.nextField(&reader) {

@@ -17,11 +17,10 @@ extension WireMessage {
     let size = encodedSize
     // An array that is filled in place needs a search for its type's metadata, which costs more than to copy a short message.
     if size <= Self.shortBytes {
-      return withUnsafeTemporaryAllocation(byteCount: size, alignment: 1) { memory in
-        var writer = WireWriter(memory)
-        encode(to: &writer)
-        writer.finish()
-        return Bytes(UnsafeRawBufferPointer(memory))
+      return WireWriter.withTemporary(count: size) {
+        encode(to: &$0)
+      } use: {
+        Bytes($0)
       }
     }
     return Bytes(encoding: size) { encode(to: &$0) }
@@ -31,29 +30,19 @@ extension WireMessage {
 
   /// Appends the encoded message to `output`.
   package func append(to output: inout ByteWriter) {
-    var writer = WireWriter(output.appendUninitialized(encodedSize))
-    encode(to: &writer)
-    writer.finish()
+    output.append(count: encodedSize) { encode(to: &$0) }
   }
 
-  package init(decoding buffer: UnsafeRawBufferPointer) throws(DecodeError) {
+  package init(decoding buffer: ByteSpan) throws(DecodeError) {
     self.init()
     var reader = WireReader(buffer)
     try merge(from: &reader)
   }
 
-  package init(decoding span: RawSpan) throws(DecodeError) {
-    self.init()
-    try span.withUnsafeBytes { buffer throws(DecodeError) in
-      var reader = WireReader(buffer)
-      try merge(from: &reader)
-    }
-  }
-
-  package init(decoding bytes: Bytes) throws(DecodeError) { try self.init(decoding: bytes.span.bytes) }
+  package init(decoding bytes: Bytes) throws(DecodeError) { try self.init(decoding: bytes.span) }
 
   package init(decoding bytes: ArraySlice<UInt8>) throws(DecodeError) {
-    try self.init(decoding: bytes.span.bytes)
+    try self.init(decoding: bytes.span)
   }
 }
 

@@ -2,29 +2,31 @@ import EtcdBase
 
 /// A cursor over the bytes of one message. Every read checks the bounds.
 ///
-/// The bytes must stay in place while the reader is used. `bytes()` and `string()` return copies.
-package struct WireReader {
-  private var cursor: UnsafeRawPointer
-  private var end: UnsafeRawPointer
+/// `bytes()` and `string()` return copies.
+package struct WireReader: ~Escapable {
+  private var rest: ByteSpan
   /// The number of further nesting levels allowed.
   private var depth: Int
 
-  package init(_ buffer: UnsafeRawBufferPointer) {
-    cursor = buffer.baseAddress ?? UnsafeRawPointer(bitPattern: 1).unsafelyUnwrapped
-    end = cursor + buffer.count
-    depth = Limits.Input.messageNesting
+  @_lifetime(copy bytes)
+  package init(_ bytes: ByteSpan) { self.init(bytes, depth: Limits.Input.messageNesting) }
+
+  @_lifetime(copy bytes)
+  private init(_ bytes: ByteSpan, depth: Int) {
+    rest = bytes
+    self.depth = depth
   }
 
   /// Bytes not yet read.
-  package var remaining: Int { end - cursor }
+  package var remaining: Int { rest.count }
+  package var nextByte: UInt8? { rest.first }
 
   /// The next field's tag (number times eight plus wire type), or 0 at the end.
   @inline(__always)
   package mutating func tag() throws(DecodeError) -> UInt32 {
-    if cursor == end { return 0 }
-    let first = cursor.load(as: UInt8.self)
+    guard let first = rest.first else { return 0 }
     if first >= 8 && first < 0x80 {
-      cursor += 1
+      rest.take(1)
       return UInt32(first)
     }
     return try longTag()
@@ -40,12 +42,9 @@ package struct WireReader {
 
   @inline(__always)
   package mutating func varint() throws(DecodeError) -> UInt64 {
-    if cursor < end {
-      let first = cursor.load(as: UInt8.self)
-      if first < 0x80 {
-        cursor += 1
-        return UInt64(first)
-      }
+    if let first = rest.first, first < 0x80 {
+      rest.take(1)
+      return UInt64(first)
     }
     return try longVarint()
   }
@@ -53,15 +52,14 @@ package struct WireReader {
   @inline(never)
   private mutating func longVarint() throws(DecodeError) -> UInt64 {
     // A local copy of the cursor: the loop would store the property at every byte.
-    var next = cursor
+    var next: ByteSpan = rest
     var value: UInt64 = 0
     var shift: UInt64 = 0
-    while next < end {
-      let byte = next.load(as: UInt8.self)
-      next += 1
+    while let byte = next.first {
+      next.take(1)
       value |= UInt64(byte & 0x7f) &<< shift
       if byte < 0x80 {
-        cursor = next
+        rest = next
         return value
       }
       shift &+= 7
@@ -82,18 +80,16 @@ package struct WireReader {
   package mutating func enumeration<E: WireEnum>() throws(DecodeError) -> E { E(rawValue: try int32()) }
 
   /// Reads a length and returns the bytes after it, without a copy.
-  @inline(__always)
-  package mutating func raw() throws(DecodeError) -> UnsafeRawBufferPointer {
+  @inline(__always) @_lifetime(copy self)
+  package mutating func raw() throws(DecodeError) -> ByteSpan {
     let length = try varint()
-    guard length <= UInt64(end - cursor) else { throw .truncated }
-    let start = cursor
-    cursor += Int(length)
-    return UnsafeRawBufferPointer(start: start, count: Int(length))
+    guard length <= UInt64(truncatingIfNeeded: rest.count) else { throw .truncated }
+    return rest.take(Int(truncatingIfNeeded: length))
   }
 
   @inline(never)
   package mutating func bytes() throws(DecodeError) -> Bytes {
-    // `Bytes(unsafeUninitializedCapacity:)` would cost twice as much: it looks up the array's metadata each time.
+    // `Bytes(encoding:)` would cost twice as much: it looks up the array's metadata each time.
     Bytes(try raw())
   }
 
@@ -101,26 +97,25 @@ package struct WireReader {
   @inline(never)
   package mutating func string() throws(DecodeError) -> String {
     let content = try raw()
-    return content.isEmpty ? "" : String(decoding: content, as: UTF8.self)
+    return content.isEmpty ? "" : String(utf8: content)
   }
 
   /// Reads a nested message and merges it into `value`.
+  @_lifetime(self: copy self)
   package mutating func message<M: WireMessage>(_ value: inout M) throws(DecodeError) {
     var inner = try inner()
     try value.merge(from: &inner)
   }
 
   /// Returns a reader for the nested message and moves past it.
+  @_lifetime(copy self)
   mutating func inner() throws(DecodeError) -> WireReader {
     let content = try raw()
     guard depth > 0 else { throw .tooDeep }
-    var inner = self
-    inner.cursor = content.baseAddress.unsafelyUnwrapped
-    inner.end = cursor
-    inner.depth = depth - 1
-    return inner
+    return WireReader(content, depth: depth - 1)
   }
 
+  @_lifetime(self: copy self)
   package mutating func message<M: WireMessage>(_ value: inout M?) throws(DecodeError) {
     var message = value ?? M()
     value = nil  // so that merging edits the only copy
@@ -128,12 +123,14 @@ package struct WireReader {
     value = message
   }
 
+  @_lifetime(self: copy self)
   package mutating func message<M: WireMessage>(_ values: inout [M]) throws(DecodeError) {
     values.append(M())
     try message(&values[values.count - 1])
   }
 
   /// Reads a packed field and appends its numbers to `values`.
+  @_lifetime(self: copy self)
   package mutating func packed<T>(
     _ values: inout [T], _ read: (inout WireReader) throws(DecodeError) -> T
   ) throws(DecodeError) {
@@ -143,6 +140,7 @@ package struct WireReader {
 
   /// Skips the value of a field with this tag. Throws if the message knows the field: then its wire type is wrong.
   @inline(never)
+  @_lifetime(self: copy self)
   package mutating func skip(_ tag: UInt32, isKnown: Bool = false) throws(DecodeError) {
     guard tag >= 8 else { throw .illegalTag }
     if isKnown { throw .wrongWireType(field: tag >> 3) }
@@ -157,11 +155,13 @@ package struct WireReader {
     }
   }
 
+  @_lifetime(self: copy self)
   private mutating func advance(_ count: Int) throws(DecodeError) {
-    guard end - cursor >= count else { throw .truncated }
-    cursor += count
+    guard rest.count >= count else { throw .truncated }
+    rest.take(count)
   }
 
+  @_lifetime(self: copy self)
   private mutating func skipGroup(_ field: UInt32) throws(DecodeError) {
     guard depth > 0 else { throw .tooDeep }
     depth -= 1

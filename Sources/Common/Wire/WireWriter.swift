@@ -1,64 +1,15 @@
 import EtcdBase
-import Glibc
 
 /// A cursor for writing a message into memory of exactly its `encodedSize`.
-///
-/// Writing beyond the end breaks an invariant: the message's size would not match its bytes.
-package struct WireWriter {
-  private var cursor: UnsafeMutableRawPointer
-  private let end: UnsafeMutableRawPointer
+package typealias WireWriter = FixedWriter
 
-  package init(_ buffer: UnsafeMutableRawBufferPointer) {
-    cursor = buffer.baseAddress ?? UnsafeMutableRawPointer(bitPattern: 1).unsafelyUnwrapped
-    end = cursor + buffer.count
-  }
-
-  /// Checks that all of the memory was written.
-  package func finish() { invariant(cursor == end, "a message's size differs from its bytes") }
-
-  // Each write checks the remaining space inline. `invariant` would cost a function call per byte here.
-  @inline(never)
-  private func overrun() -> Never { broken("a message is longer than its size") }
-
-  @inline(__always)
-  package mutating func byte(_ value: UInt8) {
-    if cursor >= end { overrun() }
-    cursor.storeBytes(of: value, as: UInt8.self)
-    cursor += 1
-  }
-
-  @inline(__always)
-  package mutating func varint(_ value: UInt64) {
-    if value < 0x80 { byte(UInt8(truncatingIfNeeded: value)) } else { longVarint(value) }
-  }
-
-  @inline(never)
-  private mutating func longVarint(_ value: UInt64) {
-    if end - cursor < WireSize.varint(value) { overrun() }
-    var rest = value
-    while rest >= 0x80 {
-      cursor.storeBytes(of: UInt8(truncatingIfNeeded: rest) | 0x80, as: UInt8.self)
-      cursor += 1
-      rest >>= 7
-    }
-    cursor.storeBytes(of: UInt8(truncatingIfNeeded: rest), as: UInt8.self)
-    cursor += 1
-  }
-
+extension FixedWriter {
   /// Writes a tag: the field number times eight plus the wire type.
   @inline(__always)
   package mutating func tag(_ value: UInt32) { varint(UInt64(value)) }
 
-  /// Writes bytes without a length.
-  package mutating func raw(_ bytes: UnsafeRawBufferPointer) {
-    guard let source = bytes.baseAddress, bytes.count > 0 else { return }
-    if end - cursor < bytes.count { overrun() }
-    memcpy(cursor, source, bytes.count)
-    cursor += bytes.count
-  }
-
   /// Writes a length and the bytes.
-  package mutating func bytes(_ value: UnsafeRawBufferPointer) {
+  package mutating func bytes(_ value: ByteSpan) {
     varint(UInt64(value.count))
     raw(value)
   }
@@ -66,13 +17,12 @@ package struct WireWriter {
   @inline(never)
   package mutating func bytes(_ value: Bytes) {
     varint(UInt64(value.count))
-    value.withUnsafeBytes { raw($0) }
+    value.withSpan { raw($0) }
   }
 
   @inline(never)
   package mutating func string(_ value: String) {
-    var copy = value
-    copy.withUTF8 { bytes(UnsafeRawBufferPointer($0)) }
+    value.withSpan { bytes($0) }
   }
 
   package mutating func bool(_ value: Bool) { byte(value ? 1 : 0) }
@@ -120,16 +70,4 @@ package struct WireWriter {
   /// A length and `count` bytes of content.
   @inlinable @inline(__always)
   package static func delimited(_ count: Int) -> Int { varint(UInt64(count)) + count }
-}
-
-extension Bytes {
-  /// Exactly `size` bytes that `write` encodes in place.
-  @inline(__always) package init(encoding size: Int, _ write: (inout WireWriter) -> Void) {
-    self.init(unsafeUninitializedCapacity: size) { buffer, count in
-      var writer = WireWriter(UnsafeMutableRawBufferPointer(buffer))
-      write(&writer)
-      writer.finish()
-      count = size
-    }
-  }
 }

@@ -51,7 +51,7 @@ enum DNSResolver {
   /// Service records, sorted by priority. Follows aliases.
   private static func services(of name: String, in domain: String) throws(DNSFailure) -> Services {
     var (name, seconds) = (name, UInt32.max)
-    for _ in 0...Limits.Discovery.dnsAliases {
+    for _ in 0...Limits.Resolver.aliases {
       switch try DNSResponse(parsing: localNetwork.value.serviceResponse(for: name).get()).content {
       case .services(let records, let timeToLive):
         // Targets are absolute names (RFC 2782), but URLs and certificates have them without the trailing dot. One outside the
@@ -69,7 +69,7 @@ enum DNSResolver {
         (name, seconds) = (next, min(seconds, timeToLive))
       }
     }
-    throw .malformed("more than \(Limits.Discovery.dnsAliases) aliases")
+    throw .malformed("more than \(Limits.Resolver.aliases) aliases")
   }
 }
 

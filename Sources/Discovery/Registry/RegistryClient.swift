@@ -24,6 +24,8 @@ final class RegistryClient {
     }
   }
 
+  deinit { loop.close() }
+
   private static func clientSettings(_ settings: RegistrySettings, seed: UInt64) -> ClientSettings {
     var client = ClientSettings(endpoints: settings.endpoints)
     client.seed = seed

@@ -55,7 +55,7 @@ final class SocketPair: SocketDelegate {
     upstream.delegate = nil
   }
 
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     traffic.lastActivity.set(socket.loop.now)
     if socket === downstream {
       traffic.receivedBytes.add(bytes.count)
@@ -70,7 +70,7 @@ final class SocketPair: SocketDelegate {
 
   @inline(__always)
   private func copy(
-    _ bytes: UnsafeRawBufferPointer, from source: Socket, to target: Socket, _ rest: OutputBuffer
+    _ bytes: ByteSpan, from source: Socket, to target: Socket, _ rest: OutputBuffer
   ) {
     switch target.send(bytes, rest) {
     case .all: break

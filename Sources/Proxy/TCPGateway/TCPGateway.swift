@@ -26,7 +26,7 @@ package final class TCPGateway {
   /// Of the connections whose bytes the loop copies itself.
   let totals = GatewayTotals()
   private var threads: [GatewayThread] = []
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let log: Log
   private var listener: Listener?
   private let budget: ConnectionBudget

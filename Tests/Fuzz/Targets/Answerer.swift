@@ -25,7 +25,7 @@ final class Answerer: ExchangeHandler {
     if exchange.isGRPC { exchange.startGRPC() }
   }
 
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     invariant(phases[exchange.tag] == .began, "a body outside of its request")
     if bytes.count > 0 { exchange.consumed(bytes.count) }
     heard += bytes
@@ -67,9 +67,9 @@ func serve(_ input: Bytes, start: ServerConnection.Start, pieces seed: UInt8) ->
   var clock: Int64 = 1_000_000_000
   inPieces(input, seed: seed) { piece in
     clock += 1_000
-    connection.receive(piece, at: Instant(nanoseconds: clock))
+    connection.receive(piece.span, at: Instant(nanoseconds: clock))
     while connection.flush() {
-      out += Bytes(connection.output.unsent)
+      out += connection.output.writer.bytes
       connection.output.removeAll()
     }
     return connection.wantsRead && !connection.wantsClose

@@ -18,7 +18,7 @@ func fuzzClient(_ bytes: UnsafeRawBufferPointer) {
   }
   open(connection, listener)
   inPieces(input, seed: mode >> 2) { piece in
-    connection.receive(piece, at: now)
+    connection.receive(piece.span, at: now)
     drop(connection)
     // A finished call makes space for the next one.
     if !isHTTP2, connection.isAvailable { open(connection, listener) }
@@ -61,7 +61,7 @@ private final class Listener: CallHandler {
     phases[ObjectIdentifier(call)] = .began
     _ = call.grpcStatus
   }
-  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+  func callBody(_ call: Call, _ bytes: ByteSpan) {
     invariant(phases[ObjectIdentifier(call)] == .began, "a body outside of its reply")
     call.consumed(bytes.count)
   }

@@ -25,6 +25,7 @@ package struct FuzzTarget: Sendable {
     FuzzTarget(name: "json", longest: 4096, run: fuzzJSON, seeds: jsonSeeds),
     FuzzTarget(name: "gateway", longest: 4096, run: fuzzGateway, seeds: gatewaySeeds),
     FuzzTarget(name: "websocket", longest: 4096, run: fuzzWebSocket, seeds: webSocketSeeds),
+    FuzzTarget(name: "peers", longest: 4096, run: fuzzPeers, seeds: peerSeeds),
     FuzzTarget(name: "yaml", longest: 4096, run: fuzzYAML, seeds: yamlSeeds),
     FuzzTarget(name: "flags", longest: 2048, run: fuzzFlags, seeds: flagSeeds),
     FuzzTarget(name: "token", longest: 2048, run: fuzzToken, seeds: tokenSeeds),

@@ -7,11 +7,11 @@ func fuzzGRPC(_ bytes: UnsafeRawBufferPointer) {
   let seed = program.byte()
   let input = program.rest()
   input.withUnsafeBytes { text in
-    if let span = GRPC.timeout(text) {
+    if let span = GRPC.timeout(text.span) {
       invariant(span.nanoseconds >= 0, "a timeout below zero")
       _ = GRPC.timeoutText(span)
     }
-    _ = GRPC.isContentType(text)
+    _ = GRPC.isContentType(text.span)
   }
   let whole = messages(in: input, pieces: 0)
   let cut = messages(in: input, pieces: max(1, seed))
@@ -29,7 +29,7 @@ private func messages(in input: Bytes, pieces seed: UInt8) -> Deframed {
   var found = Deframed()
   inPieces(input, seed: seed) { piece in
     do throws(GRPC.Fault) {
-      try deframer.receive(piece) { found.messages.append(Bytes($0)) }
+      try deframer.receive(piece.span) { found.messages.append(Bytes($0)) }
       return true
     } catch {
       found.fault = error

@@ -28,13 +28,13 @@ private let valueLimit = 2000
 private func split(_ body: Bytes, pieces seed: UInt8) -> Split {
   var splitter = JSONSplitter(limit: valueLimit)
   var found = Split()
-  func keep(_ value: UnsafeRawBufferPointer) -> Bool {
+  func keep(_ value: ByteSpan) -> Bool {
     found.values.append(Bytes(value))
     return true
   }
   inPieces(body, seed: seed) { piece in
     do throws(JSONSplitter.Fault) {
-      try splitter.receive(piece, keep)
+      try splitter.receive(piece.span, keep)
       return true
     } catch {
       found.fault = error
@@ -58,12 +58,12 @@ private func isSame(_ a: JSONSplitter.Fault?, _ b: JSONSplitter.Fault?) -> Bool 
 private func check(_ value: Bytes, _ method: EtcdWire.Method) {
   invariant(value.count <= valueLimit, "a value beyond the limit")
   value.withUnsafeBytes { bytes in
-    var parser = JSONParser(bytes)
+    var parser = JSONParser(bytes.span)
     do throws(JSONError) {
       invariant(try parser.next() != nil, "a value is nothing")
       invariant(parser.offset == bytes.count, "a value and something behind it")
     } catch { broken("the parser refuses what the splitter found: \(error)") }
-    do throws(JSONMappingError) { _ = try method.request(json: bytes) } catch { return }
+    do throws(JSONMappingError) { _ = try method.request(json: bytes.span) } catch { return }
   }
 }
 
@@ -73,8 +73,8 @@ private func checkReply(_ body: Bytes, _ method: EtcdWire.Method) {
   var range = ReplyTranscription(method)
   body.withUnsafeBytes { bytes in
     do throws(DecodeError) {
-      try method.transcribeReply(bytes, to: &output)
-      try range.append(bytes, to: &output)
+      try method.transcribeReply(bytes.span, to: &output)
+      try range.append(bytes.span, to: &output)
     } catch { return }
     range.end(&output)
   }

@@ -18,7 +18,7 @@ private func frames(in input: Bytes, pieces seed: UInt8) -> Bytes {
   var heard = Bytes()
   inPieces(input, seed: seed) { piece in
     do throws(WebSocketReader.Violation) {
-      try reader.receive(piece) { event in
+      try reader.receive(piece.span) { event in
         switch event {
         // Joins the parts. The other events stay between them.
         case .data(let bytes): heard += bytes
@@ -46,7 +46,7 @@ private final class Upgrader: ExchangeHandler {
     }
     invariant(exchange.upgrade(head), "HTTP/1.1 is not left")
   }
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     heard += bytes
     exchange.consumed(bytes.count)
   }
@@ -63,7 +63,7 @@ private func checkUpgrade(_ input: Bytes, pieces seed: UInt8) {
     "GET / HTTP/1.1\r\nHost: h\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
     + "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
   inPieces(head.bytes + input, seed: seed) { piece in
-    connection.receive(piece, at: Instant(nanoseconds: 1_000_000_000))
+    connection.receive(piece.span, at: Instant(nanoseconds: 1_000_000_000))
     connection.flush()
     return true
   }

@@ -27,7 +27,7 @@ extension MemberHost {
       replica?.stateMachine.backend.frozenView().scan(bucket) { key, value in
         // Each member salts a password by itself if the entry has it as plain text, as in Go etcd 3.4.
         let content =
-          bucket == .authUsers ? (try? AuthUser(decoding: value))?.roles.description : hex(Bytes(value))
+          bucket == .authUsers ? (try? AuthUser(decoding: value.span))?.roles.description : hex(Bytes(value))
         if !local.contains(Bytes(key)) { rows.insert("\(bucket) \(hex(Bytes(key))): \(content ?? "")") }
         return true
       }

@@ -21,7 +21,12 @@ struct fiber {
   bool has_started;
   void *stack;
   fiber *next_unused;
+  void *accesses[2];
 };
+
+// Swift lists the open exclusive accesses of each thread. With these, each fiber has a list of its own, as each task does.
+void swift_task_enterThreadLocalContext(void *state);
+void swift_task_exitThreadLocalContext(void *state);
 
 static jmp_buf outside;
 static fiber *running;
@@ -43,6 +48,7 @@ static fiber *allocate(void) {
 fiber *fiber_create(void (*entry)(void)) {
   fiber *result = allocate();
   result->has_started = false;
+  result->accesses[0] = result->accesses[1] = NULL;
   getcontext(&result->start);
   result->start.uc_stack = (stack_t){.ss_sp = result->stack, .ss_size = stack_bytes};
   result->start.uc_link = NULL;
@@ -52,7 +58,11 @@ fiber *fiber_create(void (*entry)(void)) {
 
 void fiber_resume(fiber *target) {
   running = target;
-  if (_setjmp(outside) != 0) return;
+  swift_task_enterThreadLocalContext(running->accesses);
+  if (_setjmp(outside) != 0) {
+    swift_task_exitThreadLocalContext(running->accesses);
+    return;
+  }
   if (running->has_started) _longjmp(running->suspended, 1);
   running->has_started = true;
   setcontext(&running->start);

@@ -116,5 +116,5 @@ final class MemoryReplica: ReplicaStatus, Proposer {
 }
 
 extension MemoryClient {
-  init(_ table: PageTable) { self.init(Pages(table, access: nil, log: .silent)) }
+  convenience init(_ table: PageTable) { self.init(Pages(table, access: nil, log: .silent)) }
 }

@@ -21,9 +21,10 @@ final class LocalServer: ExchangeHandler {
     deinit {
       connection.owner = nil
       socket.delegate = nil
+      connection.connectionLost()
     }
 
-    func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+    func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
       connection.receive(bytes, at: socket.loop.now)
     }
     func socketWritable(_ socket: Socket) { flush() }
@@ -70,7 +71,7 @@ final class LocalServer: ExchangeHandler {
     deframers[ObjectIdentifier(exchange)] = GRPCDeframer(limit: 1 << 20)
   }
 
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     exchange.consumed(bytes.count)
     let path = exchange.path
     try? deframers[ObjectIdentifier(exchange)]?.receive(bytes) { message in

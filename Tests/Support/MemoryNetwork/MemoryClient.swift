@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdHTTP
 
 /// An HTTP/1.1 connection to a handler, without a socket.
-package struct MemoryClient {
+package final class MemoryClient {
   package let connection: ServerConnection
   private let now = Instant(nanoseconds: 1)
 
@@ -10,13 +10,15 @@ package struct MemoryClient {
     connection = ServerConnection(ServerContext(handler: handler), start: .http1, now: now)
   }
 
-  package func send(_ bytes: Bytes) { bytes.withUnsafeBytes { connection.receive($0, at: now) } }
+  deinit { connection.connectionLost() }
+
+  package func send(_ bytes: Bytes) { bytes.withSpan { connection.receive($0, at: now) } }
 
   /// Everything that the connection would write now.
   package func output() -> Bytes {
     var out = Bytes()
     while connection.flush() {
-      out += Bytes(connection.output.unsent)
+      out += connection.output.writer.bytes
       connection.output.removeAll()
     }
     return out

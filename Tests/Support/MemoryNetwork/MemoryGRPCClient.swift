@@ -12,6 +12,11 @@ package final class MemoryGRPCClient {
     client = ClientConnection(.http2, now: now)
   }
 
+  deinit {
+    client.connectionLost()
+    server.connectionLost()
+  }
+
   /// One call and what came back so far.
   package final class Reply: CallHandler {
     package fileprivate(set) var messages: [Bytes] = []
@@ -21,7 +26,7 @@ package final class MemoryGRPCClient {
     private var deframer = GRPCDeframer(limit: Limits.Request.replyBytes)
 
     package func callBegan(_ call: Call) {}
-    package func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+    package func callBody(_ call: Call, _ bytes: ByteSpan) {
       do throws(GRPC.Fault) { try deframer.receive(bytes) { messages.append(Bytes($0)) } } catch {
         status = error
       }
@@ -66,9 +71,9 @@ package final class MemoryGRPCClient {
     }
   }
 
-  private func move(_ output: OutputBuffer, _ receive: (UnsafeRawBufferPointer) -> Void) {
-    let bytes = Bytes(output.unsent)
+  private func move(_ output: OutputBuffer, _ receive: (ByteSpan) -> Void) {
+    let bytes = output.writer.bytes
     output.removeAll()
-    bytes.withUnsafeBytes(receive)
+    bytes.withSpan(receive)
   }
 }

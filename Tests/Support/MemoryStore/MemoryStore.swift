@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdChecksums
 
 /// A durable store in memory. It keeps two copies of its content: what was written, and what a crash would leave.
 package final class MemoryStore: DurableStore {

@@ -1,9 +1,15 @@
+import Synchronization
+
 /// Lets tests start a process as if it had run for years: its counters begin near their ends, and its tables have room for only a few
 /// more entries.
 package enum Aging {
   package static var variable: String { "CHAOS_AGED" }
   /// A program sets it before it starts a thread, if `variable` is 1.
-  package nonisolated(unsafe) static var isEnabled: Bool = false
+  package static var isEnabled: Bool {
+    get { state.load(ordering: .relaxed) }
+    set { state.store(newValue, ordering: .relaxed) }
+  }
+  private static let state: Atomic<Bool> = Atomic(false)
 
   /// The steps that are left to each counter of a new connection.
   package static var remainingSteps: Int { 100 }

@@ -1,10 +1,10 @@
 // Base: the values that all modules share: bytes, time, identifiers, JSON, log lines and limits.
 //
-// It imports no other module of ours. It has no socket, file, thread, clock or source of randomness: callers pass the time
+// It imports and exports only Buffers and Runtime. It has no socket, file, thread, clock or source of randomness: callers pass the time
 // as an `Instant` and random numbers as a `SeededRandom`.
 
-/// Bytes that own their storage. Parsers read from spans; use this for bytes that outlive the read.
-package typealias Bytes = [UInt8]
+@_exported import EtcdBuffers
+@_exported import EtcdRuntime
 
 /// The etcd release that members and clients see. `/version` and Status report it.
 package let etcdVersion = "3.7.1"

@@ -1,39 +1,38 @@
 /// Base64 with padding and the standard alphabet.
 package enum Base64 {
-  private static let alphabet: StaticString = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+  private static var alphabet: StaticString {
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+  }
 
   package static func encode(_ content: Bytes) -> String {
-    var text: Bytes = Bytes(repeating: 0, count: encodedCount(content.count))
-    text.withUnsafeMutableBytes { out in content.withUnsafeBytes { encode($0, into: out) } }
-    return String(utf8: text)
+    FixedWriter.withTemporary(count: encodedCount(content.count)) {
+      encode(content.span, to: &$0)
+    } use: {
+      String(utf8: $0)
+    }
   }
 
   /// The number of characters for `count` bytes, including padding.
   package static func encodedCount(_ count: Int) -> Int { (count + 2) / 3 * 4 }
 
-  /// Encodes `content` into `out`, which must have exactly `encodedCount` bytes.
-  package static func encode(_ content: UnsafeRawBufferPointer, into out: UnsafeMutableRawBufferPointer) {
-    invariant(out.count == encodedCount(content.count), "memory for base64 of another size")
-    guard let source = content.baseAddress, let target = out.baseAddress else { return }
-    let digits = alphabet.utf8Start
-    var place = target.assumingMemoryBound(to: UInt8.self)
-    var next = source.assumingMemoryBound(to: UInt8.self)
-    for _ in 0..<content.count / 3 {
-      let word = UInt32(next[0]) << 16 | UInt32(next[1]) << 8 | UInt32(next[2])
-      place[0] = digits[Int(word >> 18)]
-      place[1] = digits[Int(word >> 12 & 63)]
-      place[2] = digits[Int(word >> 6 & 63)]
-      place[3] = digits[Int(word & 63)]
-      next += 3
-      place += 4
+  /// Writes `encodedCount` bytes.
+  package static func encode(_ content: ByteSpan, to output: inout FixedWriter) {
+    @inline(__always) func characters(_ word: UInt32) -> UInt32 {
+      let digits: ByteSpan = alphabet.raw
+      let first: UInt32 =
+        UInt32(digits[Int(word >> 18 & 63)]) << 24 | UInt32(digits[Int(word >> 12 & 63)]) << 16
+      return first | UInt32(digits[Int(word >> 6 & 63)]) << 8 | UInt32(digits[Int(word & 63)])
     }
-    let left = content.count % 3
-    guard left > 0 else { return }
-    let word = UInt32(next[0]) << 16 | (left > 1 ? UInt32(next[1]) << 8 : 0)
-    place[0] = digits[Int(word >> 18)]
-    place[1] = digits[Int(word >> 12 & 63)]
-    place[2] = left > 1 ? digits[Int(word >> 6 & 63)] : 0x3d
-    place[3] = 0x3d
+    var rest: ByteSpan = content
+    // One load gets a group of three bytes and the byte after it.
+    while rest.count >= 4 {
+      output.bigEndian(characters(rest.bigEndian(UInt32.self, at: 0) >> 8))
+      rest.take(3)
+    }
+    guard !rest.isEmpty else { return }
+    let missingBits: Int = 8 * (3 - rest.count)
+    let last: UInt32 = characters(rest.reduce(0) { $0 << 8 | UInt32($1) } << missingBits)
+    output.bigEndian((last >> missingBits) << missingBits | 0x3d3d >> (16 - missingBits))
   }
 
   /// The position of the first invalid character, counted as in Go's encoding/base64.
@@ -44,16 +43,14 @@ package enum Base64 {
 
   /// Decodes `text`. As Go's StdEncoding: requires padding, skips line ends, and ignores unused bits.
   package static func decode(_ text: String) throws(Malformed) -> Bytes {
-    var copy = text
-    let plain = copy.withUTF8 { decodePlain($0) }
+    let plain = text.withSpan { decodePlain($0) }
     return if let plain { plain } else { try decodeOther(Bytes(text.utf8)) }
   }
 
   /// Decodes the forms that proto3's JSON mapping allows: the standard or the URL-safe alphabet, with or without padding.
   /// As protobuf-go: encoding/protojson/decode.go, unmarshalBytes, which does not allow mixing the alphabets either.
   package static func decodeAnyForm(_ text: String) throws(Malformed) -> Bytes {
-    var copy = text
-    if let plain: Bytes = copy.withUTF8(decodePlain) { return plain }
+    if let plain: Bytes = text.withSpan(decodePlain) { return plain }
     var source = Bytes(text.utf8)
     let (plus, slash, padding) = (UInt8(ascii: "+"), UInt8(ascii: "/"), UInt8(ascii: "="))
     if !source.contains(plus), !source.contains(slash) {
@@ -65,41 +62,42 @@ package enum Base64 {
   }
 
   /// The fast path for text without line ends, which is all of it in practice; nil for anything else.
-  private static func decodePlain(_ text: UnsafeBufferPointer<UInt8>) -> Bytes? {
-    guard text.count > 0, text.count % 4 == 0, let source = text.baseAddress else {
-      return text.isEmpty ? [] : nil
+  private static func decodePlain(_ text: ByteSpan) -> Bytes? {
+    guard text.count > 0, text.count % 4 == 0 else { return text.isEmpty ? [] : nil }
+    let padding: Int = text[text.count - 1] != 0x3d ? 0 : text[text.count - 2] != 0x3d ? 1 : 2
+    // Invalid characters have the high bit, so one check at the end finds them.
+    var seen: UInt8 = 0
+    let bytes = Bytes(encoding: text.count / 4 * 3 - padding) { output in
+      seen = values.withSpan { decode(text, padding: padding, $0, to: &output) }
     }
-    let padding = source[text.count - 1] != 0x3d ? 0 : source[text.count - 2] != 0x3d ? 1 : 2
-    let whole = text.count / 4 - (padding > 0 ? 1 : 0)
-    var isPlain = true
-    let bytes = Bytes(unsafeUninitializedCapacity: text.count / 4 * 3) { out, count in
-      values.withUnsafeBufferPointer { values in
-        // Invalid characters have the high bit, so one check at the end finds them.
-        var seen: UInt8 = 0
-        func value(_ index: Int) -> UInt32 {
-          let value = values[Int(source[index])]
-          seen |= value
-          return UInt32(value)
-        }
-        for group in 0..<whole {
-          let at = group * 4
-          let word = value(at) << 18 | value(at + 1) << 12 | value(at + 2) << 6 | value(at + 3)
-          out[count] = UInt8(truncatingIfNeeded: word >> 16)
-          out[count + 1] = UInt8(truncatingIfNeeded: word >> 8)
-          out[count + 2] = UInt8(truncatingIfNeeded: word)
-          count += 3
-        }
-        if padding > 0 {
-          let at = whole * 4
-          let word = value(at) << 18 | value(at + 1) << 12 | (padding == 1 ? value(at + 2) << 6 : 0)
-          out[count] = UInt8(truncatingIfNeeded: word >> 16)
-          if padding == 1 { out[count + 1] = UInt8(truncatingIfNeeded: word >> 8) }
-          count += padding == 1 ? 2 : 1
-        }
-        isPlain = seen < 0x80
-      }
+    return seen < 0x80 ? bytes : nil
+  }
+
+  /// Returns the union of the values of all characters.
+  private static func decode(_ text: ByteSpan, padding: Int, _ table: ByteSpan, to output: inout FixedWriter)
+    -> UInt8
+  {
+    // With a constant length, the lookups need no checks.
+    let values: ByteSpan = table.extracting(0..<256)
+    var seen: UInt8 = 0
+    @inline(__always) func word(_ group: UInt32) -> UInt32 {
+      let (a, b) = (values[Int(group >> 24)], values[Int(group >> 16 & 0xFF)])
+      let (c, d) = (values[Int(group >> 8 & 0xFF)], values[Int(group & 0xFF)])
+      seen |= a | b | c | d
+      return UInt32(a) << 18 | UInt32(b) << 12 | UInt32(c) << 6 | UInt32(d)
     }
-    return isPlain ? bytes : nil
+    var rest: ByteSpan = text
+    while rest.count > 4 {
+      let decoded: UInt32 = word(rest.take(4).bigEndian(UInt32.self, at: 0))
+      output.bigEndian(UInt16(truncatingIfNeeded: decoded >> 8))
+      output.byte(UInt8(truncatingIfNeeded: decoded))
+    }
+    // `A` has the value zero.
+    let paddingBits: Int = 8 * padding
+    let last: UInt32 = word(
+      (rest.bigEndian(UInt32.self, at: 0) >> paddingBits) << paddingBits | 0x4141 >> (16 - paddingBits))
+    for place in 0..<3 - padding { output.byte(UInt8(truncatingIfNeeded: last >> (16 - 8 * place))) }
+    return seen
   }
 
   /// The value of each character; 0xff if it is not in the alphabet.
@@ -119,7 +117,7 @@ package enum Base64 {
       plain.append(character)
     }
     // Only a last group that is too short can fail here.
-    guard let bytes = plain.withUnsafeBufferPointer(decodePlain) else {
+    guard let bytes = plain.withSpan(decodePlain) else {
       throw Malformed(offset: source.count - plain.count % 4)
     }
     return bytes

@@ -1,12 +1,11 @@
 /// A cursor over bytes, for formats with fixed fields: frames, records, pages. Reads return nil at the end.
-///
-/// The bytes must stay in place while the reader is used.
-package struct ByteReader {
-  private let buffer: UnsafeRawBufferPointer
+package struct ByteReader: ~Escapable {
+  private let buffer: ByteSpan
   /// Bytes read so far.
   package private(set) var offset = 0
 
-  package init(_ buffer: UnsafeRawBufferPointer) { self.buffer = buffer }
+  @_lifetime(copy buffer)
+  package init(_ buffer: ByteSpan) { self.buffer = buffer }
 
   package var remaining: Int { buffer.count - offset }
   package var isAtEnd: Bool { offset == buffer.count }
@@ -17,10 +16,11 @@ package struct ByteReader {
     return buffer[offset]
   }
 
-  package mutating func bigEndian<T: FixedWidthInteger>(_ type: T.Type = T.self) -> T? {
+  @_lifetime(self: copy self)
+  package mutating func bigEndian<T: FixedWidthInteger & BitwiseCopyable>(_ type: T.Type = T.self) -> T? {
     guard remaining >= MemoryLayout<T>.size else { return nil }
     defer { offset += MemoryLayout<T>.size }
-    return T(bigEndian: buffer.loadUnaligned(fromByteOffset: offset, as: T.self))
+    return buffer.bigEndian(T.self, at: offset)
   }
 
   /// A protobuf varint; nil if it is cut off or has more than ten bytes.
@@ -45,12 +45,23 @@ package struct ByteReader {
   }
 
   /// The next `count` bytes, without a copy.
-  package mutating func raw(_ count: Int) -> UnsafeRawBufferPointer? {
+  @_lifetime(copy self)
+  package mutating func raw(_ count: Int) -> ByteSpan? {
     guard count >= 0, remaining >= count else { return nil }
-    defer { offset += count }
-    return UnsafeRawBufferPointer(rebasing: buffer[offset..<offset + count])
+    offset += count
+    return buffer.extracting(offset - count..<offset)
+  }
+
+  /// The bytes that follow their length, which is a varint.
+  @_lifetime(copy self)
+  package mutating func delimited() -> ByteSpan? {
+    guard let count = varint() else { return nil }
+    return raw(Int(clamping: count))
   }
 
   /// A copy of the next `count` bytes.
-  package mutating func bytes(_ count: Int) -> Bytes? { raw(count).map { Bytes($0) } }
+  @_lifetime(self: copy self)
+  package mutating func bytes(_ count: Int) -> Bytes? {
+    if let content = raw(count) { Bytes(content) } else { nil }
+  }
 }

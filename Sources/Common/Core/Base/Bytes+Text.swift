@@ -44,12 +44,6 @@ extension UInt8 {
   }
 }
 
-extension StaticString {
-  /// The UTF-8 bytes, without a copy.
-  @inline(__always)
-  package var raw: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: utf8Start, count: utf8CodeUnitCount) }
-}
-
 private let hexDigits: Bytes = "0123456789abcdef".bytes
 
 /// Lower-case hex, two digits per byte.

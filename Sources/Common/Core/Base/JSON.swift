@@ -30,7 +30,7 @@ package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
 extension JSONValue {
   /// Parses a single value. Throws if anything but white space follows.
   package init(parsing bytes: Bytes) throws(JSONError) {
-    self = try bytes.span.bytes.withUnsafeBytes { buffer throws(JSONError) in
+    self = try bytes.withSpan { buffer throws(JSONError) in
       var parser = JSONParser(buffer)
       guard let value = try parser.next() else {
         throw JSONError(text: JSONError.truncatedText, offset: buffer.count)

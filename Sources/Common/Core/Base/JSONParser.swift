@@ -1,14 +1,15 @@
-/// Parses one JSON value after the other from bytes that stay in place.
+/// Parses one JSON value after the other.
 ///
 /// As strict as Go's encoding/json: no comments, no trailing commas, no bare words. Replaces invalid UTF-8 and single surrogates
 /// by U+FFFD.
-package struct JSONParser {
-  private let buffer: UnsafeRawBufferPointer
+package struct JSONParser: ~Escapable {
+  private let buffer: ByteSpan
   /// Bytes read so far.
   package private(set) var offset = 0
   private var depth = 0
 
-  package init(_ buffer: UnsafeRawBufferPointer) { self.buffer = buffer }
+  @_lifetime(copy buffer)
+  package init(_ buffer: ByteSpan) { self.buffer = buffer }
 
   /// The next value; nil if only white space is left.
   package mutating func next() throws(JSONError) -> JSONValue? {
@@ -28,6 +29,7 @@ package struct JSONParser {
   private var current: UInt8? { offset < buffer.count ? buffer[offset] : nil }
 
   /// Moves past the current byte if it is this one.
+  @_lifetime(self: copy self)
   private mutating func skip(_ byte: UInt8) -> Bool {
     guard current == byte else { return false }
     offset += 1
@@ -74,6 +76,7 @@ package struct JSONParser {
     }
   }
 
+  @_lifetime(self: copy self)
   private mutating func nested(
     _ body: (inout JSONParser) throws(JSONError) -> JSONValue
   ) throws(JSONError) -> JSONValue {
@@ -116,8 +119,10 @@ package struct JSONParser {
     return .array(values)
   }
 
+  @_lifetime(self: copy self)
   private mutating func word(_ text: StaticString, _ value: JSONValue) throws(JSONError) -> JSONValue {
-    for wanted in text.raw {
+    for index in 0..<text.utf8CodeUnitCount {
+      let wanted: UInt8 = text.raw[index]
       guard skip(wanted) else { throw unexpected("in literal \(text) (expecting \(quoted(wanted)))") }
     }
     return value
@@ -132,10 +137,11 @@ package struct JSONParser {
       if current == 0x2b || current == 0x2d { offset += 1 }
       try digits("in exponent of numeric literal")
     }
-    return String(decoding: buffer[start..<offset], as: UTF8.self)
+    return String(utf8: buffer.extracting(start..<offset))
   }
 
   /// Skips digits. Throws if there is none.
+  @_lifetime(self: copy self)
   private mutating func digits(_ context: String) throws(JSONError) {
     guard let first = current, first >= 0x30, first <= 0x39 else { throw unexpected(context) }
     while let byte = current, byte >= 0x30, byte <= 0x39 { offset += 1 }
@@ -144,11 +150,11 @@ package struct JSONParser {
   // MARK: Strings
 
   /// The position of the next quote, backslash or control character, or the end. Values are long: it skips eight bytes at a time.
-  static func endOfPlainText(in bytes: UnsafeRawBufferPointer, from start: Int) -> Int {
+  static func endOfPlainText(in bytes: ByteSpan, from start: Int) -> Int {
     var index: Int = start
     let ones: UInt64 = 0x0101_0101_0101_0101
     while index + 8 <= bytes.count {
-      let word: UInt64 = bytes.loadUnaligned(fromByteOffset: index, as: UInt64.self)
+      let word: UInt64 = bytes.littleEndian(UInt64.self, at: index)
       // A subtraction sets the high bit of each byte that is too small for it.
       let borrows: UInt64 =
         (word &- ones * 0x20) | ((word ^ ones * 0x22) &- ones) | ((word ^ ones * 0x5c) &- ones)
@@ -165,9 +171,9 @@ package struct JSONParser {
     offset = Self.endOfPlainText(in: buffer, from: start)
     if current == 0x22 {
       defer { offset += 1 }
-      return String(decoding: buffer[start..<offset], as: UTF8.self)
+      return String(utf8: buffer.extracting(start..<offset))
     }
-    var out = Bytes(buffer[start..<offset])
+    var out = Bytes(buffer.extracting(start..<offset))
     while true {
       guard let byte = current else { throw failure(JSONError.truncatedText) }
       switch byte {
@@ -185,6 +191,7 @@ package struct JSONParser {
     }
   }
 
+  @_lifetime(self: copy self)
   private mutating func escape(into out: inout Bytes) throws(JSONError) {
     let byte: UInt8
     switch current {

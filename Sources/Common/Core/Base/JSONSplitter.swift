@@ -23,16 +23,16 @@ package struct JSONSplitter {
   /// Calls `each` with every complete value, until it returns false; the rest of `bytes` is then ignored. The value's bytes are
   /// valid during the call only.
   package mutating func receive(
-    _ bytes: UnsafeRawBufferPointer, _ each: (UnsafeRawBufferPointer) -> Bool
+    _ bytes: ByteSpan, _ each: (ByteSpan) -> Bool
   ) throws(Fault) {
     var rest = bytes
     while rest.count > 0 {
       switch scanner.scan(rest) {
-      case .none(let spaces): rest = UnsafeRawBufferPointer(rebasing: rest[spaces...])
+      case .none(let spaces): rest = rest.extracting(spaces...)
       case .complete(let count):
         if partial.count + count > limit { throw .tooLong(partial.count + count) }
-        let value = UnsafeRawBufferPointer(rebasing: rest[..<count])
-        rest = UnsafeRawBufferPointer(rebasing: rest[count...])
+        let value = rest.extracting(..<count)
+        rest = rest.extracting(count...)
         guard deliver(value, each) else { return }
       case .incomplete:
         if partial.count + rest.count > limit { throw .tooLong(partial.count + rest.count) }
@@ -46,29 +46,29 @@ package struct JSONSplitter {
   }
 
   /// Ends the input. Passes on a number, whose end only this shows. Throws if a value is incomplete.
-  package mutating func end(_ each: (UnsafeRawBufferPointer) -> Bool) throws(Fault) {
+  package mutating func end(_ each: (ByteSpan) -> Bool) throws(Fault) {
     guard !partial.isEmpty else { return }
     guard scanner.isNumberWhole else { throw .malformed(Self.endText) }
-    _ = deliver(UnsafeRawBufferPointer(start: nil, count: 0), each)
+    _ = deliver(ByteSpan(), each)
   }
 
   /// The error of Go's decoder for a stream that ends inside a value.
   package static let endText = "unexpected EOF"
 
   private mutating func deliver(
-    _ value: UnsafeRawBufferPointer, _ each: (UnsafeRawBufferPointer) -> Bool
+    _ value: ByteSpan, _ each: (ByteSpan) -> Bool
   ) -> Bool {
     scanner = JSONScanner()
     if partial.isEmpty { return each(value) }
     // Reset the state before the callback runs. Do not keep a large value's memory.
     var whole: Bytes = exchange(&partial, with: [])
     whole.append(contentsOf: value)
-    return whole.withUnsafeBytes(each)
+    return whole.withSpan(each)
   }
 
   /// The parser's error text. The parser stops at the same byte as the scanner.
   private func explanation() -> String {
-    partial.withUnsafeBytes { bytes in
+    partial.withSpan { bytes in
       var parser = JSONParser(bytes)
       do throws(JSONError) {
         _ = try parser.next()
@@ -113,7 +113,7 @@ struct JSONScanner {
   }
 
   /// Checks the next bytes of a value.
-  mutating func scan(_ bytes: UnsafeRawBufferPointer) -> Outcome {
+  mutating func scan(_ bytes: ByteSpan) -> Outcome {
     var index = 0
     if case .start = state {
       while index < bytes.count, isSpace(bytes[index]) { index += 1 }
@@ -129,7 +129,7 @@ struct JSONScanner {
         guard textPart(bytes[index]) else { return .malformed }
       case .escape, .hex: guard escaped(byte) else { return .malformed }
       case .word(let text, let place):
-        guard byte == text.utf8Start[place] else { return .malformed }
+        guard byte == text.raw[place] else { return .malformed }
         if place + 1 < text.utf8CodeUnitCount { state = .word(text, place + 1) } else { ended() }
       case .minus, .zero, .digits, .point, .fraction, .exponent, .exponentSign, .exponentDigits:
         switch number(byte) {

@@ -21,12 +21,11 @@ package struct JSONWriter {
 
   package mutating func string(_ text: String) {
     raw(0x22)
-    var copy = text
-    copy.withUTF8 { escape($0) }
+    text.withSpan { escape($0) }
     raw(0x22)
   }
 
-  private mutating func escape(_ text: UnsafeBufferPointer<UInt8>) {
+  private mutating func escape(_ text: ByteSpan) {
     var start = 0
     var index = 0
     while index < text.count {
@@ -35,16 +34,16 @@ package struct JSONWriter {
         index += 1
         continue
       }
-      bytes.append(contentsOf: text[start..<index])
+      bytes.append(contentsOf: text.extracting(start..<index))
       escape(text, at: index, length: length)
       index += length
       start = index
     }
-    bytes.append(contentsOf: text[start..<index])
+    bytes.append(contentsOf: text.extracting(start..<index))
   }
 
   /// The number of bytes at `index` that one escape replaces; 0 for none.
-  private func escapedLength(_ text: UnsafeBufferPointer<UInt8>, at index: Int) -> Int {
+  private func escapedLength(_ text: ByteSpan, at index: Int) -> Int {
     switch text[index] {
     case 0..<0x20, 0x22, 0x5c: 1
     case 0x3c, 0x3e, 0x26: escapesHTML ? 1 : 0
@@ -54,7 +53,7 @@ package struct JSONWriter {
     }
   }
 
-  private mutating func escape(_ text: UnsafeBufferPointer<UInt8>, at index: Int, length: Int) {
+  private mutating func escape(_ text: ByteSpan, at index: Int, length: Int) {
     if length == 3 {
       return text[index + 2] == 0xa8 ? raw("\\u2028" as StaticString) : raw("\\u2029" as StaticString)
     }

@@ -1,5 +1,3 @@
-import Glibc
-
 /// A key of the store: bytes that are hashed and compared as a whole.
 ///
 /// As a dictionary key, `[UInt8]` is hashed byte by byte and is four times slower.
@@ -9,7 +7,7 @@ package struct Key: Hashable, Comparable, Sendable {
   package init(_ text: String) { bytes = Bytes(text.utf8) }
 
   package func hash(into hasher: inout Hasher) {
-    bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
+    bytes.withSpan { hasher.combine(bytes: $0) }
   }
   package static func == (a: Key, b: Key) -> Bool { a.bytes == b.bytes }
   package static func < (a: Key, b: Key) -> Bool { compareBytes(a.bytes, b.bytes) < 0 }
@@ -18,7 +16,7 @@ package struct Key: Hashable, Comparable, Sendable {
 extension Key {
   /// Length of a key's prefix: up to its second slash, where a slash at the very beginning does not count; else the whole key.
   /// At most `Limits.Page.prefixBytes`.
-  package static func prefixLength(_ key: UnsafeRawBufferPointer) -> Int {
+  package static func prefixLength(_ key: ByteSpan) -> Int {
     let end = min(key.count, Limits.Page.prefixBytes)
     var slashes = 0
     for place in 1..<max(end, 1) where key[place] == 0x2F {
@@ -30,29 +28,14 @@ extension Key {
 
   /// Length of the part of a key up to the slash at this depth, or up to its last slash if there are fewer: `/registry/pods/` of
   /// `/registry/pods/a/b` at a depth of two. A slash at the very beginning does not count.
-  package static func folderLength(_ key: UnsafeRawBufferPointer, depth: Int) -> Int {
+  package static func folderLength(_ key: ByteSpan, depth: Int) -> Int {
     var end = 0
     var found = 0
-    for (place, byte) in key.enumerated() where byte == UInt8(ascii: "/") {
+    for place in key.indices where key[place] == UInt8(ascii: "/") {
       end = place + 1
       if place > 0 { found += 1 }
       if found == depth { break }
     }
     return end
   }
-}
-
-/// Negative if `a` comes before `b`, zero if they are equal, positive otherwise. Compares byte by byte, a prefix first.
-package func compareBytes(_ a: UnsafeRawBufferPointer, _ b: UnsafeRawBufferPointer) -> Int {
-  let shared = min(a.count, b.count)
-  if shared > 0, let x = a.baseAddress, let y = b.baseAddress {
-    let order = memcmp(x, y, shared)
-    if order != 0 { return Int(order) }
-  }
-  return a.count - b.count
-}
-
-/// The same for owned bytes.
-package func compareBytes(_ a: Bytes, _ b: Bytes) -> Int {
-  a.withUnsafeBytes { x in b.withUnsafeBytes { y in compareBytes(x, y) } }
 }

@@ -25,9 +25,9 @@ package struct KeyRange: Equatable, Sendable {
   }
 
   /// Not for a single key.
-  package func holds(_ other: UnsafeRawBufferPointer) -> Bool {
-    guard key.withUnsafeBytes({ compareBytes($0, other) <= 0 }) else { return false }
+  package func holds(_ other: ByteSpan) -> Bool {
+    guard key.withSpan({ compareBytes($0, other) <= 0 }) else { return false }
     guard case .before(let end) = end else { return true }
-    return end.withUnsafeBytes { compareBytes(other, $0) < 0 }
+    return end.withSpan { compareBytes(other, $0) < 0 }
   }
 }

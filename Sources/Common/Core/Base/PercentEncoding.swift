@@ -20,24 +20,16 @@ package enum PercentEncoding {
 
   /// Decodes valid escapes and keeps invalid ones as they are, as grpc-go does for `grpc-message`.
   package static func lenientlyDecoded(_ text: some Collection<UInt8>) -> Bytes {
-    inOnePiece(text) { decode($0, plusIsSpace: false, strict: false) } ?? Bytes(text)
+    text.withContiguousSpan { decode($0, plusIsSpace: false, strict: false) } ?? Bytes(text)
   }
 
   /// Decodes all escapes; nil if one is invalid. `plusIsSpace`: for queries.
   package static func decoded(_ text: some Collection<UInt8>, plusIsSpace: Bool = false) -> Bytes? {
-    inOnePiece(text) { decode($0, plusIsSpace: plusIsSpace, strict: true) }
+    text.withContiguousSpan { decode($0, plusIsSpace: plusIsSpace, strict: true) }
   }
 
-  /// Runs `body` on contiguous memory, which is faster than a generic collection. Every request's path is decoded here.
-  private static func inOnePiece(
-    _ text: some Collection<UInt8>, _ body: (UnsafeBufferPointer<UInt8>) -> Bytes?
-  ) -> Bytes? {
-    if let result = text.withContiguousStorageIfAvailable(body) { return result }
-    return Bytes(text).withUnsafeBufferPointer(body)
-  }
-
-  private static func decode(_ text: UnsafeBufferPointer<UInt8>, plusIsSpace: Bool, strict: Bool) -> Bytes? {
-    guard text.contains(where: { $0 == 0x25 || $0 == 0x2B && plusIsSpace }) else { return Bytes(text) }
+  private static func decode(_ text: ByteSpan, plusIsSpace: Bool, strict: Bool) -> Bytes? {
+    guard text.firstIndex(where: { $0 == 0x25 || $0 == 0x2B && plusIsSpace }) != nil else { return Bytes(text) }
     var out = Bytes()
     out.reserveCapacity(text.count)
     var place = 0

@@ -7,9 +7,9 @@ package enum SHA1 {
     var padded = message
     padded.append(0x80)
     while padded.count % 64 != 56 { padded.append(0) }
-    withUnsafeBytes(of: UInt64(message.count * 8).bigEndian) { padded.append(contentsOf: $0) }
+    padded.append(bigEndian: UInt64(message.count * 8))
     for start in stride(from: 0, to: padded.count, by: 64) { mix(padded[start..<start + 64], into: &state) }
-    return state.flatMap { word in withUnsafeBytes(of: word.bigEndian) { Bytes($0) } }
+    return state.flatMap { word in Bytes(bigEndian: word) }
   }
 
   /// The first eight bytes, most significant first.

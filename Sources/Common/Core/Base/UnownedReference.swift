@@ -4,7 +4,7 @@
 /// creates this reference and must call `cut` in its `deinit`.
 package final class UnownedReference<Target: AnyObject> {
   /// Nil after `cut`.
-  package private(set) unowned(unsafe) var target: Target?
+  package private(set) unowned var target: Target?
 
   package init(_ target: Target) { self.target = target }
 

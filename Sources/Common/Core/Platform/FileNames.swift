@@ -11,3 +11,5 @@ package func fileNames(inDirectory path: String) -> [String] {
   }
   return names
 }
+
+package func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }

@@ -6,7 +6,7 @@ import EtcdWire
 
 /// The connections to all endpoints of a cluster, one to each. Calls make the connections, and go to the ready ones in turn.
 package final class Balancer: CallRouter {
-  package unowned let loop: EventLoop
+  package let loop: EventLoop
   package let settings: ClientSettings
   package private(set) var isClosed = false
 

@@ -20,7 +20,7 @@ package final class Channel: CallConnection {
   /// Index among its owner's endpoints.
   package let index: Int
   package let endpoint: ClientEndpoint
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private unowned let resolver: Resolver
   private weak var owner: (any ChannelOwner)?
   private lazy var unownedSelf = UnownedReference(self)

@@ -55,7 +55,7 @@ package final class Client {
   /// method has returned, with nil for success. A unary call sends one message and receives one.
   package func open(
     _ method: EtcdWire.Method, _ options: RPCOptions = RPCOptions(),
-    onMessage: @escaping (UnsafeRawBufferPointer) -> Void, onEnd: @escaping (RPCFailure?) -> Void
+    onMessage: @escaping (ByteSpan) -> Void, onEnd: @escaping (RPCFailure?) -> Void
   ) -> RPC {
     var options = options
     options.receiveBytes = min(options.receiveBytes, settings.receiveBytes)

@@ -8,7 +8,7 @@ package final class ConnectCheck: ChannelOwner {
   private var channels: [Channel] = []
   private var probes: [SchemeProbe] = []
   private let resolver: Resolver
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private var failures: [Int: EndpointFailure] = [:]
   private var pending: Int
   private var timer: Timer?

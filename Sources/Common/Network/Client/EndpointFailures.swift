@@ -3,7 +3,7 @@ import EtcdTLS
 
 /// Why endpoints cannot be used. A balancer keeps this for messages to a person, and to give up where waiting cannot help.
 final class EndpointFailures {
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let resolver: Resolver
   /// Probes endpoints that close the connection, to find out whether they expect another scheme.
   private let probes: Bool

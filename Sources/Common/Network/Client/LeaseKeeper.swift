@@ -60,7 +60,7 @@ package final class LeaseKeeper {
     stream?.send(LeaseKeepAliveRequest(id: id))
   }
 
-  private func received(_ bytes: UnsafeRawBufferPointer) {
+  private func received(_ bytes: ByteSpan) {
     guard !isOver, let reply = try? LeaseKeepAliveResponse(decoding: bytes) else { return }
     if reply.ttl <= 0 { return finish() }
     onReply(reply)

@@ -42,7 +42,7 @@ package final class PageFetch: ChannelOwner {
     timer = Timer(loop, after: timeout) { [weak self] in self?.end(.noAnswer("i/o timeout")) }
     channel?.connect()
     guard mayHedge else { return }
-    hedgeTimer = Timer(loop, every: Limits.Dial.retryInterval) { [weak self, unowned loop] in
+    hedgeTimer = Timer(loop, every: Limits.Dial.retryInterval) { [weak self, loop] in
       guard let self, hedge == nil, call?.didReceiveHead == false, channel?.leaveAddress() == true else {
         return
       }
@@ -73,7 +73,7 @@ package final class PageFetch: ChannelOwner {
 }
 
 extension PageFetch: CallHandler {
-  package func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+  package func callBody(_ call: Call, _ bytes: ByteSpan) {
     call.consumed(bytes.count)
     guard body.count + bytes.count <= Limits.Client.pageBytes else {
       return end(.notUnderstood("the page is too long"))

@@ -30,7 +30,7 @@ package struct RPCOptions {
 package final class RPC {
   package let method: EtcdWire.Method
   package let options: RPCOptions
-  private let onMessage: (UnsafeRawBufferPointer) -> Void
+  private let onMessage: (ByteSpan) -> Void
   /// Gets nil for success. Set to nil after the call.
   private var onEnd: ((RPCFailure?) -> Void)?
 
@@ -53,7 +53,7 @@ package final class RPC {
 
   init(
     _ client: Client, _ method: EtcdWire.Method, _ options: RPCOptions,
-    onMessage: @escaping (UnsafeRawBufferPointer) -> Void, onEnd: @escaping (RPCFailure?) -> Void
+    onMessage: @escaping (ByteSpan) -> Void, onEnd: @escaping (RPCFailure?) -> Void
   ) {
     self.client = client
     self.method = method
@@ -174,7 +174,7 @@ extension RPC: CallHandler {
     (outbox, outboxBytes) = ([], 0)
   }
 
-  package func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+  package func callBody(_ call: Call, _ bytes: ByteSpan) {
     guard call === self.call else { return }
     if isPaused { withheldBytes += bytes.count } else { call.consumed(bytes.count) }
     do throws(GRPC.Fault) {

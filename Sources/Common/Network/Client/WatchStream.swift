@@ -78,7 +78,7 @@ package final class WatchStream {
     stream.send(WatchRequest(requestUnion: .createRequest(watching.request)))
   }
 
-  private func received(_ bytes: UnsafeRawBufferPointer) {
+  private func received(_ bytes: ByteSpan) {
     guard let reply = try? WatchResponse(decoding: bytes) else { return }
     if reply.created { return created(reply) }
     // A reply to a progress request belongs to no watch: report it to all.

@@ -5,6 +5,7 @@ import Glibc
 // Compression: gzip, for gRPC messages and for old log files.
 //
 // It may import Base and zlib, and touches only the file that it is told to compress.
+// It is part of the unsafe core. Invariant: zlib gets pointers only for the duration of a call, each with its length.
 // It never produces more bytes than its caller allows.
 
 package enum Gzip {
@@ -13,7 +14,7 @@ package enum Gzip {
   package enum Failure: Error { case malformed, tooLarge }
 
   /// Decompresses one or more gzip members to at most `limit` bytes.
-  package static func decompress(_ input: UnsafeRawBufferPointer, limit: Int) throws(Failure) -> Bytes {
+  package static func decompress(_ input: ByteSpan, limit: Int) throws(Failure) -> Bytes {
     // zlib keeps the address of the stream.
     let stream: UnsafeMutablePointer<z_stream> = .allocate(capacity: 1)
     defer { stream.deallocate() }
@@ -23,7 +24,7 @@ package enum Gzip {
     }
     defer { inflateEnd(stream) }
     stream.pointee.next_in = UnsafeMutablePointer(
-      mutating: input.baseAddress?.assumingMemoryBound(to: UInt8.self))
+      mutating: input.pointer.baseAddress?.assumingMemoryBound(to: UInt8.self))
     stream.pointee.avail_in = UInt32(clamping: input.count)
     var output: Bytes = []
     while true {

@@ -23,7 +23,7 @@ package final class ClientNameCache {
     let done: (Bool) -> Void
   }
 
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let lookUp: (Lookup, @escaping ([String]) -> Void) -> Void
   private var entries: [Lookup: Entry] = [:]
   /// Callers that wait for a look-up. Each belongs to a connection, so their number is bounded.

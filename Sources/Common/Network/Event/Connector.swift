@@ -5,7 +5,7 @@ import Glibc
 package final class Connector {
   package enum Outcome { case connected(Socket), failed(EventError) }
 
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let network: any Network
   private var race: AddressRace<Connector>?
   private var error: EventError?

@@ -3,6 +3,8 @@ import EtcdPlatform
 import Glibc
 
 /// The event loop of one thread. A turn waits for events, runs their callbacks, then the posted work, then `onTurnEnd`.
+///
+/// Whatever uses a loop keeps it alive, so objects may be released in any order.
 package final class EventLoop {
   package private(set) var network: any Network
   package private(set) var poller: any Poller
@@ -53,7 +55,7 @@ package final class EventLoop {
 
   /// The monotonic clock, read now. For work that limits how long it holds the loop.
   package var clock: Instant { Self.clock }
-  /// The same for code that may run after its loop is gone, as closing a connection does when a tool exits.
+  /// The same for code without a loop.
   package static var clock: Instant { System.now }
 
   /// A clock that goes on while the computer sleeps. It is read each time, not once a turn: the process may have been stopped in between.
@@ -85,6 +87,13 @@ package final class EventLoop {
   package func stop() {
     thread.assertIsCurrent()
     isStopping = true
+  }
+
+  /// Drops the posted work and `onTurnEnd`, whose objects would keep the loop and themselves alive. Call it when the loop will not run again.
+  package func close() {
+    onTurnEnd = nil
+    // Releasing them may post more.
+    while !posted.isEmpty { _ = exchange(&posted, with: []) }
   }
 
   /// Runs `work` in the next turn at the latest, before its end.

@@ -17,6 +17,8 @@ extension Limits {
 
   /// Name look-ups.
   package enum Resolver {
+    /// Aliases (CNAME) followed from a name to its records.
+    package static var aliases: Int { 8 }
     /// Names for which one `Resolver` waits, and callers for each name. More get the last known addresses or a failure at once.
     static var waitingLookups: Int { 1_024 }
     /// Look-ups in one direction that run at the same time, each on its own thread. More wait for their turn.

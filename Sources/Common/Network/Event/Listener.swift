@@ -53,7 +53,7 @@ package final class Listener {
   package var onError: ((EventError) -> Void)?
   package let budget: ConnectionBudget
 
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let network: any Network
   private let socket: ListeningSocket
   private var handle: EventHandle?

@@ -46,7 +46,7 @@ package final class Resolver {
 
   /// The addresses to use for a name whose lookup has failed or is late.
   package var fallback: (String) -> Set<SocketAddress> = { _ in [] }
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let service: NameService
   private let replies: Inbox<Reply> = Inbox()
   private var watch: WakeWatch?

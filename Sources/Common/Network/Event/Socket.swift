@@ -4,7 +4,7 @@ import Glibc
 /// Receives the events of a socket.
 package protocol SocketDelegate: AnyObject {
   /// Bytes arrived; valid during the call only.
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer)
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan)
   /// The socket accepts more bytes. Sent after `send` returned `.partly`.
   func socketWritable(_ socket: Socket)
   /// The peer ended its direction (`errno` 0) or the connection broke. Reading has stopped; close the socket.
@@ -13,11 +13,13 @@ package protocol SocketDelegate: AnyObject {
 
 /// A connected, non-blocking socket on a loop. It owns its descriptor and closes it once.
 package final class Socket {
-  /// The loop outlives its sockets.
-  package unowned(unsafe) let loop: EventLoop
+  package let loop: EventLoop
   /// Not a weak reference: that would make every use of its target slower. The delegate closes the socket or clears this property
   /// before it ends.
-  package unowned(unsafe) var delegate: (any SocketDelegate)?
+  package unowned var delegate: (any SocketDelegate)? {
+    didSet { delegateID = delegate.map(ObjectIdentifier.init) }
+  }
+  private var delegateID: ObjectIdentifier?
   /// The other end. Behind a load balancer the owner may set it to the client that the PROXY protocol names.
   package var peer: SocketAddress
   package private(set) var isOpen = true
@@ -50,6 +52,9 @@ package final class Socket {
   }
 
   deinit { close() }
+
+  /// For the `deinit` of a delegate that may have passed the socket on. Reading `delegate` there would stop the process.
+  package func removeDelegate(_ id: ObjectIdentifier) { if delegateID == id { delegate = nil } }
 
   // MARK: Other loops
 
@@ -122,7 +127,7 @@ package final class Socket {
       into: UnsafeMutableRawBufferPointer(start: scratch.baseAddress, count: min(scratch.count, readBytes)),
       peeks: false)
     if count > 0 {
-      received(UnsafeRawBufferPointer(rebasing: scratch[..<count]))
+      received(UnsafeRawBufferPointer(rebasing: scratch[..<count]).span)
     } else if count == 0 {
       ended(0)
     } else if errno != EAGAIN, errno != EINTR {
@@ -130,7 +135,7 @@ package final class Socket {
     }
   }
 
-  private func received(_ bytes: UnsafeRawBufferPointer) {
+  private func received(_ bytes: ByteSpan) {
     receivedBytes &+= UInt64(bytes.count)
     delegate?.socketReceived(self, bytes)
   }
@@ -146,18 +151,21 @@ package final class Socket {
 
   /// Sends from the start of `output`. After `.partly` the delegate gets `socketWritable`.
   package func send(_ output: OutputBuffer) -> Sent {
-    var bytes: UnsafeRawBufferPointer = output.unsent
-    defer { if bytes.count < output.count { output.consume(output.count - bytes.count) } }
-    return send(from: &bytes)
+    let (sent, left): (Sent, Int) = output.withUnsent { unsent in
+      var bytes: ByteSpan = unsent
+      return (send(from: &bytes), bytes.count)
+    }
+    if left < output.count { output.consume(output.count - left) }
+    return sent
   }
 
   /// Sends `bytes` after those in `rest`. Copies to `rest` only what the system does not take now.
-  package func send(_ bytes: UnsafeRawBufferPointer, _ rest: OutputBuffer) -> Sent {
+  package func send(_ bytes: ByteSpan, _ rest: OutputBuffer) -> Sent {
     guard rest.isEmpty else {
       rest.append(bytes)
       return send(rest)
     }
-    var bytes: UnsafeRawBufferPointer = bytes
+    var bytes: ByteSpan = bytes
     let sent: Sent = send(from: &bytes)
     if sent == .partly { rest.append(bytes) }
     return sent
@@ -165,16 +173,16 @@ package final class Socket {
 
   /// Leaves in `bytes` what the system does not take.
   @inline(__always)
-  private func send(from bytes: inout UnsafeRawBufferPointer) -> Sent {
+  private func send(from bytes: inout ByteSpan) -> Sent {
     guard isOpen else { return .failed(errno: EBADF) }
     loop.thread.assertIsCurrent()
     while bytes.count > 0 {
       // A link behaves as send(2).
       let count: Int =
-        link?.send(bytes) ?? network.send(descriptor, bytes)
+        link?.send(bytes) ?? network.send(descriptor, bytes.pointer)
       if count >= 0 {
         sentBytes &+= UInt64(count)
-        bytes = UnsafeRawBufferPointer(rebasing: bytes[count...])
+        bytes.take(count)
       } else if errno == EAGAIN {
         awaitSpace()
         return .partly
@@ -223,7 +231,7 @@ package final class Socket {
 
 // Events that a link reports, from the loop and never from inside a call to it.
 extension Socket {
-  package func linkReceived(_ bytes: UnsafeRawBufferPointer) { if isOpen { received(bytes) } }
+  package func linkReceived(_ bytes: ByteSpan) { if isOpen { received(bytes) } }
   package func linkHasSpace() { writable() }
   package func linkEnded(errno: Int32) { if isOpen { ended(errno) } }
 }

@@ -1,3 +1,5 @@
+import EtcdBase
+
 /// Carries the bytes of a socket whose descriptor another thread serves. It reports events by `Socket.linkReceived`, `linkHasSpace` and `linkEnded`.
 package protocol VirtualLink: AnyObject {
   /// Must be a weak reference: the socket owns the link.
@@ -6,7 +8,7 @@ package protocol VirtualLink: AnyObject {
   /// While false the link keeps what arrives.
   var isReading: Bool { get set }
   /// As send(2) on a socket that does not block, `errno` included.
-  func send(_ bytes: UnsafeRawBufferPointer) -> Int
+  func send(_ bytes: ByteSpan) -> Int
   func finishSending()
   func close()
   /// Bytes that `send` has taken and that wait for the other end, where that is known.

@@ -2,6 +2,9 @@
 //
 // It may import Base and TLS, and is the only module that uses libcurl, which is loaded with the first request. It never uses the event
 // loop: a call blocks its thread until the reply is there.
+//
+// It is part of the unsafe core. Invariants: a request and its reply buffer outlive the transfer that points to them. A body leaves only
+// as a copy, or as a span for the duration of one call.
 
 import EtcdBase
 

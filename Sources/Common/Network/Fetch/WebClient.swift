@@ -30,7 +30,7 @@ package final class WebClient {
 
   /// - Parameter receive: gets the body of a successful reply in pieces, and returns false to end the transfer.
   package func send(
-    _ request: WebRequest, receive: ((UnsafeRawBufferPointer) -> Bool)? = nil
+    _ request: WebRequest, receive: ((ByteSpan) -> Bool)? = nil
   ) -> Result<WebReply, WebFailure> {
     ccurl_easy_reset(easy)  // keeps the connection
     let received = ReceivedReply(limit: request.replyBytes, silence: request.silenceTimeout, sink: receive)
@@ -181,13 +181,13 @@ private final class ReceivedReply {
   private(set) var isStopped = false
   private var isSuccess = false
   private let limit: Int
-  private let sink: ((UnsafeRawBufferPointer) -> Bool)?
+  private let sink: ((ByteSpan) -> Bool)?
   private let silence: TimeSpan?
   /// The bytes transferred so far, and the monotonic second in which that number last changed.
   private var progress: (bytes: Int64, second: Int)?
   let failure: UnsafeMutablePointer<CChar>
 
-  init(limit: Int, silence: TimeSpan?, sink: ((UnsafeRawBufferPointer) -> Bool)?) {
+  init(limit: Int, silence: TimeSpan?, sink: ((ByteSpan) -> Bool)?) {
     self.limit = limit
     self.silence = silence
     self.sink = sink
@@ -206,7 +206,7 @@ private final class ReceivedReply {
   func receive(body bytes: UnsafeMutablePointer<CChar>?, _ count: Int) -> Int {
     let piece = UnsafeRawBufferPointer(start: bytes, count: count)
     if isSuccess, let sink {
-      isStopped = !sink(piece)
+      isStopped = !sink(piece.span)
       return isStopped ? 0 : count
     }
     guard body.count + count <= limit else {

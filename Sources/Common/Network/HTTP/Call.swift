@@ -61,7 +61,7 @@ package protocol CallHandler: AnyObject {
   /// The reply's head arrived: `status` and `headers`.
   func callBegan(_ call: Call)
   /// Body bytes, valid during this method only. Call `consumed` to reopen their flow-control window.
-  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer)
+  func callBody(_ call: Call, _ bytes: ByteSpan)
   /// The reply is complete; `trailers` may hold fields. The last event.
   func callEnded(_ call: Call)
   /// The call failed before its reply was complete. The last event.
@@ -79,7 +79,7 @@ extension CallHandler {
 package final class Call: MessageStream {
   /// Cleared when the call is closed.
   var handler: (any CallHandler)?
-  unowned(unsafe) var client: ClientConnection?
+  unowned var client: ClientConnection?
   /// HTTP/1.1 only.
   var isChunked = false
 
@@ -97,12 +97,12 @@ package final class Call: MessageStream {
   package var unsentBytes: Int { pending.count }
 
   /// Copies `body`.
-  package func send(_ body: UnsafeRawBufferPointer) {
+  package func send(_ body: ByteSpan) {
     guard let client, !didFinish, body.count > 0 else { return }
     pending.append(body)
     client.bodyGrew(self)
   }
-  package func send(_ body: Bytes) { body.withUnsafeBytes { send($0) } }
+  package func send(_ body: Bytes) { body.withSpan { send($0) } }
 
   /// One gRPC message, which `encode` appends in place.
   package func sendMessage(_ encode: (inout ByteWriter) -> Void) {

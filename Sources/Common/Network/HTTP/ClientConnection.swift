@@ -13,7 +13,7 @@ package final class ClientConnection {
   package enum Version { case http1, http2 }
 
   /// Not a weak reference (see `Socket.delegate`). An owner that ends first clears it.
-  package unowned(unsafe) var owner: (any ClientConnectionOwner)?
+  package unowned var owner: (any ClientConnectionOwner)?
   package let output = OutputBuffer()
 
   private var spares: SpareStreams<Call> = SpareStreams(limit: Limits.Client.pooledCalls)
@@ -42,8 +42,6 @@ package final class ClientConnection {
       wantFlush()
     }
   }
-
-  deinit { connectionLost() }
 
   package var activeCount: Int { h2?.streamCount ?? (h1?.isBusy == true ? 1 : 0) }
   /// The number of calls that the server accepts at a time. Further ones wait.
@@ -89,7 +87,7 @@ package final class ClientConnection {
 
   // MARK: Called by the owner
 
-  package func receive(_ bytes: UnsafeRawBufferPointer, at now: Instant) {
+  package func receive(_ bytes: ByteSpan, at now: Instant) {
     guard !isLost, !isTimedOut else { return }
     keepalive.heard(at: now)
     withExtendedLifetime(self) {
@@ -121,6 +119,7 @@ package final class ClientConnection {
   }
 
   /// The server closed its direction or the socket broke. A reply that only the end of the connection delimits is complete now.
+  /// Call it before releasing the connection.
   package func connectionLost() {
     guard !isLost else { return }
     isLost = true
@@ -210,7 +209,7 @@ extension ClientConnection: H2Owner {
   func h2NewStream() -> MessageStream { Call() }
 
   func h2HeadArrived(_ stream: MessageStream, _ block: FieldBlock, timeout: Bytes?) {
-    let call = unsafeDowncast(stream, to: Call.self)
+    let call = downcast(stream, to: Call.self)
     // An interim reply. The real one follows.
     if block.pseudo.status < 200 { return }
     call.status = block.pseudo.status
@@ -224,8 +223,8 @@ extension ClientConnection: H2Owner {
     call.handler?.callBegan(call)
   }
 
-  func h2Data(_ stream: MessageStream, _ bytes: UnsafeRawBufferPointer) {
-    let call = unsafeDowncast(stream, to: Call.self)
+  func h2Data(_ stream: MessageStream, _ bytes: ByteSpan) {
+    let call = downcast(stream, to: Call.self)
     if let handler = call.handler {
       handler.callBody(call, bytes)
     } else {
@@ -234,7 +233,7 @@ extension ClientConnection: H2Owner {
   }
 
   func h2Ended(_ stream: MessageStream) {
-    let call = unsafeDowncast(stream, to: Call.self)
+    let call = downcast(stream, to: Call.self)
     guard !call.isClosed else { return }
     let isUnfinished = !call.didFinish
     end(call)
@@ -244,7 +243,7 @@ extension ClientConnection: H2Owner {
   }
 
   func h2Closed(_ stream: MessageStream, _ code: H2Error) {
-    let call = unsafeDowncast(stream, to: Call.self)
+    let call = downcast(stream, to: Call.self)
     if code == .refusedStream || call.id > min(lastStream, h2?.requests.lastSent ?? 0) {
       fail(call, .notProcessed)
     } else if isLost {
@@ -256,7 +255,7 @@ extension ClientConnection: H2Owner {
   }
 
   func h2Drained(_ stream: MessageStream) {
-    let call = unsafeDowncast(stream, to: Call.self)
+    let call = downcast(stream, to: Call.self)
     call.handler?.callDrained(call)
   }
 

@@ -4,16 +4,16 @@ import EtcdCompression
 // gRPC replies.
 extension Exchange {
   /// A complete unary reply: head, one message of `count` bytes that `fill` writes in place, status 0.
-  package func replyUnary(count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+  package func replyUnary(count: Int, _ fill: (inout FixedWriter) -> Void) {
     guard let server, !didSendHead else { return }
     server.replyUnary(self, count: count, fill)
   }
 
-  package func replyUnary(_ message: UnsafeRawBufferPointer) {
-    replyUnary(count: message.count) { $0.copyMemory(from: message) }
+  package func replyUnary(_ message: ByteSpan) {
+    replyUnary(count: message.count) { $0.raw(message) }
   }
 
-  package func replyUnary(_ message: Bytes) { message.withUnsafeBytes { replyUnary($0) } }
+  package func replyUnary(_ message: Bytes) { message.withSpan { replyUnary($0) } }
 
   /// The same for a message that follows `GRPC.prefixBytes` spare bytes in `buffer`. A long one is not copied: the exchange takes the
   /// buffer's memory, unless most of that is unused and would escape the connection's limits.
@@ -22,10 +22,10 @@ extension Exchange {
     guard let server, !didSendHead, count > Limits.HTTP2.frameBytes, count > buffer.spareCapacity,
       pending.isEmpty
     else {
-      return buffer.withUnsafeBytes { replyUnary(UnsafeRawBufferPointer(rebasing: $0[GRPC.prefixBytes...])) }
+      return buffer.withSpan { replyUnary($0.extracting(GRPC.prefixBytes...)) }
     }
     server.startGRPC(self)
-    buffer.part(at: 0, count: 1)[0] = 0
+    buffer.overwrite(at: 0, count: 1) { $0.byte(0) }
     buffer.patch(bigEndian: UInt32(clamping: count), at: 1)
     swap(&buffer, &pending.writer)
     server.finish(self, .grpcOK)

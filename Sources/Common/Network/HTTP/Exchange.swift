@@ -4,8 +4,8 @@ import EtcdBase
 package enum Method: UInt8, Sendable {
   case get, head, post, put, delete, options, patch, other
 
-  init(_ text: UnsafeRawBufferPointer) {
-    self = Self.known.first { equal(text, $0.0) }?.1 ?? .other
+  init(_ text: ByteSpan) {
+    self = Self.known.first { text.equals($0.0) }?.1 ?? .other
   }
   private static let known: [(StaticString, Method)] = [
     ("POST", .post), ("GET", .get), ("PUT", .put), ("DELETE", .delete), ("HEAD", .head),
@@ -49,8 +49,8 @@ package final class Exchange: MessageStream {
   /// Fields added to the head of every reply, except a gRPC error.
   package var replyFields = HeaderList()
 
-  /// The connection while the exchange is open. It outlives its open exchanges: its `deinit` closes them.
-  unowned(unsafe) var server: ServerConnection?
+  /// The connection while the exchange is open. Its owner calls `connectionLost`, which closes the exchange, before releasing it.
+  unowned var server: ServerConnection?
 
   /// The connection that carries the exchange; nil once closed.
   package var connection: ServerConnection? { server }
@@ -83,7 +83,7 @@ package final class Exchange: MessageStream {
 
   /// Adds the timeout to the fields of a request that forwards this one.
   package func forwardTimeout(to fields: inout HeaderList) {
-    timeoutText?.withUnsafeBytes { fields.add(name: HPACK.timeoutField.raw, value: $0) }
+    timeoutText?.withSpan { fields.add(name: HPACK.timeoutField.raw, value: $0) }
   }
 
   override func reset() {
@@ -131,10 +131,10 @@ extension Exchange {
 
   /// A complete reply. `content-length` is added. HEAD, 204 and 304 get no body.
   package func respond(_ status: Int, _ headers: HeaderList = HeaderList(), body: Bytes = []) {
-    body.withUnsafeBytes { respond(status, headers, body: $0) }
+    body.withSpan { respond(status, headers, body: $0) }
   }
 
-  package func respond(_ status: Int, _ headers: HeaderList, body: UnsafeRawBufferPointer) {
+  package func respond(_ status: Int, _ headers: HeaderList, body: ByteSpan) {
     guard let server, !didSendHead else { return }
     server.respond(self, status, withReplyFields(headers), body: body)
   }
@@ -207,12 +207,12 @@ extension Exchange {
   }
 
   /// Copies `body`. Check `canSend` before producing more.
-  package func send(_ body: UnsafeRawBufferPointer) {
+  package func send(_ body: ByteSpan) {
     guard let server, didSendHead, !didFinish, body.count > 0 else { return }
     server.send(self, body)
   }
 
-  package func send(_ body: Bytes) { body.withUnsafeBytes { send($0) } }
+  package func send(_ body: Bytes) { body.withSpan { send($0) } }
 
   /// Ends the reply. Trailers are sent under HTTP/2 and with chunked bodies only.
   package func finish(trailers: HeaderList = HeaderList()) {

@@ -12,13 +12,13 @@ package enum ForwardedFields {
   ) {
     copy(headers, into: &out) { name in
       switch name.count {
-      case 2: keepsTE || !equal(name, "te")
-      case 4: !equal(name, "host")
+      case 2: keepsTE || !name.equals("te")
+      case 4: !name.equals("host")
       // The proxy has checked the origin. Members cannot: browsers know them by the proxy's name.
-      case 6: !equal(name, "expect") && !equal(name, "origin")
+      case 6: !name.equals("expect") && !name.equals("origin")
       // The proxy does not forward a request's trailers.
-      case 7: !equal(name, "trailer")
-      case 15: !equal(name, "x-forwarded-for")
+      case 7: !name.equals("trailer")
+      case 15: !name.equals("x-forwarded-for")
       default: true
       }
     }
@@ -35,11 +35,10 @@ package enum ForwardedFields {
       from = index + 1
     }
     guard !client.isEmpty else { return }
-    var client = client
-    client.withUTF8 { addClient(UnsafeRawBufferPointer($0), isFirst: isFirst, to: &out) }
+    client.withSpan { addClient($0, isFirst: isFirst, to: &out) }
   }
 
-  private static func addClient(_ address: UnsafeRawBufferPointer, isFirst: Bool, to out: inout HeaderList) {
+  private static func addClient(_ address: ByteSpan, isFirst: Bool, to out: inout HeaderList) {
     if isFirst { return out.add(name: ("x-forwarded-for" as StaticString).raw, value: address) }
     out.extendLast((", " as StaticString).raw)
     out.extendLast(address)
@@ -50,16 +49,16 @@ package enum ForwardedFields {
   package static func reply(_ headers: HeaderList, into out: inout HeaderList) {
     copy(headers, into: &out) { name in
       switch name.count {
-      case 2: !equal(name, "te")
-      case 27: !equal(name, "access-control-allow-origin")
-      case 28: !equal(name, "access-control-allow-headers") && !equal(name, "access-control-allow-methods")
+      case 2: !name.equals("te")
+      case 27: !name.equals("access-control-allow-origin")
+      case 28: !name.equals("access-control-allow-headers") && !name.equals("access-control-allow-methods")
       default: true
       }
     }
   }
 
   private static func copy(
-    _ headers: HeaderList, into out: inout HeaderList, _ wants: (UnsafeRawBufferPointer) -> Bool
+    _ headers: HeaderList, into out: inout HeaderList, _ wants: (ByteSpan) -> Bool
   ) {
     let named = headers.contains("connection") ? namedByConnection(headers) : []
     out.removeAll()
@@ -74,7 +73,7 @@ package enum ForwardedFields {
       if HTTP1Syntax.equalsIgnoringCase(token, "close") || HTTP1Syntax.equalsIgnoringCase(token, "keep-alive") {
         return
       }
-      named.insert(String(utf8: token.map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }))
+      named.insert(String(utf8: Bytes(token).map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }))
     }
     // `Connection` must not remove these: the request would mean something else to the next hop.
     named.remove("host")
@@ -82,14 +81,14 @@ package enum ForwardedFields {
     return named
   }
 
-  private static func isHopByHop(_ name: UnsafeRawBufferPointer) -> Bool {
+  private static func isHopByHop(_ name: ByteSpan) -> Bool {
     switch name.count {
-    case 7: equal(name, "upgrade")
-    case 8: equal(name, "trailers")
-    case 10: equal(name, "connection") || equal(name, "keep-alive")
-    case 17: equal(name, "transfer-encoding")
-    case 18: equal(name, "proxy-authenticate")
-    case 19: equal(name, "proxy-authorization")
+    case 7: name.equals("upgrade")
+    case 8: name.equals("trailers")
+    case 10: name.equals("connection") || name.equals("keep-alive")
+    case 17: name.equals("transfer-encoding")
+    case 18: name.equals("proxy-authenticate")
+    case 19: name.equals("proxy-authorization")
     default: false
     }
   }

@@ -26,17 +26,17 @@ package enum GRPC {
   package static let onlyHTTP: String = "this port serves HTTP only; gRPC has the ports of --listen-client-urls"
 
   /// `application/grpc`, alone or followed by `+` or `;`. As grpc-go 1.33: grpcutil, ContentSubtype.
-  package static func isContentType(_ value: UnsafeRawBufferPointer) -> Bool {
+  package static func isContentType(_ value: ByteSpan) -> Bool {
     let base: StaticString = "application/grpc"
     let count = base.utf8CodeUnitCount
-    guard equal(UnsafeRawBufferPointer(rebasing: value.prefix(count)), base) else { return false }
+    guard value.starts(with: base) else { return false }
     return value.count == count || value[count] == 0x2B || value[count] == 0x3B
   }
 
   /// Parses a `grpc-timeout` field; nil if it is malformed. As grpc-go 1.33: decodeTimeout.
-  package static func timeout(_ value: UnsafeRawBufferPointer) -> TimeSpan? {
+  package static func timeout(_ value: ByteSpan) -> TimeSpan? {
     guard value.count <= 9, let unit = value.last.flatMap(nanosecondsPerUnit),
-      let number = HTTP1Syntax.decimal(UnsafeRawBufferPointer(rebasing: value.dropLast()))
+      let number = HTTP1Syntax.decimal(value.extracting(droppingLast: 1))
     else { return nil }
     let (product, overflow) = Int64(number).multipliedReportingOverflow(by: unit)
     return TimeSpan(nanoseconds: overflow ? .max : product)
@@ -67,9 +67,9 @@ package enum GRPC {
   }
 
   /// The length, with its prefix, of the uncompressed message with which `body` begins; 0 if it begins otherwise.
-  static func plainMessageBytes(at body: UnsafeRawBufferPointer) -> Int {
+  static func plainMessageBytes(at body: ByteSpan) -> Int {
     guard body.count >= 5, body[0] == 0 else { return 0 }
-    return 5 + Int(UInt32(bigEndian: body.loadUnaligned(fromByteOffset: 1, as: UInt32.self)))
+    return 5 + Int(body.bigEndian(UInt32.self, at: 1))
   }
 
   /// The error for a request that is compressed by anything but gzip. As grpc-go 1.33: server.go, processUnaryRPC.
@@ -93,8 +93,8 @@ package struct GRPCDeframer {
   private var pieces: [Bytes] = []
   private var pieceBytes: Int = 0
 
-  /// Not counted: it is used only while it delivers bytes.
-  private unowned(unsafe) let request: Exchange?
+  /// Not a strong reference: it is used only while it delivers bytes.
+  private unowned let request: Exchange?
 
   /// - Parameter request: its head tells whether messages may be compressed. Nil for replies, which never are.
   package init(limit: Int, request: Exchange? = nil) {
@@ -114,7 +114,7 @@ package struct GRPCDeframer {
 
   /// Calls `each` with every complete message. The bytes are valid during the call only.
   package mutating func receive(
-    _ bytes: UnsafeRawBufferPointer, _ each: (UnsafeRawBufferPointer) -> Void
+    _ bytes: ByteSpan, _ each: (ByteSpan) -> Void
   ) throws(GRPC.Fault) {
     var rest = bytes
     if !partial.isEmpty { try completePartial(&rest, each) }
@@ -128,11 +128,11 @@ package struct GRPCDeframer {
   }
 
   private mutating func completePartial(
-    _ rest: inout UnsafeRawBufferPointer, _ each: (UnsafeRawBufferPointer) -> Void
+    _ rest: inout ByteSpan, _ each: (ByteSpan) -> Void
   ) throws(GRPC.Fault) {
     guard partial.fill(to: 5, from: &rest) else { return }
-    let length: Int = try partial.withUnsafeBufferPointer { head throws(GRPC.Fault) in
-      try messageLength(UnsafeRawBufferPointer(head))
+    let length: Int = try partial.withSpan { head throws(GRPC.Fault) in
+      try messageLength(head)
     }
     if partial.capacity < 5 + length {
       guard Self.justifiesBuffer(received: partialCount + rest.count, of: 5 + length) else {
@@ -144,8 +144,8 @@ package struct GRPCDeframer {
     }
     guard partial.fill(to: 5 + length, from: &rest) else { return }
     // Reset the state before the callback runs. Do not keep a large message's memory.
-    try exchange(&partial, with: []).withUnsafeBufferPointer { frame throws(GRPC.Fault) in
-      try deliver(UnsafeRawBufferPointer(frame), each)
+    try exchange(&partial, with: []).withSpan { frame throws(GRPC.Fault) in
+      try deliver(frame, each)
     }
   }
 
@@ -157,7 +157,7 @@ package struct GRPCDeframer {
     return whole <= max(received, Limits.Connection.readChunkBytes) || received > Limits.HTTP2.streamWindowBytes
   }
 
-  private mutating func keep(_ piece: UnsafeRawBufferPointer) {
+  private mutating func keep(_ piece: ByteSpan) {
     pieceBytes += piece.count
     if let lastCount = pieces.last?.count, lastCount < Limits.Connection.smallestPieceBytes {
       pieces[pieces.count - 1] += piece
@@ -167,15 +167,15 @@ package struct GRPCDeframer {
   }
 
   @inline(__always)
-  private func deliver(_ frame: UnsafeRawBufferPointer, _ each: (UnsafeRawBufferPointer) -> Void) throws(GRPC
+  private func deliver(_ frame: ByteSpan, _ each: (ByteSpan) -> Void) throws(GRPC
     .Fault)
   {
-    let message: UnsafeRawBufferPointer = UnsafeRawBufferPointer(rebasing: frame[5...])
-    if frame[0] == 0 { each(message) } else { try decompress(message).withUnsafeBytes(each) }
+    let message: ByteSpan = frame.extracting(5...)
+    if frame[0] == 0 { each(message) } else { try decompress(message).withSpan(each) }
   }
 
   /// As grpc-go: rpc_util.go, decompress.
-  private func decompress(_ message: UnsafeRawBufferPointer) throws(GRPC.Fault) -> Bytes {
+  private func decompress(_ message: ByteSpan) throws(GRPC.Fault) -> Bytes {
     // Few bytes may cause much work. It counts for the connection's share of the turn.
     var produced: Int = limit
     defer { request?.noteMessage(weight: produced / Limits.Connection.bytesPerTurnCheck) }
@@ -191,8 +191,8 @@ package struct GRPCDeframer {
   }
 
   /// Checks a message's five-byte prefix. As grpc-go 1.33: rpc_util.go, recvMsg and checkRecvPayload.
-  private func messageLength(_ head: UnsafeRawBufferPointer) throws(GRPC.Fault) -> Int {
-    let length = Int(UInt32(bigEndian: head.loadUnaligned(fromByteOffset: 1, as: UInt32.self)))
+  private func messageLength(_ head: ByteSpan) throws(GRPC.Fault) -> Int {
+    let length = Int(head.bigEndian(UInt32.self, at: 1))
     if length > limit {
       throw GRPC.Fault(code: 8, message: "grpc: received message larger than max (\(length) vs. \(limit))")
     }

@@ -1,5 +1,4 @@
 import EtcdBase
-import Glibc
 
 /// Reads the body of one HTTP/1.1 message, with any framing.
 struct HTTP1Body {
@@ -31,7 +30,8 @@ struct HTTP1Body {
   mutating func connectionEnded() { if case .untilClose = state { isComplete = true } }
 
   /// Removes the next piece from the start of `input`. Returns body bytes, or nil when it was framing.
-  mutating func next(_ input: inout UnsafeRawBufferPointer) throws(HTTP1Fault) -> UnsafeRawBufferPointer? {
+  @_lifetime(copy input)
+  mutating func next(_ input: inout ByteSpan) throws(HTTP1Fault) -> ByteSpan? {
     switch state {
     case .none: return nil
     case .untilClose: return input.take(input.count)
@@ -50,23 +50,22 @@ struct HTTP1Body {
     }
   }
 
-  private mutating func readLine(_ input: inout UnsafeRawBufferPointer) throws(HTTP1Fault) {
-    guard let base = input.baseAddress else { return }
+  private mutating func readLine(_ input: inout ByteSpan) throws(HTTP1Fault) {
     let limit = if case .trailers = state { Limits.Request.headerBytes } else { Limits.Request.chunkLineBytes }
-    let found = memchr(base, 0x0A, input.count).map { UnsafeRawPointer($0) - base }
+    let found = input.firstIndex(of: 0x0A)
     let count = found.map { $0 + 1 } ?? input.count
     guard line.count + count <= limit else { throw .badRequest }
     if found != nil, line.isEmpty { return try handle(ended: input.take(count)) }
     line.append(contentsOf: input.take(count))
     guard found != nil else { return }
-    try exchange(&line, with: []).withUnsafeBufferPointer { (bytes) throws(HTTP1Fault) in
-      try handle(ended: UnsafeRawBufferPointer(bytes))
+    try exchange(&line, with: []).withSpan { (bytes) throws(HTTP1Fault) in
+      try handle(ended: bytes)
     }
   }
 
-  private mutating func handle(ended bytes: UnsafeRawBufferPointer) throws(HTTP1Fault) {
+  private mutating func handle(ended bytes: ByteSpan) throws(HTTP1Fault) {
     guard bytes.count >= 2, bytes[bytes.count - 2] == 0x0D else { throw .badRequest }
-    let line = UnsafeRawBufferPointer(rebasing: bytes[..<(bytes.count - 2)])
+    let line = bytes.extracting(..<(bytes.count - 2))
     switch state {
     case .chunkSize:
       let size = try chunkSize(line)
@@ -84,7 +83,7 @@ struct HTTP1Body {
   }
 
   /// Parses hex digits and ignores a chunk extension after them, which must not hold control characters.
-  private func chunkSize(_ line: UnsafeRawBufferPointer) throws(HTTP1Fault) -> Int {
+  private func chunkSize(_ line: ByteSpan) throws(HTTP1Fault) -> Int {
     var (size, digits) = (0, 0)
     while digits < line.count, let digit = hexValue(line[digits]) {
       size = size << 4 | Int(digit)
@@ -95,7 +94,7 @@ struct HTTP1Body {
     guard digits > 0 else { throw .badRequest }
     if digits == line.count { return size }
     guard [0x3B, 0x20, 0x09].contains(line[digits]) else { throw .badRequest }
-    let rest = HTTP1Syntax.trimmed(UnsafeRawBufferPointer(rebasing: line[digits...]))
+    let rest = HTTP1Syntax.trimmed(line.extracting(digits...))
     guard rest.first ?? 0x3B == 0x3B, HTTP1Syntax.isValue(rest) else {
       throw .badRequest
     }

@@ -2,8 +2,8 @@ import EtcdBase
 
 /// The HTTP/1.1 side of a `ClientConnection`. Carries one call at a time.
 final class HTTP1Client {
-  private unowned(unsafe) let connection: ClientConnection
-  private var output: OutputBuffer { connection.output }
+  private unowned let connection: ClientConnection
+  private let output: OutputBuffer
   /// The start of a reply's head that is not complete.
   private var held = Bytes()
   private var scan = HTTP1Syntax.Scan()
@@ -12,7 +12,10 @@ final class HTTP1Client {
   private var closesAfterReply = false
   private(set) var isOver = false
 
-  init(_ connection: ClientConnection) { self.connection = connection }
+  init(_ connection: ClientConnection) {
+    self.connection = connection
+    output = connection.output
+  }
 
   var isBusy: Bool { current != nil }
   var isFree: Bool { current == nil && !isOver }
@@ -46,9 +49,9 @@ final class HTTP1Client {
   func bodyGrew(_ call: Call) {
     guard call === current else { return }
     if call.isChunked {
-      HTTP1Writer.chunk(output, call.pending.unsent)
+      call.pending.withUnsent { HTTP1Writer.chunk(output, $0) }
     } else {
-      output.append(call.pending.unsent)
+      call.pending.withUnsent { output.append($0) }
     }
     call.pending.removeAll()
   }
@@ -66,16 +69,16 @@ final class HTTP1Client {
 
   // MARK: The reply
 
-  func receive(_ bytes: UnsafeRawBufferPointer) {
+  func receive(_ bytes: ByteSpan) {
     guard !isOver else { return }
     guard current != nil else { return close(.malformed("unsolicited response"), atEnd: false) }
     if held.isEmpty { return process(bytes) }
     var input: Bytes = exchange(&held, with: [])
     input.append(contentsOf: bytes)
-    input.withUnsafeBytes { process($0) }
+    input.withSpan { process($0) }
   }
 
-  private func process(_ input: UnsafeRawBufferPointer) {
+  private func process(_ input: ByteSpan) {
     var rest = input
     do throws(HTTP1Fault) {
       while let call = current, rest.count > 0 {
@@ -91,7 +94,7 @@ final class HTTP1Client {
     }
   }
 
-  private func readHead(_ rest: inout UnsafeRawBufferPointer, _ call: Call) throws(HTTP1Fault) -> Bool {
+  private func readHead(_ rest: inout ByteSpan, _ call: Call) throws(HTTP1Fault) -> Bool {
     guard let head = try HTTP1Syntax.takeHead(&rest, &scan) else { return false }
     var isHTTP10: Bool = false
     try HTTP1Syntax.parse(head, into: call) { (line) throws(HTTP1Fault) in isHTTP10 = try statusLine(line, call)
@@ -119,16 +122,16 @@ final class HTTP1Client {
   }
 
   /// Parses `HTTP/1.x NNN reason`. The reason may be missing. Returns true for HTTP/1.0.
-  private func statusLine(_ line: UnsafeRawBufferPointer, _ call: Call) throws(HTTP1Fault) -> Bool {
-    guard line.count >= 12, line.prefix(7).elementsEqual("HTTP/1.".utf8), line[7] == 0x31 || line[7] == 0x30,
+  private func statusLine(_ line: ByteSpan, _ call: Call) throws(HTTP1Fault) -> Bool {
+    guard line.count >= 12, line.starts(with: "HTTP/1."), line[7] == 0x31 || line[7] == 0x30,
       line[8] == 0x20, line.count == 12 || line[12] == 0x20,
-      let status = HTTP1Syntax.decimal(UnsafeRawBufferPointer(rebasing: line[9..<12])), status >= 100
+      let status = HTTP1Syntax.decimal(line.extracting(9..<12)), status >= 100
     else { throw HTTP1Fault(status: 0, detail: "malformed HTTP response \"\(String(utf8: line.prefix(64)))\"") }
     call.status = status
     return line[7] == 0x30
   }
 
-  private func readBody(_ rest: inout UnsafeRawBufferPointer, _ call: Call) throws(HTTP1Fault) {
+  private func readBody(_ rest: inout ByteSpan, _ call: Call) throws(HTTP1Fault) {
     if let piece = try body.next(&rest), piece.count > 0 {
       call.unconsumed += piece.count
       call.handler?.callBody(call, piece)

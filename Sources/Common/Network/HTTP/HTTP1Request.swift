@@ -1,48 +1,46 @@
+import EtcdBase
+
 /// Parses the parts of a request's head that replies do not have.
 enum HTTP1Request {
   /// Parses `METHOD target HTTP/1.x`. Returns true for HTTP/1.0.
-  static func line(_ line: UnsafeRawBufferPointer, _ exchange: Exchange) throws(HTTP1Fault) -> Bool {
+  static func line(_ line: ByteSpan, _ exchange: Exchange) throws(HTTP1Fault) -> Bool {
     guard let first = line.firstIndex(of: 0x20), let last = line.lastIndex(of: 0x20), last > first + 1,
       first > 0
     else { throw .badRequest }
-    let method = UnsafeRawBufferPointer(rebasing: line[..<first])
-    let target = UnsafeRawBufferPointer(rebasing: line[(first + 1)..<last])
+    let method = line.extracting(..<first)
+    let target = line.extracting((first + 1)..<last)
     guard method.allSatisfy(HTTP1Syntax.isTokenCharacter), target.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
       throw .badRequest
     }
-    let isHTTP10 = try version(UnsafeRawBufferPointer(rebasing: line[(last + 1)...]))
+    let isHTTP10 = try version(line.extracting((last + 1)...))
     exchange.method = Method(method)
     exchange.methodText.append(contentsOf: method)
     try split(target, exchange)
     return isHTTP10
   }
 
-  private static func version(_ text: UnsafeRawBufferPointer) throws(HTTP1Fault) -> Bool {
-    if equal(text, "HTTP/1.1") { return false }
-    if equal(text, "HTTP/1.0") { return true }
+  private static func version(_ text: ByteSpan) throws(HTTP1Fault) -> Bool {
+    if text.equals("HTTP/1.1") { return false }
+    if text.equals("HTTP/1.0") { return true }
     let isVersion =
-      text.count == 8 && text.prefix(5).elementsEqual("HTTP/".utf8) && text[6] == 0x2E
+      text.count == 8 && text.starts(with: "HTTP/") && text[6] == 0x2E
       && (0x30...0x39).contains(text[5]) && (0x30...0x39).contains(text[7])
     throw isVersion ? HTTP1Fault(status: 505, detail: "unsupported protocol version") : .badRequest
   }
 
   /// Accepts a path, `*`, or an absolute URL, whose host replaces the `Host` field.
-  private static func split(_ target: UnsafeRawBufferPointer, _ exchange: Exchange) throws(HTTP1Fault) {
-    if target.first == 0x2F || target.elementsEqual("*".utf8) {
+  private static func split(_ target: ByteSpan, _ exchange: Exchange) throws(HTTP1Fault) {
+    if target.first == 0x2F || target.equals("*") {
       exchange.target.append(contentsOf: target)
       return
     }
-    for scheme in ["http://", "https://"]
-    where target.count > scheme.utf8.count && target.prefix(scheme.utf8.count).elementsEqual(scheme.utf8) {
-      let rest = target[scheme.utf8.count...]
-      let end = rest.firstIndex { $0 == 0x2F || $0 == 0x3F } ?? rest.endIndex
-      guard end > rest.startIndex else { throw .badRequest }
-      exchange.authority.append(contentsOf: rest[..<end])
-      if end == rest.endIndex || rest[end] == 0x3F { exchange.target.append(0x2F) }
-      exchange.target.append(contentsOf: rest[end...])
-      return
-    }
-    throw .badRequest
+    guard target.starts(with: "http://") || target.starts(with: "https://") else { throw .badRequest }
+    var rest: ByteSpan = target.extracting(droppingFirst: target[4] == 0x73 ? 8 : 7)
+    let hostLength: Int = rest.firstIndex { $0 == 0x2F || $0 == 0x3F } ?? rest.count
+    guard hostLength > 0 else { throw .badRequest }
+    exchange.authority.append(contentsOf: rest.take(hostLength))
+    if rest.first != 0x2F { exchange.target.append(0x2F) }
+    exchange.target.append(contentsOf: rest)
   }
 
   /// HTTP/1.1 requires exactly one `Host` field with valid characters.

@@ -2,9 +2,9 @@ import EtcdBase
 
 /// The HTTP/1.1 side of a `ServerConnection`. Processes one exchange at a time; pipelined requests wait.
 final class HTTP1Server {
-  private unowned(unsafe) let connection: ServerConnection
-  private var context: ServerContext { connection.context }
-  private var output: OutputBuffer { connection.output }
+  private unowned let connection: ServerConnection
+  private let context: ServerContext
+  private let output: OutputBuffer
 
   /// Input that is not processed yet: part of a head, or pipelined requests.
   private var held = Bytes()
@@ -35,7 +35,11 @@ final class HTTP1Server {
     case length(Int)
   }
 
-  init(_ connection: ServerConnection) { self.connection = connection }
+  init(_ connection: ServerConnection) {
+    self.connection = connection
+    context = connection.context
+    output = connection.output
+  }
 
   var isBusy: Bool { current != nil }
   /// True if the client must send more of a body, and our flow control does not prevent it.
@@ -59,7 +63,7 @@ final class HTTP1Server {
     current?.isBlocked == true && output.count <= Limits.Connection.outputLowWaterBytes
   }
 
-  func receive(_ bytes: UnsafeRawBufferPointer) {
+  func receive(_ bytes: ByteSpan) {
     guard !isOver else { return }
     if held.isEmpty, !isProcessing {
       process(bytes)
@@ -103,11 +107,11 @@ final class HTTP1Server {
     guard !held.isEmpty || hasInputEnded, !isProcessing, !isOver, current == nil || !body.isComplete else {
       return endWaiting()
     }
-    exchange(&held, with: []).withUnsafeBytes { process($0) }
+    exchange(&held, with: []).withSpan { process($0) }
   }
 
   /// Processes as much of `input` as it can and keeps the rest.
-  private func process(_ input: UnsafeRawBufferPointer) {
+  private func process(_ input: ByteSpan) {
     isProcessing = true
     defer { isProcessing = false }
     var rest = input
@@ -158,14 +162,14 @@ final class HTTP1Server {
   }
 
   /// Reads a head, if it is complete, and begins its exchange.
-  private func readHead(_ rest: inout UnsafeRawBufferPointer) throws(HTTP1Fault) {
+  private func readHead(_ rest: inout ByteSpan) throws(HTTP1Fault) {
     guard let head = try HTTP1Syntax.takeHead(&rest, &scan) else { return }
     if head.count > Limits.Request.headerBytes { throw .headTooLarge }
     // Some clients send an empty line before a request: ignore it (RFC 9112, 2.2).
     if head.count > 2 { try begin(head) }
   }
 
-  private func begin(_ head: UnsafeRawBufferPointer) throws(HTTP1Fault) {
+  private func begin(_ head: ByteSpan) throws(HTTP1Fault) {
     let exchange = context.openExchange(connection)
     let framing: HTTP1Syntax.Framing
     do throws(HTTP1Fault) {
@@ -198,7 +202,7 @@ final class HTTP1Server {
     closeIfComplete(exchange)
   }
 
-  private func parse(_ head: UnsafeRawBufferPointer, _ exchange: Exchange) throws(HTTP1Fault)
+  private func parse(_ head: ByteSpan, _ exchange: Exchange) throws(HTTP1Fault)
     -> HTTP1Syntax.Framing
   {
     try HTTP1Syntax.parse(head, into: exchange) { (line) throws(HTTP1Fault) in
@@ -214,7 +218,7 @@ final class HTTP1Server {
     return framing
   }
 
-  private func readBody(_ rest: inout UnsafeRawBufferPointer) throws(HTTP1Fault) {
+  private func readBody(_ rest: inout ByteSpan) throws(HTTP1Fault) {
     guard let exchange = current else { return }
     if let piece = try body.next(&rest), piece.count > 0 {
       exchange.receivedBytes += piece.count
@@ -249,7 +253,7 @@ final class HTTP1Server {
 
   // MARK: Writing
 
-  func respond(_ status: Int, _ headers: HeaderList, body: UnsafeRawBufferPointer) {
+  func respond(_ status: Int, _ headers: HeaderList, body: ByteSpan) {
     guard let exchange = current, !exchange.didSendHead else { return }
     begin(status, headers, exchange, length: body.count)
     if case .length = replyBody {
@@ -307,7 +311,7 @@ final class HTTP1Server {
     HTTP1Writer.replyHead(output, isHTTP10: isHTTP10, status, headers, date: context.date, own: own)
   }
 
-  func send(_ bytes: UnsafeRawBufferPointer) {
+  func send(_ bytes: ByteSpan) {
     guard let exchange = current, exchange.didSendHead, !exchange.didFinish else { return }
     var bytes = bytes
     switch replyBody {
@@ -315,7 +319,7 @@ final class HTTP1Server {
     case .untilClose: output.append(bytes)
     case .chunked: HTTP1Writer.chunk(output, bytes)
     case .length(let missing):
-      bytes = UnsafeRawBufferPointer(rebasing: bytes.prefix(missing))
+      bytes = bytes.prefix(missing)
       replyBody = .length(missing - bytes.count)
       output.append(bytes)
     }

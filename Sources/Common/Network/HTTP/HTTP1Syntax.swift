@@ -1,5 +1,4 @@
 import EtcdBase
-import Glibc
 
 /// An error in HTTP/1.1 input: the status to reply with, and the text that Go's server adds.
 struct HTTP1Fault: Error, Equatable {
@@ -19,13 +18,11 @@ enum HTTP1Syntax {
   }
 
   /// Removes a head from `bytes`, with its empty line; nil if it is incomplete. Lines end in CR LF or in LF (RFC 9112, 2.2).
-  static func takeHead(_ bytes: inout UnsafeRawBufferPointer, _ scan: inout Scan) throws(HTTP1Fault)
-    -> UnsafeRawBufferPointer?
+  @_lifetime(copy bytes)
+  static func takeHead(_ bytes: inout ByteSpan, _ scan: inout Scan) throws(HTTP1Fault)
+    -> ByteSpan?
   {
-    while scan.position < bytes.count, let base = bytes.baseAddress,
-      let found = memchr(base + scan.position, 0x0A, bytes.count - scan.position)
-    {
-      let end = UnsafeRawPointer(found) - base
+    while scan.position < bytes.count, let end = bytes.firstIndex(of: 0x0A, from: scan.position) {
       if end == scan.lineStart || end == scan.lineStart + 1 && bytes[end - 1] == 0x0D {
         scan = Scan()
         return bytes.take(end + 1)
@@ -42,46 +39,44 @@ enum HTTP1Syntax {
 
   /// Passes a head's first line to `firstLine`, without its end, and adds the fields to `stream`.
   static func parse(
-    _ head: UnsafeRawBufferPointer, into stream: MessageStream,
-    firstLine: (UnsafeRawBufferPointer) throws(HTTP1Fault) -> Void
+    _ head: ByteSpan, into stream: MessageStream,
+    firstLine: (ByteSpan) throws(HTTP1Fault) -> Void
   ) throws(HTTP1Fault) {
     // An empty line alone.
     if head.count <= 2 { throw .badRequest }
     var start: Int = 0
-    while start < head.count - 2, let base = head.baseAddress {
-      guard let found = memchr(base + start, 0x0A, head.count - start) else { throw .badRequest }
-      let end: Int = UnsafeRawPointer(found) - base
-      let line: UnsafeRawBufferPointer = .init(rebasing: head[start..<(head[end - 1] == 0x0D ? end - 1 : end)])
+    while start < head.count - 2 {
+      guard let end = head.firstIndex(of: 0x0A, from: start), end > start else { throw .badRequest }
+      let line: ByteSpan = head.extracting(start..<(head[end - 1] == 0x0D ? end - 1 : end))
       if start == 0 { try firstLine(line) } else { try field(line, into: &stream.headers) }
       start = end + 1
     }
   }
 
   /// Parses a field line. Refuses a space before the colon, folded lines and control characters.
-  static func field(_ line: UnsafeRawBufferPointer, into list: inout HeaderList) throws(HTTP1Fault) {
-    guard let base = line.baseAddress, let found = memchr(base, 0x3A, line.count) else { throw .badRequest }
-    let colon = UnsafeRawPointer(found) - base
-    guard colon > 0 else { throw .badRequest }
-    let name = UnsafeRawBufferPointer(rebasing: line[..<colon])
+  static func field(_ line: ByteSpan, into list: inout HeaderList) throws(HTTP1Fault) {
+    guard let colon = line.firstIndex(of: 0x3A), colon > 0 else { throw .badRequest }
+    let name = line.extracting(..<colon)
     guard name.allSatisfy(isTokenCharacter) else {
       throw HTTP1Fault(status: 400, detail: "invalid header name")
     }
-    let value = trimmed(UnsafeRawBufferPointer(rebasing: line[(colon + 1)...]))
+    let value = trimmed(line.extracting((colon + 1)...))
     guard isValue(value) else { throw HTTP1Fault(status: 400, detail: "invalid header value") }
     list.add(lowercasing: name, value: value)
     if list.listBytes > Limits.Request.headerBytes { throw .headTooLarge }
   }
 
-  static func trimmed(_ text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+  @_lifetime(copy text)
+  static func trimmed(_ text: ByteSpan) -> ByteSpan {
     var start = 0
     var end = text.count
     while start < end, text[start] == 0x20 || text[start] == 0x09 { start += 1 }
     while end > start, text[end - 1] == 0x20 || text[end - 1] == 0x09 { end -= 1 }
-    return UnsafeRawBufferPointer(rebasing: text[start..<end])
+    return text.extracting(start..<end)
   }
 
   /// True without control characters, except tabs.
-  static func isValue(_ text: UnsafeRawBufferPointer) -> Bool {
+  static func isValue(_ text: ByteSpan) -> Bool {
     text.allSatisfy { $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 }
   }
 
@@ -132,38 +127,40 @@ enum HTTP1Syntax {
   }
 
   /// Calls `body` with each element of a comma-separated field.
-  static func eachToken(of name: String, in headers: HeaderList, _ body: (UnsafeRawBufferPointer) -> Void) {
+  static func eachToken(of name: String, in headers: HeaderList, _ body: (ByteSpan) -> Void) {
     var from = 0
     while let index = headers.index(of: name, from: from) {
       headers.withValue(at: index) { value in
-        for part in value.split(separator: 0x2C) { body(trimmed(UnsafeRawBufferPointer(rebasing: part))) }
+        var start: Int = 0
+        while start < value.count {
+          let end: Int = value.firstIndex(of: 0x2C, from: start) ?? value.count
+          if end > start { body(trimmed(value.extracting(start..<end))) }
+          start = end + 1
+        }
       }
       from = index + 1
     }
   }
 
-  static func equalsIgnoringCase(_ bytes: UnsafeRawBufferPointer, _ lowercase: StaticString) -> Bool {
+  static func equalsIgnoringCase(_ bytes: ByteSpan, _ lowercase: StaticString) -> Bool {
     guard bytes.count == lowercase.utf8CodeUnitCount else { return false }
     for index in 0..<bytes.count {
       let byte = bytes[index]
       let lowered = byte &- 0x41 < 26 ? byte | 0x20 : byte
-      if lowered != lowercase.utf8Start[index] { return false }
+      if lowered != lowercase.raw[index] { return false }
     }
     return true
   }
 
   /// Parses at most 18 digits and nothing else.
-  static func decimal(_ text: UnsafeRawBufferPointer) -> Int? {
+  static func decimal(_ text: ByteSpan) -> Int? {
     guard text.count > 0, text.count <= 18 else { return nil }
     var number = 0
-    for byte in text {
+    for index in text.indices {
+      let byte: UInt8 = text[index]
       guard byte >= 0x30, byte <= 0x39 else { return nil }
       number = number * 10 + Int(byte - 0x30)
     }
     return number
   }
-}
-
-func equal(_ bytes: UnsafeRawBufferPointer, _ text: StaticString) -> Bool {
-  bytes.count == text.utf8CodeUnitCount && compareBytes(bytes, text.raw) == 0
 }

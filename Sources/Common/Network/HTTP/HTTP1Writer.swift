@@ -36,7 +36,7 @@ package enum HTTP1Writer {
   static func fields(_ output: OutputBuffer, _ headers: HeaderList) {
     guard !headers.isEmpty else { return }
     headers.withRawFields { list in
-      withUnsafeTemporaryAllocation(of: Place.self, capacity: headers.count) { places in
+      withScratch(repeating: Place(ByteSpan(), 0), count: headers.count) { places in
         for index in 0..<headers.count {
           let place = Place(list.name(index), index)
           var position = index
@@ -46,7 +46,8 @@ package enum HTTP1Writer {
           }
           places[position] = place
         }
-        for place in places.prefix(headers.count) {
+        for position in places.indices {
+          let place: Place = places[position]
           field(output, list.name(place.index), list.value(place.index))
         }
       }
@@ -59,11 +60,11 @@ package enum HTTP1Writer {
     let start: UInt64
     let index: Int
 
-    init(_ name: UnsafeRawBufferPointer, _ index: Int) {
+    init(_ name: ByteSpan, _ index: Int) {
       self.index = index
       start =
         name.count >= 8
-        ? UInt64(bigEndian: name.loadUnaligned(as: UInt64.self))
+        ? name.bigEndian(UInt64.self, at: 0)
         : name.reduce(0) { $0 << 8 | UInt64($1) } << UInt64(64 - 8 * name.count)
     }
 
@@ -73,32 +74,44 @@ package enum HTTP1Writer {
   }
 
   private static func field(
-    _ output: OutputBuffer, _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer
+    _ output: OutputBuffer, _ name: ByteSpan, _ value: ByteSpan
   ) {
-    output.append(count: name.count + value.count + 4) { memory in
-      guard let bytes = memory.baseAddress?.assumingMemoryBound(to: UInt8.self) else { return }
-      memory.copyMemory(from: name)
-      capitalise(bytes, count: name.count)
-      bytes[name.count] = 0x3A
-      bytes[name.count + 1] = 0x20
-      UnsafeMutableRawBufferPointer(rebasing: memory[(name.count + 2)...]).copyMemory(from: value)
-      bytes[memory.count - 2] = 0x0D
-      bytes[memory.count - 1] = 0x0A
+    output.append(count: name.count + value.count + 4) { writer in
+      writeCapitalized(name, to: &writer)
+      writer.bigEndian(UInt16(0x3A20))
+      writer.raw(value)
+      writer.bigEndian(UInt16(0x0D0A))
     }
   }
 
-  /// Gives a name Go's capitals: at its start and after each dash.
-  private static func capitalise(_ name: UnsafeMutablePointer<UInt8>, count: Int) {
-    var next: UnsafeMutablePointer<UInt8> = name
-    let end: UnsafeMutablePointer<UInt8> = name + count
-    while next < end {
-      if next.pointee &- 0x61 < 26 { next.pointee &= 0xDF }
-      while next < end, next.pointee != 0x2D { next += 1 }
-      next += 1
+  /// Gives a name Go's capitals: at its start and after each dash. It converts eight bytes at a time.
+  @inline(__always)
+  private static func writeCapitalized(_ name: ByteSpan, to writer: inout FixedWriter) {
+    let ones: UInt64 = 0x0101_0101_0101_0101
+    // The high bit of a byte is set if it follows a dash.
+    var carry: UInt64 = 0x80 << 56
+    @inline(__always) func capitalized(_ word: UInt64) -> UInt64 {
+      let low: UInt64 = word & (ones * 0x7F)
+      let dashes: UInt64 = ~((low ^ (ones * 0x2D)) &+ ones * 0x7F | word) & (ones * 0x80)
+      let letters: UInt64 = (low &+ ones * 0x1F) & ~(low &+ ones * 0x05) & ~word
+      defer { carry = dashes << 56 }
+      return word ^ ((dashes >> 8 | carry) & letters) >> 2
+    }
+    var rest: ByteSpan = name
+    while rest.count >= 8 { writer.bigEndian(capitalized(rest.take(8).bigEndian(UInt64.self, at: 0))) }
+    if rest.count >= 4 {
+      let word: UInt32 = rest.take(4).bigEndian(UInt32.self, at: 0)
+      writer.bigEndian(UInt32(capitalized(UInt64(word) << 32) >> 32))
+      carry = word & 0xFF == 0x2D ? 0x80 << 56 : 0
+    }
+    while let byte = rest.first {
+      writer.byte(carry != 0 && byte &- 0x61 < 26 ? byte & 0xDF : byte)
+      carry = byte == 0x2D ? 1 : 0
+      rest.take(1)
     }
   }
 
-  static func chunk(_ output: OutputBuffer, _ bytes: UnsafeRawBufferPointer) {
+  static func chunk(_ output: OutputBuffer, _ bytes: ByteSpan) {
     guard bytes.count > 0 else { return }
     output.append(hex: bytes.count)
     output.append("\r\n")
@@ -112,9 +125,10 @@ package enum HTTP1Writer {
     output.append("00000000\r\n" as StaticString)
     encode(&output)
     let length = output.count - start - width - 2
-    let digits = output.part(at: start, count: width)
-    for place in 0..<width {
-      digits[width - 1 - place] = ("0123456789abcdef" as StaticString).raw[length >> (4 * place) & 15]
+    output.overwrite(at: start, count: width) { digits in
+      for place in (0..<width).reversed() {
+        digits.byte(("0123456789abcdef" as StaticString).raw[length >> (4 * place) & 15])
+      }
     }
     // An empty chunk would end the body.
     if length == 0 { output.truncate(to: start) } else { output.append("\r\n" as StaticString) }

@@ -6,13 +6,18 @@ import EtcdBase
 /// again allocates nothing.
 package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   fileprivate struct Field {
-    var name: Range<Int32>
-    var value: Range<Int32>
+    var start: Int32
+    /// Where the name ends and the value begins.
+    var middle: Int32
+    var end: Int32
+    /// See `HeaderList.tag`.
+    var tag: UInt32
+
+    var name: Range<Int32> { start..<middle }
+    var value: Range<Int32> { middle..<end }
 
     func moved(by distance: Int32) -> Field {
-      Field(
-        name: name.lowerBound + distance..<name.upperBound + distance,
-        value: value.lowerBound + distance..<value.upperBound + distance)
+      Field(start: start + distance, middle: middle + distance, end: end + distance, tag: tag)
     }
   }
   private var storage = Bytes()
@@ -32,10 +37,8 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
 
   /// `name` must be in lower case.
   package mutating func add(_ name: String, _ value: String) {
-    var name = name
-    var value = value
-    name.withUTF8 { n in
-      value.withUTF8 { v in add(name: UnsafeRawBufferPointer(n), value: UnsafeRawBufferPointer(v)) }
+    name.withSpan { n in
+      value.withSpan { v in add(name: n, value: v) }
     }
   }
 
@@ -45,18 +48,18 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
     storage.reserveCapacity(storage.count + bytes)
   }
 
-  package mutating func add(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
+  package mutating func add(name: ByteSpan, value: ByteSpan) {
     // Reserve enough for a typical head: one allocation for its bytes and one for its fields.
     if fields.isEmpty { reserve(fields: 8, bytes: max(192, name.count + value.count)) }
     let start = Int32(storage.count)
     storage.append(contentsOf: name)
     let middle = Int32(storage.count)
     storage.append(contentsOf: value)
-    fields.append(Field(name: start..<middle, value: middle..<Int32(storage.count)))
+    fields.append(Field(start: start, middle: middle, end: Int32(storage.count), tag: Self.tag(of: name)))
   }
 
   /// Adds a field whose name may hold capitals.
-  mutating func add(lowercasing name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
+  mutating func add(lowercasing name: ByteSpan, value: ByteSpan) {
     let start = storage.count
     add(name: name, value: value)
     for position in start..<(start + name.count) where storage[position] &- 0x41 < 26 {
@@ -68,7 +71,7 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   package mutating func append(_ other: HeaderList) { append(other) { _ in true } }
 
   /// Adds the fields of another list whose names are wanted.
-  package mutating func append(_ other: HeaderList, where isWanted: (UnsafeRawBufferPointer) -> Bool) {
+  package mutating func append(_ other: HeaderList, where isWanted: (ByteSpan) -> Bool) {
     other.withRawFields { list in
       // Neighbours are copied together: their bytes follow each other.
       var start = 0
@@ -82,8 +85,8 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
 
   private mutating func append(_ list: RawFields, _ range: Range<Int>) {
     guard !range.isEmpty else { return }
-    let first = list.fields[range.lowerBound].name.lowerBound
-    let end = list.fields[range.upperBound - 1].value.upperBound
+    let first = list.fields[range.lowerBound].start
+    let end = list.fields[range.upperBound - 1].end
     if fields.capacity == 0 { reserve(fields: max(8, range.count), bytes: max(192, Int(end - first))) }
     let distance = Int32(storage.count) - first
     storage.append(contentsOf: slice(list.bytes, first..<end))
@@ -91,10 +94,10 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   }
 
   /// Appends `text` to the value of the last field.
-  mutating func extendLast(_ text: UnsafeRawBufferPointer) {
+  mutating func extendLast(_ text: ByteSpan) {
     guard let last = fields.indices.last else { return }
     storage.append(contentsOf: text)
-    fields[last].value = fields[last].value.lowerBound..<Int32(storage.count)
+    fields[last].end = Int32(storage.count)
   }
 
   package mutating func removeAll() {
@@ -105,14 +108,12 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   /// Removes every field of this name.
   package mutating func remove(_ name: String) {
     guard let first: Int = index(of: name) else { return }
-    var (kept, end): (Int, Int32) = (first, fields[first].name.lowerBound)
+    var (kept, end): (Int, Int32) = (first, fields[first].start)
     for index in first + 1..<fields.count where !nameEquals(index, name) {
       let field: Field = fields[index]
-      let text: Range<Int32> = field.name.lowerBound..<field.value.upperBound
-      storage.withUnsafeMutableBytes { bytes in
-        UnsafeMutableRawBufferPointer(rebasing: bytes[Int(end)...]).copyMemory(
-          from: slice(UnsafeRawBufferPointer(bytes), text))
-      }
+      let text: Range<Int32> = field.start..<field.end
+      var bytes: MutableSpan<UInt8> = storage.mutableSpan
+      for place in 0..<text.count { bytes[Int(end) + place] = bytes[Int(text.lowerBound) + place] }
       fields[kept] = field.moved(by: end - text.lowerBound)
       (kept, end) = (kept + 1, end + Int32(text.count))
     }
@@ -122,23 +123,21 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
 
   /// Position of the first field of this name at or after `start`.
   package func index(of name: String, from start: Int = 0) -> Int? {
-    var name = name
-    return name.withUTF8 { wanted -> Int? in
-      guard let last = wanted.last else { return nil }
-      return withRawFields { list -> Int? in
-        for index in start..<max(start, list.fields.count) {
-          let range = list.fields[index].name
-          // Few names have the same length and the same last byte.
-          if range.upperBound &- range.lowerBound == wanted.count,
-            list.bytes[Int(range.upperBound) - 1] == last,
-            compareBytes(slice(list.bytes, range), UnsafeRawBufferPointer(wanted)) == 0
-          {
-            return index
-          }
-        }
-        return nil
+    name.withSpan { wanted -> Int? in
+      let tag: UInt32 = Self.tag(of: wanted)
+      let all: Span<Field> = fields.span
+      var index: Int = max(0, start)
+      while index < all.count {
+        if all[index].tag == tag, slice(storage.span, all[index].name).equals(wanted) { return index }
+        index &+= 1
       }
+      return nil
     }
+  }
+
+  /// Few names have the same length and the same last letter, in either case.
+  @inline(__always) private static func tag(of name: ByteSpan) -> UInt32 {
+    UInt32(truncatingIfNeeded: name.count) << 8 | UInt32((name.last ?? 0) | 0x20)
   }
 
   package func contains(_ name: String) -> Bool { index(of: name) != nil }
@@ -147,7 +146,7 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   package func containsPrefix(_ prefix: StaticString) -> Bool {
     withRawFields { list in
       (0..<count).contains {
-        equal(UnsafeRawBufferPointer(rebasing: list.name($0).prefix(prefix.utf8CodeUnitCount)), prefix)
+        list.name($0).starts(with: prefix)
       }
     }
   }
@@ -163,52 +162,58 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   /// True if the first field of this name has exactly this value.
   package func has(_ name: String, _ value: String) -> Bool {
     guard let index = index(of: name) else { return false }
-    var value = value
-    return value.withUTF8 { wanted in
-      withValue(at: index) { compareBytes($0, UnsafeRawBufferPointer(wanted)) == 0 }
+    return value.withSpan { wanted in
+      withValue(at: index) { compareBytes($0, wanted) == 0 }
     }
   }
 
   package func name(at index: Int) -> String { withName(at: index) { String(utf8: $0) } }
   package func value(at index: Int) -> String { withValue(at: index) { String(utf8: $0) } }
 
-  package func withName<R>(at index: Int, _ body: (UnsafeRawBufferPointer) -> R) -> R {
+  package func withName<R>(at index: Int, _ body: (ByteSpan) -> R) -> R {
     let range = fields[index].name
-    return storage.withUnsafeBytes { body(slice($0, range)) }
+    return storage.withSpan { body(slice($0, range)) }
   }
 
-  package func withValue<R>(at index: Int, _ body: (UnsafeRawBufferPointer) -> R) -> R {
+  package func withValue<R>(at index: Int, _ body: (ByteSpan) -> R) -> R {
     let range = fields[index].value
-    return storage.withUnsafeBytes { body(slice($0, range)) }
+    return storage.withSpan { body(slice($0, range)) }
   }
 
   /// Calls `body` with the value of the first field of this name, without copying it; nil if there is none.
-  package func withValue<R>(_ name: String, _ body: (UnsafeRawBufferPointer) -> R) -> R? {
+  package func withValue<R>(_ name: String, _ body: (ByteSpan) -> R) -> R? {
     index(of: name).map { withValue(at: $0, body) }
   }
 
   /// Calls `body` with all fields, without copying them.
   func withRawFields<R>(_ body: (RawFields) -> R) -> R {
-    storage.withUnsafeBytes { bytes in
-      fields.withUnsafeBufferPointer { body(RawFields(bytes: bytes, fields: $0)) }
-    }
+    body(RawFields(bytes: storage.span, fields: fields.span))
   }
 
-  struct RawFields {
-    fileprivate let bytes: UnsafeRawBufferPointer
-    fileprivate let fields: UnsafeBufferPointer<Field>
-    func name(_ index: Int) -> UnsafeRawBufferPointer { slice(bytes, fields[index].name) }
-    func value(_ index: Int) -> UnsafeRawBufferPointer { slice(bytes, fields[index].value) }
+  struct RawFields: ~Escapable {
+    fileprivate let bytes: ByteSpan
+    fileprivate let fields: Span<Field>
+
+    @_lifetime(copy bytes, copy fields)
+    fileprivate init(bytes: ByteSpan, fields: Span<Field>) {
+      self.bytes = bytes
+      self.fields = fields
+    }
+
+    @_lifetime(copy self)
+    func name(_ index: Int) -> ByteSpan { slice(bytes, fields[index].name) }
+    @_lifetime(copy self)
+    func value(_ index: Int) -> ByteSpan { slice(bytes, fields[index].value) }
   }
 
   private func nameEquals(_ index: Int, _ name: String) -> Bool {
-    var name = name
-    return name.withUTF8 { wanted in
-      withName(at: index) { compareBytes($0, UnsafeRawBufferPointer(wanted)) == 0 }
+    return name.withSpan { wanted in
+      withName(at: index) { compareBytes($0, wanted) == 0 }
     }
   }
 }
 
-private func slice(_ bytes: UnsafeRawBufferPointer, _ range: Range<Int32>) -> UnsafeRawBufferPointer {
-  UnsafeRawBufferPointer(rebasing: bytes[Int(range.lowerBound)..<Int(range.upperBound)])
+@inline(__always) @_lifetime(copy bytes)
+private func slice(_ bytes: ByteSpan, _ range: Range<Int32>) -> ByteSpan {
+  bytes.extracting(Int(range.lowerBound)..<Int(range.upperBound))
 }

@@ -42,7 +42,7 @@ extension ServerConnection {
   }
 
   private func client(of stream: MessageStream) -> ObjectIdentifier {
-    unsafeDowncast(stream, to: Exchange.self).memory.client ?? ObjectIdentifier(self)
+    downcast(stream, to: Exchange.self).memory.client ?? ObjectIdentifier(self)
   }
 
   /// The client that holds most on all these connections together.
@@ -211,7 +211,7 @@ extension ServerConnection {
     func rate(of exchange: Exchange) -> Double {
       Double(exchange.receivedBytes) / max(0.001, (now - exchange.beganAt).seconds)
     }
-    let incomplete: [Exchange] = h2.streams.all.map { unsafeDowncast($0, to: Exchange.self) }
+    let incomplete: [Exchange] = h2.streams.all.map { downcast($0, to: Exchange.self) }
       .filter { $0.memory.gatheredBytes > 0 && context.handler.awaitsBody($0) }
     let slowest = incomplete.map { (exchange: $0, rate: rate(of: $0)) }.sorted { $0.rate < $1.rate }
     for (exchange, _) in slowest where gatheredBytes > Limits.Connection.incompleteRequestBytes / 4 * 3 {
@@ -300,7 +300,7 @@ extension ServerConnection {
   /// Ends requests whose bodies stopped arriving. Each call checks only some of the streams.
   private func endStalledBodies(_ h2: H2Session) {
     for stream in h2.streams.next(Limits.Connection.streamsPerSweep) {
-      let exchange = unsafeDowncast(stream, to: Exchange.self)
+      let exchange = downcast(stream, to: Exchange.self)
       guard exchange.didReceiveHead, !exchange.didReceiveAll, !exchange.didSendHead, isLate(exchange),
         context.handler.awaitsBody(exchange)
       else { continue }

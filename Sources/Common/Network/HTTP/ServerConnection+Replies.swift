@@ -10,7 +10,7 @@ extension ServerConnection {
     return false
   }
 
-  func respond(_ exchange: Exchange, _ status: Int, _ headers: HeaderList, body: UnsafeRawBufferPointer) {
+  func respond(_ exchange: Exchange, _ status: Int, _ headers: HeaderList, body: ByteSpan) {
     if let h1 { return h1.respond(status, headers, body: body) }
     var headers = headers
     let hasBody = status >= 200 && status != 204 && status != 304
@@ -25,10 +25,7 @@ extension ServerConnection {
 
   /// A complete reply whose body is in `pending`.
   func respondWithPending(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
-    if let h1 {
-      h1.respond(status, headers, body: exchange.pending.unsent)
-      return exchange.pending.removeAll()
-    }
+    if let h1 { return exchange.pending.takeUnsent { h1.respond(status, headers, body: $0) } }
     var headers = headers
     headers.add("content-length", String(exchange.pending.count))
     sendHead(exchange, status, headers)
@@ -37,7 +34,7 @@ extension ServerConnection {
 
   /// A reply without a body, in one frame under HTTP/2.
   func respondHeadOnly(_ exchange: Exchange, _ status: Int, _ headers: HeaderList) {
-    if let h1 { return h1.respond(status, headers, body: UnsafeRawBufferPointer(start: nil, count: 0)) }
+    if let h1 { return h1.respond(status, headers, body: ByteSpan()) }
     exchange.didSendHead = true
     exchange.didFinish = true
     exchange.status = status
@@ -73,7 +70,7 @@ extension ServerConnection {
     wantFlush()
   }
 
-  func replyUnary(_ exchange: Exchange, count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+  func replyUnary(_ exchange: Exchange, count: Int, _ fill: (inout FixedWriter) -> Void) {
     if let h2, exchange.replyFields.isEmpty, h2.sendReply(exchange, count: count, fill) {
       exchange.didSendHead = true
       exchange.status = 200
@@ -84,7 +81,7 @@ extension ServerConnection {
     finish(exchange, .grpcOK)
   }
 
-  func send(_ exchange: Exchange, _ body: UnsafeRawBufferPointer) {
+  func send(_ exchange: Exchange, _ body: ByteSpan) {
     if let h1 { return h1.send(body) }
     var rest = body
     // Other replies wait for the flush, so that their last frame can also end the stream.
@@ -104,8 +101,7 @@ extension ServerConnection {
       h2.resume(exchange)
       wantFlush()
     } else if let h1 {
-      h1.send(exchange.pending.unsent)
-      exchange.pending.removeAll()
+      exchange.pending.takeUnsent(h1.send)
     }
   }
 

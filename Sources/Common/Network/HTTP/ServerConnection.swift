@@ -44,7 +44,7 @@ package final class ServerConnection {
 
   package let context: ServerContext
   /// Not a weak reference (see `Socket.delegate`). An owner that ends first clears it.
-  package unowned(unsafe) var owner: (any ServerConnectionOwner)?
+  package unowned var owner: (any ServerConnectionOwner)?
   /// The common name of the certificate that the client presented; nil without a certificate. Set by the owner.
   package var certificateName: String?
   /// The client's certificate lists addresses or host names. The check of the client's address passes for one that lists none.
@@ -84,8 +84,6 @@ package final class ServerConnection {
     }
   }
 
-  deinit { connectionLost() }
-
   private func startHTTP2() {
     h2 = H2Session(
       role: .server, output: output, owner: self, maxStreams: context.maxConcurrentStreams,
@@ -97,7 +95,7 @@ package final class ServerConnection {
   // MARK: Called by the owner
 
   /// Processes received bytes. Calls the handler for each event.
-  package func receive(_ bytes: UnsafeRawBufferPointer, at now: Instant) {
+  package func receive(_ bytes: ByteSpan, at now: Instant) {
     guard state < .ending, bytes.count > 0 else { return }
     self.now = now
     deadlines.keepalive.heard(at: now)
@@ -114,7 +112,7 @@ package final class ServerConnection {
   package func receiveLater(at now: Instant) {
     guard state < .ending else { return turn.laterInput = [] }
     self.now = now
-    exchange(&turn.laterInput, with: []).withUnsafeBytes { receiveInPieces($0) }
+    exchange(&turn.laterInput, with: []).withSpan { receiveInPieces($0) }
     if state == .inputEnded { _ = inputEnded(at: now) }
   }
 
@@ -129,7 +127,7 @@ package final class ServerConnection {
     return true
   }
 
-  private func receiveInPieces(_ bytes: UnsafeRawBufferPointer) {
+  private func receiveInPieces(_ bytes: ByteSpan) {
     var rest = bytes
     while rest.count > 0 {
       let count = h2?.pieceLength(of: rest) ?? Limits.Connection.bytesPerTurnCheck
@@ -138,7 +136,7 @@ package final class ServerConnection {
     }
   }
 
-  private func process(_ bytes: UnsafeRawBufferPointer) {
+  private func process(_ bytes: ByteSpan) {
     withExtendedLifetime(self) {
       if let h2 {
         h2.receive(bytes, at: now)
@@ -154,7 +152,7 @@ package final class ServerConnection {
   }
 
   /// Collects bytes until they differ from the HTTP/2 preface or match all of it.
-  private func sniff(_ bytes: UnsafeRawBufferPointer) {
+  private func sniff(_ bytes: ByteSpan) {
     sniffed.append(contentsOf: bytes)
     let shared = min(sniffed.count, H2FrameReader.preface.count)
     let isPreface = sniffed[..<shared].elementsEqual(H2FrameReader.preface[..<shared])
@@ -165,7 +163,7 @@ package final class ServerConnection {
       h1 = HTTP1Server(self)
       if state == .draining { h1?.drain() }
     }
-    exchange(&sniffed, with: []).withUnsafeBytes { process($0) }
+    exchange(&sniffed, with: []).withSpan { process($0) }
   }
 
   /// Fills `output` with what may be sent now. True when `output` holds bytes.
@@ -235,7 +233,8 @@ package final class ServerConnection {
   /// When the client last sent anything.
   package var heardAt: Instant { deadlines.keepalive.lastHeard }
 
-  /// Ends every exchange, because the socket is closed or will be. Does nothing when called again.
+  /// Ends every exchange, because the socket is closed or will be. Call it before releasing the connection. Does nothing when
+  /// called again.
   package func connectionLost() {
     guard state != .lost else { return }
     state = .lost
@@ -317,7 +316,7 @@ extension ServerConnection {
   }
 
   @inline(__always)
-  func keepStart(of exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func keepStart(of exchange: Exchange, _ bytes: ByteSpan) {
     guard reportsExchanges else { return }
     exchange.report.bodyStart.append(
       contentsOf: bytes.prefix(Limits.AccessLog.bodyStartBytes - exchange.report.bodyStart.count))
@@ -336,7 +335,7 @@ extension ServerConnection: H2Owner {
   }
 
   func h2HeadArrived(_ stream: MessageStream, _ block: FieldBlock, timeout: Bytes?) {
-    let exchange = unsafeDowncast(stream, to: Exchange.self)
+    let exchange = downcast(stream, to: Exchange.self)
     exchange.adopt(block, timeout: timeout)
     exchange.beganAt = now
     deadlines.head = nil
@@ -356,8 +355,8 @@ extension ServerConnection: H2Owner {
     }
   }
 
-  func h2Data(_ stream: MessageStream, _ bytes: UnsafeRawBufferPointer) {
-    let exchange = unsafeDowncast(stream, to: Exchange.self)
+  func h2Data(_ stream: MessageStream, _ bytes: ByteSpan) {
+    let exchange = downcast(stream, to: Exchange.self)
     if exchange.didFinish {
       consumed(exchange, bytes.count)  // the reply is complete: ignore the rest of the request
     } else {
@@ -367,11 +366,11 @@ extension ServerConnection: H2Owner {
   }
 
   func h2Ended(_ stream: MessageStream) {
-    if !stream.didFinish { context.handler.requestEnded(unsafeDowncast(stream, to: Exchange.self)) }
+    if !stream.didFinish { context.handler.requestEnded(downcast(stream, to: Exchange.self)) }
   }
 
   func h2Closed(_ stream: MessageStream, _ code: H2Error) {
-    let exchange = unsafeDowncast(stream, to: Exchange.self)
+    let exchange = downcast(stream, to: Exchange.self)
     let isKnown = exchange.didReceiveHead
     gatheredBytes -= exchange.memory.gatheredBytes
     releaseReservation(exchange)
@@ -380,7 +379,7 @@ extension ServerConnection: H2Owner {
   }
 
   func h2Drained(_ stream: MessageStream) {
-    context.handler.exchangeDrained(unsafeDowncast(stream, to: Exchange.self))
+    context.handler.exchangeDrained(downcast(stream, to: Exchange.self))
   }
 
   func h2AcceptsPing() -> Bool { deadlines.pings.accepts(at: now, hasStreams: activeCount > 0) }

@@ -7,7 +7,7 @@ package protocol ExchangeHandler: AnyObject {
   func requestBegan(_ exchange: Exchange)
   /// Body bytes, valid during the call only. Call `exchange.consumed` to reopen their flow-control window; otherwise the body
   /// stalls after `Limits.HTTP2.streamWindowBytes`.
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer)
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan)
   /// The request is complete (trailers, if any, are in `exchange.trailers`).
   func requestEnded(_ exchange: Exchange)
   /// The client or the connection went away before the reply was finished. The last call for this exchange.

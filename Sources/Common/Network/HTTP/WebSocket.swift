@@ -61,7 +61,7 @@ package enum WebSocket {
   /// Writes one frame, unmasked as a server's frames are. To split a message, send continuation frames after the first one and
   /// set `isFinal` on the last.
   package static func append(
-    _ opcode: Opcode, _ payload: UnsafeRawBufferPointer, isFinal: Bool = true, to output: inout ByteWriter
+    _ opcode: Opcode, _ payload: ByteSpan, isFinal: Bool = true, to output: inout ByteWriter
   ) {
     output.append((isFinal ? 0x80 : 0) | opcode.rawValue)
     switch payload.count {
@@ -77,7 +77,7 @@ package enum WebSocket {
   }
 
   package static func appendClose(_ code: CloseCode, to output: inout ByteWriter) {
-    withUnsafeBytes(of: code.rawValue.bigEndian) { append(.close, $0, to: &output) }
+    Bytes(bigEndian: code.rawValue).withSpan { append(.close, $0, to: &output) }
   }
 }
 
@@ -86,9 +86,9 @@ package enum WebSocket {
 ///
 /// Whatever RFC 6455 forbids ends the connection. Callers must check that text is valid UTF-8.
 package struct WebSocketReader {
-  package enum Event {
+  package enum Event: ~Escapable {
     /// A piece of a message.
-    case data(UnsafeRawBufferPointer)
+    case data(ByteSpan)
     /// The current message is complete.
     case messageEnd
     /// Reply with a pong that holds the same bytes.
@@ -115,7 +115,7 @@ package struct WebSocketReader {
   package init() {}
 
   package mutating func receive(
-    _ bytes: UnsafeRawBufferPointer, _ each: (Event) -> Void
+    _ bytes: ByteSpan, _ each: (Event) -> Void
   ) throws(Violation) {
     var rest = bytes
     while state != .closed {
@@ -134,7 +134,7 @@ package struct WebSocketReader {
   }
 
   /// True if a frame's head is complete.
-  private mutating func readHead(_ rest: inout UnsafeRawBufferPointer) throws(Violation) -> Bool {
+  private mutating func readHead(_ rest: inout ByteSpan) throws(Violation) -> Bool {
     if held.count < 2 {
       guard held.fill(to: 2, from: &rest) else { return false }
       try checkStart()
@@ -170,17 +170,19 @@ package struct WebSocketReader {
     }
   }
 
-  private mutating func receivePayload(_ piece: UnsafeRawBufferPointer, _ each: (Event) -> Void) {
+  private mutating func receivePayload(_ piece: ByteSpan, _ each: (Event) -> Void) {
     guard piece.count > 0 else { return }
     let place = maskIndex
     maskIndex = (place + piece.count) & 3
-    withUnsafeTemporaryAllocation(byteCount: piece.count, alignment: 1) { plain in
-      withUnsafeBytes(of: mask) { mask in
-        for index in 0..<piece.count { plain[index] = piece[index] ^ mask[(place + index) & 3] }
+    let key: UInt32 = UInt32(mask.0) | UInt32(mask.1) << 8 | UInt32(mask.2) << 16 | UInt32(mask.3) << 24
+    FixedWriter.withTemporary(count: piece.count) { plain in
+      plain.raw(piece) {
+        $1 ^ UInt8(truncatingIfNeeded: key &>> UInt32(truncatingIfNeeded: 8 &* (place &+ $0)))
       }
+    } use: { plain in
       switch opcode {
       case .close, .ping, .pong: held.append(contentsOf: plain)
-      case .text, .binary, .continuation: each(.data(UnsafeRawBufferPointer(plain)))
+      case .text, .binary, .continuation: each(.data(plain))
       }
     }
   }

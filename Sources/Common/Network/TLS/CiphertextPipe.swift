@@ -58,7 +58,7 @@ final class CiphertextPipe {
     }
     BIO_meth_set_write_ex(method) { bio, bytes, count, result in
       Unmanaged<CiphertextPipe>.fromOpaque(BIO_get_data(bio))._withUnsafeGuaranteedRef {
-        $0.output.append(UnsafeRawBufferPointer(start: bytes, count: count))
+        $0.output.writer.append(UnsafeRawBufferPointer(start: bytes, count: count))
       }
       result?.pointee = count
       return 1

@@ -6,3 +6,6 @@
 //
 // It may use OpenSSL and the files named in its settings. Checking a certificate reads the clock. It never touches a socket,
 // looks up a name (the caller does, see `PeerCertificate.check`), or keeps a private key in a Swift value.
+//
+// It is part of the unsafe core. Invariants: each OpenSSL object has one Swift owner that frees it, and that outlives OpenSSL's callbacks
+// to it. Input is read only during the call that passes it, and plaintext leaves only as a span for the duration of one call.

@@ -1,4 +1,5 @@
 import CEtcdOpenSSL
+import EtcdBase
 
 /// An error of TLS, with the file concerned.
 package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
@@ -41,7 +42,7 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
   package var explained: String { explanation.isEmpty ? description : "\(description): \(explanation)" }
 
   /// True if `bytes` begin a TLS record: the peer uses TLS where plain text was expected.
-  package static func isRecord(_ bytes: UnsafeRawBufferPointer) -> Bool {
+  package static func isRecord(_ bytes: ByteSpan) -> Bool {
     let alert: UInt8 = 21
     let handshake: UInt8 = 22
     return bytes.count >= 2 && (bytes[0] == alert || bytes[0] == handshake) && bytes[1] == 3

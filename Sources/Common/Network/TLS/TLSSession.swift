@@ -80,19 +80,21 @@ package final class TLSSession {
   }
 
   /// Clients: writes the first handshake messages to `output`. Does nothing on servers.
-  package func start() throws(TLSError) { try receive(UnsafeRawBufferPointer(start: nil, count: 0)) { _ in } }
+  package func start() throws(TLSError) { try receive(ByteSpan()) { _ in } }
 
   /// Processes ciphertext. Calls `plain` with each piece of plaintext, which is valid during the call only.
   package func receive(
-    _ bytes: UnsafeRawBufferPointer, _ plain: (UnsafeRawBufferPointer) -> Void
+    _ bytes: ByteSpan, _ plain: (ByteSpan) -> Void
   ) throws(TLSError) {
     if let failure { throw failure }
     if isPeerClosed { return }
-    pipe.offer(bytes)
+    pipe.offer(bytes.pointer)
     defer { pipe.keepUnread() }
     if !isEstablished, try !handshake() { return }
     var memory = ByteWriter()
-    try memory.append(count: Self.recordBytes) { space throws(TLSError) in try read(into: space, plain) }
+    try read(into: memory.appendUninitialized(Self.recordBytes)) { plain($0.span) }
+    // The buffer must live until here.
+    _ = consume memory
   }
 
   /// The most plaintext in one record, and what AEAD ciphers add to it at most.
@@ -101,10 +103,10 @@ package final class TLSSession {
 
   /// Continues the handshake without reading plaintext. This is the expensive part: another thread may do it, as long as only one
   /// thread uses the session at a time.
-  package func shakeHands(_ bytes: UnsafeRawBufferPointer) throws(TLSError) {
+  package func shakeHands(_ bytes: ByteSpan) throws(TLSError) {
     if let failure { throw failure }
     guard !isEstablished else { return }
-    pipe.offer(bytes)
+    pipe.offer(bytes.pointer)
     defer { pipe.keepUnread() }
     _ = try handshake()
   }
@@ -117,7 +119,7 @@ package final class TLSSession {
     output.writer.reserve(rest + (rest / Self.recordBytes + 1) * Self.recordOverhead)
     if ERR_peek_error() != 0 { ERR_clear_error() }
     while rest > 0 {
-      let count = Int(SSL_write(ssl, plain.unsent.baseAddress, Int32(clamping: rest)))
+      let count = plain.withUnsent { Int(SSL_write(ssl, $0.pointer.baseAddress, Int32(clamping: rest))) }
       guard count > 0 else { throw fail(.queued("tls: write failed")) }
       plain.consume(count)
       rest -= count

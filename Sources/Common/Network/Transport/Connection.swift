@@ -62,6 +62,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   deinit {
     server.owner = nil
     socket.delegate = nil
+    server.connectionLost()
   }
 
   /// The server's limits or its access log have changed.
@@ -74,7 +75,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
 
   // MARK: Input
 
-  package func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  package func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     if let lingering { return socket.receivedBytes > lingering.receivedBytes ? close() : () }
     guard let tls else { return server.receive(bytes, at: socket.loop.now) }
     do throws(TLSError) {
@@ -90,7 +91,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
 
   /// Processes the bytes that arrived before this object was made: plaintext, or with TLS the ciphertext after the handshake. The
   /// TLS session may hold some of it already.
-  func begin(with first: Bytes) { first.withUnsafeBytes { socketReceived(socket, $0) } }
+  func begin(with first: Bytes) { first.withSpan { socketReceived(socket, $0) } }
 
   package func socketEnded(_ socket: Socket, errno: Int32) { errno == 0 ? inputEnded() : close() }
 

@@ -40,7 +40,7 @@ package protocol EvictableConnection: AnyObject {
 
 /// Closes idle connections when a budget is used up, so that new clients can always connect.
 package final class ConnectionEviction {
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let connections: () -> [any EvictableConnection]
   /// Candidates from the last search, the next one last. One search serves several new connections.
   private var candidates: [(connection: any EvictableConnection, rank: EvictionRank)] = []

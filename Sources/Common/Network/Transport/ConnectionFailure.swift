@@ -27,10 +27,10 @@ package enum ConnectionFailure: Error {
   case closed
 
   /// The failure, if a server's first bytes cannot be HTTP/2; else nil.
-  init?(unexpected bytes: UnsafeRawBufferPointer) {
+  init?(unexpected bytes: ByteSpan) {
     if TLSError.isRecord(bytes) {
       self = .expectsTLS
-    } else if bytes.starts(with: "HTTP/1.".utf8) {
+    } else if bytes.starts(with: "HTTP/1.") {
       // Go and nginx reply so to plain text at a port of TLS.
       self = String(utf8: bytes).contains("HTTPS") ? .expectsTLS : .notHTTP2
     } else {

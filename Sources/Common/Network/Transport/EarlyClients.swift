@@ -22,7 +22,7 @@ final class EarlyClients {
     all.add(client)
     heldBytes += input.count
     socket.resumeReading()
-    first.withUnsafeBytes { client.socketReceived(socket, $0) }
+    first.withSpan { client.socketReceived(socket, $0) }
   }
 
   func review() { for client in Array(all) { client.review() } }
@@ -66,16 +66,18 @@ final class EarlyClient: SocketDelegate, Listed, EvictableConnection {
     socket.delegate = self
   }
 
+  deinit { socket.removeDelegate(ObjectIdentifier(self)) }
+
   private var isWaiting: Bool { socket.delegate === self }
 
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     do throws(TLSError) {
       if let tls { try tls.receive(bytes, append) } else { append(bytes) }
     } catch { return evict() }
     if owner.heldBytes > Limits.Server.earlyRequestBytes { evict() } else { review() }
   }
 
-  private func append(_ bytes: UnsafeRawBufferPointer) {
+  private func append(_ bytes: ByteSpan) {
     input += bytes
     owner.heldBytes += bytes.count
   }

@@ -6,7 +6,7 @@ import EtcdTLS
 
 /// Serves a program's ports: accepts connections, keeps them, and flushes them at the end of each turn.
 package final class HTTPServer {
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   let log: Log
   let ports: Ports
   private var evictions: [ConnectionEviction] = []
@@ -154,7 +154,7 @@ package final class HTTPServer {
     let connection = open(client.socket, client.port, client.tls, standIn: standIn)
     // The client's next request may be one for the real handler.
     if standIn != nil { connection.drain() }
-    client.input.withUnsafeBytes { connection.server.receive($0, at: loop.now) }
+    client.input.withSpan { connection.server.receive($0, at: loop.now) }
   }
 
   /// Closes the listeners, and no connection.

@@ -35,7 +35,7 @@ final class Handshake: SocketDelegate, Listed {
     acceptedAt = socket.loop.now
   }
 
-  deinit { if socket.delegate === self { socket.delegate = nil } }
+  deinit { socket.removeDelegate(ObjectIdentifier(self)) }
 
   func begin() {
     if port.proxyProtocol == .off, let tls = owner.tls(of: port) { return shakeHands(tls, first: []) }
@@ -45,7 +45,7 @@ final class Handshake: SocketDelegate, Listed {
 
   // MARK: PROXY protocol
 
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     input.append(contentsOf: bytes)
     switch ProxyHeader(parsing: input) {
     case .incomplete: return

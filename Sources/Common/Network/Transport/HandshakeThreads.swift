@@ -32,7 +32,7 @@ struct HandshakeResult {
 ///
 /// The first handshake starts the threads.
 final class HandshakeThreads {
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let count: Int
   private let givesWay: Bool
   private let log: Log

@@ -37,8 +37,7 @@ final class HandshakeWorker {
     ticker = Timer(loop) {}
     loop.onTurnEnd = { [unowned self] in endTurn() }
     loop.run()
-    // Their events must be freed before the loop.
-    (watch, ticker, clients) = (nil, nil, [:])
+    loop.close()
   }
 
   private func receive(_ task: Task) {
@@ -92,10 +91,10 @@ final class HandshakeSocket: SocketDelegate {
 
   func begin(with first: Bytes) {
     socket.resumeReading()
-    if !first.isEmpty { first.withUnsafeBytes { socketReceived(socket, $0) } }
+    if !first.isEmpty { first.withSpan { socketReceived(socket, $0) } }
   }
 
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     let handshake: UInt8 = 22
     if session == nil, bytes.first != handshake { return receivePlain(bytes) }
     // A client that has timed out and dialed again must not cost a signature, or a backlog of handshakes would never drain.
@@ -119,7 +118,7 @@ final class HandshakeSocket: SocketDelegate {
   func socketEnded(_ socket: Socket, errno: Int32) { end() }
 
   /// The first byte shows a client without TLS.
-  private func receivePlain(_ bytes: UnsafeRawBufferPointer) {
+  private func receivePlain(_ bytes: ByteSpan) {
     if client.takesPlain { return finish(nil, first: Bytes(bytes)) }
     let error = TLSError(
       "tls: first record does not look like a TLS handshake", cause: .notTLS,

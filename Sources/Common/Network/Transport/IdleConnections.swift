@@ -12,7 +12,7 @@ package final class IdleConnections {
     var isFree = false
   }
 
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   /// Oldest first.
   private var entries: [Entry] = []
   private var sweep: Timer?

@@ -52,14 +52,14 @@ package final class OutgoingConnection {
   }
 
   /// Not a weak reference (see `Socket.delegate`). The owner closes the connection or clears this property before it ends.
-  package unowned(unsafe) var owner: (any OutgoingConnectionOwner)?
+  package unowned var owner: (any OutgoingConnectionOwner)?
   package private(set) var isReady = false
   /// When bytes last arrived, or the connection came about.
   package private(set) var lastReceived: Instant
   /// Why the connection has ended. It is set before the open calls fail.
   package private(set) var failure: ConnectionFailure?
 
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let settings: Settings
   private let tls: TLSContext?
   /// The name that the server's certificate must hold.
@@ -120,6 +120,7 @@ package final class OutgoingConnection {
 
   deinit {
     unownedSelf.cut()
+    http?.owner = nil
     close()
   }
 
@@ -180,7 +181,7 @@ package final class OutgoingConnection {
 
   private func startRace(_ addresses: [SocketAddress]) {
     race = ConnectionRace(loop, addresses, timeout: settings.dialTimeout) {
-      [unowned loop, settings, tls, host] address, timeout, owner in
+      [loop, settings, tls, host] address, timeout, owner in
       var settings = settings
       (settings.dialTimeout, settings.flushQueue, settings.ioThreads) = (timeout, nil, nil)
       if settings.version == .http2, tls == nil { settings.awaitsSettings = true }
@@ -357,7 +358,7 @@ package final class OutgoingConnection {
     if http.wantsRead { socket.resumeReading() } else { socket.pauseReading() }
   }
 
-  private func receivedHTTP(_ bytes: UnsafeRawBufferPointer) {
+  private func receivedHTTP(_ bytes: ByteSpan) {
     startHTTP()
     guard let http, !isClosed else { return }
     if !didReceive, bytes.starts(with: StandIn.http2Refusal) { return end(.notServing) }
@@ -384,7 +385,7 @@ extension OutgoingConnection: CarriedConnection {
 }
 
 extension OutgoingConnection: SocketDelegate {
-  package func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  package func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     withExtendedLifetime(self) {
       lastReceived = loop.now
       guard let session else {

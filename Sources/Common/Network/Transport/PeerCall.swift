@@ -7,7 +7,7 @@ import EtcdTLS
 package protocol PeerCallOwner: AnyObject {
   /// The head of the reply arrived.
   func peerCallBegan(_ call: PeerCall, status: Int, headers: HeaderList)
-  func peerCallBody(_ call: PeerCall, _ bytes: UnsafeRawBufferPointer)
+  func peerCallBody(_ call: PeerCall, _ bytes: ByteSpan)
   /// More of the request's body may be sent.
   func peerCallDrained(_ call: PeerCall)
   /// The last event. `failure` is nil after a whole reply.
@@ -25,7 +25,7 @@ extension PeerCallOwner {
 package final class PeerCall {
   /// Shared by all calls to one member.
   package struct Dialer {
-    package unowned let loop: EventLoop
+    package let loop: EventLoop
     package let resolver: Resolver
     package let tls: TLSContext?
     package let dialTimeout: TimeSpan
@@ -203,7 +203,7 @@ extension PeerCall: CallHandler {
     owner?.peerCallBegan(self, status: call.status, headers: call.headers)
   }
 
-  package func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {
+  package func callBody(_ call: EtcdHTTP.Call, _ bytes: ByteSpan) {
     owner?.peerCallBody(self, bytes)
     call.consumed(bytes.count)
   }

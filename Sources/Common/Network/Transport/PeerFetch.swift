@@ -38,7 +38,7 @@ package final class PeerFetch: PeerCallOwner {
     reply = Reply(status: status, headers: headers, body: [])
   }
 
-  package func peerCallBody(_ call: PeerCall, _ bytes: UnsafeRawBufferPointer) {
+  package func peerCallBody(_ call: PeerCall, _ bytes: ByteSpan) {
     guard let count = reply?.body.count, count + bytes.count <= limit else {
       call.cancel()
       return finish(.failure(PeerFetchFailure(text: "the reply is longer than \(limit) bytes")))

@@ -1,7 +1,7 @@
 import EtcdBase
+import EtcdPlatform
 import EtcdSettings
 import EtcdTLS
-import Glibc
 
 /// How a program secures its client ports or its peer ports.
 package struct PortTLS: Sendable {
@@ -77,7 +77,7 @@ package struct PortTLS: Sendable {
     if !files.trustedCAFile.isEmpty {
       _ = try TLSContext.logged(.client, TLSSettings(trustedCAFile: files.trustedCAFile), .silent)
     }
-    guard access(SelfSigned.files(in: directory).certFile, F_OK) != 0,
+    guard !fileExists(SelfSigned.files(in: directory).certFile),
       let problem = StartChecks.obstacle(toWritingIn: directory)
     else { return }
     throw TLSSetupFailure(problem)

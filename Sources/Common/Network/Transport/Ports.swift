@@ -7,7 +7,7 @@ import Glibc
 
 /// The listening addresses of a server, what holds for their clients, and how many connections they may have.
 final class Ports {
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let log: Log
   private(set) var all: [Port] = []
   private var listeners: [Listener] = []

@@ -2,3 +2,5 @@
 //
 // It may use the log's outputs, certificate files, /proc and systemd's socket. It knows nothing about stores or clusters: callers pass in values,
 // and it writes text.
+
+@_exported import EtcdProcess

@@ -20,7 +20,7 @@ final class CollectorLink: ChannelOwner, CallHandler {
 
   private let settings: TracingSettings
   private let queue: SpanQueue
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private var channel: Channel?
   private var batch: SpanQueue.Batch?
   private var export: Export?
@@ -104,7 +104,7 @@ final class CollectorLink: ChannelOwner, CallHandler {
   func channelReady(_ channel: Channel) { advanceSoon() }
   func channelEnded(_ channel: Channel, wasReady: Bool, reason: String) { if !wasReady { backOff(reason) } }
 
-  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+  func callBody(_ call: Call, _ bytes: ByteSpan) {
     call.consumed(bytes.count)
     guard call === export?.call else { return }
     var rejected = export?.rejectedCount

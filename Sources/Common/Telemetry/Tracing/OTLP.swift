@@ -59,7 +59,7 @@ enum OTLP {
   }
 
   /// `partial_success.rejected_spans` of an `ExportTraceServiceResponse`.
-  static func rejectedSpans(in response: UnsafeRawBufferPointer) throws(DecodeError) -> Int {
+  static func rejectedSpans(in response: ByteSpan) throws(DecodeError) -> Int {
     var reader = WireReader(response)
     guard try reader.seek(tag: 1 << 3 | 2) else { return 0 }
     reader = WireReader(try reader.raw())
@@ -69,6 +69,7 @@ enum OTLP {
 
 extension WireReader {
   /// Skips to the content of the next field with this tag. Returns false if there is none.
+  @_lifetime(self: copy self)
   package mutating func seek(tag wanted: UInt32) throws(DecodeError) -> Bool {
     while remaining > 0 {
       let found = try tag()
@@ -85,7 +86,7 @@ private struct FieldWriter {
 
   init() { bytes.reserveCapacity(512) }
 
-  mutating func raw(_ value: UInt64) { withUnsafeBytes(of: value) { bytes.append(contentsOf: $0) } }
+  mutating func raw(_ value: UInt64) { bytes.append(bigEndian: value.byteSwapped) }
 
   mutating func integer(_ field: UInt8, _ value: UInt64) {
     bytes.append(field << 3)

@@ -29,7 +29,7 @@ package final class SpanExporter {
       let resolver = Resolver(loop)
       let link = CollectorLink(endpoint, settings, queue, loop, resolver, log: log)
       let watch = queue.wake.watch(on: loop) { closing.isRaised ? link.flushAndStop() : link.advance() }
-      withExtendedLifetime((watch, resolver, loop)) {
+      withExtendedLifetime((watch, resolver)) {
         loop.run()
         link.disconnect()
       }

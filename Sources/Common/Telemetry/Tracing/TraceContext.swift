@@ -9,11 +9,11 @@ package struct TraceContext: Equatable, Sendable {
   var isSampled: Bool
 
   /// True for the metadata that a proxy must pass on for a trace to continue.
-  package static func isField(_ name: UnsafeRawBufferPointer) -> Bool {
+  package static func isField(_ name: ByteSpan) -> Bool {
     switch name.count {
-    case 7: name.elementsEqual("baggage".utf8)
-    case 10: name.elementsEqual("tracestate".utf8)
-    case 11: name.elementsEqual("traceparent".utf8)
+    case 7: name.equals("baggage")
+    case 10: name.equals("tracestate")
+    case 11: name.equals("traceparent")
     default: false
     }
   }
@@ -33,21 +33,24 @@ extension TraceContext {
   }
 
   /// Parses `VERSION-TRACE-SPAN-FLAGS`. Versions after 0 may append further fields.
-  private init?(traceparent text: UnsafeRawBufferPointer) {
+  private init?(traceparent text: ByteSpan) {
     let dash = UInt8(ascii: "-")
     guard text.count >= 55, text[2] == dash, text[35] == dash, text[52] == dash,
-      let version = Self.number(text[0..<2]), version != 0xFF,
+      let version = Self.number(text.extracting(0..<2)), version != 0xFF,
       text.count == 55 || version > 0 && text[55] == dash,
-      let high = Self.number(text[3..<19]), let low = Self.number(text[19..<35]), high | low != 0,
-      let span = Self.number(text[36..<52]), span != 0, let flags = Self.number(text[53..<55])
+      let high = Self.number(text.extracting(3..<19)), let low = Self.number(text.extracting(19..<35)),
+      high | low != 0,
+      let span = Self.number(text.extracting(36..<52)), span != 0,
+      let flags = Self.number(text.extracting(53..<55))
     else { return nil }
     self.init(traceHigh: high, traceLow: low, spanID: span, isSampled: flags & 1 == 1)
   }
 
   /// Only lowercase digits are valid.
-  private static func number(_ digits: Slice<UnsafeRawBufferPointer>) -> UInt64? {
+  private static func number(_ digits: ByteSpan) -> UInt64? {
     var number: UInt64 = 0
-    for digit in digits {
+    for index in digits.indices {
+      let digit: UInt8 = digits[index]
       guard let value = hexValue(digit), value < 10 || digit >= UInt8(ascii: "a") else { return nil }
       number = number << 4 | UInt64(value)
     }

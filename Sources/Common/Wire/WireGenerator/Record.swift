@@ -7,7 +7,7 @@ struct Record {
   private var contents: [UInt64: [Bytes]] = [:]
 
   init(_ bytes: Bytes) {
-    bytes.withUnsafeBytes { buffer in
+    bytes.withSpan { buffer in
       var reader = ByteReader(buffer)
       while !reader.isAtEnd {
         guard let tag = reader.varint(), let value = reader.varint() else {
@@ -34,7 +34,7 @@ struct Record {
   func packed(_ field: UInt64) -> [Int] {
     var values: [Int] = []
     for content in contents[field] ?? [] {
-      content.withUnsafeBytes { buffer in
+      content.withSpan { buffer in
         var reader = ByteReader(buffer)
         while let value = reader.varint() { values.append(Int(truncatingIfNeeded: value)) }
       }

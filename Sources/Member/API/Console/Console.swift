@@ -1,6 +1,5 @@
-import CEtcdConsole
-import CEtcdShim
 import EtcdBase
+import EtcdConsoleFiles
 import EtcdHTTP
 
 // Console: the page for browsers at `/`, with its styles and scripts, as members and proxies serve it.
@@ -18,19 +17,18 @@ package struct ConsolePage {
   package init(isOn: Bool) { self.isOn = isOn }
 
   private struct File {
-    /// As CConsole counts them.
-    let place: Int
+    let source: ConsoleFile
     let etag: String
   }
 
   /// By path. `/` is the page itself.
   private static let files: [String: File] = {
     var files: [String: File] = [:]
-    for place in 0..<console_file_count() {
-      let file = console_file_at(place)
-      let name = String(cString: file.name)
-      files[name == "index.html" ? "/" : "/console/" + name] = File(
-        place: place, etag: "\"\(String(cshim_crc32c(0, file.bytes, file.count), radix: 16))\"")
+    for file in ConsoleFile.all {
+      var checksum = CRC32C()
+      file.withContent { checksum.update($0) }
+      files[file.name == "index.html" ? "/" : "/console/" + file.name] = File(
+        source: file, etag: "\"\(String(checksum.value, radix: 16))\"")
     }
     return files
   }()
@@ -54,10 +52,8 @@ package struct ConsolePage {
     if exchange.headers["if-none-match"] == file.etag {
       exchange.respond(304, headers)
     } else {
-      let content = console_file_at(file.place)
-      headers.add("content-type", String(cString: content.type))
-      exchange.respond(
-        200, headers, body: UnsafeRawBufferPointer(start: content.bytes, count: content.count))
+      headers.add("content-type", file.source.mediaType)
+      file.source.withContent { exchange.respond(200, headers, body: $0) }
     }
     return true
   }

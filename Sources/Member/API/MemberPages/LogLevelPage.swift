@@ -23,7 +23,7 @@ struct LogLevelPage {
 
   /// The field `Level` of the first JSON value, in any case; empty if there is no such field. Nil: the body is no JSON.
   static func level(in body: Bytes) -> String? {
-    let first = body.withUnsafeBytes { buffer in
+    let first = body.withSpan { buffer in
       var parser = JSONParser(buffer)
       return try? parser.next()
     }

@@ -57,7 +57,7 @@ struct PendingReads {
   }
 
   private static func context(_ number: UInt64) -> Bytes {
-    withUnsafeBytes(of: number.bigEndian) { Bytes($0) }
+    Bytes(bigEndian: number)
   }
 }
 
@@ -131,7 +131,7 @@ extension Node {
   /// - Parameter waitsForHeartbeat: the leader confirms it with its next regular heartbeats, instead of sending extra ones. Go etcd and
   ///   earlier releases ignore that.
   package static func probeContext(_ id: UInt64, waitsForHeartbeat: Bool) -> Bytes {
-    withUnsafeBytes(of: id.bigEndian) { Bytes($0) } + [waitsForHeartbeat ? 1 : 0]
+    Bytes(bigEndian: id) + [waitsForHeartbeat ? 1 : 0]
   }
 
   private static func waitsForHeartbeat(_ context: Bytes?) -> Bool { context?.count == 9 && context?.last == 1 }

@@ -1,3 +1,5 @@
+import EtcdBase
+
 /// The state of a vote.
 package enum VoteResult: Sendable {
   /// Later votes decide.
@@ -36,7 +38,7 @@ package struct Majority: Equatable, Sendable {
   package func committedIndex(_ acknowledged: (UInt64) -> UInt64?) -> UInt64 {
     if ids.isEmpty { return .max }
     if ids.count == 1 { return acknowledged(ids[0]) ?? 0 }
-    return withUnsafeTemporaryAllocation(of: UInt64.self, capacity: ids.count) { sorted in
+    return withScratch(repeating: UInt64(0), count: ids.count) { sorted in
       for i in 0..<ids.count {
         // Insertion sort: the sets are small, and nothing is allocated.
         let index = acknowledged(ids[i]) ?? 0

@@ -9,14 +9,14 @@ package enum LeaseBatch {
   package static let capacity: Int = Limits.Peer.forwardedRequestBytes / 8
 
   package static func encode(_ numbers: [Int64]) -> Bytes {
-    numbers.map(\.bigEndian).withUnsafeBytes { Bytes($0) }
+    Bytes(encoding: 8 * numbers.count) { for number in numbers { $0.bigEndian(number) } }
   }
 
   package static func decode(_ bytes: Bytes) -> [Int64]? {
     guard bytes.count.isMultiple(of: 8) else { return nil }
-    return bytes.withUnsafeBytes { buffer in
+    return bytes.withSpan { buffer in
       (0..<buffer.count / 8).map {
-        Int64(bigEndian: buffer.loadUnaligned(fromByteOffset: $0 * 8, as: Int64.self))
+        buffer.bigEndian(Int64.self, at: $0 * 8)
       }
     }
   }

@@ -60,7 +60,7 @@ package struct Reads {
   mutating func nextContext(now: Instant) -> Bytes {
     context &+= 1
     requestedAt = now
-    return withUnsafeBytes(of: context.bigEndian) { Bytes($0) }
+    return Bytes(bigEndian: context)
   }
 
   mutating func confirm(_ state: ReadState) {

@@ -120,7 +120,7 @@ final class BackupAudit {
       whole.update(piece)
       tail += piece
       let count: Int = max(0, tail.count - Self.digestBytes)
-      tail[..<count].withUnsafeBytes { image.update($0) }
+      tail[..<count].withSpan { image.update($0) }
       tail.removeFirst(count)
     }
     guard image.finish() == tail else { throw BackupError("its SHA-256 does not match", kind: .damage) }

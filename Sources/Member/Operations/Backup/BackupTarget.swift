@@ -15,7 +15,7 @@ package protocol BackupTarget: AnyObject {
   /// at its end.
   func write(_ path: String, _ next: () throws(BackupError) -> Bytes?) throws(BackupError)
   /// Passes the content on in pieces, as the target has it and not as a cache remembers it.
-  func read(_ path: String, _ receive: (UnsafeRawBufferPointer) throws(BackupError) -> Void) throws(BackupError)
+  func read(_ path: String, _ receive: (ByteSpan) throws(BackupError) -> Void) throws(BackupError)
   func remove(_ path: String) throws(BackupError)
   /// Removes what interrupted writes have left in a folder, as far as the target permits. A write that is under way there fails.
   func discardUnfinished(in folder: String)
@@ -40,7 +40,7 @@ extension BackupTarget {
       if stop.isRaised { throw .stopped }
       betweenPieces()
       guard let piece: Bytes = try next() else { return nil }
-      piece.withUnsafeBytes { written.update($0) }
+      piece.withSpan { written.update($0) }
       count += UInt64(piece.count)
       return piece
     }

@@ -115,12 +115,8 @@ package final class BackupUploader {
     var offset = 0
     let written: WrittenFile = try target.writeChecked(path, stop: stop) {
       () throws(BackupError) in
-      var piece = Bytes(repeating: 0, count: Limits.Backup.pieceBytes)
-      let count = try piece.withUnsafeMutableBufferPointer { buffer throws(BackupError) in
-        try onDisk(source.read(into: UnsafeMutableRawBufferPointer(buffer), at: offset))
-      }
-      offset += count
-      piece.removeSubrange(count...)
+      let piece: Bytes = try onDisk(source.read(count: Limits.Backup.pieceBytes, at: offset))
+      offset += piece.count
       return piece.isEmpty ? nil : piece
     }
     checks.writtenBytes += written.bytes

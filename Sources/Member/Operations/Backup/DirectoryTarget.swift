@@ -88,7 +88,7 @@ package final class DirectoryTarget: BackupTarget {
   }
 
   package func read(
-    _ path: String, _ receive: (UnsafeRawBufferPointer) throws(BackupError) -> Void
+    _ path: String, _ receive: (ByteSpan) throws(BackupError) -> Void
   ) throws(BackupError) {
     let path = full(path)
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
@@ -96,14 +96,13 @@ package final class DirectoryTarget: BackupTarget {
     defer { close(descriptor) }
     // What was just written is read from the disk, not from memory.
     posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED)
-    let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: Limits.Backup.pieceBytes, alignment: 16)
-    defer { buffer.deallocate() }
+    var buffer = Bytes(repeating: 0, count: Limits.Backup.pieceBytes)
     while true {
-      let count = Glibc.read(descriptor, buffer.baseAddress, buffer.count)
+      let count = Glibc.read(descriptor, &buffer, buffer.count)
       if count < 0, errno == EINTR { continue }
       if count < 0 { throw Self.failed("read", path) }
       if count == 0 { return }
-      try receive(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
+      try receive(buffer.span.prefix(count))
     }
   }
 

@@ -139,7 +139,7 @@ package final class LogComparison {
     }
     var hasher = Hasher()
     hasher.combine(entry.term)
-    data.withUnsafeBytes { hasher.combine(bytes: $0) }
+    data.withSpan { hasher.combine(bytes: $0) }
     return Fingerprint(hash: hasher.finalize(), isRequest: !data.isEmpty)
   }
 }

@@ -46,8 +46,7 @@ final class ObservedTarget: BackupTarget {
     }
   }
 
-  func read(_ path: String, _ receive: (UnsafeRawBufferPointer) throws(BackupError) -> Void) throws(BackupError)
-  {
+  func read(_ path: String, _ receive: (ByteSpan) throws(BackupError) -> Void) throws(BackupError) {
     activity.advance()
     defer { activity.rest() }
     try target.read(path) { piece throws(BackupError) in

@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdChecksums
 import EtcdConfig
 import EtcdDisk
 import EtcdPeers
@@ -70,15 +71,15 @@ struct LostWrites {
     defer { withExtendedLifetime(store) {} }
     guard let rows = store.image.bucketNames.firstIndex(of: Bucket.key.name.bytes) else { return 1 }
     var last: Int64 = 1
-    try store.image.scan(
-      rows, after: RevisionKey.encode(Revision(main: max(0, floor)), isTombstone: false).dropLast()
+    try store.image.forEachPair(
+      in: rows, after: RevisionKey.encode(Revision(main: max(0, floor)), isTombstone: false).dropLast()
     ) { key, _ in
       last = max(last, RevisionKey.decode(key)?.revision.main ?? 0)
       return true
     }
     // A compaction removes the rows of deletions.
     let compaction = try store.image.value(.meta, MetaKey.scheduledCompaction)
-    return max(last, compaction?.withUnsafeBytes { RevisionKey.decode($0)?.revision.main } ?? 0)
+    return max(last, compaction?.withSpan { RevisionKey.decode($0)?.revision.main } ?? 0)
   }
 
   /// Call it before the data is set aside. A failure does not keep the member from rejoining.

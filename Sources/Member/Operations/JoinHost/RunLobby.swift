@@ -79,6 +79,7 @@ private func runAlone(
   signal(SIGUSR1, SIG_IGN)
   HeldSignals.hold()
   let loop = EventLoop()
+  defer { loop.close() }
   try open(loop) {
     ListeningSockets.keep()
     loop.stop()

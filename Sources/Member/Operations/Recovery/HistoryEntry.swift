@@ -24,7 +24,7 @@ package enum HistoryEntry {
 
   package static func history(in entry: Entry) -> History? {
     guard entry.type == .normal, mayBe(entry), let data = entry.data else { return nil }
-    let json: Bytes? = try? data.withUnsafeBytes { buffer in
+    let json: Bytes? = try? data.withSpan { buffer in
       var reader = WireReader(buffer)
       while reader.remaining > 0 {
         let next = try reader.tag()

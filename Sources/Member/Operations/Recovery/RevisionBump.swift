@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdChecksums
 import EtcdDisk
 
 /// The revision bump of a forced start that is not complete yet.

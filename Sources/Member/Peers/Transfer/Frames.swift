@@ -10,7 +10,7 @@ struct Frames {
 
   /// Nil until the next message is complete.
   mutating func next() throws(TransferFailure) -> Bytes? {
-    guard let length = rest.prefix(8).withUnsafeBytes(MetaKey.decode) else { return nil }
+    guard let length = rest.prefix(8).withSpan(MetaKey.decode) else { return nil }
     guard length <= Limits.Peer.snapshotMessageBytes else {
       throw TransferFailure(
         .notUnderstood, "the snapshot message is longer than \(Limits.Peer.snapshotMessageBytes) bytes")

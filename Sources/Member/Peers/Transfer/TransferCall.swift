@@ -9,7 +9,7 @@ final class TransferCall: PeerCallOwner {
   /// Called when more of a streamed request may be sent.
   var onDrained: () -> Void = {}
   /// Gets the body of a successful reply. An error ends the call.
-  var onBody: (HeaderList, UnsafeRawBufferPointer) throws(TransferFailure) -> Void = { _, _ in }
+  var onBody: (HeaderList, ByteSpan) throws(TransferFailure) -> Void = { _, _ in }
   private(set) var call: PeerCall?
   private var done: ((TransferFailure?) -> Void)?
   private var reply: (status: Int, headers: HeaderList, reason: Bytes) = (0, HeaderList(), [])
@@ -64,7 +64,7 @@ final class TransferCall: PeerCallOwner {
 
   func peerCallDrained(_ call: PeerCall) { onDrained() }
 
-  func peerCallBody(_ call: PeerCall, _ bytes: UnsafeRawBufferPointer) {
+  func peerCallBody(_ call: PeerCall, _ bytes: ByteSpan) {
     guard isSuccess else {
       return reply.reason += bytes.prefix(Limits.Transfer.reasonBytes - reply.reason.count)
     }

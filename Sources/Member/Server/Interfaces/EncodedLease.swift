@@ -23,14 +23,14 @@ package struct EncodedLease {
 
   /// Reads a leader's LeaseInternalResponse. Its only field is the lease, with the tag that a header has.
   package init(internalResponse: Bytes) throws(DecodeError) {
-    fields = try internalResponse.span.bytes.withUnsafeBytes { bytes throws(DecodeError) in
+    fields = try internalResponse.withSpan { bytes throws(DecodeError) in
       var outer: WireReader = WireReader(bytes)
       guard try outer.tag() == Self.headerTag else { throw .illegalTag }
-      let lease: UnsafeRawBufferPointer = try outer.raw()
+      let lease: ByteSpan = try outer.raw()
       var reader: WireReader = WireReader(lease)
       guard try reader.tag() == Self.headerTag else { return Bytes(lease) }
       _ = try reader.raw()
-      return Bytes(lease.suffix(reader.remaining))
+      return Bytes(lease.extracting(last: reader.remaining))
     }
     try forEachKey { _ in }
   }
@@ -58,8 +58,8 @@ package struct EncodedLease {
     if let refusal { throw refusal }
   }
 
-  private func forEachKey(_ visit: (UnsafeRawBufferPointer) -> Void) throws(DecodeError) {
-    try fields.span.bytes.withUnsafeBytes { bytes throws(DecodeError) in
+  private func forEachKey(_ visit: (ByteSpan) -> Void) throws(DecodeError) {
+    try fields.withSpan { bytes throws(DecodeError) in
       var reader: WireReader = WireReader(bytes)
       while case let tag = try reader.tag(), tag != 0 {
         if tag == Self.keyTag { visit(try reader.raw()) } else { try reader.skip(tag) }

@@ -8,5 +8,5 @@ extension Deployment {
   static let current: Deployment = Deployment(
     processID: getpid(), parentID: getppid(),
     controlGroups: String(utf8: contentsOfSystemFile("/proc/self/cgroup")),
-    environment: { ProcessEnvironment[$0] }, fileExists: { access($0, F_OK) == 0 })
+    environment: { ProcessEnvironment[$0] }, fileExists: fileExists)
 }

@@ -31,8 +31,6 @@ extension Limits.Repair {
   static var replyTimeout: TimeSpan { .seconds(2) }
   /// The check of log and store pauses this many times as long as it took, so it uses a hundredth of a processor at most.
   static var checkPauseFactor: Int64 { 100 }
-  /// Repairs in one run of the program. More point to a broken disk or to a bug, and the member ends at the next damage.
-  static var restarts: Int { 20 }
 }
 
 extension Limits.Replica {

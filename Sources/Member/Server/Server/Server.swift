@@ -42,6 +42,7 @@ package func runMember(
   let phases = PhaseTracker(name: settings.name, isWitness: settings.isWitness)
   phases.enter(.starting, "this member is opening its data")
   let loop = EventLoop()
+  defer { loop.close() }
   let main = log.named("etcdmain")
   let isUsed = localDisk.value.hasWAL(in: settings.directory.wal)
   announceStart(settings, isUsed: isUsed, log.named("embed"))

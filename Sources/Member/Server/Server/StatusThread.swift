@@ -27,11 +27,10 @@ final class StatusThread {
     thread = Thread(name: "etcd-status") { [stop, result] in
       if stop.wait(for: phases.remainingQuietTime) { return }
       let loop = EventLoop()
-      withExtendedLifetime(loop) {
-        let ports = Self.open(given.value.settings, given.value.tls, phases, loop, log)
-        withExtendedLifetime(stop.watch(on: loop, loop.stop)) { loop.run() }
-        result.post(TransferBox(Self.close(ports, loop)))
-      }
+      defer { loop.close() }
+      let ports = Self.open(given.value.settings, given.value.tls, phases, loop, log)
+      withExtendedLifetime(stop.watch(on: loop, loop.stop)) { loop.run() }
+      result.post(TransferBox(Self.close(ports, loop)))
     }
   }
 

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdLaunch
+import EtcdLifecycle
 import EtcdPlatform
 import EtcdServer
 import EtcdTelemetry

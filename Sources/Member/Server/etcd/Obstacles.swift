@@ -5,6 +5,7 @@ import EtcdEvent
 import EtcdLaunch
 import EtcdMonitoring
 import EtcdPeers
+import EtcdPlatform
 import EtcdProxyServer
 import EtcdServer
 import EtcdTransport

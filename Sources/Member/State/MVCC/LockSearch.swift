@@ -57,7 +57,7 @@ package final class LockSearch {
     if keys.count > Limits.Page.leasedKeysPerTurn { isComplete = false }
     for record in keys.all.prefix(Limits.Page.leasedKeysPerTurn) {
       seenCount += 1
-      guard record.key.starts(with: prefix), let length: Int = Self.prefixLength(of: record.key, lease),
+      guard record.key.starts(with: prefix), let length: Int = Self.prefixLength(of: record.key.span, lease),
         let state: KeyState = store.index.current(record.key)
       else { continue }
       foundCount += 1
@@ -67,12 +67,12 @@ package final class LockSearch {
   }
 
   /// Nil unless the key ends with a slash and its lease, as Go prints it: a negative number has a minus sign.
-  package static func prefixLength(of key: UnsafeRawBufferPointer, _ lease: LeaseID) -> Int? {
+  package static func prefixLength(of key: ByteSpan, _ lease: LeaseID) -> Int? {
     // Most keys differ in their last byte already, and need no text of the lease.
     let digit: UInt8 = UInt8(lease.rawValue.magnitude % 16)
     guard key.last == (digit < 10 ? 0x30 + digit : 0x57 + digit) else { return nil }
     let suffix: Bytes = ("/" + String(lease.rawValue, radix: 16)).bytes
-    return key.suffix(suffix.count).elementsEqual(suffix) ? key.count - suffix.count + 1 : nil
+    return key.pointer.suffix(suffix.count).elementsEqual(suffix) ? key.count - suffix.count + 1 : nil
   }
 
   package var lockCount: Int { found.count }
@@ -97,7 +97,7 @@ extension Store {
   /// True if one of the lease's first keys holds a lock or waits for one.
   package func hasLock(_ lease: LeaseID) -> Bool {
     leasedKeys[lease]?.all.prefix(Self.keysOfSession).contains {
-      LockSearch.prefixLength(of: $0.key, lease) != nil
+      LockSearch.prefixLength(of: $0.key.span, lease) != nil
     } ?? false
   }
 
@@ -106,7 +106,7 @@ extension Store {
   package func lastLife(in range: KeyRange) -> (revision: Int64, keys: Int)? {
     var found: (revision: Int64, keys: Int) = (0, 0)
     for record in index.records(from: range.key).prefix(Limits.Page.deletedKeys) {
-      guard range.isSingle ? record.key.elementsEqual(range.key) : range.holds(record.key) else { break }
+      guard range.isSingle ? record.key.elementsEqual(range.key) : range.holds(record.key.span) else { break }
       // A key of a large deletion gets its tombstone later.
       found = (max(found.revision, record.modified.main - (record.isDead ? 1 : 0)), found.keys + 1)
     }

@@ -271,7 +271,7 @@ package final class RangeComputation: SlicedReply {
       }
       left -= 1
       let pair: StoredRecord.Summary = StoredRecord(record).summary
-      if isTombstone || pair.version == 1, range.holds(pair.key) { plan.count += isTombstone ? 1 : -1 }
+      if isTombstone || pair.version == 1, range.holds(pair.key.span) { plan.count += isTombstone ? 1 : -1 }
       return true
     }
     if let missing { stage = .recounting(missing) }

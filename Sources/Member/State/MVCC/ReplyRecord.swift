@@ -29,7 +29,7 @@ struct ReplyRecord {
 
   @inline(never)
   private mutating func shortenAnyKey(by hiddenKeyBytes: Int) {
-    var reader = WireReader(UnsafeRawBufferPointer(rebasing: rest[1...]))
+    var reader = WireReader(UnsafeRawBufferPointer(rebasing: rest[1...]).span)
     guard let key = try? reader.raw(), key.count >= hiddenKeyBytes else { return }
     keyBytes = key.count - hiddenKeyBytes
     rest = UnsafeRawBufferPointer(rebasing: rest[(rest.count - reader.remaining - keyBytes)...])

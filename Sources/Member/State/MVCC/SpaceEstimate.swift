@@ -102,7 +102,7 @@ package final class SpaceEstimate {
   private static let changesOfTransaction: Int64 = 16
 
   private func share(of key: UnsafeRawBufferPointer) -> Key {
-    Key(Bytes(key[..<min(Key.folderLength(key, depth: Self.depth), Limits.Page.prefixBytes)]))
+    Key(Bytes(key[..<min(Key.folderLength(key.span, depth: Self.depth), Limits.Page.prefixBytes)]))
   }
 
   /// The prefixes that take most, the largest first.
@@ -119,7 +119,7 @@ package final class SpaceEstimate {
   private func merged(moreThan count: Int) -> [Key: Share] {
     let small: Double = total.total / 100
     let parents: [Key: [Key]] = Dictionary(grouping: shares.filter { $0.value.total < small }.keys) { folder in
-      folder.bytes.withUnsafeBytes { Key(Bytes($0[..<Key.folderLength($0, depth: 1)])) }
+      folder.bytes.withUnsafeBytes { Key(Bytes($0[..<Key.folderLength($0.span, depth: 1)])) }
     }
     var merged: [Key: Share] = shares
     for (parent, folders) in parents where folders.count > count {

@@ -16,8 +16,8 @@ extension Store: ChangeHistory {
 
   package var isHistoryWaitingForDisk: Bool { reads?.historyWait.isPending ?? false }
 
-  package func hasPreviousRecordInMemory(of key: UnsafeRawBufferPointer, before main: Int64) -> Bool {
-    guard let reads, let state: KeyState = index.state(key, at: main - 1) else { return true }
+  package func hasPreviousRecordInMemory(of key: ByteSpan, before main: Int64) -> Bool {
+    guard let reads, let state: KeyState = index.state(key.pointer, at: main - 1) else { return true }
     return isInMemory(state.modified, reads.historyWait)
   }
 
@@ -32,8 +32,8 @@ extension Store: ChangeHistory {
       defer { before = damagedReads }
       return visit(
         StoredChange(
-          revision: revision, isDelete: isTombstone, isCreate: row.created == revision.main, key: row.key,
-          record: record, isDamaged: damagedReads != before))
+          revision: revision, isDelete: isTombstone, isCreate: row.created == revision.main, key: row.key.span,
+          record: record.span, isDamaged: damagedReads != before))
     }
   }
 

@@ -14,10 +14,10 @@ extension Store {
   /// Visits about `count` keys of `[key, end)` with the revisions that created them. Returns the key to continue at,
   /// or nil at the end.
   package func forEachKey(
-    from key: Bytes, before end: Bytes, count: Int, _ visit: (UnsafeRawBufferPointer, Int64) -> Void
+    from key: Bytes, before end: Bytes, count: Int, _ visit: (ByteSpan, Int64) -> Void
   ) -> Bytes? {
     index.forEach(KeyRange(key, end), at: nil, keyBudget: count) { found in
-      visit(found.key, found.state.created)
+      visit(found.key.span, found.state.created)
       return true
     }
   }

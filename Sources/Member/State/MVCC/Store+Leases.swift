@@ -12,8 +12,8 @@ extension Lessor: KnownLeases {}
 
 extension Store {
   /// Visits the keys of a lease in bytewise order.
-  package func forEachKey(of lease: LeaseID, _ visit: (UnsafeRawBufferPointer) -> Void) {
-    for record in (leasedKeys[lease] ?? LeasedKeys()).all where exists(record) { visit(record.key) }
+  package func forEachKey(of lease: LeaseID, _ visit: (ByteSpan) -> Void) {
+    for record in (leasedKeys[lease] ?? LeasedKeys()).all where exists(record) { visit(record.key.span) }
   }
 
   /// Visits the leases in this range that have keys.

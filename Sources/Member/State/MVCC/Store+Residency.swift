@@ -99,7 +99,7 @@ extension Store {
     guard hub?.hasPreviousReaders == true, keyCount(of: lease) <= deletionSlice else { return true }
     var (rows, work): ([Revision], Int) = ([], 0)
     forEachKey(of: lease) {
-      if let row: Revision = watchedRow(of: $0, isDelete: true, &work) { rows.append(row) }
+      if let row: Revision = watchedRow(of: $0.pointer, isDelete: true, &work) { rows.append(row) }
     }
     return areInMemory(rows, wait)
   }
@@ -118,7 +118,7 @@ extension Store {
   }
 
   private func isWatched(_ key: UnsafeRawBufferPointer, isDelete: Bool, _ work: inout Int) -> Bool {
-    hub?.needsPrevious(of: key, isDelete: isDelete, work: &work) ?? false
+    hub?.needsPrevious(of: key.span, isDelete: isDelete, work: &work) ?? false
   }
 
   private func hasRows(of range: RangeRequest, _ wait: DiskWait) -> Bool {

@@ -33,11 +33,12 @@ extension Store {
   /// deletion is nil.
   package func scanSizes(
     from: Revision, through main: Int64, _ wait: DiskWait,
-    _ visit: (Revision, _ key: UnsafeRawBufferPointer, _ valueSize: Int?, _ isCreate: Bool) -> Bool
+    _ visit: (Revision, _ key: ByteSpan, _ valueSize: Int?, _ isCreate: Bool) -> Bool
   ) -> Revision? {
     scanRows(from: from, through: main, wait) { revision, isTombstone, record in
       let row = StoredRecord(record).summary
-      return visit(revision, row.key, isTombstone ? nil : StoredRecord(record).value.count, row.version == 1)
+      return visit(
+        revision, row.key.span, isTombstone ? nil : StoredRecord(record).value.count, row.version == 1)
     }
   }
 

@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdChecksums
 import EtcdWatchers
 
 /// The key space with its history: owns the key index and uses the backend's rows.

@@ -29,7 +29,7 @@ struct StoredRecord {
     var summary = Summary()
     forEachField { tag, reader throws(DecodeError) in
       switch tag {
-      case Self.keyTag: summary.key = try reader.raw()
+      case Self.keyTag: summary.key = try reader.raw().pointer
       case Self.createTag: summary.created = try reader.int64()
       case Self.modifiedTag: summary.modified = try reader.int64()
       case Self.versionTag: summary.version = try reader.int64()
@@ -45,13 +45,13 @@ struct StoredRecord {
   var value: UnsafeRawBufferPointer {
     var value = UnsafeRawBufferPointer(start: nil, count: 0)
     forEachField { tag, reader throws(DecodeError) in
-      if tag == Self.valueTag { value = try reader.raw() } else { try reader.skip(tag) }
+      if tag == Self.valueTag { value = try reader.raw().pointer } else { try reader.skip(tag) }
     }
     return value
   }
 
   var decoded: KeyValue {
-    do throws(DecodeError) { return try KeyValue(decoding: raw) } catch { unreadable(error) }
+    do throws(DecodeError) { return try KeyValue(decoding: raw.span) } catch { unreadable(error) }
   }
 
   var decodedWithoutValue: KeyValue {
@@ -78,7 +78,7 @@ struct StoredRecord {
   }
 
   private func forEachField(_ visit: (UInt32, inout WireReader) throws(DecodeError) -> Void) {
-    var reader = WireReader(raw)
+    var reader = WireReader(raw.span)
     do throws(DecodeError) {
       while true {
         let tag = try reader.tag()

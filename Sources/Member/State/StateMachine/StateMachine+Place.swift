@@ -7,7 +7,7 @@ import EtcdWire
 
 extension StateMachine {
   func readTerm() {
-    storedTerm = backend.get(.meta, MetaKey.term.bytes).flatMap { $0.withUnsafeBytes(MetaKey.decode) } ?? 0
+    storedTerm = backend.get(.meta, MetaKey.term.bytes).flatMap { $0.withSpan(MetaKey.decode) } ?? 0
   }
 
   /// Call it for an entry of another term, before the entry raises the consistent index.

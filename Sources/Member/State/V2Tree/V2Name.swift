@@ -11,12 +11,7 @@ struct V2Name: Hashable, Comparable, Sendable {
 
   static func < (a: V2Name, b: V2Name) -> Bool { a.text.precedesBytes(of: b.text) }
 
-  func hash(into hasher: inout Hasher) {
-    let isInPlace: Void? = text.utf8.withContiguousStorageIfAvailable {
-      hasher.combine(bytes: UnsafeRawBufferPointer($0))
-    }
-    if isInPlace == nil { for byte in text.utf8 { hasher.combine(byte) } }
-  }
+  func hash(into hasher: inout Hasher) { text.withSpan { hasher.combine(bytes: $0) } }
 }
 
 extension String {
@@ -27,12 +22,7 @@ extension String {
 
   /// Bytewise order. Directories with very many keys are sorted by it.
   func precedesBytes(of other: String) -> Bool {
-    let isFirst = utf8.withContiguousStorageIfAvailable { a in
-      other.utf8.withContiguousStorageIfAvailable { b in
-        compareBytes(UnsafeRawBufferPointer(a), UnsafeRawBufferPointer(b)) < 0
-      }
-    }
-    return isFirst.flatMap { $0 } ?? utf8.lexicographicallyPrecedes(other.utf8)
+    withSpan { own in other.withSpan { compareBytes(own, $0) < 0 } }
   }
 
   /// True if the bytes of `prefix` come first, even if they end inside a character.

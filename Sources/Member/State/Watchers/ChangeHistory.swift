@@ -18,7 +18,7 @@ package protocol ChangeHistory {
   /// As `scan`, but stops at a change that is not in memory, has it fetched, and returns its revision.
   func scanInMemory(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool) -> Revision?
   /// False if `previousRecord` would wait for the disk. The record is then fetched.
-  func hasPreviousRecordInMemory(of key: UnsafeRawBufferPointer, before main: Int64) -> Bool
+  func hasPreviousRecordInMemory(of key: ByteSpan, before main: Int64) -> Bool
   /// True if no compaction above this revision has begun to remove rows.
   func hasRows(from revision: Int64) -> Bool
 }
@@ -26,7 +26,7 @@ package protocol ChangeHistory {
 extension ChangeHistory {
   package var isCold: Bool { false }
   package var isHistoryWaitingForDisk: Bool { false }
-  package func hasPreviousRecordInMemory(of key: UnsafeRawBufferPointer, before main: Int64) -> Bool { true }
+  package func hasPreviousRecordInMemory(of key: ByteSpan, before main: Int64) -> Bool { true }
   package func hasRows(from revision: Int64) -> Bool { false }
 
   package func scanInMemory(from: Revision, through: Int64, _ visit: (StoredChange) -> Bool) -> Revision? {
@@ -36,21 +36,24 @@ extension ChangeHistory {
 }
 
 /// A change in its row, valid during one visit. Most rows concern no watcher, so nothing is copied yet.
-package struct StoredChange {
+package struct StoredChange: ~Escapable {
   let revision: Revision
   let isDelete: Bool
   private let isCreate: Bool
-  let key: UnsafeRawBufferPointer
-  private let record: UnsafeRawBufferPointer
+  let key: ByteSpan
+  private let record: ByteSpan
   /// The row is damaged. Its key is empty unless that part is intact.
   let isDamaged: Bool
 
+  @_lifetime(copy key, copy record)
   package init(
-    revision: Revision, isDelete: Bool, isCreate: Bool, key: UnsafeRawBufferPointer,
-    record: UnsafeRawBufferPointer, isDamaged: Bool = false
+    revision: Revision, isDelete: Bool, isCreate: Bool, key: ByteSpan,
+    record: ByteSpan, isDamaged: Bool = false
   ) {
     (self.revision, self.isDelete, self.isCreate) = (revision, isDelete, isCreate)
-    (self.key, self.record, self.isDamaged) = (key, record, isDamaged)
+    self.key = key
+    self.record = record
+    self.isDamaged = isDamaged
   }
 
   package var copied: Change {

@@ -106,7 +106,7 @@ package struct WatchEncoding {
   /// The bytes of the event at a position, and the position of the next one.
   private func extent(at position: Int) -> (size: Int, next: Int) {
     guard let history else { return (event(at: position).fieldSize, position + 1) }
-    let length: UInt64? = history[(position + 1)...].withUnsafeBytes {
+    let length: UInt64? = history[(position + 1)...].withSpan {
       var reader: ByteReader = ByteReader($0)
       return reader.varint()
     }
@@ -131,7 +131,7 @@ package struct WatchEncoding {
       writer.byte(0x38)
       writer.bool(true)
     }
-    if let history { return history[message.part].withUnsafeBytes { writer.raw($0) } }
+    if let history { return history[message.part].withSpan { writer.raw($0) } }
     for pick in message.part { event(at: pick).encode(to: &writer) }
   }
 

@@ -24,7 +24,7 @@ extension WatchHub {
   /// otherwise always be one disk read behind.
   ///
   /// - Parameter work: the watchers examined for this revision so far. `publish` leaves a revision with too many to the history.
-  package func needsPrevious(of key: UnsafeRawBufferPointer, isDelete: Bool, work: inout Int) -> Bool {
+  package func needsPrevious(of key: ByteSpan, isDelete: Bool, work: inout Int) -> Bool {
     guard hasPreviousReaders, work <= slice.matches else { return false }
     hits.removeAll(keepingCapacity: true)
     index.match(key, into: &hits)

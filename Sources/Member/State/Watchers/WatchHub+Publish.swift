@@ -15,7 +15,7 @@ extension WatchHub {
     for (offset, change) in changes.enumerated() {
       if hitCount > slice.matches { return leaveToHistory(changes) }
       hits.removeAll(keepingCapacity: true)
-      change.key.withUnsafeBytes { index.match($0, into: &hits) }
+      change.key.withSpan { index.match($0, into: &hits) }
       hitCount += hits.count
       for watcher in hits where isDue(watcher, change) {
         matches.append(Match(watcher: watcher, change: base + Int32(offset)))
@@ -51,8 +51,8 @@ extension WatchHub {
   }
 
   private func fallBehind(watchersOf span: ClosedRange<Key>, at revision: Int64) {
-    span.lowerBound.bytes.withUnsafeBytes { first in
-      span.upperBound.bytes.withUnsafeBytes { last in
+    span.lowerBound.bytes.withSpan { first in
+      span.upperBound.bytes.withSpan { last in
         for slot in watchers.indices {
           let it: Watcher = watchers[slot]
           guard it.entry >= 0, it.state == .synced, it.nextRevision <= revision else { continue }

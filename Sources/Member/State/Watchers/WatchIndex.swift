@@ -3,12 +3,10 @@ import EtcdBase
 /// Finds the watchers of a key: a hash table for single keys and an interval tree for ranges.
 ///
 /// Watchers of the same key or range share one group, so that many watchers of one prefix cost one tree node. Groups,
-/// entries and table are plain structs in arrays or raw memory and refer to each other by index. A key is stored
+/// entries and table are plain structs in arrays and refer to each other by index. A key is stored
 /// once, in one allocation with its range end. Measured against a hash with Go's tree in `mvcc/watcher_group.go`.
 struct WatchIndex: ~Copyable {
   private struct Group {
-    /// The key's bytes, then those of the range end.
-    var bytes: UnsafeMutableRawPointer
     var keyLength: UInt32
     /// Length of the range end, or one of the two constants below.
     var endLength: UInt32
@@ -36,6 +34,8 @@ struct WatchIndex: ~Copyable {
   private static let none: Int32 = -1
 
   private var groups: [Group] = []
+  /// For each group, the key's bytes and then those of the range end. They are kept apart, so that a group is cheap to copy.
+  private var texts: [Bytes] = []
   private var freeGroup = none
   private(set) var liveGroups = 0
   private var entries: [Entry] = []
@@ -48,10 +48,6 @@ struct WatchIndex: ~Copyable {
 
   init(seed: UInt64) { random = SeededRandom(seed: seed) }
 
-  deinit {
-    for group in groups where group.keyLength != UInt32.max { group.bytes.deallocate() }
-  }
-
   /// Adds a watcher. Returns its entry for `remove`.
   mutating func insert(watcher: Int32, key: Bytes, extent: KeyRange.End) -> Int32 {
     let end: Bytes
@@ -61,8 +57,8 @@ struct WatchIndex: ~Copyable {
     case .before(let bytes): (end, endLength) = (bytes, UInt32(bytes.count))
     case .open: (end, endLength) = ([], Self.endless)
     }
-    return key.withUnsafeBytes { key in
-      end.withUnsafeBytes { end in
+    return key.withSpan { key in
+      end.withSpan { end in
         addEntry(watcher, to: groupFor(key: key, end: end, endLength: endLength))
       }
     }
@@ -70,18 +66,20 @@ struct WatchIndex: ~Copyable {
 
   /// Adds a watcher with the key and extent of an entry of another index.
   mutating func insert(watcher: Int32, like entry: Int32, of other: borrowing WatchIndex) -> Int32 {
-    let model = other.groups[Int(other.entries[Int(entry)].group)]
+    let model: Int32 = other.entries[Int(entry)].group
+    let endLength: UInt32 = other.groups[Int(model)].endLength
     return addEntry(
-      watcher,
-      to: groupFor(key: other.keyBytes(model), end: other.endBytes(model), endLength: model.endLength))
+      watcher, to: other.withBounds(of: model) { groupFor(key: $0, end: $1, endLength: endLength) })
   }
 
   /// The first watcher that passes and has the key and extent of an entry of another index.
   func firstWatcher(like entry: Int32, of other: borrowing WatchIndex, where passes: (Int32) -> Bool) -> Int32?
   {
-    let model: Group = other.groups[Int(other.entries[Int(entry)].group)]
-    let place: Int = findPlace(
-      hash: model.hash, key: other.keyBytes(model), end: other.endBytes(model), endLength: model.endLength)
+    let number: Int32 = other.entries[Int(entry)].group
+    let model: Group = other.groups[Int(number)]
+    let place: Int = other.withBounds(of: number) {
+      findPlace(hash: model.hash, key: $0, end: $1, endLength: model.endLength)
+    }
     var next: Int32 = table[place] == Self.none ? Self.none : groups[Int(table[place])].head
     while next != Self.none, !passes(entries[Int(next)].watcher) { next = entries[Int(next)].next }
     return next == Self.none ? nil : entries[Int(next)].watcher
@@ -89,19 +87,18 @@ struct WatchIndex: ~Copyable {
 
   /// The key or range that the entry watches.
   func keys(of entry: Int32) -> KeyRange {
-    let group: Group = groups[Int(entries[Int(entry)].group)]
-    return KeyRange(
-      Bytes(keyBytes(group)), group.endLength == Self.endless ? RangeEnd.open : Bytes(endBytes(group)))
+    let group: Int32 = entries[Int(entry)].group
+    return withBounds(of: group) {
+      KeyRange(Bytes($0), groups[Int(group)].endLength == Self.endless ? RangeEnd.open : Bytes($1))
+    }
   }
 
   /// True if the entry watches any key from `first` through `last`.
-  func watches(_ entry: Int32, from first: UnsafeRawBufferPointer, through last: UnsafeRawBufferPointer) -> Bool
-  {
+  func watches(_ entry: Int32, from first: ByteSpan, through last: ByteSpan) -> Bool {
     let group: Int32 = entries[Int(entry)].group
-    let key: UnsafeRawBufferPointer = keyBytes(groups[Int(group)])
-    if compareBytes(key, last) > 0 { return false }
+    if compare(keyOf: group, last) > 0 { return false }
     return groups[Int(group)].endLength == Self.single
-      ? compareBytes(key, first) >= 0 : ends(group, after: first)
+      ? compare(keyOf: group, first) >= 0 : ends(group, after: first)
   }
 
   mutating func remove(entry: Int32) {
@@ -118,9 +115,9 @@ struct WatchIndex: ~Copyable {
   }
 
   /// Appends the watchers of `key`, each once, in no particular order.
-  mutating func match(_ key: UnsafeRawBufferPointer, into watchers: inout [Int32]) {
+  mutating func match(_ key: ByteSpan, into watchers: inout [Int32]) {
     if liveGroups == 0 { return }
-    let end: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0)
+    let end: ByteSpan = ByteSpan()
     let place = findPlace(hash: groupHash(key: key, end: end), key: key, end: end, endLength: Self.single)
     if table[place] != Self.none { appendEntries(of: table[place], into: &watchers) }
     if root != Self.none { stab(key, into: &watchers) }
@@ -154,7 +151,7 @@ struct WatchIndex: ~Copyable {
   }
 
   private mutating func groupFor(
-    key: UnsafeRawBufferPointer, end: UnsafeRawBufferPointer, endLength: UInt32
+    key: ByteSpan, end: ByteSpan, endLength: UInt32
   ) -> Int32 {
     let hash = groupHash(key: key, end: end)
     let place = findPlace(hash: hash, key: key, end: end, endLength: endLength)
@@ -168,20 +165,23 @@ struct WatchIndex: ~Copyable {
   }
 
   private mutating func newGroup(
-    key: UnsafeRawBufferPointer, end: UnsafeRawBufferPointer, endLength: UInt32, hash: UInt32
+    key: ByteSpan, end: ByteSpan, endLength: UInt32, hash: UInt32
   ) -> Int32 {
-    let memory = UnsafeMutableRawPointer.allocate(byteCount: max(1, key.count + end.count), alignment: 1)
-    if let base = key.baseAddress { memory.copyMemory(from: base, byteCount: key.count) }
-    if let base = end.baseAddress { (memory + key.count).copyMemory(from: base, byteCount: end.count) }
+    var text: Bytes = []
+    text.reserveCapacity(key.count + end.count)
+    text += key
+    text += end
     let place: Int32 = freeGroup != Self.none ? freeGroup : Int32(groups.count)
     let group = Group(
-      bytes: memory, keyLength: UInt32(key.count), endLength: endLength, hash: hash, head: Self.none,
+      keyLength: UInt32(key.count), endLength: endLength, hash: hash, head: Self.none,
       left: Self.none, right: Self.none, furthest: place, priority: UInt32(truncatingIfNeeded: random.next()))
     if freeGroup != Self.none {
       freeGroup = groups[Int(place)].head
       groups[Int(place)] = group
+      texts[Int(place)] = text
     } else {
       groups.append(group)
+      texts.append(text)
     }
     return place
   }
@@ -189,27 +189,31 @@ struct WatchIndex: ~Copyable {
   private mutating func dropGroup(_ group: Int32) {
     if groups[Int(group)].endLength != Self.single { root = eraseNode(group, below: root) }
     removeFromTable(group)
-    groups[Int(group)].bytes.deallocate()
-    groups[Int(group)].keyLength = UInt32.max
+    texts[Int(group)] = []
     groups[Int(group)].head = freeGroup
     freeGroup = group
     liveGroups -= 1
   }
 
-  private func keyBytes(_ group: Group) -> UnsafeRawBufferPointer {
-    UnsafeRawBufferPointer(start: group.bytes, count: Int(group.keyLength))
+  @inline(__always)
+  private func withBounds<Value>(of group: Int32, _ body: (_ key: ByteSpan, _ end: ByteSpan) -> Value) -> Value
+  {
+    let keyLength = Int(groups[Int(group)].keyLength)
+    return texts[Int(group)].withSpan { body($0.extracting(..<keyLength), $0.extracting(keyLength...)) }
   }
 
-  private func endBytes(_ group: Group) -> UnsafeRawBufferPointer {
-    let count = group.endLength >= Self.endless ? 0 : Int(group.endLength)
-    return UnsafeRawBufferPointer(start: group.bytes + Int(group.keyLength), count: count)
+  private func compare(keyOf group: Int32, _ other: ByteSpan) -> Int {
+    withBounds(of: group) { key, _ in compareBytes(key, other) }
+  }
+  private func compare(endOf group: Int32, _ other: ByteSpan) -> Int {
+    withBounds(of: group) { _, end in compareBytes(end, other) }
   }
 
   // MARK: The hash table
 
   /// `Hasher` has a secret key for each process, so no client can make the keys of others collide. Only positions in
   /// the table depend on it, no result.
-  private func groupHash(key: UnsafeRawBufferPointer, end: UnsafeRawBufferPointer) -> UInt32 {
+  private func groupHash(key: ByteSpan, end: ByteSpan) -> UInt32 {
     var hasher: Hasher = Hasher()
     hasher.combine(bytes: key)
     if !end.isEmpty {
@@ -221,14 +225,14 @@ struct WatchIndex: ~Copyable {
 
   /// Position of the group, or the free one where it belongs.
   private func findPlace(
-    hash: UInt32, key: UnsafeRawBufferPointer, end: UnsafeRawBufferPointer, endLength: UInt32
+    hash: UInt32, key: ByteSpan, end: ByteSpan, endLength: UInt32
   ) -> Int {
     let mask = table.count - 1
     var place = Int(hash) & mask
     while table[place] != Self.none {
       let group = groups[Int(table[place])]
-      if group.hash == hash, group.endLength == endLength, compareBytes(keyBytes(group), key) == 0,
-        compareBytes(endBytes(group), end) == 0
+      if group.hash == hash, group.endLength == endLength,
+        withBounds(of: table[place], { $0.equals(key) && $1.equals(end) })
       {
         return place
       }
@@ -267,22 +271,22 @@ struct WatchIndex: ~Copyable {
 
   // MARK: The interval tree: a treap ordered by key, then end; each node knows the furthest end below it
 
-  private mutating func stab(_ key: UnsafeRawBufferPointer, into watchers: inout [Int32]) {
+  private mutating func stab(_ key: ByteSpan, into watchers: inout [Int32]) {
     stack.removeAll(keepingCapacity: true)
     stack.append(root)
     while let node = stack.popLast() {
       let group = groups[Int(node)]
       if !ends(group.furthest, after: key) { continue }
       if group.left != Self.none { stack.append(group.left) }
-      if compareBytes(keyBytes(group), key) > 0 { continue }
+      if compare(keyOf: node, key) > 0 { continue }
       if ends(node, after: key) { appendEntries(of: node, into: &watchers) }
       if group.right != Self.none { stack.append(group.right) }
     }
   }
 
-  private func ends(_ node: Int32, after key: UnsafeRawBufferPointer) -> Bool {
+  private func ends(_ node: Int32, after key: ByteSpan) -> Bool {
     let group = groups[Int(node)]
-    return group.endLength == Self.endless || compareBytes(endBytes(group), key) > 0
+    return group.endLength == Self.endless || compare(endOf: node, key) > 0
   }
 
   private func compareEnds(_ a: Int32, _ b: Int32) -> Int {
@@ -291,11 +295,11 @@ struct WatchIndex: ~Copyable {
     if x.endLength == Self.endless || y.endLength == Self.endless {
       return (x.endLength == Self.endless ? 1 : 0) - (y.endLength == Self.endless ? 1 : 0)
     }
-    return compareBytes(endBytes(x), endBytes(y))
+    return withBounds(of: b) { compare(endOf: a, $1) }
   }
 
   private func precedes(_ a: Int32, _ b: Int32) -> Bool {
-    let order = compareBytes(keyBytes(groups[Int(a)]), keyBytes(groups[Int(b)]))
+    let order = withBounds(of: b) { key, _ in compare(keyOf: a, key) }
     return order != 0 ? order < 0 : compareEnds(a, b) < 0
   }
 

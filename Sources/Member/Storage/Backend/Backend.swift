@@ -5,6 +5,9 @@ import EtcdChecksums
 //
 // A `StoreEngine` opens a `DurableStore`, which is a backend on disk, whereas `MemoryBackend` has no disk. `Bolt` reads and writes bbolt
 // files, and `Exchange` turns any backend into one. This module does not depend on a particular engine.
+//
+// It is part of the unsafe core. Invariants: the pointers that a scan passes are valid during one visit. Offsets and lengths from a file
+// are checked against its size. Modules outside the core scan with spans (`Backend+Spans.swift`).
 
 /// Receives one pair of a scan. Returns false to end the scan.
 package typealias PairVisitor = (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool
@@ -236,7 +239,7 @@ extension DisklessBackend {
   }
 
   package var storedIndex: UInt64 {
-    self.get(.meta, MetaKey.consistentIndex.bytes)?.withUnsafeBytes(MetaKey.decode) ?? 0
+    self.get(.meta, MetaKey.consistentIndex.bytes)?.withSpan(MetaKey.decode) ?? 0
   }
 
   package var pendingOperations: Int { 0 }

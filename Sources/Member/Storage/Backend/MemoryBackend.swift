@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdChecksums
 
 /// A backend without a disk, for state that need not outlive the process. Nothing ever waits for a commit.
 ///
@@ -85,7 +86,7 @@ package final class MemoryBackend: DisklessBackend {
 
     func scan(_ bucket: Bucket, after: Bytes?, _ visit: PairVisitor) {
       guard bucket == .key else { return visitInOrder(content.pairs(bucket), after: after, visit) }
-      let last: Revision = after?.withUnsafeBytes(RevisionKey.decode)?.revision ?? Revision(main: -1)
+      let last: Revision = after?.withSpan(RevisionKey.decode)?.revision ?? Revision(main: -1)
       content.scanRows(from: last, through: Revision(main: .max, sub: .max)) { revision, isTombstone, record in
         revision == last
           || RevisionKey.encode(revision, isTombstone: isTombstone).withUnsafeBytes { visit($0, record) }

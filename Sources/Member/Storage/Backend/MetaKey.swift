@@ -33,7 +33,7 @@ package enum MetaKey {
   }
 
   /// Nil unless there are eight bytes.
-  package static func decode(_ bytes: UnsafeRawBufferPointer) -> UInt64? {
-    bytes.count == 8 ? UInt64(bigEndian: bytes.loadUnaligned(as: UInt64.self)) : nil
+  package static func decode(_ bytes: ByteSpan) -> UInt64? {
+    bytes.count == 8 ? UInt64(bigEndian: bytes.pointer.loadUnaligned(as: UInt64.self)) : nil
   }
 }

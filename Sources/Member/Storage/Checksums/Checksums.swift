@@ -11,3 +11,5 @@
 //
 // Example: one byte of a value changes while the member is stopped. At the start, the sum over the heads of all rows is still right, so the
 // key index can be built. Four of the 256 cells are wrong, and only one row counts in all four. That row is refused; all others are served.
+//
+// It is part of the unsafe core. Invariant: a record is read only during the call that passes it, and within its length.

@@ -14,7 +14,8 @@ package struct CommitChecksums: Sendable {
   }
 
   /// Nil if the record is damaged.
-  package init?(_ bytes: UnsafeRawBufferPointer) {
+  package init?(_ record: ByteSpan) {
+    let bytes: UnsafeRawBufferPointer = record.pointer
     let end: Int = 8 + StoreChecksums.byteCount
     guard bytes.count == end + 4 else { return nil }
     var crc: CRC32C = CRC32C()

@@ -57,7 +57,7 @@ package struct RowChecksum {
   ) {
     let head: UnsafeRawBufferPointer = head(of: record)
     let rest: UnsafeRawBufferPointer = UnsafeRawBufferPointer(rebasing: record[head.count...])
-    var reader: ByteReader = ByteReader(rest)
+    var reader: ByteReader = ByteReader(rest.span)
     guard reader.byte() == 5 << 3 | 2, let length: UInt64 = reader.varint(), length <= reader.remaining else {
       return (head, rest)
     }
@@ -71,7 +71,7 @@ package struct RowChecksum {
     while end < record.count, case let tag = record[end], tag <= 4 << 3 {
       var next: Int = end &+ 1
       if tag == 1 << 3 | 2 {
-        var reader: ByteReader = ByteReader(UnsafeRawBufferPointer(rebasing: record[next...]))
+        var reader: ByteReader = ByteReader(UnsafeRawBufferPointer(rebasing: record[next...]).span)
         guard let length: UInt64 = reader.varint(), length <= reader.remaining else { break }
         next &+= reader.offset &+ Int(truncatingIfNeeded: length)
       } else {

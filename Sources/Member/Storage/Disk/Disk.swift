@@ -2,7 +2,11 @@
 //
 // Files are used through a `Disk`, so that tests can supply one that fails or forgets. `DataDirectory` names their paths, and `DiskFormat`
 // their versions. Nothing is reported as durable before the disk has confirmed it.
+//
+// It is part of the unsafe core. Invariants: a buffer is used only during the call that passes it. A mapping is valid until its file is
+// closed, and only the storage modules use one.
 
+import EtcdBase
 import EtcdPlatform
 import Glibc
 
@@ -160,6 +164,10 @@ extension DiskFile {
     return false
   }
 
+  package func write(_ bytes: ByteSpan, at offset: Int) throws(DiskError) {
+    try write(bytes.pointer, at: offset)
+  }
+
   package func write(_ bytes: [UInt8], at offset: Int) throws(DiskError) {
     try bytes.withUnsafeBufferPointer { buffer throws(DiskError) in
       try write(UnsafeRawBufferPointer(buffer), at: offset)
@@ -167,10 +175,13 @@ extension DiskFile {
   }
 
   /// The whole content.
-  package func readAll() throws(DiskError) -> [UInt8] {
-    var bytes = [UInt8](repeating: 0, count: try size())
+  package func readAll() throws(DiskError) -> [UInt8] { try read(count: size(), at: 0) }
+
+  /// At most `length` bytes.
+  package func read(count length: Int, at offset: Int) throws(DiskError) -> [UInt8] {
+    var bytes = [UInt8](repeating: 0, count: length)
     let count = try bytes.withUnsafeMutableBufferPointer { buffer throws(DiskError) in
-      try read(into: UnsafeMutableRawBufferPointer(buffer), at: 0)
+      try read(into: UnsafeMutableRawBufferPointer(buffer), at: offset)
     }
     bytes.removeSubrange(count...)
     return bytes

@@ -60,7 +60,7 @@ final class LMDBBackend: DurableStore {
     lastRevision = reader.lastRevision ?? Revision(main: -1)
     sizes = try environment.sizes()
     let stored = reader.get(.meta, MetaKey.consistentIndex.bytes)
-    index = stored?.withUnsafeBytes(MetaKey.decode) ?? 0
+    index = stored?.withSpan(MetaKey.decode) ?? 0
     sealedIndex = index
     reader.rest()
     committer = CommitThread(environment, index: writer, onReport: onCommitted)

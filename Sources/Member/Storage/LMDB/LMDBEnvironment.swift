@@ -130,8 +130,10 @@ final class LMDBEnvironment: @unchecked Sendable {
 
   /// The checksums of a commit, given the record that it has in the table `format`. Nil if they are lost.
   func checksums(of transaction: UInt64, stored record: UnsafeRawBufferPointer?) -> StoreChecksums? {
-    [baseline.withLock { $0 }, record.flatMap(CommitChecksums.init)].first { $0?.transaction == transaction }??
-      .sums
+    [baseline.withLock { $0 }, record.flatMap { CommitChecksums($0.span) }].first {
+      $0?.transaction == transaction
+    }??
+    .sums
   }
 
   /// Call it before the first write to a new file.

@@ -19,7 +19,7 @@ struct LMDBFormat {
   mutating func read(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) throws(BoltError) {
     if key.elementsEqual("version".utf8) { hasVersion = true }
     if key.elementsEqual(LMDBSeal.key) { seal = LMDBSeal(value) }
-    let record: CommitChecksums? = CommitChecksums(value)
+    let record: CommitChecksums? = CommitChecksums(value.span)
     // A damaged record must not pass for that of an earlier commit, or the checksums would be computed anew.
     guard key.elementsEqual(CommitChecksums.key) == (record != nil), record?.transaction ?? 0 <= transaction
     else {

@@ -150,7 +150,7 @@ final class LMDBImage: StoreImage {
       guard let table: LMDBTable = tables[name.bytes] else { return 0 }
       var (walk, number): (LMDBWalk, UInt64) = (LMDBWalk(pages, table), 0)
       try walk.run(after: nil) { _, key, value in
-        if key.elementsEqual(wanted) { number = MetaKey.decode(value) ?? 0 }
+        if key.elementsEqual(wanted) { number = MetaKey.decode(value.span) ?? 0 }
         return true
       }
       return number
@@ -192,7 +192,7 @@ final class LMDBImage: StoreImage {
   /// True if the record names the revision of its row, or is a tombstone.
   static func isRow(_ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer) -> Bool {
     guard let (revision, _) = RevisionKey.decode(key) else { return false }
-    var fields = FieldReader(record)
+    var fields = FieldReader(record.span)
     while let field = fields.next() {
       if case .number(3, let modified) = field, modified != UInt64(bitPattern: revision.main) { return false }
     }

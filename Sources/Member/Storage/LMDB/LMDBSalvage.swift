@@ -40,7 +40,7 @@ final class LMDBSalvage: FrozenView {
     withExtendedLifetime(view) {}
     return Salvage(
       original: original,
-      droppedRows: dropped.map { $0.withUnsafeBytes(RevisionKey.decode)?.revision ?? Revision(main: 0) },
+      droppedRows: dropped.map { $0.withSpan(RevisionKey.decode)?.revision ?? Revision(main: 0) },
       unverifiedTables: Bucket.allCases.filter { stored?.agrees(with: found, in: $0) != true }.map(\.name))
   }
 }

@@ -1,6 +1,7 @@
 import CEtcdLMDB
 import EtcdBackend
 import EtcdBase
+import EtcdChecksums
 
 /// A table in one commit of a mapped store, usually that of the rows.
 ///

@@ -52,20 +52,20 @@ struct RowIndex {
   static func read(
     _ content: Slice, deleted: (Revision) -> Void, appended: (Revision, RowChecksum, _ head: Slice) -> Bool
   ) -> Bool {
-    var reader: ByteReader = ByteReader(content)
-    func revision() -> Revision? {
+    var reader: ByteReader = ByteReader(content.span)
+    func revision(_ reader: inout ByteReader) -> Revision? {
       guard let main: UInt64 = reader.varint(), let sub: UInt64 = reader.varint() else { return nil }
       return Revision(main: Int64(bitPattern: main), sub: Int64(bitPattern: sub))
     }
     guard let deletions: UInt64 = reader.varint() else { return false }
     for _ in 0..<deletions {
-      guard let revision: Revision = revision() else { return false }
+      guard let revision: Revision = revision(&reader) else { return false }
       deleted(revision)
     }
     while !reader.isAtEnd {
-      guard let revision: Revision = revision(), let checksum: UInt64 = reader.bigEndian(),
+      guard let revision: Revision = revision(&reader), let checksum: UInt64 = reader.bigEndian(),
         let length: UInt64 = reader.varint(), length <= reader.remaining,
-        let head: Slice = reader.raw(Int(length)),
+        let head: Slice = reader.raw(Int(length))?.pointer,
         appended(revision, RowChecksum(stored: checksum), head)
       else { return false }
     }

@@ -33,7 +33,7 @@ final class StoreCopy: @unchecked Sendable {
     for _ in 0..<Limits.Store.copyRounds {
       let end: Revision? = try LMDBReader(source).lastRevision
       var slices: Int = 0
-      while try copySlice(), let end, let last = lastKey?.withUnsafeBytes(RevisionKey.decode),
+      while try copySlice(), let end, let last = lastKey?.withSpan(RevisionKey.decode),
         last.revision < end
       {
         if stop.isRaised { throw .stopped(path: target.path) }

@@ -1,5 +1,6 @@
 import EtcdBackend
 import EtcdBase
+import EtcdChecksums
 
 /// A file with a store as a backend that is only read: tools compute from it what members compute from theirs.
 package final class ImageBackend: DisklessBackend {

@@ -6,6 +6,8 @@ import EtcdPlatform
 //
 // This module chooses the storage engine, and no other module imports one. `SnapshotFile` reads snapshots, and `OfflineStore` has the
 // operations on a store that no member has open.
+//
+// It is part of the unsafe core. Invariant: a file stays open as long as its rows are being visited.
 
 /// The engine of members, mirrors and tools.
 package var defaultStoreEngine: any StoreEngine { localStoreEngine.value }

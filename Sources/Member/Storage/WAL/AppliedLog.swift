@@ -74,7 +74,7 @@ package final class AppliedLogReader {
   package var offset: Int { reader.offset }
 
   private func checkVersion(_ data: UnsafeRawBufferPointer) throws(WALError) {
-    guard let head = try? AppliedLogHead(decoding: data) else { throw reader.damaged(.undecodable) }
+    guard let head = try? AppliedLogHead(decoding: data.span) else { throw reader.damaged(.undecodable) }
     do throws(LaterRelease) { try DiskFormat.appliedLog.check(head.version, reader.path) } catch {
       throw .laterRelease(error)
     }
@@ -101,7 +101,7 @@ package final class AppliedLogReader {
           guard let mark = AppliedMark(record.data) else { throw reader.damaged(.undecodable) }
           return .mark(mark)
         case .entry:
-          do throws(DecodeError) { return .entry(try Entry(decoding: record.data)) } catch {
+          do throws(DecodeError) { return .entry(try Entry(decoding: record.data.span)) } catch {
             throw reader.damaged(.undecodable)
           }
         default: throw reader.damaged(.unknownKind)

@@ -9,7 +9,7 @@ extension AppliedLogHead {
       guard case .record? = try? reader.next(), case .record(let record)? = try? reader.next(),
         record.kind == WALRecordKind.metadata.rawValue
       else { return nil }
-      return try? AppliedLogHead(decoding: record.data)
+      return try? AppliedLogHead(decoding: record.data.span)
     }
   }
 }

@@ -6,6 +6,9 @@ import EtcdWire
 //
 // It repairs a torn write at the end of the log, but never other damage. It never continues after a failed write or sync, because the
 // content of the disk is then unknown until the next start.
+//
+// It is part of the unsafe core. Invariants: a record points into the buffer of its reader, and is valid until the next read. Lengths
+// from a file are checked before they are used. Other modules get copies.
 
 /// Options of a log.
 package struct WALOptions {

@@ -51,11 +51,7 @@ struct WALEncoder: ~Copyable {
   }
 
   mutating func add<Message: WireMessage>(_ kind: WALRecordKind, _ message: Message) {
-    frame(kind, size: message.encodedSize) { buffer in
-      var writer = WireWriter(buffer)
-      message.encode(to: &writer)
-      writer.finish()
-    }
+    frame(kind, size: message.encodedSize) { buffer in WireWriter.fill(buffer) { message.encode(to: &$0) } }
   }
 
   /// The most that a frame adds to its record's data: word, kind, checksum, length and padding.

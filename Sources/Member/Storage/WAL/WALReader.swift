@@ -213,7 +213,7 @@ final class WALReader {
   }
 
   private func parse(_ bytes: UnsafeRawBufferPointer) -> Record? {
-    var fields = FieldReader(bytes)
+    var fields = FieldReader(bytes.span)
     var record = Record(kind: 0, checksum: 0, data: UnsafeRawBufferPointer(start: nil, count: 0))
     while let field = fields.next() {
       switch field {
@@ -221,7 +221,7 @@ final class WALReader {
       case .number(2, let value):
         record.checksum = UInt32(truncatingIfNeeded: value)
         if value > UInt64(UInt32.max) { record.isClean = false }
-      case .bytes(3, let data): record.data = data
+      case .bytes(3, let data): record.data = data.pointer
       case .number(3, _), .bytes(1, _), .bytes(2, _): return nil
       default: record.isClean = false
       }
@@ -236,7 +236,7 @@ private let sectorBytes = 512
 /// The end of a log record's head (everything before the bytes of its data) and of the whole record, even if that
 /// much is not there. Nil if this is no such head.
 private func endOfRecord(_ bytes: UnsafeRawBufferPointer) -> (head: Int, end: Int)? {
-  var reader = ByteReader(bytes)
+  var reader = ByteReader(bytes.span)
   guard reader.varint() == 1 << 3, let kind = reader.varint(), reader.varint() == 2 << 3,
     reader.varint() != nil
   else { return nil }

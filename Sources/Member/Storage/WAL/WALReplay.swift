@@ -38,15 +38,15 @@ struct WALReplay {
     _ kind: WALRecordKind, _ data: UnsafeRawBufferPointer
   ) throws(DecodeError) -> WALDamage? {
     switch kind {
-    case .entry: return add(try Entry(decoding: data))
-    case .state: return add(try HardState(decoding: data))
+    case .entry: return add(try Entry(decoding: data.span))
+    case .state: return add(try HardState(decoding: data.span))
     case .metadata:
       let metadata = Bytes(data)
       if hasMetadata, metadata != contents.metadata { return .metadata }
       contents.metadata = metadata
       hasMetadata = true
     case .snapshot:
-      let snapshot = try WALSnapshot(decoding: data)
+      let snapshot = try WALSnapshot(decoding: data.span)
       snapshots.append(snapshot)
       confStates[snapshot.index] = Self.confState(inSnapshotRecord: data)
       // The log need not record the snapshot that it is opened at: Go's etcd also continues without.
@@ -59,7 +59,7 @@ struct WALReplay {
 
   /// Field 3 of walpb.Snapshot. `WALSnapshot` does not declare it, because every record written here would then have the field.
   private static func confState(inSnapshotRecord data: UnsafeRawBufferPointer) -> ConfState? {
-    var reader: WireReader = WireReader(data)
+    var reader: WireReader = WireReader(data.span)
     while let tag: UInt32 = try? reader.tag(), tag != 0 {
       if tag == 3 << 3 | 2 { return try? ConfState(decoding: reader.raw()) }
       guard (try? reader.skip(tag)) != nil else { break }

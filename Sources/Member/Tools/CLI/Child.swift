@@ -67,7 +67,7 @@ package enum Child {
     let (signal, code): (Int32, Int32) = (status & 0x7F, status >> 8 & 0xFF)
     // As Go: the exit code is 255 if a signal ended the command.
     if signal != 0 {
-      throw Failure(ExitCode(rawValue: 255), "signal: \(String(cString: strsignal(signal)).lowercased())")
+      throw Failure(ExitCode(rawValue: 255), "signal: \(signalText(signal).lowercased())")
     }
     if code != 0 { throw Failure(ExitCode(rawValue: code), "exit status \(code)") }
   }

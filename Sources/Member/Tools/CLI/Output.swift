@@ -8,9 +8,15 @@ package enum Output {
   private static let kept = 64 * 1024
   private static let waiting = Mutex<Bytes>([])
   /// Writes to a descriptor. Ignores errors: the reader has gone, and there is nowhere to report it. Only tests replace it.
-  package nonisolated(unsafe) static var destination: (Bytes, Int32) -> Void = {
-    _ = BlockingIO.write($0, to: $1)
+  package static var destination: (Bytes, Int32) -> Void {
+    get { writer.withLock { $0 }.value }
+    set {
+      let box = TransferBox(newValue)
+      writer.withLock { $0 = box }
+    }
   }
+  private static let writer: Mutex<TransferBox<(Bytes, Int32) -> Void>> = Mutex(
+    TransferBox { _ = BlockingIO.write($0, to: $1) })
 
   package static func write(_ bytes: Bytes) {
     waiting.withLock { waiting in

@@ -142,7 +142,7 @@ struct Restore {
   private static func alarms(in image: any StoreImage) throws -> [String] {
     guard let bucket = image.bucketNames.firstIndex(of: Bucket.alarm.name.bytes) else { return [] }
     var types: Set<AlarmType> = []
-    try image.scan(bucket, after: nil) { key, _ in
+    try image.forEachPair(in: bucket, after: nil) { key, _ in
       if let alarm = try? AlarmMember(decoding: Bytes(key)) { types.insert(alarm.alarm) }
       return true
     }

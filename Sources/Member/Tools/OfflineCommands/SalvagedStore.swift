@@ -59,12 +59,10 @@ struct SalvagedStore {
     defer { source.close() }
     let target = try disk.open(path, .create)
     defer { target.close() }
-    let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 20, alignment: 1)
-    defer { buffer.deallocate() }
     var offset = 0
-    while case let count = try source.read(into: buffer, at: offset), count > 0 {
-      try target.write(UnsafeRawBufferPointer(rebasing: buffer[..<count]), at: offset)
-      offset += count
+    while case let piece = try source.read(count: 1 << 20, at: offset), !piece.isEmpty {
+      try target.write(piece, at: offset)
+      offset += piece.count
     }
   }
 }

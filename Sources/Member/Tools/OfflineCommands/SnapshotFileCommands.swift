@@ -1,6 +1,7 @@
 import EtcdBackend
 import EtcdBase
 import EtcdCLI
+import EtcdChecksums
 import EtcdConfig
 import EtcdDisk
 import EtcdPlatform
@@ -90,7 +91,7 @@ func liveKeys(_ image: any StoreImage) throws -> Set<Bytes> {
   guard let place: Int = image.bucketNames.firstIndex(of: Bucket.key.name.bytes) else { return [] }
   var keys: Set<Bytes> = []
   var damage: Failure?
-  try image.scan(place, after: nil) { name, value in
+  try image.forEachPair(in: place, after: nil) { name, value in
     guard let row = RevisionKey.decode(name), let pair = try? KeyValue(decoding: value) else {
       damage = Failure(.error, "cannot decode the row \(goQuoted(Bytes(name))) of the key bucket")
       return false

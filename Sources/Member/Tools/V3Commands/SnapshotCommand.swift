@@ -128,7 +128,7 @@ private final class Download {
     }
   }
 
-  private func append(_ message: UnsafeRawBufferPointer, at now: Instant) {
+  private func append(_ message: ByteSpan, at now: Instant) {
     guard problem == nil else { return }
     guard let reply = try? SnapshotResponse(decoding: message) else {
       problem = "the snapshot cannot be read"
@@ -137,7 +137,7 @@ private final class Download {
     var bytes = tail + reply.blob
     tail = Bytes(bytes.suffix(Self.digestBytes))
     bytes.removeLast(tail.count)
-    bytes.withUnsafeBytes { digest.update($0) }
+    bytes.withSpan { digest.update($0) }
     write(bytes)
     if size == 0 { serverVersion = reply.version }
     size += reply.blob.count

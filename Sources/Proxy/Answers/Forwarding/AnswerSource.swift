@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdWire
 
 /// Something that can answer calls: the mirror, leasing, the cache, a shared stream, the proxy's member list, or a member.
@@ -7,7 +8,7 @@ package protocol AnswerSource: ProxyState {
   /// Returns false to leave the call to the next source. A source that finds this out later calls `ProxyCall.passOn`.
   ///
   /// - Parameter message: the request, valid during the call. It is empty for a stream, whose requests go to `ProxyCall.answer`.
-  func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool
+  func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool
   /// Names the source in the span of a call that ends there. By default, the span says `proxy`, or `refusal` after an error.
   var traceName: String? { get }
 }
@@ -45,7 +46,7 @@ package enum StateLoss: Equatable {
 /// An answer in progress, which receives the later events of its call.
 package protocol PendingAnswer: AnyObject {
   /// A request of a stream, with absolute keys. For a unary call, its request again after a store has fetched rows from the disk.
-  func receive(_ message: UnsafeRawBufferPointer, for call: ProxyCall) throws(RPCStatus)
+  func receive(_ message: ByteSpan, for call: ProxyCall) throws(RPCStatus)
   func requestsEnded(_ call: ProxyCall)
   /// `ServerCall.canSend` was false, and is true again.
   func drained(_ call: ProxyCall)
@@ -54,7 +55,7 @@ package protocol PendingAnswer: AnyObject {
 }
 
 extension PendingAnswer {
-  package func receive(_ message: UnsafeRawBufferPointer, for call: ProxyCall) throws(RPCStatus) {}
+  package func receive(_ message: ByteSpan, for call: ProxyCall) throws(RPCStatus) {}
   package func requestsEnded(_ call: ProxyCall) {}
   package func drained(_ call: ProxyCall) {}
 }

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdHTTP
 import EtcdTelemetry
 
@@ -15,12 +16,12 @@ extension HeaderList {
     return found
   }
 
-  static func isCallerField(_ name: UnsafeRawBufferPointer) -> Bool {
+  static func isCallerField(_ name: ByteSpan) -> Bool {
     switch name.count {
-    case 5: name.elementsEqual("token".utf8)
-    case 9: name.elementsEqual("token-bin".utf8)
-    case 13: name.elementsEqual("authorization".utf8)
-    case 17: name.elementsEqual("authorization-bin".utf8)
+    case 5: name.equals("token")
+    case 9: name.equals("token-bin")
+    case 13: name.equals("authorization")
+    case 17: name.equals("authorization-bin")
     default: false
     }
   }

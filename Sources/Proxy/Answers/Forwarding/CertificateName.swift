@@ -30,7 +30,7 @@ package enum CertificateName {
     // The JSON gateway itself ignores the name or refuses the request: embed/serve.go, accessController.
     guard let target, !target.starts(with: gateway), !target.starts(with: formerGateway) else { return }
     // As etcd 3.4: v2http/client_auth.go uses the certificate only for requests without credentials, or with empty ones.
-    if headers.withValue("authorization", { $0.contains { $0 > 0x20 } }) == true { return }
+    if headers.withValue("authorization", { !$0.allSatisfy { $0 <= 0x20 } }) == true { return }
     headers.remove("authorization")
     headers.add("authorization", noCredentials)
   }

@@ -111,7 +111,7 @@ final class ForwardedHeaders {
     request.headers.append(grpcFields)
     request.headers.append(headers) { name in
       HeaderList.isCallerField(name) || TraceContext.isField(name)
-        || Self.metadata.contains { $0.count == name.count && $0.elementsEqual(name) }
+        || Self.metadata.contains { name.equals($0) }
     }
     ForwardedFields.addClients(headers, exchange.clientAddress, to: &request.headers)
   }

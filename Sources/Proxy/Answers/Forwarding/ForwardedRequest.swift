@@ -37,7 +37,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   /// Nil unless the call is sampled.
   let trace: CallTrace?
   /// It lists this request until its end.
-  private unowned(unsafe) let forwarder: Forwarder
+  private let forwarder: Forwarder
   private let route: MemberRoute
   private var call: EtcdHTTP.Call?
   private var isOver: Bool = false
@@ -116,7 +116,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   var awaitsBody: Bool { !isStream && !upload.isComplete && !isOver }
 
-  func received(_ bytes: UnsafeRawBufferPointer) {
+  func received(_ bytes: ByteSpan) {
     if isInspected, let fault = upload.gauge.check(bytes) { fail(RPCStatus(fault)) }
     guard !isOver else { return exchange.consumed(bytes.count) }
     // The client's window stays closed until there is a connection. That bounds what is held.
@@ -124,9 +124,9 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     forward(bytes)
   }
 
-  func receive(_ message: UnsafeRawBufferPointer, for context: ProxyCall) {
+  func receive(_ message: ByteSpan, for context: ProxyCall) {
     let frame = Bytes(framing: message)
-    frame.withUnsafeBytes { forward($0) }
+    frame.withSpan { forward($0) }
     guard call?.canSend != true, !isOver else { return }
     upload.unsentBytes += frame.count
     context.server.setRequestsPaused(true)
@@ -134,7 +134,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   }
 
   /// Sends bytes of the body, now or when there is a connection.
-  private func forward(_ bytes: UnsafeRawBufferPointer) {
+  private func forward(_ bytes: ByteSpan) {
     if isStream, let head { forwarder.noteToken(of: head, exchange) }
     let count = (upload.resendable?.count ?? 0) + bytes.count
     let isShort = count <= Limits.HTTPProxy.replayedBodyBytes
@@ -260,7 +260,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   private var range: RangeRequest? {
     var message: Bytes?
     var deframer = GRPCDeframer(limit: Limits.HTTPProxy.replayedBodyBytes, request: exchange)
-    upload.resendable?.withUnsafeBytes { body in
+    upload.resendable?.withSpan { body in
       if isGRPC {
         _ = deframer.read(body) { message = Bytes($0) }
       } else {
@@ -349,7 +349,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     // Go's gRPC proxy would answer from its cache again.
     if route.attempts >= memberCount, context?.lowestRevision ?? 0 > 0, kind == .range, var range {
       range.serializable = false
-      upload.resendable = range.encoded().withUnsafeBytes { Bytes(framing: $0) }
+      upload.resendable = range.encoded().withSpan { Bytes(framing: $0) }
     }
     // The other endpoints get the read at once. After a round through all of them there is a pause.
     let pause = route.attempts % memberCount == 0 ? Limits.Client.retryInterval : .zero
@@ -403,7 +403,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   /// In such a stream, `resendable` holds the unanswered renewals.
   private var renewsLeases: Bool { kind == .keepAlive && isGRPC }
 
-  private func renewalsAnswered(by bytes: UnsafeRawBufferPointer) {
+  private func renewalsAnswered(by bytes: ByteSpan) {
     route.replyArrived()
     route.forgetFailures()
     upload.resendable = upload.resendable.flatMap { reply.renewals.receive(bytes, answering: $0) }
@@ -462,7 +462,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     forwarder.metrics?.handled(exchange.method, status: call.status, took: forwarder.members.now - startedAt)
     forwarder.headers.withReply(call.headers, from: pool) { fields in
       if isTranslated {
-        exchange.replyFields.append(fields) { $0.starts(with: "x-etcd-".utf8) || $0.starts(with: "etcd-".utf8) }
+        exchange.replyFields.append(fields) { $0.starts(with: "x-etcd-") || $0.starts(with: "etcd-") }
       } else if call.status == 101 {
         var head = fields
         head.append(ForwardedHeaders.upgradeFields)
@@ -486,7 +486,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     exchange.send(error)
   }
 
-  func callBody(_ call: EtcdHTTP.Call, _ bytes: UnsafeRawBufferPointer) {
+  func callBody(_ call: EtcdHTTP.Call, _ bytes: ByteSpan) {
     guard call === self.call else { return call.consumed(bytes.count) }
     if let held = reply.heldError?.count, held + bytes.count <= Limits.HTTPProxy.heldErrorBytes {
       reply.heldError?.append(contentsOf: bytes)
@@ -508,7 +508,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     clientDrained()
   }
 
-  private func read(_ bytes: UnsafeRawBufferPointer, of call: EtcdHTTP.Call, _ context: ProxyCall) {
+  private func read(_ bytes: ByteSpan, of call: EtcdHTTP.Call, _ context: ProxyCall) {
     if let length = reply.gauge.firstLength { context.onReplyBegins.take()?(length) }
     guard !isOver else { return }
     if reader.expectation != nil {
@@ -517,7 +517,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
       case .stale: return readElsewhere()
       case .accepted(let start):
         sendHead(call, isWholeReply: false)
-        if let start { return start.withUnsafeBytes { read($0, of: call, context) } }
+        if let start { return start.withSpan { read($0, of: call, context) } }
       }
     }
     // A message that these bytes complete counts as output, and must not count twice.

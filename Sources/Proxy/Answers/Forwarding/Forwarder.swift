@@ -42,7 +42,7 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
 
   // MARK: Decoded calls
 
-  package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
+  package func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     let request = ForwardedRequest(call.exchange, call.head, call, self)
     var frame = call.server.method.kind.streamsRequests ? nil : Bytes(framing: message)
     switch call.kind {
@@ -60,7 +60,7 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
       // its revision needs no order.
       var range = try message.decoded(RangeRequest.self)
       if range.revision <= 0 { range.serializable = false }
-      frame = range.encoded().withUnsafeBytes { Bytes(framing: $0) }
+      frame = range.encoded().withSpan { Bytes(framing: $0) }
     case .other where call.head.route.readOnlyVerdict == .inspect:
       request.isKnownToRead = try ReadOnlyRules.onlyReads(call.server.method, Bytes(message)) != nil
     default: break
@@ -90,11 +90,11 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   }
 
   private func request(of exchange: Exchange) -> ForwardedRequest? {
-    exchange.userData.map { unsafeDowncast($0, to: ForwardedRequest.self) }
+    exchange.userData.map { downcast($0, to: ForwardedRequest.self) }
   }
 
   package func requestBegan(_ exchange: Exchange) { forward(exchange, nil) }
-  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  package func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     request(of: exchange)?.received(bytes)
   }
   package func requestEnded(_ exchange: Exchange) { request(of: exchange)?.requestEnded() }

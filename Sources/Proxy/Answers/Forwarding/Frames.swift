@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdHTTP
 import EtcdInternalClient
 import EtcdWire
@@ -14,7 +15,7 @@ struct FrameGauge {
 
   init(limit: Int) { self.limit = limit }
 
-  mutating func check(_ bytes: UnsafeRawBufferPointer) -> GRPC.Fault? {
+  mutating func check(_ bytes: ByteSpan) -> GRPC.Fault? {
     var position = 0
     while position < bytes.count {
       if rest > 0 {
@@ -43,7 +44,7 @@ struct FrameGauge {
 extension GRPCDeframer {
   /// Calls `each` with every complete message, until it throws. Returns the status that must end the call; nil if it goes on.
   package mutating func read(
-    _ bytes: UnsafeRawBufferPointer, _ each: (UnsafeRawBufferPointer) throws(RPCStatus) -> Void
+    _ bytes: ByteSpan, _ each: (ByteSpan) throws(RPCStatus) -> Void
   ) -> RPCStatus? {
     var refusal: RPCStatus?
     do throws(GRPC.Fault) {
@@ -58,11 +59,11 @@ extension GRPCDeframer {
 
 extension [UInt8] {
   /// A message in its frame: no compression, the length, the bytes.
-  init(framing message: UnsafeRawBufferPointer) {
+  init(framing message: ByteSpan) {
     self.init()
     reserveCapacity(5 + message.count)
     append(0)
-    Swift.withUnsafeBytes(of: UInt32(message.count).bigEndian) { append(contentsOf: $0) }
+    append(bigEndian: UInt32(message.count))
     append(contentsOf: message)
   }
 }

@@ -22,13 +22,13 @@ package final class HeldRequest: ExchangeHandler {
     (exchange.userData, exchange.requestOwner) = (nil, .pages)
     exchange.noteGathered(0)
     handler.requestBegan(exchange)
-    if !body.isEmpty, !exchange.isClosed { body.withUnsafeBytes { handler.requestBody(exchange, $0) } }
+    if !body.isEmpty, !exchange.isClosed { body.withSpan { handler.requestBody(exchange, $0) } }
     // An accepted WebSocket has opened the request again.
     if hasEnded, exchange.didReceiveAll, !exchange.isClosed { handler.requestEnded(exchange) }
   }
 
   package func requestBegan(_ exchange: Exchange) {}
-  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  package func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     body += bytes
     exchange.noteGathered(body.count)
   }

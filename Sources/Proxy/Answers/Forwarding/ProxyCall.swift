@@ -46,25 +46,25 @@ package final class ProxyCall: CallContext {
   // MARK: Rewriting keys
 
   /// Takes an admitted request of the client, and gives it to the sources with absolute keys.
-  package func rewriteKeys(_ message: UnsafeRawBufferPointer) throws(RPCStatus) {
+  package func rewriteKeys(_ message: ByteSpan) throws(RPCStatus) {
     guard hiddenKeyBytes > 0 else { return try deliver(message) }
     if kind == .range, EncodedRange.withPrefix(head.prefix, message, { passOn($0) }) { return }
     guard let rewritten = try rewriting.request?(message) else { return try deliver(message) }
-    try rewritten.span.bytes.withUnsafeBytes { message throws(RPCStatus) in try deliver(message) }
+    try rewritten.withSpan { message throws(RPCStatus) in try deliver(message) }
   }
 
   /// Adds a change to the later messages of a call in a namespace. It sees absolute keys.
   package func addRewriting(_ inner: Rewriting) { rewriting = rewriting.around(inner) }
 
   /// A stream has its source before its first request.
-  private func deliver(_ message: UnsafeRawBufferPointer) throws(RPCStatus) {
+  private func deliver(_ message: ByteSpan) throws(RPCStatus) {
     if let answer { try answer.receive(message, for: self) } else { passOn(message) }
   }
 
   // MARK: Answering
 
   /// Offers the call to the sources that have not seen it yet.
-  package func passOn(_ message: UnsafeRawBufferPointer) {
+  package func passOn(_ message: ByteSpan) {
     answer = nil
     defer { decodedTxn = nil }
     do throws(RPCStatus) {
@@ -77,7 +77,7 @@ package final class ProxyCall: CallContext {
   }
 
   /// The call's transaction, which is decoded once for all sources.
-  package func txn(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> TxnRequest {
+  package func txn(_ message: ByteSpan) throws(RPCStatus) -> TxnRequest {
     if let decodedTxn { return decodedTxn }
     let txn = try message.decoded(TxnRequest.self)
     decodedTxn = txn
@@ -94,7 +94,7 @@ package final class ProxyCall: CallContext {
   var restoresKeys: Bool { hiddenKeyBytes > 0 && !isPrefixOmitted && rewriting.reply != nil }
 
   /// A reply with absolute keys, or some whole fields of one, as the client must see it.
-  func restored(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes {
+  func restored(_ message: ByteSpan) throws(RPCStatus) -> Bytes {
     guard hiddenKeyBytes > 0, !isPrefixOmitted, let restore = rewriting.reply else { return Bytes(message) }
     return try restore(message)
   }
@@ -107,7 +107,7 @@ package final class ProxyCall: CallContext {
     do throws(RPCStatus) {
       sendRestored(
         restoresKeys
-          ? try message.span.bytes.withUnsafeBytes { bytes throws(RPCStatus) in try restored(bytes) } : message)
+          ? try message.withSpan { bytes throws(RPCStatus) in try restored(bytes) } : message)
     } catch { server.fail(error) }
   }
 
@@ -123,7 +123,7 @@ package final class ProxyCall: CallContext {
 
   /// The same for a message that is in the client's namespace already.
   package func sendRestored(_ message: Bytes) {
-    message.withUnsafeBytes {
+    message.withSpan {
       server.method.kind.streamsResponses ? server.send(encoded: $0) : server.reply(encoded: $0)
     }
   }

@@ -14,7 +14,7 @@ package final class ProxyTraces {
   static let nobody: String = "none"
 
   private let tracer: Tracer
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   /// Bounded by the open exchanges.
   private var open: [ObjectIdentifier: CallTrace] = [:]
 

@@ -8,7 +8,7 @@ struct RenewalReplies {
   var isBetweenMessages: Bool { partial.isEmpty }
 
   /// Returns the requests that are still unanswered after these bytes of the reply; nil if that is unknown, as with compression.
-  mutating func receive(_ bytes: UnsafeRawBufferPointer, answering requests: Bytes) -> Bytes? {
+  mutating func receive(_ bytes: ByteSpan, answering requests: Bytes) -> Bytes? {
     var (replies, open) = ((partial + bytes)[...], requests[...])
     while let message = Self.takeMessage(&replies) {
       guard let lease = try? LeaseKeepAliveResponse(decoding: message).id else { return nil }

@@ -35,11 +35,11 @@ struct ReplyReader {
 
   /// Reads the revision at the beginning of the reply. Nothing goes to the client before that.
   mutating func checkOrder(
-    _ bytes: UnsafeRawBufferPointer, _ order: RevisionOrder, _ call: ProxyCall, head: HeaderList
+    _ bytes: ByteSpan, _ order: RevisionOrder, _ call: ProxyCall, head: HeaderList
   ) -> Progress {
     // The first piece nearly always has the revision, and is not copied then.
     let start: Bytes? = held.isEmpty ? nil : exchange(&held, with: []) + bytes
-    let found = if let start { start.withUnsafeBytes(Self.summary) } else { Self.summary(of: bytes) }
+    let found = if let start { start.withSpan(Self.summary) } else { Self.summary(of: bytes) }
     guard let (revision, length) = found else {
       held = start ?? Bytes(bytes)
       return .waiting
@@ -53,14 +53,14 @@ struct ReplyReader {
     return .accepted(start)
   }
 
-  private static func summary(of start: UnsafeRawBufferPointer) -> (revision: Int64, length: Int)? {
+  private static func summary(of start: ByteSpan) -> (revision: Int64, length: Int)? {
     guard start.count >= 5 else { return nil }
-    let length = Int(UInt32(bigEndian: start.loadUnaligned(fromByteOffset: 1, as: UInt32.self)))
-    let revision = ReplyHeader.revision(in: UnsafeRawBufferPointer(rebasing: start[5...]))
+    let length = Int(start.bigEndian(UInt32.self, at: 1))
+    let revision = ReplyHeader.revision(in: start.extracting(5...))
     return revision != nil || start.count >= 5 + length ? (revision ?? 0, length) : nil
   }
 
-  mutating func read(_ bytes: UnsafeRawBufferPointer, _ order: RevisionOrder, _ call: ProxyCall)
+  mutating func read(_ bytes: ByteSpan, _ order: RevisionOrder, _ call: ProxyCall)
     throws(RPCStatus)
   {
     let isGRPC = call.head.encoding == .grpc
@@ -73,7 +73,7 @@ struct ReplyReader {
       guard call.restoresKeys || call.onReply != nil else { return call.server.send(encoded: message) }
       let reply = try call.restored(message)
       call.onReply?(reply)
-      reply.withUnsafeBytes { call.server.send(encoded: $0) }
+      reply.withSpan { call.server.send(encoded: $0) }
     }
     if let failure { throw failure }
   }
@@ -81,20 +81,20 @@ struct ReplyReader {
   // MARK: JSON
 
   /// A short reply waits for the member's status, which decides the HTTP status. A long one is sent field by field as the client reads it.
-  private mutating func gather(_ bytes: UnsafeRawBufferPointer, _ call: ProxyCall) throws(RPCStatus) {
+  private mutating func gather(_ bytes: ByteSpan, _ call: ProxyCall) throws(RPCStatus) {
     held += bytes
     if held.count > Limits.Watch.printedBytes { try sendWholeFields(call) }
   }
 
   private mutating func sendWholeFields(_ call: ProxyCall) throws(RPCStatus) {
     if !exchange(&isSentInPieces, with: true) { held.removeFirst(5) }
-    let sent = try held.span.bytes.withUnsafeBytes { bytes throws(RPCStatus) in
+    let sent = try held.withSpan { bytes throws(RPCStatus) in
       var (reader, length) = (WireReader(bytes), 0)
       while reader.remaining > 0, (try? reader.skip(reader.tag())) != nil {
         length = bytes.count - reader.remaining
       }
       guard length > 0 else { return 0 }
-      let piece = try call.restored(UnsafeRawBufferPointer(rebasing: bytes[..<length]))
+      let piece = try call.restored(bytes.extracting(..<length))
       call.server.sendPiece { $0.append(piece) }
       return length
     }
@@ -109,8 +109,8 @@ struct ReplyReader {
       throw RPCStatus(.internalError, "unexpected EOF")
     }
     if isWhole { return call.server.finish() }
-    let reply = try held.span.bytes.withUnsafeBytes { frame throws(RPCStatus) in
-      try call.restored(UnsafeRawBufferPointer(rebasing: frame[5...]))
+    let reply = try held.withSpan { frame throws(RPCStatus) in
+      try call.restored(frame.extracting(5...))
     }
     call.onReply?(reply)
     call.sendRestored(reply)

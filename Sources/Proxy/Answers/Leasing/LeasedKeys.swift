@@ -26,7 +26,7 @@ package final class LeasedKeys: AnswerSource {
 
   package var traceName: String? { "leasing" }
 
-  package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
+  package func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     switch call.kind {
     case .put: return write(.put(try message.decoded(PutRequest.self)), call)
     case .deleteRange: return write(.delete(try message.decoded(DeleteRangeRequest.self)), call)
@@ -38,7 +38,7 @@ package final class LeasedKeys: AnswerSource {
       guard call.head.isAnonymous else { return false }
       let range = try message.decoded(RangeRequest.self)
       hub.read(range) { reply in
-        if let reply { call.send(reply) } else { range.encoded().withUnsafeBytes(call.passOn) }
+        if let reply { call.send(reply) } else { range.encoded().withSpan(call.passOn) }
       }
     }
     return true

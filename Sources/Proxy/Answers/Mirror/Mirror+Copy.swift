@@ -93,7 +93,7 @@ extension Mirror {
     let range = options.coverage.ranges[copy.range]
     var bytes = 0
     for pair in page.kvs {
-      guard compareBytes(pair.key, copy.nextKey) >= 0, pair.key.withUnsafeBytes(range.holds),
+      guard compareBytes(pair.key, copy.nextKey) >= 0, pair.key.withSpan(range.holds),
         copy.store.copy(pair)
       else {
         // Not what was requested. Another member may do better.

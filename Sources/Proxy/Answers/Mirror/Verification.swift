@@ -21,7 +21,7 @@ struct RecentChanges {
     let newest: Int64 = store.currentRevision
     // Rows of the loaded keys lie at revision 0.
     for start in [max(1, newest - Limits.ProxyHistory.recentRevisions), 0] where changes.isEmpty {
-      store.backend.scanRows(from: Revision(main: start), through: Revision(main: newest, sub: .max)) {
+      store.backend.forEachRow(from: Revision(main: start), through: Revision(main: newest, sub: .max)) {
         place, isTombstone, record in
         guard let pair = try? KeyValue(decoding: record) else { return true }
         note(pair.key, at: isTombstone ? place.main : pair.modRevision, isDeletion: isTombstone)

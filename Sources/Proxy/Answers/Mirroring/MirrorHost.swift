@@ -350,7 +350,7 @@ package final class MirrorHost {
 
   private func closeWatch() { stream.take()?.rpc?.cancel() }
 
-  private func received(_ message: UnsafeRawBufferPointer, _ number: UInt64) {
+  private func received(_ message: ByteSpan, _ number: UInt64) {
     guard let reply = try? WatchResponse(decoding: message) else { return }
     if reply.canceled, reply.compactRevision == 0 {
       if reply.cancelReason == RPCStatus.userEmpty.description { rights.noteAuthenticationEnabled() }

@@ -28,7 +28,7 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
 
   package var traceName: String? { "mirror" }
 
-  package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
+  package func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     guard message.count <= Limits.Mirror.requestBytes else { return false }
     let query: ReadQuery =
       call.kind == .txn ? .txn(try call.txn(message)) : .range(try message.decoded(RangeRequest.self))
@@ -52,7 +52,7 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   }
 
   /// The store has fetched rows from the disk, and the mirror may no longer be fit to answer.
-  package func receive(_ message: UnsafeRawBufferPointer, for call: ProxyCall) throws(RPCStatus) {
+  package func receive(_ message: ByteSpan, for call: ProxyCall) throws(RPCStatus) {
     if try !serve(call, message) { call.passOn(message) }
   }
 
@@ -172,8 +172,8 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   private func passOn(_ call: ProxyCall) {
     if let query = call.server.query { keepOrder(call, query) }
     switch call.server.query.take() {
-    case .range(let range)?: range.encoded().withUnsafeBytes(call.passOn)
-    case .txn(let txn)?: txn.encoded().withUnsafeBytes(call.passOn)
+    case .range(let range)?: range.encoded().withSpan(call.passOn)
+    case .txn(let txn)?: txn.encoded().withSpan(call.passOn)
     case nil: break
     }
   }

@@ -54,7 +54,7 @@ package final class MirroredV2Keys: ProxyState, ExchangeHandler, V2KeyServer {
     (exchange.userData, exchange.requestOwner) = (V2Call(exchange, target, path: target.text), .v2Mirror)
   }
 
-  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  package func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     exchange.consumed(bytes.count)
   }
   package func requestEnded(_ exchange: Exchange) {

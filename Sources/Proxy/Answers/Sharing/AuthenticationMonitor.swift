@@ -68,7 +68,7 @@ extension ClusterLink {
       case .failure(let status): done(ReadRights.verdict(status))
       case .success(let reply):
         // A watch that starts now begins after this revision, even if the upstream cannot prove the progress of the one that it joins.
-        if serializable { order.saw(reply.withUnsafeBytes(ReplyHeader.revision) ?? 0) }
+        if serializable { order.saw(reply.withSpan(ReplyHeader.revision) ?? 0) }
         done(.allowed)
       }
     }

@@ -49,7 +49,7 @@ class SharedStream: RoutedRequest, CallHandler {
   /// The stream is open: sends what waits for it.
   func opened() {}
   /// A message from the member, valid during the call.
-  func received(_ message: UnsafeRawBufferPointer) {}
+  func received(_ message: ByteSpan) {}
   func lost(_ loss: Loss) {}
   /// `canSend` was false, and is true again.
   func drained() {}
@@ -123,7 +123,7 @@ class SharedStream: RoutedRequest, CallHandler {
 
   final func refused(_ refusal: MemberRoute.Refusal) { lose(.unreachable(refusal.status)) }
 
-  final func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+  final func callBody(_ call: Call, _ bytes: ByteSpan) {
     call.consumed(bytes.count)
     guard call === self.call else { return }
     if let refusal = replies.read(bytes, { received($0) }) { lose(.ended(refusal)) }

@@ -173,7 +173,7 @@ final class Admission {
   private func onlyReads(_ head: CallHead) -> Bool { isReadOnly || hasTenants && head.rules.forbidsWrites }
 
   /// Returns the message encoded anew, so that a member cannot read it differently. Nil if it writes, and the call has been refused.
-  func inspect(_ message: UnsafeRawBufferPointer, of call: ProxyCall) throws(RPCStatus) -> Bytes? {
+  func inspect(_ message: ByteSpan, of call: ProxyCall) throws(RPCStatus) -> Bytes? {
     if let request = try ReadOnlyRules.onlyReads(call.server.method, Bytes(message)) {
       return request.encoded()
     }

@@ -41,7 +41,7 @@ final class ProxyMemberList: AnswerSource {
     hidesMembers || head.encoding == .grpc && !advertised.address.isEmpty
   }
 
-  func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) -> Bool {
+  func serve(_ call: ProxyCall, _ message: ByteSpan) -> Bool {
     guard answers(call.head) else { return false }
     // Go's proxy sends no header, but clients of the JSON API expect one.
     let header = hidesMembers ? ResponseHeader(clusterID: history.decision.followed?.cluster ?? 0) : nil

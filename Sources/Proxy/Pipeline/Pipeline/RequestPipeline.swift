@@ -121,7 +121,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
       return server.fail(refusal, isUnsent: refusal.code == .unavailable)
     }
     if let onEnd { call.onEnd = onEnd }
-    if server.method.kind.streamsRequests { call.passOn(UnsafeRawBufferPointer(start: nil, count: 0)) }
+    if server.method.kind.streamsRequests { call.passOn(ByteSpan()) }
   }
 
   private func needsMessages(_ head: CallHead) -> Bool {
@@ -161,13 +161,13 @@ package final class RequestPipeline: ExchangeHandler, Service {
     sources.forwarder.noteToken(of: head, exchange)
     let call = ProxyCall(server, head)
     if let refusal = admission.refusal(of: head) { server.fail(refusal) }
-    if method.kind.streamsRequests { call.passOn(UnsafeRawBufferPointer(start: nil, count: 0)) }
+    if method.kind.streamsRequests { call.passOn(ByteSpan()) }
     return server.isFinished ? nil : server
   }
 
   // MARK: The messages of a decoded call
 
-  package func receive(_ message: UnsafeRawBufferPointer, for server: ServerCall) throws(RPCStatus) {
+  package func receive(_ message: ByteSpan, for server: ServerCall) throws(RPCStatus) {
     guard let call = server.proxyCall else { return }
     if admission.forbids(call.head) { throw Admission.readOnly }
     if server.method.kind.streamsRequests { return try call.rewriteKeys(message) }
@@ -177,7 +177,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     if message.count > Limits.HTTPProxy.uncountedRequestBytes { server.hold(message.count) }
     guard admission.inspects(call.head) else { return try call.rewriteKeys(message) }
     guard let checked = try admission.inspect(message, of: call) else { return }
-    try checked.span.bytes.withUnsafeBytes { message throws(RPCStatus) in
+    try checked.withSpan { message throws(RPCStatus) in
       try call.rewriteKeys(message)
     }
   }
@@ -202,7 +202,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     }
   }
 
-  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  package func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     owner(of: exchange).requestBody(exchange, bytes)
   }
   package func requestEnded(_ exchange: Exchange) { owner(of: exchange).requestEnded(exchange) }
@@ -257,5 +257,5 @@ package final class RequestPipeline: ExchangeHandler, Service {
 extension ServerCall {
   /// Nil once the call has ended.
   @inline(__always)
-  fileprivate var proxyCall: ProxyCall? { context.map { unsafeDowncast($0, to: ProxyCall.self) } }
+  fileprivate var proxyCall: ProxyCall? { context.map { downcast($0, to: ProxyCall.self) } }
 }

@@ -7,7 +7,7 @@ enum EncodedRangeReply {
   private static var pairTag: UInt32 { 2 << 3 | 2 }
   private static var keyTag: UInt32 { 1 << 3 | 2 }
 
-  static func removing(_ prefix: Bytes, from reply: UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes {
+  static func removing(_ prefix: Bytes, from reply: ByteSpan) throws(RPCStatus) -> Bytes {
     var result = Bytes()
     result.reserveCapacity(reply.count)
     var reader = WireReader(reply)
@@ -19,14 +19,14 @@ enum EncodedRangeReply {
         } else if try append(pair: reader.raw(), without: prefix, to: &result) {
           continue
         }
-        result.append(raw: reply[start..<(reply.count - reader.remaining)])
+        result += reply.extracting(start..<(reply.count - reader.remaining))
       }
     } catch { throw RPCStatus(undecodable: error) }
     return result
   }
 
   /// Returns false if the key does not have the prefix. Members encode the key first.
-  private static func append(pair: UnsafeRawBufferPointer, without prefix: Bytes, to result: inout Bytes)
+  private static func append(pair: ByteSpan, without prefix: Bytes, to result: inout Bytes)
     throws(DecodeError) -> Bool
   {
     var reader = WireReader(pair)
@@ -36,23 +36,19 @@ enum EncodedRangeReply {
     let (keyBytes, otherBytes) = (key.count - prefix.count, reader.remaining)
     result.append(pairTag, length: otherBytes + (keyBytes > 0 ? 1 + WireSize.delimited(keyBytes) : 0))
     if keyBytes > 0 { result.append(keyTag, length: keyBytes) }
-    result.append(raw: pair.suffix(keyBytes + otherBytes))
+    result += pair.extracting(last: keyBytes + otherBytes)
     return true
   }
 }
 
 extension [UInt8] {
-  fileprivate mutating func append(raw bytes: Slice<UnsafeRawBufferPointer>) {
-    append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes))
-  }
-
   /// The beginning of a field with a tag of one byte.
   fileprivate mutating func append(_ tag: UInt32, length: Int) {
-    withUnsafeTemporaryAllocation(byteCount: 1 + WireSize.varint(UInt64(length)), alignment: 1) { memory in
-      var writer = WireWriter(memory)
+    WireWriter.withTemporary(count: 1 + WireSize.varint(UInt64(length))) { writer in
       writer.tag(tag)
       writer.varint(UInt64(length))
-      append(contentsOf: UnsafeRawBufferPointer(memory))
+    } use: {
+      append(contentsOf: $0)
     }
   }
 }

@@ -189,7 +189,7 @@ extension Namespace {
   }
 }
 
-extension UnsafeRawBufferPointer {
+extension ByteSpan {
   /// Throws with grpc's text if the message cannot be decoded.
   package func decoded<Message: WireMessage>(_: Message.Type) throws(RPCStatus) -> Message {
     do throws(DecodeError) { return try Message(decoding: self) } catch { throw RPCStatus(undecodable: error) }

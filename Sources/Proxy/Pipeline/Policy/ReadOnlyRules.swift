@@ -77,7 +77,7 @@ package enum ReadOnlyRules {
     -> (any JSONMessage)?
   {
     func decoded<Message: WireMessage>(_ type: Message.Type) throws(RPCStatus) -> Message {
-      try request.span.bytes.withUnsafeBytes { bytes throws(RPCStatus) in try bytes.decoded(type) }
+      try request.withSpan { bytes throws(RPCStatus) in try bytes.decoded(type) }
     }
     switch method.path {
     case "/etcdserverpb.KV/Txn":

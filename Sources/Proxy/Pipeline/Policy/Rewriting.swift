@@ -3,7 +3,7 @@ import EtcdWire
 
 /// Changes the messages of one call on their way; nil leaves them as they are.
 package struct Rewriting {
-  package typealias Change = (UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes
+  package typealias Change = (ByteSpan) throws(RPCStatus) -> Bytes
   package var request: Change?
   package var reply: Change?
   /// Its replies depend on its earlier requests, so calls cannot share it.
@@ -58,7 +58,7 @@ extension Rewriting {
     guard let first, let second else { return first ?? second }
     return { bytes throws(RPCStatus) in
       let between: Bytes = try first(bytes)
-      return try between.span.bytes.withUnsafeBytes(second)
+      return try between.withSpan(second)
     }
   }
 }

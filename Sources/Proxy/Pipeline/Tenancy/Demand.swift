@@ -19,7 +19,7 @@ struct Demand {
   /// The oldest revision that the request is certain to read.
   private(set) var revision: Int64 = .max
 
-  init(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) {
+  init(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) {
     switch call.kind {
     case .range, .rangeStream:
       let (isSingle, revision) = try EncodedRange.extent(message)
@@ -44,7 +44,7 @@ struct Demand {
     costBytes += (bytes - exchange(&storedBytes, with: bytes)) * Limits.Tenants.writtenByteCost
   }
 
-  private mutating func addOther(_ method: String, _ message: UnsafeRawBufferPointer) throws(RPCStatus) {
+  private mutating func addOther(_ method: String, _ message: ByteSpan) throws(RPCStatus) {
     switch method {
     case "LeaseGrant": footprint = .fixed(Amount(leases: 1))
     case "LeaseLeases": addScan()

@@ -44,7 +44,7 @@ final class TenantCall: Listed {
   private var waitsForEvents: Bool { demand.special == .waitsForEvents }
 
   /// Returns true if the other sources can have the call at once. Otherwise it is passed on, or answered, from here.
-  func begin(_ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
+  func begin(_ message: ByteSpan) throws(RPCStatus) -> Bool {
     guard let call else { return false }
     if call.kind == .watch { watches = TenantWatches(call, tenant, gate.usage, gate.loop) }
     if call.kind == .watch || call.kind == .keepAlive {
@@ -59,7 +59,7 @@ final class TenantCall: Listed {
   }
 
   /// Returns as `begin` does.
-  private func schedule(_ message: UnsafeRawBufferPointer) -> Bool {
+  private func schedule(_ message: ByteSpan) -> Bool {
     tenant.scheduledCount += 1
     if lane.mayStartAtOnce(self) { return start(message) }
     guard lane.enqueue(self) else {
@@ -74,19 +74,19 @@ final class TenantCall: Listed {
   }
 
   /// `RequestPipeline` has counted a long request against its connection's memory already.
-  private func hold(_ message: UnsafeRawBufferPointer) { if held == nil { held = Bytes(message) } }
+  private func hold(_ message: ByteSpan) { if held == nil { held = Bytes(message) } }
 
   func leaveQueue() {
     guard isQueued, let message = held else { return }
     lane.dequeued(self)
     call?.annotate("etcd.proxy.queued_seconds", time: gate.loop.clock - since)
-    if message.withUnsafeBytes(start) { passOn() }
+    if message.withSpan(start) { passOn() }
   }
 
-  private func passOn() { if let call { held.take()?.withUnsafeBytes(call.passOn) } }
+  private func passOn() { if let call { held.take()?.withSpan(call.passOn) } }
 
   /// Returns as `begin` does.
-  private func start(_ message: UnsafeRawBufferPointer) -> Bool {
+  private func start(_ message: ByteSpan) -> Bool {
     let bytes = demand.costBytes + lane.expectedReplyBytes
     since = gate.loop.clock
     seat = gate.scheduler.budget.occupy(bytes, hasWaited: phase == .queued, at: since)
@@ -143,7 +143,7 @@ final class TenantCall: Listed {
     releaseSeat()
     demand.store(bytes: storedBytes)
     phase = .new
-    if let message = held, message.withUnsafeBytes(schedule) { passOn() }
+    if let message = held, message.withSpan(schedule) { passOn() }
   }
 
   private func run(growingBy amount: Amount?) {

@@ -19,9 +19,9 @@ final class TenantGate: AnswerSource {
     (self.loop, self.usage, scheduler) = (loop, usage, Scheduler(loop))
   }
 
-  func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
+  func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     // Admission lets only the calls that need no tenant pass without one.
-    guard let user = call.head.tenantUser.map({ unsafeDowncast($0, to: TenantUser.self) }) else { return false }
+    guard let user = call.head.tenantUser.map({ downcast($0, to: TenantUser.self) }) else { return false }
     if user.isOutdated { throw Self.tenantChanged }
     user.tenant.counters.requests += 1
     call.annotate("etcd.proxy.tenant", user.tenant.entry.name)
@@ -37,7 +37,7 @@ final class TenantGate: AnswerSource {
     return try !tracked.begin(message)
   }
 
-  func compact(_ message: UnsafeRawBufferPointer, for user: TenantUser, _ call: ProxyCall) {
+  func compact(_ message: ByteSpan, for user: TenantUser, _ call: ProxyCall) {
     let (keys, server) = (user.tenant.keys, call.server)
     let revision: Int64
     do throws(RPCStatus) { revision = try message.decoded(CompactionRequest.self).revision } catch {

@@ -47,7 +47,7 @@ final class TenantWatches {
     assert(count >= 0 && tenant.watchCount >= count)
   }
 
-  private func rewrite(request message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes {
+  private func rewrite(request message: ByteSpan) throws(RPCStatus) -> Bytes {
     guard call != nil, case .createRequest(var create)? = try message.decoded(WatchRequest.self).requestUnion
     else { return Bytes(message) }
     guard plans.count < Limits.GRPCProxy.watchesPerStream else { throw .tooManyRequests }
@@ -66,7 +66,7 @@ final class TenantWatches {
     return .cancel(compactedRevision: max(tenant.keys.compactedRevision, usage.revisions.compacted))
   }
 
-  private func rewrite(response message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bytes {
+  private func rewrite(response message: ByteSpan) throws(RPCStatus) -> Bytes {
     guard !Self.hasEvents(message) else { return Bytes(message) }
     var response = try message.decoded(WatchResponse.self)
     if response.created, let plan = plans.popFirst() {
@@ -94,12 +94,12 @@ final class TenantWatches {
     if call.exchange.didReceiveAll { return call.server.send(end) }
     let request = WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: end.watchID))).encoded()
     do throws(RPCStatus) {
-      try request.span.bytes.withUnsafeBytes { bytes throws(RPCStatus) in try call.rewriteKeys(bytes) }
+      try request.withSpan { bytes throws(RPCStatus) in try call.rewriteKeys(bytes) }
     } catch { call.server.fail(error) }
   }
 
   /// Such a response neither creates nor cancels a watch, and need not be decoded.
-  private static func hasEvents(_ response: UnsafeRawBufferPointer) -> Bool {
+  private static func hasEvents(_ response: ByteSpan) -> Bool {
     let eventsField: UInt32 = 11
     var reader = WireReader(response)
     while reader.remaining > 0, let tag = try? reader.tag() {

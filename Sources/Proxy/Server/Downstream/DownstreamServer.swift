@@ -6,7 +6,7 @@ import EtcdTransport
 /// The ports on which a proxy serves its clients and its own pages.
 package final class DownstreamServer {
   package let http: HTTPServer
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   package private(set) var contexts: [ServerContext] = []
   private var ticker: Timer?
   private var drainTimer: Timer?

@@ -20,7 +20,7 @@ package func runProgram(
 ) throws -> ProgramEnd {
   signal(SIGPIPE, SIG_IGN)
   HeldSignals.hold()
-  let loop: EventLoop = .forRestOfProcess()
+  let loop = EventLoop()
   let program = try make(loop)
   let expiry = CertificateWatch(loop, certificates, log: log)
   program.metrics?.add { text in
@@ -30,14 +30,6 @@ package func runProgram(
   let run = ProxyRun(program, loop, configuration, isBridged: companion == nil, log: log)
   try companion?(loop, run.signals.restart)
   return try withExtendedLifetime(expiry, run.untilEnd)
-}
-
-extension EventLoop {
-  /// A loop that is never freed. A timer that is released after its loop crashes, and the order in which a stopped proxy's objects are
-  /// released depends on which requests were under way. The process exits or executes a program right afterwards.
-  package static func forRestOfProcess() -> EventLoop {
-    Unmanaged.passRetained(EventLoop()).takeUnretainedValue()
-  }
 }
 
 /// Decides when a proxy begins to accept clients, and how long it may drain.

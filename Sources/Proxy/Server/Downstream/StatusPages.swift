@@ -100,7 +100,7 @@ package final class StatusPages: ExchangeHandler {
     profiles != nil && exchange.target.starts(with: Self.profilesPath)
   }
 
-  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  package func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     if let profiles {
       profiles.requestBody(exchange, bytes)
     } else {

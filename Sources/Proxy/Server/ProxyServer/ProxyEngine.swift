@@ -145,7 +145,7 @@ final class ProxyEngine: ReloadableProxy {
     let finish: (Result<Bytes, RPCStatus>) -> Void = { [self] result in
       switch result {
       case .success(let reply):
-        link.order.saw(reply.withUnsafeBytes(ReplyHeader.revision) ?? 0)
+        link.order.saw(reply.withSpan(ReplyHeader.revision) ?? 0)
         done()
       case .failure(let status) where status.isLackOfRights && !isRefused:
         recoverOrdering(isRefused: true, done)

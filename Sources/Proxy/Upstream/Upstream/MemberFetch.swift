@@ -163,7 +163,7 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
     onProgress?(self)
   }
 
-  package func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+  package func callBody(_ call: Call, _ bytes: ByteSpan) {
     call.consumed(bytes.count)
     guard call === self.call else { return }
     body.append(contentsOf: bytes.prefix(max(0, bodyLimit - body.count)))

@@ -121,7 +121,7 @@ package final class TenantLedger {
       }
       if reply.failure != nil, !route.mayHaveArrived, let refusal { return done(.failure(refusal)) }
       guard status.code == .ok else { return done(.failure(status)) }
-      let decoded: Reply? = try? reply.message?.withUnsafeBytes {
+      let decoded: Reply? = try? reply.message?.withSpan {
         var reader = WireReader($0)
         return try decode(&reader)
       }

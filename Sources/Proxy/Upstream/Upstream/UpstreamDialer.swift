@@ -6,7 +6,7 @@ import EtcdTransport
 
 /// Makes the connections to all endpoints, and holds what they share.
 final class UpstreamDialer {
-  unowned(unsafe) let loop: EventLoop
+  let loop: EventLoop
   let resolver: Resolver
   let tls: UpstreamTLS
   let via: ViaMark

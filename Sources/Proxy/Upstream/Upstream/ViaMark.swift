@@ -32,8 +32,8 @@ package struct ViaMark: Sendable {
   }
 
   /// Other proxies may have joined several fields into one.
-  private func isIn(value: UnsafeRawBufferPointer) -> Bool {
+  private func isIn(value: ByteSpan) -> Bool {
     guard value.count >= name.count else { return false }
-    return (0...value.count - name.count).contains { value[$0..<$0 + name.count].elementsEqual(name) }
+    return (0...value.count - name.count).contains { value.extracting($0...).starts(with: name) }
   }
 }

@@ -73,7 +73,7 @@ final class Stream: CallHandler {
     attempt.isAnsweredByMember = headers.contains("x-etcd-member")
   }
 
-  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) {
+  func callBody(_ call: Call, _ bytes: ByteSpan) {
     body += bytes
     if isReading { call.consumed(bytes.count) } else { withheldBytes += bytes.count }
   }

@@ -55,8 +55,8 @@ struct FieldBlockBuilder {
     // A small block can refer to a large entry many times: decoding it all would cost us far more than the sender.
     if byteCount > Limits.Request.headerBytes + Limits.HTTP2.rejectedHeaderBytes { throw .tooLarge }
     if byteCount > Limits.Request.headerBytes { isTooLarge = true }
-    field.name.withUnsafeBytes { name in
-      field.value.withUnsafeBytes { value in
+    field.name.withSpan { name in
+      field.value.withSpan { value in
         guard !isTooLarge, rules.field(name, value) else { return }
         if name.first == 0x3A { addPseudo(name, field.value) } else { fields.add(name: name, value: value) }
       }
@@ -64,15 +64,15 @@ struct FieldBlockBuilder {
   }
 
   /// `H2FieldRules` accepts only these and `:scheme`. Their second letters differ.
-  private mutating func addPseudo(_ name: UnsafeRawBufferPointer, _ value: Bytes) {
+  private mutating func addPseudo(_ name: ByteSpan, _ value: Bytes) {
     switch name[1] {
     case 0x6D:  // :method
       pseudo.methodText = value
-      pseudo.method = value.withUnsafeBytes { Method($0) }
+      pseudo.method = value.withSpan { Method($0) }
     case 0x70: pseudo.path = value  // :path
     case 0x61: pseudo.authority = value  // :authority
     case 0x73 where name.count == 7 && name[2] == 0x74:  // :status
-      pseudo.status = value.withUnsafeBytes { HTTP1Syntax.decimal($0) } ?? 0
+      pseudo.status = value.withSpan { HTTP1Syntax.decimal($0) } ?? 0
     default: break
     }
   }

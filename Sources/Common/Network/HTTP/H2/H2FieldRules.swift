@@ -28,7 +28,7 @@ struct H2FieldRules {
   init(_ kind: FieldBlock.Kind) { self.kind = kind }
 
   /// Checks the next field. False if the block is malformed.
-  mutating func field(_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
+  mutating func field(_ name: ByteSpan, _ value: ByteSpan) -> Bool {
     if isMalformed { return false }
     let isGood: Bool
     if name.first == 0x3A {
@@ -51,52 +51,52 @@ struct H2FieldRules {
     }
   }
 
-  private mutating func pseudo(_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
+  private mutating func pseudo(_ name: ByteSpan, _ value: ByteSpan) -> Bool {
     switch kind {
     case .trailers: return false
     case .reply:
-      return equal(name, ":status") && seen.insert(.status).inserted && value.count == 3
+      return name.equals(":status") && seen.insert(.status).inserted && value.count == 3
         && HTTP1Syntax.decimal(value) != nil
     case .request: break
     }
-    if equal(name, ":path") {
-      isAsterisk = equal(value, "*")
+    if name.equals(":path") {
+      isAsterisk = value.equals("*")
       return seen.insert(.path).inserted && (value.first == 0x2F || isAsterisk)
         && value.allSatisfy { $0 > 0x20 && $0 != 0x7F }
     }
-    if equal(name, ":method") {
-      isOptions = equal(value, "OPTIONS")
+    if name.equals(":method") {
+      isOptions = value.equals("OPTIONS")
       // Tunnels are not supported.
       return seen.insert(.method).inserted && !value.isEmpty && value.allSatisfy(HTTP1Syntax.isTokenCharacter)
-        && !equal(value, "CONNECT")
+        && !value.equals("CONNECT")
     }
-    if equal(name, ":scheme") { return seen.insert(.scheme).inserted && isScheme(value) }
-    if equal(name, ":authority") { return seen.insert(.authority).inserted && isVisible(value) }
+    if name.equals(":scheme") { return seen.insert(.scheme).inserted && isScheme(value) }
+    if name.equals(":authority") { return seen.insert(.authority).inserted && isVisible(value) }
     return false
   }
 
   /// True for fields that concern one connection of HTTP/1.1 (RFC 9113, 8.2.2). Our own handlers may set them for that protocol.
-  static func forbids(_ name: UnsafeRawBufferPointer) -> Bool {
+  static func forbids(_ name: ByteSpan) -> Bool {
     switch name.count {
-    case 7: equal(name, "upgrade")
-    case 10: equal(name, "connection") || equal(name, "keep-alive")
-    case 16: equal(name, "proxy-connection")
-    case 17: equal(name, "transfer-encoding")
+    case 7: name.equals("upgrade")
+    case 10: name.equals("connection") || name.equals("keep-alive")
+    case 16: name.equals("proxy-connection")
+    case 17: name.equals("transfer-encoding")
     default: false
     }
   }
 
   /// Checks fields that have a meaning in HTTP.
-  private mutating func regular(_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
+  private mutating func regular(_ name: ByteSpan, _ value: ByteSpan) -> Bool {
     switch name.count {
-    case 2 where equal(name, "te"): HTTP1Syntax.equalsIgnoringCase(value, "trailers")
-    case 4 where equal(name, "host"): seen.insert(.host).inserted && isVisible(value)
-    case 14 where equal(name, "content-length"): kind != .trailers && announce(value)
+    case 2 where name.equals("te"): HTTP1Syntax.equalsIgnoringCase(value, "trailers")
+    case 4 where name.equals("host"): seen.insert(.host).inserted && isVisible(value)
+    case 14 where name.equals("content-length"): kind != .trailers && announce(value)
     default: !Self.forbids(name)
     }
   }
 
-  private mutating func announce(_ value: UnsafeRawBufferPointer) -> Bool {
+  private mutating func announce(_ value: ByteSpan) -> Bool {
     guard bodyLength < 0, let count = HTTP1Syntax.decimal(value) else { return false }
     bodyLength = count
     return true
@@ -104,15 +104,15 @@ struct H2FieldRules {
 }
 
 /// A token without capitals.
-private func isName(_ text: UnsafeRawBufferPointer) -> Bool {
+private func isName(_ text: ByteSpan) -> Bool {
   !text.isEmpty && text.allSatisfy { HTTP1Syntax.isTokenCharacter($0) && $0 &- 0x41 >= 26 }
 }
 
 /// True if all characters are visible ASCII. Does not check for a valid host: clients may send any name here.
-private func isVisible(_ text: UnsafeRawBufferPointer) -> Bool { text.allSatisfy { $0 &- 0x21 <= 0x5D } }
+private func isVisible(_ text: ByteSpan) -> Bool { text.allSatisfy { $0 &- 0x21 <= 0x5D } }
 
 /// A letter followed by letters, digits, `+`, `-` and `.` (RFC 3986, 3.1).
-private func isScheme(_ text: UnsafeRawBufferPointer) -> Bool {
+private func isScheme(_ text: ByteSpan) -> Bool {
   guard let first = text.first, (first | 0x20) &- 0x61 < 26 else { return false }
   return text.allSatisfy { $0.isAlphanumeric || $0 == 0x2B || $0 == 0x2D || $0 == 0x2E }
 }

@@ -43,21 +43,21 @@ struct H2FrameReader {
   var hasPartialFrame: Bool { !partial.isEmpty }
 
   /// Takes the client's preface from the input. False if it is another one.
-  mutating func takePreface(_ input: inout UnsafeRawBufferPointer) -> Bool {
+  mutating func takePreface(_ input: inout ByteSpan) -> Bool {
     let count = min(prefaceLeft, input.count)
     let start = Self.preface.count - prefaceLeft
-    guard Self.preface[start..<(start + count)].elementsEqual(input.take(count)) else { return false }
+    guard input.take(count).equals(Bytes(Self.preface[start..<(start + count)])) else { return false }
     prefaceLeft -= count
     return true
   }
 
   /// The head of the incomplete frame; nil while it is incomplete itself.
   var partialHead: H2FrameHead? {
-    partial.count < H2FrameHead.byteCount ? nil : partial.withUnsafeBytes { H2FrameHead($0) }
+    partial.count < H2FrameHead.byteCount ? nil : partial.withSpan { H2FrameHead($0) }
   }
 
   /// Adds input until the incomplete frame has `count` bytes. True if it has them.
-  mutating func fill(to count: Int, from input: inout UnsafeRawBufferPointer) -> Bool {
+  mutating func fill(to count: Int, from input: inout ByteSpan) -> Bool {
     partial.fill(to: count, from: &input)
   }
 

@@ -34,7 +34,7 @@ struct H2FrameWriter {
     let start: Int = beginBlock()
     encoder.append(status: status, to: &output.writer)
     write(headers)
-    date?.withUnsafeBytes { encoder.append(("date" as StaticString).raw, $0, to: &output.writer) }
+    date?.withSpan { encoder.append(("date" as StaticString).raw, $0, to: &output.writer) }
     endBlock(start, id, isEnd: isEnd, frameBytes)
   }
 
@@ -48,7 +48,7 @@ struct H2FrameWriter {
 
   /// A complete gRPC reply with one message of `count` bytes, which must fit into one frame.
   @inline(__always)
-  mutating func unaryReply(_ id: Int32, count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+  mutating func unaryReply(_ id: Int32, count: Int, _ fill: (inout FixedWriter) -> Void) {
     let bodyBytes: Int = count + 5
     guard let fields = encoder.knownReply else {
       grpcReply(id)
@@ -59,23 +59,21 @@ struct H2FrameWriter {
       return trailers(id, .grpcOK, frameBytes: Limits.HTTP2.frameBytes)
     }
     // Three frames at once: the fields take one byte each.
-    let headBytes: Int = H2FrameHead.byteCount
-    let memory: UnsafeMutableRawBufferPointer = output.writer.appendUninitialized(3 * headBytes + bodyBytes + 4)
-    Self.head(2, Kind.headers, Flag.endHeaders, id, to: memory, at: 0)
-    (memory[headBytes], memory[headBytes + 1]) = (fields.status, fields.type)
-    Self.head(bodyBytes, Kind.data, 0, id, to: memory, at: headBytes + 2)
-    let message: Int = 2 * headBytes + 2
-    let end: Int = message + bodyBytes
-    memory[message] = 0
-    memory.storeBytes(of: UInt32(count).bigEndian, toByteOffset: message + 1, as: UInt32.self)
-    fill(UnsafeMutableRawBufferPointer(rebasing: memory[(message + 5)..<end]))
-    Self.head(2, Kind.headers, Flag.endHeaders | Flag.endStream, id, to: memory, at: end)
-    (memory[end + headBytes], memory[end + headBytes + 1]) = (fields.grpcStatus, fields.grpcMessage)
+    output.writer.append(count: 3 * H2FrameHead.byteCount + bodyBytes + 4) { frames in
+      Self.head(2, Kind.headers, Flag.endHeaders, id, to: &frames)
+      frames.bigEndian(UInt16(fields.status) << 8 | UInt16(fields.type))
+      Self.head(bodyBytes, Kind.data, 0, id, to: &frames)
+      frames.byte(0)
+      frames.bigEndian(UInt32(count))
+      fill(&frames)
+      Self.head(2, Kind.headers, Flag.endHeaders | Flag.endStream, id, to: &frames)
+      frames.bigEndian(UInt16(fields.grpcStatus) << 8 | UInt16(fields.grpcMessage))
+    }
   }
 
   /// It is `mutating` only so that the caller does not copy this struct.
   @inline(__always)
-  mutating func data(_ id: Int32, _ bytes: UnsafeRawBufferPointer, isEnd: Bool) {
+  mutating func data(_ id: Int32, _ bytes: ByteSpan, isEnd: Bool) {
     head(bytes.count, Kind.data, isEnd ? Flag.endStream : 0, id)
     output.append(bytes)
   }
@@ -104,13 +102,16 @@ struct H2FrameWriter {
     let length: Int = output.count - start - H2FrameHead.byteCount
     let endStream: UInt8 = isEnd ? Flag.endStream : 0
     guard length <= frameBytes else { return split(start, id, endStream, frameBytes) }
-    let head: UnsafeMutableRawBufferPointer = output.writer.part(at: start, count: H2FrameHead.byteCount)
-    Self.head(length, Kind.headers, endStream | Flag.endHeaders, id, to: head, at: 0)
+    output.writer.overwrite(at: start, count: H2FrameHead.byteCount) {
+      Self.head(length, Kind.headers, endStream | Flag.endHeaders, id, to: &$0)
+    }
   }
 
   /// A block that is longer than a frame continues in others.
   private func split(_ start: Int, _ id: Int32, _ endStream: UInt8, _ frameBytes: Int) {
-    var rest: ArraySlice<UInt8> = Bytes(output.unsent[(start + H2FrameHead.byteCount)...])[...]
+    var rest: ArraySlice<UInt8> = output.withUnsent {
+      ArraySlice($0.extracting((start + H2FrameHead.byteCount)...))
+    }
     output.writer.truncate(to: start)
     var (kind, flags): (UInt8, UInt8) = (Kind.headers, endStream)
     while !rest.isEmpty {
@@ -131,8 +132,7 @@ struct H2FrameWriter {
   }
 
   private mutating func write(_ name: StaticString, _ value: String) {
-    var value: String = value
-    value.withUTF8 { encoder.append(name.raw, UnsafeRawBufferPointer($0), to: &output.writer) }
+    value.withSpan { encoder.append(name.raw, $0, to: &output.writer) }
   }
 
   // MARK: Control frames
@@ -157,7 +157,7 @@ struct H2FrameWriter {
 
   func ping(_ payload: UInt64, isAcknowledgement: Bool) {
     head(8, Kind.ping, isAcknowledgement ? Flag.ack : 0, 0)
-    output.writer.appendUninitialized(8).storeBytes(of: payload, as: UInt64.self)
+    output.writer.append(bigEndian: payload.byteSwapped)
   }
 
   func windowUpdate(_ id: Int32, _ increment: Int) {
@@ -179,17 +179,16 @@ struct H2FrameWriter {
 
   @inline(__always)
   private func head(_ length: Int, _ kind: UInt8, _ flags: UInt8, _ id: Int32) {
-    Self.head(length, kind, flags, id, to: output.writer.appendUninitialized(H2FrameHead.byteCount), at: 0)
+    output.writer.append(count: H2FrameHead.byteCount) { Self.head(length, kind, flags, id, to: &$0) }
   }
 
   @inline(__always)
   private static func head(
-    _ length: Int, _ kind: UInt8, _ flags: UInt8, _ id: Int32, to memory: UnsafeMutableRawBufferPointer,
-    at offset: Int
+    _ length: Int, _ kind: UInt8, _ flags: UInt8, _ id: Int32, to writer: inout FixedWriter
   ) {
     let start: UInt64 =
       UInt64(length) << 40 | UInt64(kind) << 32 | UInt64(flags) << 24 | UInt64(UInt32(bitPattern: id) >> 8)
-    memory.storeBytes(of: start.bigEndian, toByteOffset: offset, as: UInt64.self)
-    memory[offset + 8] = UInt8(truncatingIfNeeded: id)
+    writer.bigEndian(start)
+    writer.byte(UInt8(truncatingIfNeeded: id))
   }
 }

@@ -1,3 +1,5 @@
+import EtcdBase
+
 /// The first nine bytes of a frame (RFC 9113, section 4.1).
 struct H2FrameHead {
   enum Kind {
@@ -31,8 +33,8 @@ struct H2FrameHead {
 
   /// - Parameter bytes: at least nine.
   @inline(__always)
-  init(_ bytes: UnsafeRawBufferPointer) {
-    let start = UInt64(bigEndian: bytes.loadUnaligned(as: UInt64.self))
+  init(_ bytes: ByteSpan) {
+    let start = bytes.bigEndian(UInt64.self, at: 0)
     length = Int(start >> 40)
     kind = UInt8(truncatingIfNeeded: start >> 32)
     flags = UInt8(truncatingIfNeeded: start >> 24)

@@ -6,7 +6,7 @@ private typealias Flag = H2FrameHead.Flag
 
 // Frames that arrive. After each call of the owner the session may be dead.
 extension H2Session {
-  func process(_ bytes: UnsafeRawBufferPointer) {
+  func process(_ bytes: ByteSpan) {
     var rest = bytes
     if reader.prefaceLeft > 0, !reader.takePreface(&rest) { return fail(.protocolError) }
     while rest.count > 0, !isDead {
@@ -21,7 +21,7 @@ extension H2Session {
   }
 
   /// Takes the next frame from the input, which has at least its head.
-  private func takeFrame(_ rest: inout UnsafeRawBufferPointer) {
+  private func takeFrame(_ rest: inout ByteSpan) {
     let head = H2FrameHead(rest)
     guard accepts(head) else { return }
     if head.kind == Kind.data {
@@ -34,7 +34,7 @@ extension H2Session {
   }
 
   /// Collects a frame that arrives in pieces.
-  private func gather(_ rest: inout UnsafeRawBufferPointer) {
+  private func gather(_ rest: inout ByteSpan) {
     if reader.partialHead == nil {
       guard reader.fill(to: H2FrameHead.byteCount, from: &rest), let head = reader.partialHead else { return }
       guard accepts(head) else { return }
@@ -47,8 +47,8 @@ extension H2Session {
     else {
       return
     }
-    reader.takePartial().withUnsafeBytes {
-      handle(head, UnsafeRawBufferPointer(rebasing: $0[H2FrameHead.byteCount...]))
+    reader.takePartial().withSpan {
+      handle(head, $0.extracting(H2FrameHead.byteCount...))
     }
   }
 
@@ -72,7 +72,7 @@ extension H2Session {
   /// The peer broke the protocol.
   private func fail(_ code: H2Error) { leaveAtOnce(code, debug: "") }
 
-  private func handle(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
+  private func handle(_ head: H2FrameHead, _ payload: ByteSpan) {
     switch head.kind {
     case Kind.headers: headersReceived(head, payload)
     case Kind.continuation: continuationReceived(head, payload)
@@ -97,7 +97,7 @@ extension H2Session {
 
   // MARK: Fields
 
-  private func headersReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
+  private func headersReceived(_ head: H2FrameHead, _ payload: ByteSpan) {
     var start = 0
     var end = payload.count
     if head.has(Flag.padded) {
@@ -107,24 +107,24 @@ extension H2Session {
     }
     if head.has(Flag.priority) { start += 5 }
     guard start <= end else { return fail(.protocolError) }
-    let block = UnsafeRawBufferPointer(rebasing: payload[start..<end])
+    let block = payload.extracting(start..<end)
     let isEnd = head.has(Flag.endStream)
     if head.has(Flag.endHeaders) { return blockReceived(head.stream, block, isEnd: isEnd) }
     reader.block = H2FrameReader.OpenBlock(stream: head.stream, isEnd: isEnd, bytes: Bytes(block))
   }
 
-  private func continuationReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
+  private func continuationReceived(_ head: H2FrameHead, _ payload: ByteSpan) {
     reader.block?.bytes.append(contentsOf: payload)
     reader.block?.frameCount += 1
     if head.has(Flag.endHeaders), let block = reader.block {
       reader.block = nil
-      block.bytes.withUnsafeBytes { blockReceived(block.stream, $0, isEnd: block.isEnd) }
+      block.bytes.withSpan { blockReceived(block.stream, $0, isEnd: block.isEnd) }
     } else if (reader.block?.frameCount ?? 0) > Limits.HTTP2.continuationFrames {
       leaveAtOnce(.enhanceYourCalm, debug: "too_many_frames")
     }
   }
 
-  private func blockReceived(_ id: Int32, _ bytes: UnsafeRawBufferPointer, isEnd: Bool) {
+  private func blockReceived(_ id: Int32, _ bytes: ByteSpan, isEnd: Bool) {
     let stream = streams.find(id)
     let kind: FieldBlock.Kind =
       stream?.didReceiveHead == true ? .trailers : role == .server ? .request : .reply
@@ -208,7 +208,7 @@ extension H2Session {
   // MARK: Data
 
   /// Counts a DATA frame in the windows, and passes on what has arrived of it.
-  private func beginData(_ head: H2FrameHead, _ rest: inout UnsafeRawBufferPointer) {
+  private func beginData(_ head: H2FrameHead, _ rest: inout ByteSpan) {
     guard toleratesFrame(for: head.stream) else { return fail(.protocolError) }
     guard receiveWindow.take(head.length, of: Int(Limits.HTTP2.connectionWindowBytes)) else {
       return fail(.flowControlError)
@@ -237,7 +237,7 @@ extension H2Session {
     if rest.count > 0 { takeData(&rest) }
   }
 
-  private func takeData(_ rest: inout UnsafeRawBufferPointer) {
+  private func takeData(_ rest: inout ByteSpan) {
     guard var data = reader.data else { return }
     if data.awaitsPadding {
       data.awaitsPadding = false
@@ -249,7 +249,7 @@ extension H2Session {
     }
     let bodyLeft = data.left - data.padding
     let count = min(bodyLeft > 0 ? bodyLeft : data.left, rest.count)
-    let piece: UnsafeRawBufferPointer = rest.take(count)
+    let piece: ByteSpan = rest.take(count)
     data.left -= count
     if bodyLeft > 0, count > 0 { data.hadBody = true }
     reader.data = data.left > 0 ? data : nil
@@ -257,7 +257,7 @@ extension H2Session {
     if data.left == 0, !isDead { dataEnded(data) }
   }
 
-  private func bodyReceived(_ id: Int32, _ bytes: UnsafeRawBufferPointer) {
+  private func bodyReceived(_ id: Int32, _ bytes: ByteSpan) {
     guard let stream = streams.find(id), !stream.h2.isResetting else {
       return openConnectionWindow(bytes.count)
     }
@@ -362,15 +362,15 @@ extension H2Session {
 
   // MARK: Control frames
 
-  private func resetReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
+  private func resetReceived(_ head: H2FrameHead, _ payload: ByteSpan) {
     guard payload.count == 4 else { return fail(.frameSizeError) }
     guard toleratesFrame(for: head.stream) else { return fail(.protocolError) }
     if role == .server { noteReset() }
     guard !isDead, let stream = streams.find(head.stream) else { return }
-    closeStream(stream, H2Error(rawValue: payload.bigEndian(at: 0)))
+    closeStream(stream, H2Error(rawValue: payload.bigEndian(UInt32.self, at: 0)))
   }
 
-  private func settingsReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
+  private func settingsReceived(_ head: H2FrameHead, _ payload: ByteSpan) {
     guard head.stream == 0 else { return fail(.protocolError) }
     if head.has(Flag.ack) {
       guard payload.isEmpty else { return fail(.frameSizeError) }
@@ -385,7 +385,7 @@ extension H2Session {
     let formerWindow = peer.streamWindow
     for start in stride(from: 0, to: payload.count, by: 6) {
       let id = UInt16(payload[start]) << 8 | UInt16(payload[start + 1])
-      let value: UInt32 = payload.bigEndian(at: start + 2)
+      let value: UInt32 = payload.bigEndian(UInt32.self, at: start + 2)
       if let error = peer.apply(id, value) { return fail(error) }
       if id == 1 { writer.encoder.resize(to: Int(value)) }
     }
@@ -397,12 +397,12 @@ extension H2Session {
     if role == .client { openWaitingStreams() }
   }
 
-  private func pingReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
+  private func pingReceived(_ head: H2FrameHead, _ payload: ByteSpan) {
     guard head.stream == 0 else { return fail(.protocolError) }
     guard payload.count == 8 else { return fail(.frameSizeError) }
     if head.has(Flag.ack) { return pingAcknowledged() }
     guard acknowledge() else { return }
-    answerPing(payload.loadUnaligned(as: UInt64.self))
+    answerPing(payload.littleEndian(UInt64.self, at: 0))
     // As a client we do not limit the server's pings.
     if role == .server { notePing() }
     if !owner.h2AcceptsPing() { goAway(.enhanceYourCalm, debug: "too_many_pings") }
@@ -415,10 +415,10 @@ extension H2Session {
     return false
   }
 
-  private func goAwayReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
+  private func goAwayReceived(_ head: H2FrameHead, _ payload: ByteSpan) {
     guard head.stream == 0 else { return fail(.protocolError) }
     guard payload.count >= 8 else { return fail(.frameSizeError) }
-    let last = Int32(bitPattern: payload.bigEndian(at: 0)) & Int32.max
+    let last = Int32(bitPattern: payload.bigEndian(UInt32.self, at: 0)) & Int32.max
     end.didReceiveGoAway = true
     owner.h2GoAway(lastStream: last)
     // The server has not processed these.
@@ -426,10 +426,10 @@ extension H2Session {
     for stream in streams.all where stream.id > last { closeStream(stream, .refusedStream) }
   }
 
-  private func windowUpdateReceived(_ head: H2FrameHead, _ payload: UnsafeRawBufferPointer) {
+  private func windowUpdateReceived(_ head: H2FrameHead, _ payload: ByteSpan) {
     guard payload.count == 4 else { return fail(.frameSizeError) }
     if role == .server { noteWindowUpdate() }
-    let increment = Int(payload.bigEndian(at: 0) & UInt32(Int32.max))
+    let increment = Int(payload.bigEndian(UInt32.self, at: 0) & UInt32(Int32.max))
     guard head.stream != 0 else {
       sendWindow += increment
       if increment == 0 { return fail(.protocolError) }
@@ -455,12 +455,5 @@ extension H2Session {
       if stream.h2.sendWindow > Int(Int32.max) { return fail(.flowControlError) }
       if !stream.pending.isEmpty { resume(stream) }
     }
-  }
-}
-
-extension UnsafeRawBufferPointer {
-  /// The caller has checked the length.
-  fileprivate func bigEndian(at offset: Int) -> UInt32 {
-    UInt32(bigEndian: loadUnaligned(fromByteOffset: offset, as: UInt32.self))
   }
 }

@@ -25,7 +25,7 @@ extension H2Session {
 
   /// Sends a complete gRPC reply with one message of `count` bytes, if the windows and the output have space for it in one frame. Returns false
   /// if not.
-  func sendReply(_ stream: MessageStream, count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) -> Bool {
+  func sendReply(_ stream: MessageStream, count: Int, _ fill: (inout FixedWriter) -> Void) -> Bool {
     let frameBytes = count + 5
     guard canSend(stream), stream.pending.isEmpty, !isOutputFull,
       frameBytes <= min(stream.h2.sendWindow, sendWindow, peer.frameBytes)
@@ -88,7 +88,7 @@ extension H2Session {
 
   /// Frames the start of `bytes` and removes it, as far as that overtakes no stream that waits for the connection. This saves the copy into
   /// `pending`.
-  func sendAtOnce(_ bytes: inout UnsafeRawBufferPointer, of stream: MessageStream) {
+  func sendAtOnce(_ bytes: inout ByteSpan, of stream: MessageStream) {
     guard stream.pending.isEmpty, stream.didSendHead, canSend(stream), queues.stalled.isEmpty,
       !queues.isCutShort
     else { return }
@@ -150,7 +150,7 @@ extension H2Session {
     var endsHere = false
     if isLast, case .none = stream.trailersOut { endsHere = true }
     if count > 0 || endsHere {
-      writer.data(stream.id, UnsafeRawBufferPointer(rebasing: stream.pending.unsent[..<count]), isEnd: endsHere)
+      stream.pending.withUnsent { writer.data(stream.id, $0.extracting(..<count), isEnd: endsHere) }
       if count > 0 {
         stream.pending.consume(count)
         account(stream)

@@ -6,7 +6,7 @@ protocol H2Owner: AnyObject {
   func h2NewStream() -> MessageStream
   /// A head is complete. `timeout` is gRPC's, which `block` leaves out.
   func h2HeadArrived(_ stream: MessageStream, _ block: FieldBlock, timeout: Bytes?)
-  func h2Data(_ stream: MessageStream, _ bytes: UnsafeRawBufferPointer)
+  func h2Data(_ stream: MessageStream, _ bytes: ByteSpan)
   func h2Ended(_ stream: MessageStream)
   func h2Closed(_ stream: MessageStream, _ code: H2Error)
   func h2Drained(_ stream: MessageStream)
@@ -29,7 +29,7 @@ final class H2Session {
   enum Role { case server, client }
 
   let role: Role
-  unowned(unsafe) let owner: any H2Owner
+  unowned let owner: any H2Owner
   let budget: ByteBudget
   private(set) var now: Instant
 
@@ -80,12 +80,10 @@ final class H2Session {
     }
   }
 
-  deinit { close() }
-
   // MARK: Bytes in and out
 
   /// Processes received bytes. Calls the owner for each event.
-  func receive(_ bytes: UnsafeRawBufferPointer, at now: Instant) {
+  func receive(_ bytes: ByteSpan, at now: Instant) {
     guard !isDead else { return }
     self.now = now
     if writer.output.isEmpty { floods.acknowledgementsLeft() }

@@ -48,17 +48,19 @@ enum HPACK {
 }
 
 /// Reads the parts of a block one after the other.
-struct HPACKReader {
-  let bytes: UnsafeRawBufferPointer
+struct HPACKReader: ~Escapable {
+  let bytes: ByteSpan
   private(set) var position = 0
 
-  init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+  @_lifetime(copy bytes)
+  init(_ bytes: ByteSpan) { self.bytes = bytes }
 
   var isAtEnd: Bool { position >= bytes.count }
   /// The first byte of the next part, which tells its kind. Only before the end.
   var next: UInt8 { bytes[position] }
 
   /// An integer whose first byte has `prefix` bits for it (section 5.1).
+  @_lifetime(self: copy self)
   mutating func integer(prefix: Int) throws(HPACK.Failure) -> Int {
     guard position < bytes.count else { throw .malformed }
     let most = (1 << prefix) - 1
@@ -76,8 +78,9 @@ struct HPACKReader {
     throw .malformed
   }
 
+  /// Where a text lies in the block.
   struct Text {
-    var bytes: UnsafeRawBufferPointer
+    var range: Range<Int>
     var isHuffman: Bool
   }
 
@@ -86,15 +89,13 @@ struct HPACKReader {
     let isHuffman = next & 0x80 != 0
     let count = try integer(prefix: 7)
     guard count <= bytes.count - position else { throw .malformed }
-    defer { position += count }
-    return Text(
-      bytes: UnsafeRawBufferPointer(rebasing: bytes[position..<(position + count)]), isHuffman: isHuffman)
+    position += count
+    return Text(range: position - count..<position, isHuffman: isHuffman)
   }
 
   /// The bytes from `start` to the present position.
-  func since(_ start: Int) -> UnsafeRawBufferPointer {
-    UnsafeRawBufferPointer(rebasing: bytes[start..<position])
-  }
+  @_lifetime(copy self)
+  func since(_ start: Int) -> ByteSpan { bytes.extracting(start..<position) }
 }
 
 /// What a dynamic table holds.
@@ -127,14 +128,13 @@ struct HPACKTable<Entry: HPACKEntry> {
   /// The index of the newest entry that passes.
   @inline(__always)
   func firstIndex(where passes: (Entry) -> Bool) -> Int? {
-    entries.withUnsafeBufferPointer { entries in
-      var place: Int = entries.count
-      while place > first {
-        place &-= 1
-        if passes(entries[place]) { return entries.count &- 1 &- place }
-      }
-      return nil
+    let all: Span<Entry> = entries.span
+    var place: Int = all.count
+    while place > first {
+      place &-= 1
+      if passes(all[place]) { return all.count &- 1 &- place }
     }
+    return nil
   }
 
   func number(at index: Int) -> Int { addedCount - index }

@@ -19,8 +19,7 @@ struct HPACKDecoder: ~Copyable {
   }
 
   /// Decodes a complete block. After a failure the connection must end.
-  mutating func decode(_ bytes: UnsafeRawBufferPointer, _ kind: FieldBlock.Kind) throws(HPACK.Failure) -> Result
-  {
+  mutating func decode(_ bytes: ByteSpan, _ kind: FieldBlock.Kind) throws(HPACK.Failure) -> Result {
     if let result = try repeated(bytes, kind) { return result }
     return try decodeAll(bytes, kind)
   }
@@ -55,7 +54,7 @@ struct HPACKDecoder: ~Copyable {
 
   /// The block, if it is known. Changes the table only by a new timeout, and only if the block is known.
   private mutating func repeated(
-    _ bytes: UnsafeRawBufferPointer, _ kind: FieldBlock.Kind
+    _ bytes: ByteSpan, _ kind: FieldBlock.Kind
   ) throws(HPACK.Failure) -> Result? {
     if known.isEmpty || bytes.count > Limits.HTTP2.keptBlockBytes { return nil }
     var reader = HPACKReader(bytes)
@@ -63,20 +62,18 @@ struct HPACKDecoder: ~Copyable {
     // A new timeout moves the indexes behind it by one.
     var added = 0
     outline.removeAll()
-    // Each byte of the block takes at most nine here.
-    var sketch = Sketch(memory: outline.appendUninitialized(1 + 9 * bytes.count))
-    sketch.memory[0] = kind.rawValue
+    outline.append(kind.rawValue)
     while !reader.isAtEnd {
       let first = reader.next
       if first & 0x80 != 0 {
         let index = try reader.integer(prefix: 7)
         let place = index - HPACK.staticCount - 1 - added
         if index <= HPACK.staticCount {
-          sketch.note(UInt32(index))
+          note(UInt32(index))
         } else if place < 0 || place >= table.count {
           return nil
         } else if !table[place].isTimeout {
-          sketch.note(number(of: place))
+          note(number(of: place))
         } else if case .none = timeout {
           timeout = .entry(table[place].value)
         } else {
@@ -99,47 +96,30 @@ struct HPACKDecoder: ~Copyable {
       }
       if isAdded { return nil }
       // The mark is no number of an entry.
-      sketch.note(UInt32.max)
-      sketch.note(place >= 0 ? number(of: place) : UInt32(index))
+      note(UInt32.max)
+      note(place >= 0 ? number(of: place) : UInt32(index))
       let start = reader.position
       if index == 0 { _ = try reader.text() }
       _ = try reader.text()
-      sketch.copy(reader.since(start))
+      outline.append(reader.since(start))
     }
-    outline.truncate(to: sketch.count)
-    guard let place = outline.withUnsafeBytes({ place(ofKnown: $0) }) else { return nil }
-    return Result(block: known[place].block, timeout: try settle(timeout))
+    guard let place = outline.withSpan({ place(ofKnown: $0) }) else { return nil }
+    return Result(block: known[place].block, timeout: try settle(timeout, in: bytes))
   }
 
-  /// An outline that is being written.
-  private struct Sketch {
-    let memory: UnsafeMutableRawBufferPointer
-    private(set) var count = 1
-
-    mutating func note(_ number: UInt32) {
-      memory.storeBytes(of: number, toByteOffset: count, as: UInt32.self)
-      count += 4
-    }
-
-    mutating func copy(_ text: UnsafeRawBufferPointer) {
-      UnsafeMutableRawBufferPointer(rebasing: memory[count...]).copyMemory(from: text)
-      count += text.count
-    }
-  }
-
-  private func place(ofKnown outline: UnsafeRawBufferPointer) -> Int? {
+  private func place(ofKnown outline: ByteSpan) -> Int? {
     known.indices.first { place in
       known[place].outline.count == outline.count
-        && known[place].outline.withUnsafeBytes { compareBytes($0, outline) == 0 }
+        && known[place].outline.withSpan { compareBytes($0, outline) == 0 }
     }
   }
 
-  private mutating func settle(_ timeout: Timeout) throws(HPACK.Failure) -> Bytes? {
+  private mutating func settle(_ timeout: Timeout, in block: ByteSpan) throws(HPACK.Failure) -> Bytes? {
     switch timeout {
     case .none: return nil
     case .entry(let value): return value
     case .literal(let text, let name):
-      let value = try decoded(text)
+      let value = try decoded(text, in: block)
       if let name { table.add(HPACK.Field(name: name, value: value)) }
       return value
     }
@@ -150,14 +130,12 @@ struct HPACKDecoder: ~Copyable {
     UInt32(truncatingIfNeeded: HPACK.staticCount + table.number(at: place))
   }
 
-  private mutating func note(_ number: UInt32) {
-    outline.appendUninitialized(4).storeBytes(of: number, as: UInt32.self)
-  }
+  @inline(__always) private mutating func note(_ number: UInt32) { outline.append(bigEndian: number) }
 
   // MARK: New blocks
 
   private mutating func decodeAll(
-    _ bytes: UnsafeRawBufferPointer, _ kind: FieldBlock.Kind
+    _ bytes: ByteSpan, _ kind: FieldBlock.Kind
   ) throws(HPACK.Failure) -> Result {
     var reader = HPACKReader(bytes)
     var builder = FieldBlockBuilder(kind)
@@ -202,8 +180,8 @@ struct HPACKDecoder: ~Copyable {
     let index = try reader.integer(prefix: isAdded ? 6 : 4)
     let nameNumber = index == 0 ? 0 : outlineNumber(index)
     let start = reader.position
-    let name = index == 0 ? try decoded(reader.text()) : try entry(index).name
-    let field = HPACK.Field(name: name, value: try decoded(reader.text()))
+    let name = index == 0 ? try decoded(reader.text(), in: reader.bytes) : try entry(index).name
+    let field = HPACK.Field(name: name, value: try decoded(reader.text(), in: reader.bytes))
     if isAdded {
       table.add(field)
       // If a peer repeats the block, it refers to the entry.
@@ -230,11 +208,12 @@ struct HPACKDecoder: ~Copyable {
     index <= HPACK.staticCount ? UInt32(index) : number(of: index - HPACK.staticCount - 1)
   }
 
-  private mutating func decoded(_ text: HPACKReader.Text) throws(HPACK.Failure) -> Bytes {
-    guard text.isHuffman else { return Bytes(text.bytes) }
+  private mutating func decoded(_ text: HPACKReader.Text, in block: ByteSpan) throws(HPACK.Failure) -> Bytes {
+    let bytes: ByteSpan = block.extracting(text.range)
+    guard text.isHuffman else { return Bytes(bytes) }
     scratch.removeAll(keepingCapacity: true)
-    try HPACKHuffman.decode(text.bytes, to: &scratch)
-    return scratch.withUnsafeBytes { Bytes($0) }
+    try HPACKHuffman.decode(bytes, to: &scratch)
+    return scratch.withSpan { Bytes($0) }
   }
 
   private mutating func keep(_ block: FieldBlock, byteCount: Int) {

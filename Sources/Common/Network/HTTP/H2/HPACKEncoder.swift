@@ -60,7 +60,7 @@ struct HPACKEncoder {
   }
 
   mutating func append(
-    _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, to output: inout ByteWriter
+    _ name: ByteSpan, _ value: ByteSpan, to output: inout ByteWriter
   ) {
     let digest = Self.digest(name, value)
     if let index = index(of: digest, name, value) {
@@ -117,13 +117,13 @@ struct HPACKEncoder {
   }
 
   /// Fields that hardly come twice with the same value would only displace others.
-  private static func varies(_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
+  private static func varies(_ name: ByteSpan, _ value: ByteSpan) -> Bool {
     return switch name.count {
-    case 4: equal(name, "date")
+    case 4: name.equals("date")
     case 12:
-      equal(name, "grpc-timeout") || equal(name, "x-etcd-index") || equal(name, "x-raft-index")
-        || equal(name, "grpc-message") && !value.isEmpty
-    case 14: equal(name, "content-length")
+      name.equals("grpc-timeout") || name.equals("x-etcd-index") || name.equals("x-raft-index")
+        || name.equals("grpc-message") && !value.isEmpty
+    case 14: name.equals("content-length")
     default: false
     }
   }
@@ -132,22 +132,21 @@ struct HPACKEncoder {
 
   // MARK: The table
 
-  private func index(of digest: UInt64, _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Int?
-  {
-    texts.withUnsafeBytes { texts in
+  private func index(of digest: UInt64, _ name: ByteSpan, _ value: ByteSpan) -> Int? {
+    texts.withSpan { texts in
       table.firstIndex { entry in
         guard entry.digest == digest else { return false }
         let start: Int = entry.start - droppedBytes
         let middle: Int = start + Int(entry.nameCount)
-        return compareBytes(UnsafeRawBufferPointer(rebasing: texts[start..<middle]), name) == 0
+        return compareBytes(texts.extracting(start..<middle), name) == 0
           && compareBytes(
-            UnsafeRawBufferPointer(rebasing: texts[middle..<middle + Int(entry.valueCount)]), value) == 0
+            texts.extracting(middle..<middle + Int(entry.valueCount)), value) == 0
       }
     }.map { HPACK.staticCount + 1 + $0 }
   }
 
   /// The field must fit into the table.
-  private mutating func add(_ digest: UInt64, _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) {
+  private mutating func add(_ digest: UInt64, _ name: ByteSpan, _ value: ByteSpan) {
     table.add(
       Entry(
         digest: digest, start: droppedBytes + texts.count, nameCount: Int32(name.count),
@@ -160,9 +159,9 @@ struct HPACKEncoder {
   }
 
   /// Differs for most fields. Looks at the lengths and the last bytes.
-  private static func digest(_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> UInt64 {
-    func last(_ text: UnsafeRawBufferPointer) -> UInt64 {
-      if text.count >= 8 { return text.loadUnaligned(fromByteOffset: text.count - 8, as: UInt64.self) }
+  private static func digest(_ name: ByteSpan, _ value: ByteSpan) -> UInt64 {
+    func last(_ text: ByteSpan) -> UInt64 {
+      if text.count >= 8 { return text.littleEndian(UInt64.self, at: text.count - 8) }
       return text.reduce(0) { $0 << 8 | UInt64($1) }
     }
     return (last(name) &* 0x9E37_79B9_7F4A_7C15) ^ last(value) ^ UInt64(name.count) << 56 ^ UInt64(value.count)
@@ -179,7 +178,7 @@ struct HPACKEncoder {
     output.append(varint: UInt64(value - most))
   }
 
-  private static func append(text: UnsafeRawBufferPointer, to output: inout ByteWriter) {
+  private static func append(text: ByteSpan, to output: inout ByteWriter) {
     append(text.count, prefix: 7, mark: 0, to: &output)
     output.append(text)
   }
@@ -197,15 +196,15 @@ enum HPACKStaticIndex {
 
   /// The index of the field, or of its name; 0 if the table has neither.
   static func find(
-    _ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer
+    _ name: ByteSpan, _ value: ByteSpan
   ) -> (index: Int, isWhole: Bool) {
     guard let first = name.first, name.count < byLength.count else { return (0, false) }
     var found = 0
     for index in byLength[name.count] where HPACK.staticFields[index - 1].name[0] == first {
       let field = HPACK.staticFields[index - 1]
-      guard field.name.withUnsafeBytes({ compareBytes($0, name) == 0 }) else { continue }
+      guard field.name.withSpan({ compareBytes($0, name) == 0 }) else { continue }
       // An empty value in the static table stands for a name alone, but an empty field is the same.
-      if field.value.withUnsafeBytes({ compareBytes($0, value) == 0 }) { return (index, true) }
+      if field.value.withSpan({ compareBytes($0, value) == 0 }) { return (index, true) }
       if found == 0 { found = index }
     }
     return (found, false)

@@ -50,7 +50,7 @@ enum HPACKHuffman {
   }()
 
   /// Appends the decoded text.
-  static func decode(_ bytes: UnsafeRawBufferPointer, to text: inout Bytes) throws(HPACK.Failure) {
+  static func decode(_ bytes: ByteSpan, to text: inout Bytes) throws(HPACK.Failure) {
     var bits: UInt64 = 0
     var bitCount = 0
     var position = 0

@@ -47,18 +47,18 @@ final class CarriedEvents {
 
   func add(_ event: Event) { events.append(event) }
 
-  func add(_ connection: Int, _ content: UnsafeRawBufferPointer, taken: Int = 0) {
+  func add(_ connection: Int, _ content: ByteSpan, taken: Int = 0) {
     events.append(Event(connection: connection, kind: .bytes, count: content.count, taken: taken))
     bytes.append(content)
   }
 
   /// Calls `body` with each event and its bytes.
-  func forEach(_ body: (Event, UnsafeRawBufferPointer) -> Void) {
-    bytes.withUnsafeBytes { all in
+  func forEach(_ body: (Event, ByteSpan) -> Void) {
+    bytes.withSpan { all in
       var start = 0
       for event in events {
         let count = event.kind == .bytes ? event.count : 0
-        body(event, UnsafeRawBufferPointer(rebasing: all[start..<(start + count)]))
+        body(event, all.extracting(start..<(start + count)))
         start += count
       }
     }

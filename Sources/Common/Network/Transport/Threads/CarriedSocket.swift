@@ -34,7 +34,7 @@ final class CarriedSocket: SocketDelegate {
 
   // MARK: From the client
 
-  func socketReceived(_ socket: Socket, _ bytes: UnsafeRawBufferPointer) {
+  func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     guard let tls else { return report(bytes) }
     do throws(TLSError) { try tls.receive(bytes) { report($0) } } catch {
       // Send the alert.
@@ -45,7 +45,7 @@ final class CarriedSocket: SocketDelegate {
     if tls.isPeerClosed { ended(0) }
   }
 
-  private func report(_ bytes: UnsafeRawBufferPointer) {
+  private func report(_ bytes: ByteSpan) {
     guard bytes.count > 0, after != .close else { return }
     carrier.output.add(number, bytes, taken: taken)
     taken = 0
@@ -62,7 +62,7 @@ final class CarriedSocket: SocketDelegate {
 
   // MARK: From the loop
 
-  func handle(_ event: CarriedEvents.Event, _ bytes: UnsafeRawBufferPointer) {
+  func handle(_ event: CarriedEvents.Event, _ bytes: ByteSpan) {
     switch event.kind {
     case .bytes: send(bytes)
     case .pause: socket.pauseReading()
@@ -76,7 +76,7 @@ final class CarriedSocket: SocketDelegate {
     }
   }
 
-  private func send(_ bytes: UnsafeRawBufferPointer) {
+  private func send(_ bytes: ByteSpan) {
     unsent += bytes.count
     guard let tls else { return sent(socket.send(bytes, plain)) }
     plain.append(bytes)

@@ -26,6 +26,7 @@ final class Carrier {
     }
     loop.onTurnEnd = { [unowned self] in deliver() }
     loop.run()
+    loop.close()
   }
 
   private func receive() {

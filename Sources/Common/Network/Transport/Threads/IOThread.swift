@@ -47,7 +47,7 @@ final class IOThread {
     return link
   }
 
-  func send(_ connection: Int, _ bytes: UnsafeRawBufferPointer) { output.add(connection, bytes) }
+  func send(_ connection: Int, _ bytes: ByteSpan) { output.add(connection, bytes) }
   func send(_ connection: Int, _ kind: CarriedEvents.Kind) {
     output.add(.init(connection: connection, kind: kind))
   }
@@ -121,11 +121,11 @@ final class ThreadLink: VirtualLink {
 
   private func deliverKept() {
     guard isReading, !isClosed else { return }
-    if !kept.isEmpty { exchange(&kept, with: []).withUnsafeBytes { socket?.linkReceived($0) } }
+    if !kept.isEmpty { exchange(&kept, with: []).withSpan { socket?.linkReceived($0) } }
     if kept.isEmpty, isReading, let code = endCode { socket?.linkEnded(errno: code) }
   }
 
-  func send(_ bytes: UnsafeRawBufferPointer) -> Int {
+  func send(_ bytes: ByteSpan) -> Int {
     let count = min(bytes.count, Limits.IOThread.windowBytes - unsentBytes)
     guard count > 0, !isReturning else {
       isSenderBlocked = true
@@ -133,7 +133,7 @@ final class ThreadLink: VirtualLink {
       return -1
     }
     unsentBytes += count
-    thread.send(number, UnsafeRawBufferPointer(rebasing: bytes[..<count]))
+    thread.send(number, bytes.extracting(..<count))
     return count
   }
 
@@ -145,7 +145,7 @@ final class ThreadLink: VirtualLink {
     thread.send(number, .close)
   }
 
-  func handle(_ event: CarriedEvents.Event, _ bytes: UnsafeRawBufferPointer) {
+  func handle(_ event: CarriedEvents.Event, _ bytes: ByteSpan) {
     guard !isClosed else { return }
     unsentBytes -= event.taken
     if isSenderBlocked, !isReturning, unsentBytes < Limits.IOThread.windowBytes / 2 {
@@ -171,7 +171,7 @@ final class ThreadLink: VirtualLink {
 
   func comeBack(_ moved: CarriedEvents.Moved) {
     // These bytes are decrypted already. They may close the connection.
-    if !isClosed, !kept.isEmpty { kept.withUnsafeBytes { socket?.linkReceived($0) } }
+    if !isClosed, !kept.isEmpty { kept.withSpan { socket?.linkReceived($0) } }
     guard !isClosed, let socket else {
       localNetwork.value.close(moved.descriptor)
       return

@@ -16,7 +16,7 @@ protocol CarriedConnection: AnyObject {
 /// once. So a busy loop is relieved of all system calls for its clients. A quiet one answers without the way through other threads, and so does
 /// one on a machine without a free processor.
 package final class IOThreads {
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let count: Int
   private var threads: [IOThread] = []
   private lazy var wake = Wake()

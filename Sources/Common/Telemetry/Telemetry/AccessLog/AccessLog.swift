@@ -8,7 +8,7 @@ import EtcdTransport
 ///
 /// The lines hold no value, password or token. So they also leave out the query, where v2 clients send values.
 package final class AccessLog {
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private let format: AccessLogEntry.Format
   private let writer: LineWriter
   private let log: Log

@@ -46,7 +46,7 @@ extension AccessLogEntry {
     upstream = exchange.report.upstream
     let subject = RequestSubject(path: path, isGRPC: exchange.isGRPC, bodyStart: exchange.report.bodyStart)
     switch subject {
-    case .key(let key): keyPrefix = Self.shown(key[..<key.withUnsafeBytes { Key.prefixLength($0) }])
+    case .key(let key): keyPrefix = Self.shown(key[..<key.withSpan { Key.prefixLength($0) }])
     case .user(let name): user = name
     case nil: break
     }

@@ -33,10 +33,11 @@ enum RequestSubject: Equatable {
   private static func ofCall(_ path: String, _ body: Bytes) -> RequestSubject? {
     // Five bytes precede the message. The first one is set if it is compressed.
     guard body.count > 5, body[0] == 0 else { return nil }
-    return body.withUnsafeBytes { bytes in
-      let message = UnsafeRawBufferPointer(rebasing: bytes[5...])
+    return body.withSpan { bytes in
+      let message = bytes.extracting(5...)
       if path == "/etcdserverpb.Auth/Authenticate" {
-        return field([1], of: message).map { .user(String(utf8: $0)) }
+        guard let name = field(1, of: message) else { return nil }
+        return .user(String(utf8: name))
       }
       for numbers in keyPaths[path] ?? [] {
         if let key = field(numbers, of: message) { return .key(Bytes(key)) }
@@ -46,8 +47,8 @@ enum RequestSubject: Equatable {
   }
 
   /// The innermost field. The message may be cut off anywhere.
-  private static func field(_ numbers: [UInt32], of message: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer?
-  {
+  @_lifetime(copy message)
+  private static func field(_ numbers: [UInt32], of message: ByteSpan) -> ByteSpan? {
     var content = message
     for number in numbers {
       guard let inner = field(number, of: content) else { return nil }
@@ -56,7 +57,8 @@ enum RequestSubject: Equatable {
     return content
   }
 
-  private static func field(_ number: UInt32, of message: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
+  @_lifetime(copy message)
+  private static func field(_ number: UInt32, of message: ByteSpan) -> ByteSpan? {
     var reader = WireReader(message)
     do throws(DecodeError) {
       while true {
@@ -66,8 +68,8 @@ enum RequestSubject: Equatable {
         try reader.skip(tag)
       }
       let length = try reader.varint()
-      let rest = message.suffix(reader.remaining)
-      return UnsafeRawBufferPointer(rebasing: rest.prefix(Int(clamping: length)))
+      let rest = message.extracting(last: reader.remaining)
+      return rest.prefix(Int(clamping: length))
     } catch { return nil }
   }
 
@@ -88,7 +90,7 @@ enum RequestSubject: Equatable {
 
   /// The text after the first occurrence of a member's name.
   private static func text(_ name: StaticString, in body: Bytes) -> ArraySlice<UInt8>? {
-    guard let found = body.firstRange(of: name.raw) else { return nil }
+    guard let found = body.firstRange(of: Bytes(name.raw)) else { return nil }
     let rest = body[found.upperBound...].drop { $0 == 0x3A || $0 == 0x20 }
     guard rest.first == 0x22 else { return nil }
     return rest.dropFirst().prefix { $0 != 0x22 }

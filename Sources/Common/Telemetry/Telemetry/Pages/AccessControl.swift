@@ -42,7 +42,7 @@ package struct AccessControl: Sendable {
   package static func isBrowser(_ exchange: Exchange) -> Bool {
     let headers = exchange.headers
     if headers.contains("origin") || headers.contains("sec-fetch-site") { return true }
-    return headers.withValue("user-agent") { $0.starts(with: "Mozilla/".utf8) } ?? false
+    return headers.withValue("user-agent") { $0.starts(with: "Mozilla/") } ?? false
   }
 
   /// The value of `Access-Control-Allow-Origin`; nil if the origin may not use the pages.

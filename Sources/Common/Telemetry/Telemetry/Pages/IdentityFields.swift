@@ -26,9 +26,9 @@ extension HeaderList {
   package var claimedUser: String? {
     guard let index = index(of: IdentityFields.claim) else { return nil }
     return withValue(at: index) { value -> String? in
-      let scheme = IdentityFields.userScheme.utf8
+      let scheme = IdentityFields.userScheme.bytes
       guard value.starts(with: scheme) else { return nil }
-      return String(utf8: PercentEncoding.decoded(value.dropFirst(scheme.count)) ?? [])
+      return String(utf8: PercentEncoding.decoded(Bytes(value).dropFirst(scheme.count)) ?? [])
     }
   }
 }

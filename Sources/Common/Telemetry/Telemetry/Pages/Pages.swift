@@ -67,7 +67,7 @@ package final class Pages: ExchangeHandler {
     return handlers.count
   }
 
-  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  package func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     if let handler = handler(of: exchange) { return handler.requestBody(exchange, bytes) }
     exchange.consumed(bytes.count)
     guard let gathering = exchange.userData as? Gathering else { return }

@@ -9,7 +9,7 @@ import EtcdPlatform
 /// As Go: net/http/pprof. The CPU profile has pprof's older format, which `pprof`, `google-pprof` and `go tool pprof` read. Pages
 /// that need Go's runtime reply with an explanation.
 package final class ProfilePages {
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   private var profile: CPUProfile?
   private var dump: ThreadDump?
 
@@ -130,26 +130,5 @@ package final class ProfilePages {
       if let name = CodePlace(address)?.symbol { text += "0x\(String(address, radix: 16)) \(name)\n" }
     }
     PlainText.reply(request.exchange, 200, text)
-  }
-}
-
-/// The position of an address in the program, as far as the loader knows it.
-struct CodePlace {
-  let module: String
-  let offset: UInt64
-  let symbol: String?
-
-  init?(_ address: UInt64) {
-    var place = cshim_place()
-    guard cshim_find_place(address, &place) == 1, let module = place.module else { return nil }
-    self.module = String(cString: module)
-    offset = place.offset
-    symbol = place.symbol.map { String(cString: $0) }
-  }
-
-  /// `etcd+0x1234 name`.
-  var text: String {
-    let file = module.split(separator: "/").last ?? ""
-    return "\(file)+0x\(String(offset, radix: 16))" + (symbol.map { " " + $0 } ?? "")
   }
 }

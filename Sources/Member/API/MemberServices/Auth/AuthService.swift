@@ -31,7 +31,7 @@ final class AuthService: Service {
     log = member.log
   }
 
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
     case "Authenticate": try AuthenticateCall(self, call, decode(AuthenticateRequest.self, message)).begin()
     case "AuthStatus": try authStatus(call)
@@ -41,7 +41,7 @@ final class AuthService: Service {
     }
   }
 
-  private func body(_ bytes: UnsafeRawBufferPointer, _ call: ServerCall) throws(RPCStatus)
+  private func body(_ bytes: ByteSpan, _ call: ServerCall) throws(RPCStatus)
     -> InternalRaftRequest.Body
   {
     switch call.method.name {

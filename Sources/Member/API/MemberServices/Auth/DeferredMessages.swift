@@ -21,7 +21,7 @@ final class DeferredMessages: MessageDeferral {
     status = member.status
   }
 
-  func deferUntilUsersAreCurrent(_ message: UnsafeRawBufferPointer, _ call: ServerCall) -> Bool {
+  func deferUntilUsersAreCurrent(_ message: ByteSpan, _ call: ServerCall) -> Bool {
     guard status.mayLag(behind: call), isAdministrative[call.method.id] || hasFutureToken(call) else {
       return false
     }
@@ -29,7 +29,7 @@ final class DeferredMessages: MessageDeferral {
     return true
   }
 
-  func retryWhenCaughtUp(_ message: UnsafeRawBufferPointer, _ call: ServerCall, after refusal: RPCStatus)
+  func retryWhenCaughtUp(_ message: ByteSpan, _ call: ServerCall, after refusal: RPCStatus)
     -> Bool
   {
     // The size of a transaction includes the keys that it compares and reads.
@@ -42,7 +42,7 @@ final class DeferredMessages: MessageDeferral {
   }
 
   /// - Parameter fallback: the error for the client if no read index can be had, instead of the reason for that.
-  private func wait(_ message: UnsafeRawBufferPointer, _ call: ServerCall, fallback: RPCStatus? = nil) {
+  private func wait(_ message: ByteSpan, _ call: ServerCall, fallback: RPCStatus? = nil) {
     let count: Int = call.pause(at: message)
     proposer.awaitReadIndex { failure in
       if let failure { call.refuse(fallback ?? failure) } else { call.resume(confirmed: count) }

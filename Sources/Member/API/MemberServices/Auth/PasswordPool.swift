@@ -156,7 +156,7 @@ final class PasswordPool {
   }
 
   private func check(_ password: String, _ hash: Bytes) -> Check {
-    Check(hash: hash, digest: (secret + Passwords.significant(password)).withUnsafeBytes { Digest256.of($0) })
+    Check(hash: hash, digest: (secret + Passwords.significant(password)).withSpan { Digest256.of($0) })
   }
 
   // MARK: Threads

@@ -1,5 +1,5 @@
-import CEtcdCrypt
 import EtcdBase
+import EtcdCrypt
 import EtcdTLS
 import EtcdWire
 
@@ -7,18 +7,13 @@ import EtcdWire
 /// only exception is a clear-text password that a member of 3.4 wrote into the Raft log.
 package enum Passwords {
   private static let longest = 72
-  /// The size of `crypt_data`, which Swift imports without its largest part.
-  private static let workBytes = 32_768
 
   /// - Parameter cost: the binary logarithm of the work, 4 to 31.
   package static func hash(_ password: String, cost: Int) throws(RPCStatus) -> Bytes {
     let bytes = Array(password.utf8)
     if bytes.count > longest { throw .passwordTooLong }
     if bytes.contains(0) { throw .passwordHoldsZero }
-    var salt = [CChar](repeating: 0, count: Int(CRYPT_GENSALT_OUTPUT_SIZE))
-    let entropy = secureRandomBytes(16).map { CChar(truncatingIfNeeded: $0) }
-    guard crypt_gensalt_rn("$2b$", UInt(cost), entropy, Int32(entropy.count), &salt, Int32(salt.count)) != nil,
-      let hash = crypt(bytes, salt.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
+    guard let salt = bcryptSetting(cost: cost, entropy: secureRandomBytes(16)), let hash = bcrypt(bytes, salt)
     else { throw .unmapped("auth: the password cannot be hashed") }
     return "$2a$".bytes + hash.dropFirst(4)
   }
@@ -34,27 +29,13 @@ package enum Passwords {
       return false
     }
     // Go's 2a is libcrypt's 2b. libcrypt's 2a works around a bug that Go never had.
-    guard let own = crypt(bytes, "$2b$".bytes + hash.dropFirst(4)), own.count == hash.count
+    guard let own = bcrypt(bytes, "$2b$".bytes + hash.dropFirst(4)), own.count == hash.count
     else {
       return false
     }
     var difference: UInt8 = 0
     for index in 4..<hash.count { difference |= own[index] ^ hash[index] }
     return difference == 0
-  }
-
-  private static func crypt(_ password: some Sequence<UInt8>, _ setting: Bytes) -> Bytes? {
-    let size = workBytes
-    let memory = UnsafeMutableRawPointer.allocate(byteCount: size, alignment: 16)
-    memory.initializeMemory(as: UInt8.self, repeating: 0, count: size)
-    defer {
-      memory.initializeMemory(as: UInt8.self, repeating: 0, count: size)
-      memory.deallocate()
-    }
-    let phrase = password.map { CChar(truncatingIfNeeded: $0) } + [0]
-    let text = setting.map { CChar(truncatingIfNeeded: $0) } + [0]
-    guard let hash = crypt_rn(phrase, text, memory, Int32(size)) else { return nil }
-    return Bytes(UnsafeRawBufferPointer(start: hash, count: 60))
   }
 }
 

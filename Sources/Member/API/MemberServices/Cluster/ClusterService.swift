@@ -28,7 +28,7 @@ final class ClusterService: Service {
     loop = member.loop
   }
 
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     // As etcd 3.4.45: every user may list the members, only root may change them. See server.go,
     // checkMembershipOperationPermission.
     if call.method.name == "MemberList" {

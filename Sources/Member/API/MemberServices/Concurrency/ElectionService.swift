@@ -19,7 +19,7 @@ final class ElectionService: Service {
     self.dispatcher = dispatcher
   }
 
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
     case "Campaign":
       let request = try decode(CampaignRequest.self, message)

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdInterfaces
 import EtcdMVCC
 import EtcdServices
@@ -15,7 +16,7 @@ final class LockService: Service {
     self.dispatcher = dispatcher
   }
 
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
     case "Lock":
       let request = try decode(LockRequest.self, message)

@@ -45,7 +45,7 @@ final class LeaseService: Service {
 
   private var lessor: Lessor { stateMachine.lessor }
 
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
     case "LeaseGrant": try grant(decode(LeaseGrantRequest.self, message), call)
     case "LeaseRevoke": try revoke(decode(LeaseRevokeRequest.self, message), call)
@@ -137,7 +137,7 @@ final class LeaseService: Service {
         try lease.checkKeys(readableBy: user, auth)
       }
     } catch { return call.fail(error) }
-    lease.response(status.header()).withUnsafeBytes { call.reply(encoded: $0) }
+    lease.response(status.header()).withSpan { call.reply(encoded: $0) }
   }
 
   // MARK: Lists
@@ -167,7 +167,7 @@ final class LeaseService: Service {
       let (list, header) = (lessor.leaseList, status.header())
       return { LeaseLeasesResponse(list, ids, header).encoded() }
     } _: { reply in
-      reply.withUnsafeBytes { call.reply(encoded: $0) }
+      reply.withSpan { call.reply(encoded: $0) }
     }
   }
 }

@@ -58,7 +58,7 @@ final class MaintenanceService: Service {
     log = member.log.named("etcdserver/api/v3rpc")
   }
 
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     try authorize(call)
     switch call.method.name {
     case "Status": status(call)
@@ -133,7 +133,7 @@ final class MaintenanceService: Service {
         return { HashResponse(header: header, hash: StoreHash.maintenance(view.value)).encoded() }
       } _: { reply in
         self.metrics.hash.observe(self.loop.now - began)
-        reply.withUnsafeBytes { call.reply(encoded: $0) }
+        reply.withSpan { call.reply(encoded: $0) }
       }
     }
   }

@@ -29,7 +29,7 @@ package final class LedgerEndpoint: ExchangeHandler {
     exchange.userData = Upload(route)
   }
 
-  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  package func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     guard let upload = exchange.userData as? Upload else { return exchange.consumed(bytes.count) }
     do throws(GRPC.Fault) {
       try upload.deframer.receive(bytes) {
@@ -50,7 +50,7 @@ package final class LedgerEndpoint: ExchangeHandler {
   package func requestCancelled(_ exchange: Exchange) { exchange.userData = nil }
   package func exchangeDrained(_ exchange: Exchange) {}
 
-  private func serve(_ route: LedgerRoute, _ message: UnsafeRawBufferPointer, _ exchange: Exchange) {
+  private func serve(_ route: LedgerRoute, _ message: ByteSpan, _ exchange: Exchange) {
     let size = message.count
     guard open.requests < Limits.Ledger.openRequests, open.bytes + size <= Limits.Ledger.openBytes else {
       return fail(exchange, RPCStatus(.unavailable, RPCStatus.tooManyRequests.message))

@@ -10,7 +10,7 @@ enum LedgerRequest {
 
   static let malformed: RPCStatus = RPCStatus(.invalidArgument, "etcdserver: malformed request about tenants")
 
-  init(_ route: LedgerRoute, _ message: UnsafeRawBufferPointer) throws(RPCStatus) {
+  init(_ route: LedgerRoute, _ message: ByteSpan) throws(RPCStatus) {
     var reader = WireReader(message)
     do {
       switch route {
@@ -31,6 +31,7 @@ enum LedgerRequest {
 }
 
 extension WireReader {
+  @_lifetime(self: copy self)
   fileprivate mutating func list<Item>(of name: String, limit: Int, _ item: (inout WireReader) throws -> Item)
     throws -> [Item]
   {

@@ -41,9 +41,9 @@ struct PrefixAccounts {
   }
 
   /// The account with the longest prefix of `key`. It is the last one that sorts before the key, or encloses that one.
-  mutating func innermost(of key: UnsafeRawBufferPointer) -> PrefixAccount? {
+  mutating func innermost(of key: ByteSpan) -> PrefixAccount? {
     if sorted.isEmpty { sort() }
-    let end = sorted.lowerBound { $0.prefix.withUnsafeBytes { compareBytes($0, key) <= 0 } }
+    let end = sorted.lowerBound { $0.prefix.withSpan { compareBytes($0, key) <= 0 } }
     return end == 0 ? nil : Self.enclosing(key, from: sorted[end - 1])
   }
 
@@ -51,12 +51,12 @@ struct PrefixAccounts {
     sorted = byPrefix.values.sorted { compareBytes($0.prefix, $1.prefix) < 0 }
     var previous: PrefixAccount?
     for account in sorted {
-      account.parent = account.prefix.withUnsafeBytes { Self.enclosing($0, from: previous) }
+      account.parent = account.prefix.withSpan { Self.enclosing($0, from: previous) }
       previous = account
     }
   }
 
-  private static func enclosing(_ key: UnsafeRawBufferPointer, from first: PrefixAccount?) -> PrefixAccount? {
+  private static func enclosing(_ key: ByteSpan, from first: PrefixAccount?) -> PrefixAccount? {
     var next = first
     while let account = next, !key.starts(with: account.prefix) { next = account.parent }
     return next

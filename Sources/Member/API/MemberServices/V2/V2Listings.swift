@@ -108,10 +108,10 @@ final class V2Listings {
   private func sendMore(_ transfer: Transfer) {
     let call = transfer.call
     transfers.removeAll { $0 === transfer }
-    transfer.listing.text.withUnsafeBytes { text in
+    transfer.listing.text.withSpan { text in
       while transfer.sentBytes < text.count, call.exchange.canSend {
         let end = min(text.count, transfer.sentBytes + Limits.Range.stepBytes)
-        call.send(UnsafeRawBufferPointer(rebasing: text[transfer.sentBytes..<end]))
+        call.send(text.extracting(transfer.sentBytes..<end))
         transfer.sentBytes = end
       }
     }

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdHTTP
 import EtcdServices
 import EtcdTelemetry
@@ -35,7 +36,7 @@ final class V2Page: ExchangeHandler {
     exchange.userData = V2Call(exchange, target, path: rewrite(target.text))
   }
 
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     guard let call = exchange.userData as? V2Call else { return exchange.consumed(bytes.count) }
     if call.body.count + bytes.count <= bodyLimit, call.surplus == 0 {
       call.body.append(contentsOf: bytes)

@@ -158,7 +158,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
       exchange.timeoutText
       ?? (exchange.isHTTP2 ? nil : exchange.headers.withValue("grpc-timeout") { Bytes($0) })
     guard let sent else { return .none }
-    guard let span = sent.withUnsafeBytes({ GRPC.timeout($0) }) else { return .malformed(String(utf8: sent)) }
+    guard let span = sent.withSpan({ GRPC.timeout($0) }) else { return .malformed(String(utf8: sent)) }
     // Not `loop.now`, which may be long past: clientv3 resends even a write that gets DEADLINE_EXCEEDED before its own deadline.
     return span.nanoseconds > Limits.Request.deadlineTime.nanoseconds ? .none : .until(loop.clock + span)
   }
@@ -232,7 +232,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     return call
   }
 
-  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  package func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     guard let call = exchange.userData as? ServerCall else { return pages.requestBody(exchange, bytes) }
     guard !call.isFinished else { return exchange.consumed(bytes.count) }
     if let json = call.json {
@@ -272,7 +272,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     end(call, .bodyStalled)
   }
 
-  func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
+  func dispatch(_ message: ByteSpan, _ call: ServerCall) {
     guard !call.isFinished else { return }
     if call.didReceiveMessage {
       guard call.method.kind.streamsRequests else { return }
@@ -287,7 +287,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     if let waiting = call.deferred { call.enqueue(message, in: waiting) } else { deliver(message, call) }
   }
 
-  func deliver(_ message: UnsafeRawBufferPointer, _ call: ServerCall) {
+  func deliver(_ message: ByteSpan, _ call: ServerCall) {
     if rights?.users.hasRoot == true, deferral?.deferUntilUsersAreCurrent(message, call) == true { return }
     do throws(RPCStatus) { try call.service.receive(message, for: call) } catch {
       if deferral?.retryWhenCaughtUp(message, call, after: error) != true { refuse(call, error) }

@@ -9,7 +9,7 @@ extension CallTrace {
   /// Begins the span of one request. Decoding a sampled request twice keeps tracing out of the services, and makes this file the only
   /// place where a request's fields enter a span.
   @inline(never)
-  func received(_ message: UnsafeRawBufferPointer, _ method: EtcdWire.Method) {
+  func received(_ message: ByteSpan, _ method: EtcdWire.Method) {
     func begin<Request: WireMessage>(
       _ name: String, _ type: Request.Type, _ describe: (TraceSpan, Request) -> Void
     ) {

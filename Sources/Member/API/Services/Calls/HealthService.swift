@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdWire
 
 /// grpc.health.v1. As etcd 3.5: etcdserver/api/v3rpc/health.go, which uses grpc-go's server.
@@ -21,7 +22,7 @@ package final class HealthService: Service {
 
   private var reply: HealthCheckResponse { HealthCheckResponse(status: isServing ? .serving : .notServing) }
 
-  package func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  package func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     if call.method.name == "List" {
       return call.reply(HealthListResponse(statuses: [ServiceHealth(health: reply)]))
     }

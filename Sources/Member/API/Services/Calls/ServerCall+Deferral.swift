@@ -12,7 +12,7 @@ final class DeferredRequests {
 
 extension ServerCall {
   /// Puts back the message that is being delivered, until `resume`. Returns the number of messages that are waiting now.
-  package func pause(at message: UnsafeRawBufferPointer) -> Int {
+  package func pause(at message: ByteSpan) -> Int {
     let requests: DeferredRequests = deferred ?? DeferredRequests()
     deferred = requests
     requests.isWaiting = true
@@ -30,14 +30,14 @@ extension ServerCall {
       count(message.count, sign: -1)
       isConfirmed = left > 0
       left -= 1
-      message.withUnsafeBytes { owner.deliver($0, self) }
+      message.withSpan { owner.deliver($0, self) }
     }
     if method.kind.streamsRequests { isConfirmed = false }
     guard !isFinished, !requests.isWaiting, deferred.take()?.hasEnded == true else { return }
     service.requestsEnded(self)
   }
 
-  func enqueue(_ message: UnsafeRawBufferPointer, in requests: DeferredRequests) {
+  func enqueue(_ message: ByteSpan, in requests: DeferredRequests) {
     requests.messages.append(Bytes(message))
     count(message.count, sign: 1)
   }

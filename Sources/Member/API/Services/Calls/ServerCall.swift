@@ -42,8 +42,8 @@ package final class ServerCall: Listed {
   package private(set) var isFinished = false
   /// The linearizable read that it waits for.
   package var query: ReadQuery?
-  /// Replies when the call's write is applied or its read may be served. Not counted: it outlives all calls.
-  package unowned(unsafe) var responder: Responder?
+  /// Replies when the call's write is applied or its read may be served. It outlives all calls.
+  package unowned var responder: Responder?
   /// Nil on a member.
   package var context: (any CallContext)?
   /// Nil unless the call is sampled.
@@ -96,17 +96,13 @@ package final class ServerCall: Listed {
   package func reply(byteCount: Int, _ write: (inout WireWriter) -> Void) {
     guard !isFinished else { return }
     if byteCount > Limits.Request.replyBytes { return fail(.sendTooLarge(byteCount)) }
-    if json != nil { return Bytes(encoding: byteCount, write).withUnsafeBytes { reply(encoded: $0) } }
-    exchange.replyUnary(count: byteCount) { memory in
-      var writer = WireWriter(memory)
-      write(&writer)
-      writer.finish()
-    }
+    if json != nil { return Bytes(encoding: byteCount, write).withSpan { reply(encoded: $0) } }
+    exchange.replyUnary(count: byteCount, write)
     didFinish(.ok, sent: byteCount)
   }
 
   /// Replies with an encoded message.
-  package func reply(encoded message: UnsafeRawBufferPointer) {
+  package func reply(encoded message: ByteSpan) {
     guard !isFinished else { return }
     if let json {
       do throws(DecodeError) { try json.reply(message, for: self) } catch { return failToTranscode(error) }
@@ -119,8 +115,8 @@ package final class ServerCall: Listed {
   /// Replies with a `RangeResponse` that follows `GRPC.prefixBytes` spare bytes. It may take the buffer's memory.
   func reply(range buffer: inout ByteWriter) {
     guard !isFinished, json == nil, method.kind == .unary else {
-      return buffer.withUnsafeBytes {
-        let message = UnsafeRawBufferPointer(rebasing: $0[GRPC.prefixBytes...])
+      return buffer.withSpan {
+        let message = $0.extracting(GRPC.prefixBytes...)
         method.kind == .unary ? reply(encoded: message) : reply(onlyChunk: message)
       }
     }
@@ -145,7 +141,7 @@ package final class ServerCall: Listed {
     var piece = ByteWriter()
     try encode(&piece)
     do throws(DecodeError) {
-      try piece.withUnsafeBytes { bytes throws(DecodeError) in try json.sendPiece(bytes, for: self) }
+      try piece.withSpan { bytes throws(DecodeError) in try json.sendPiece(bytes, for: self) }
     } catch { failToTranscode(error) }
   }
 
@@ -165,19 +161,13 @@ package final class ServerCall: Listed {
   /// Sends one message of `byteCount` bytes that `write` encodes in place.
   package func send(byteCount: Int, _ write: (inout WireWriter) -> Void) {
     guard !isFinished else { return }
-    if json != nil { return Bytes(encoding: byteCount, write).withUnsafeBytes { send(encoded: $0) } }
-    exchange.sendMessage { output in
-      output.append(count: byteCount) { memory in
-        var writer = WireWriter(memory)
-        write(&writer)
-        writer.finish()
-      }
-    }
+    if json != nil { return Bytes(encoding: byteCount, write).withSpan { send(encoded: $0) } }
+    exchange.sendMessage { $0.append(count: byteCount, write) }
     owner.sent(self, bytes: byteCount)
   }
 
   /// Sends one encoded message of a stream.
-  package func send(encoded message: UnsafeRawBufferPointer) {
+  package func send(encoded message: ByteSpan) {
     guard !isFinished else { return }
     if let json {
       do throws(DecodeError) { try json.send(message, for: self) } catch { return failToTranscode(error) }
@@ -254,9 +244,9 @@ protocol CallOwner: AnyObject {
   var loop: EventLoop { get }
   var certificateUsers: CertificateUsers { get }
   /// Counts a request message that has arrived, and delivers it unless earlier ones are waiting.
-  func dispatch(_ message: UnsafeRawBufferPointer, _ call: ServerCall)
+  func dispatch(_ message: ByteSpan, _ call: ServerCall)
   /// Delivers one request message to the call's service.
-  func deliver(_ message: UnsafeRawBufferPointer, _ call: ServerCall)
+  func deliver(_ message: ByteSpan, _ call: ServerCall)
   func refuse(_ call: ServerCall, _ status: RPCStatus)
   /// Lets the client send `count` more bytes, unless they belong to a message that is not complete.
   func returnWindow(_ call: ServerCall, _ count: Int)

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdWire
 
 /// One gRPC service. Its calls come from gRPC clients and through the JSON gateway.
@@ -5,7 +6,7 @@ package protocol Service: AnyObject {
   /// The service's name on the wire: `etcdserverpb.KV`.
   static var name: String { get }
   /// Handles the request of a unary call, or one message of a stream. The bytes are valid during the call only.
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus)
+  func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus)
   /// The client has sent its last message.
   func requestsEnded(_ call: ServerCall)
   /// The client cancelled the call, or its deadline passed.
@@ -20,7 +21,7 @@ extension Service {
   package func drained(_ call: ServerCall) {}
 
   /// Decodes a request; bytes that are no such message get grpc-go's error.
-  package func decode<Request: WireMessage>(_ type: Request.Type, _ bytes: UnsafeRawBufferPointer)
+  package func decode<Request: WireMessage>(_ type: Request.Type, _ bytes: ByteSpan)
     throws(RPCStatus)
     -> Request
   {
@@ -33,7 +34,7 @@ extension Service {
 /// Stands for a service that this server does not have, so that the gateway refuses as gRPC does.
 final class UnknownService: Service {
   static let name = ""
-  func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     throw .unknownService(call.method.service)
   }
 }

@@ -136,7 +136,7 @@ package final class Gateway {
   /// The path has no method. The handshake is done, so the error is a message. As grpc-websocket-proxy.
   func endUnknownSocket(_ exchange: Exchange) {
     exchange.send { output in
-      "Not Found".bytes.withUnsafeBytes { WebSocket.append(.text, $0, to: &output) }
+      "Not Found".bytes.withSpan { WebSocket.append(.text, $0, to: &output) }
       WebSocket.appendClose(.normal, to: &output)
     }
     exchange.finish()

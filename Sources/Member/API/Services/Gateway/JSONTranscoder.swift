@@ -46,7 +46,7 @@ final class JSONTranscoder {
   // MARK: Requests
 
   /// Handles bytes of the request's body.
-  func receive(_ bytes: UnsafeRawBufferPointer, for call: ServerCall) {
+  func receive(_ bytes: ByteSpan, for call: ServerCall) {
     guard isSocket else { return receiveValues(bytes, call) }
     // The reader is a local variable while it runs, since its events may end the call, which uses `frames`.
     var reader = WebSocketReader()
@@ -62,16 +62,16 @@ final class JSONTranscoder {
   private func handle(_ event: WebSocketReader.Event, _ call: ServerCall) {
     switch event {
     case .data(let piece): receiveValues(piece, call)
-    case .messageEnd: lineEnd.withUnsafeBytes { receiveValues($0, call) }
+    case .messageEnd: lineEnd.withSpan { receiveValues($0, call) }
     case .ping(let content):
       // No reply to a client that sends pings and does not read.
       guard !call.isFinished, call.exchange.canSend else { return }
-      content.withUnsafeBytes { frame(.pong, $0, call) }
+      content.withSpan { frame(.pong, $0, call) }
     case .close(let code): end(call, code ?? .normal)
     }
   }
 
-  private func receiveValues(_ bytes: UnsafeRawBufferPointer, _ call: ServerCall) {
+  private func receiveValues(_ bytes: ByteSpan, _ call: ServerCall) {
     if let count = oversizeBytes { oversizeBytes = count + bytes.count }
     guard !ignoresInput, !call.isFinished else { return }
     do throws(JSONSplitter.Fault) {
@@ -80,7 +80,7 @@ final class JSONTranscoder {
   }
 
   /// Dispatches one request; true while further ones may follow.
-  private func dispatch(_ value: UnsafeRawBufferPointer, _ call: ServerCall) -> Bool {
+  private func dispatch(_ value: ByteSpan, _ call: ServerCall) -> Bool {
     let request: Bytes
     do throws(JSONMappingError) { request = try call.method.request(json: value) } catch {
       refuseInvalid(error.description, call)
@@ -91,7 +91,7 @@ final class JSONTranscoder {
       call.fail(.messageTooLarge(request.count, limit: gateway.messageLimit))
       return false
     }
-    request.withUnsafeBytes { call.owner.dispatch($0, call) }
+    request.withSpan { call.owner.dispatch($0, call) }
     if !call.method.kind.streamsRequests { ignoresInput = true }
     return !ignoresInput && !call.isFinished
   }
@@ -109,7 +109,7 @@ final class JSONTranscoder {
       call.endRequests()
     } else {
       // An empty body is an empty request.
-      call.owner.dispatch(UnsafeRawBufferPointer(start: nil, count: 0), call)
+      call.owner.dispatch(ByteSpan(), call)
     }
   }
 
@@ -142,7 +142,7 @@ final class JSONTranscoder {
   // MARK: Replies
 
   /// Replies to a unary call with an encoded message.
-  func reply(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(DecodeError) {
+  func reply(_ message: ByteSpan, for call: ServerCall) throws(DecodeError) {
     if let collector {
       try collector.receive(message)
       return collector.onEnd(nil)
@@ -158,7 +158,7 @@ final class JSONTranscoder {
   }
 
   /// Sends one encoded message of a stream.
-  func send(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(DecodeError) {
+  func send(_ message: ByteSpan, for call: ServerCall) throws(DecodeError) {
     if let collector { return try collector.receive(message) }
     let method = call.method
     guard backlog.isEmpty, message.count <= Limits.Watch.printedBytes else {
@@ -182,9 +182,9 @@ final class JSONTranscoder {
   func sendBacklog(byteCount: Int, for call: ServerCall) throws(DecodeError) {
     var left: Int = byteCount
     while left > 0, let rest: ArraySlice<UInt8> = backlog.first {
-      let length: Int = try rest.span.bytes.withUnsafeBytes { bytes throws(DecodeError) in
+      let length: Int = try rest.withSpan { bytes throws(DecodeError) in
         let length: Int = try ReplyTranscription.pieceLength(of: bytes, atLeast: left)
-        try sendPiece(UnsafeRawBufferPointer(rebasing: bytes[..<length]), before: "{\"result\":", for: call)
+        try sendPiece(bytes.extracting(..<length), before: "{\"result\":", for: call)
         return length
       }
       left -= length
@@ -196,7 +196,7 @@ final class JSONTranscoder {
   }
 
   /// Sends one piece of an encoded reply. `before` precedes the first one.
-  func sendPiece(_ piece: UnsafeRawBufferPointer, before: StaticString = "", for call: ServerCall)
+  func sendPiece(_ piece: ByteSpan, before: StaticString = "", for call: ServerCall)
     throws(DecodeError)
   {
     if let collector { return try collector.receive(piece) }
@@ -281,7 +281,7 @@ final class JSONTranscoder {
   }
 
   private func frame(
-    _ opcode: WebSocket.Opcode, _ payload: UnsafeRawBufferPointer, isFinal: Bool = true, _ call: ServerCall
+    _ opcode: WebSocket.Opcode, _ payload: ByteSpan, isFinal: Bool = true, _ call: ServerCall
   ) {
     call.exchange.send { WebSocket.append(opcode, payload, isFinal: isFinal, to: &$0) }
   }
@@ -293,7 +293,7 @@ final class JSONTranscoder {
   ) throws(E) {
     var text = ByteWriter()
     try write(&text)
-    text.withUnsafeBytes { frame(opcode, $0, isFinal: isFinal, call) }
+    text.withSpan { frame(opcode, $0, isFinal: isFinal, call) }
   }
 }
 

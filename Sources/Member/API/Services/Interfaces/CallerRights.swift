@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdStateMachine
 import EtcdWire
 
@@ -34,9 +35,9 @@ package protocol RightsChecks: AnyObject {
 /// Holds request messages back until this server has applied everything that was committed when they arrived.
 package protocol MessageDeferral: AnyObject {
   /// Defers a message whose caller cannot be judged by outdated users; true if it did. Used only while `AuthStore.hasRoot`.
-  func deferUntilUsersAreCurrent(_ message: UnsafeRawBufferPointer, _ call: ServerCall) -> Bool
+  func deferUntilUsersAreCurrent(_ message: ByteSpan, _ call: ServerCall) -> Bool
   /// Defers a message whose refusal may be due to outdated state; true if it did.
   func retryWhenCaughtUp(
-    _ message: UnsafeRawBufferPointer, _ call: ServerCall, after refusal: RPCStatus
+    _ message: ByteSpan, _ call: ServerCall, after refusal: RPCStatus
   ) -> Bool
 }

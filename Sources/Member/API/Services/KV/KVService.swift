@@ -37,7 +37,7 @@ package final class KVService: Service {
     self.limits = limits
   }
 
-  package func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  package func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
     case "Range": try range(decode(RangeRequest.self, message), call)
     case "Put": try put(decode(PutRequest.self, message), call)
@@ -102,7 +102,7 @@ package final class KVService: Service {
   {
     try rights?.enforced?.requireRights(to: body, call)
     return responder.waitsForDisk(body, call) {
-      request.encoded().withUnsafeBytes { call.owner.deliver($0, call) }
+      request.encoded().withSpan { call.owner.deliver($0, call) }
     }
   }
 

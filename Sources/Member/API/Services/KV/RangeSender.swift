@@ -123,7 +123,7 @@ final class RangeSender: ResponseSender {
 
 extension ServerCall {
   /// Answers `RangeStream` with a `RangeResponse` that is encoded already.
-  func reply(onlyChunk response: UnsafeRawBufferPointer) {
+  func reply(onlyChunk response: ByteSpan) {
     _ = sendChunk { output in
       output.append(response)
       return 0

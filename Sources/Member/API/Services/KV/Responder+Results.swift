@@ -44,7 +44,7 @@ extension Responder {
     let head: TxnResponse = TxnResponse(header: response.header, succeeded: response.succeeded)
     call.reply(byteCount: head.encodedSize + repeated.count * response.responses.count) { writer in
       head.encode(to: &writer)
-      repeated.withUnsafeBytes { for _ in response.responses.indices { writer.raw($0) } }
+      repeated.withSpan { for _ in response.responses.indices { writer.raw($0) } }
     }
   }
 

@@ -62,7 +62,9 @@ package final class Responder {
       return try scheduler.begin(range, call)
     }
     scratch.removeAll(keeping: Limits.Request.reusedReplyBytes)
-    _ = scratch.appendUninitialized(GRPC.prefixBytes)
+    // The place for the prefix of the gRPC message.
+    scratch.append(0)
+    scratch.append(bigEndian: UInt32(0))
     let damagedReads: Int = store.damagedReads
     let isWhole = try store.appendRangeResponse(
       range, header: status.header(), byteLimit: replyBytes(call), wait: spareWait,

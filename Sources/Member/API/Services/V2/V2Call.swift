@@ -122,7 +122,7 @@ package final class V2Call {
     exchange.send(line)
   }
 
-  package func send(_ piece: UnsafeRawBufferPointer) {
+  package func send(_ piece: ByteSpan) {
     guard !isOver else { return }
     exchange.send(piece)
   }

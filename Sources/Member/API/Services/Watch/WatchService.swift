@@ -49,7 +49,7 @@ package final class WatchService: Service {
     self.readIndex = readIndex
   }
 
-  package func receive(_ message: UnsafeRawBufferPointer, for call: ServerCall) throws(RPCStatus) {
+  package func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     let request = try decode(WatchRequest.self, message)
     let stream = openStream(call)
     switch request.requestUnion {

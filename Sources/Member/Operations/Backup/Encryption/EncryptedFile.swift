@@ -33,7 +33,7 @@ package struct EncryptedFile {
 
   /// Begins a new file.
   init(writing path: String, key: BackupKey) {
-    let folder: Bytes = parentPath(of: path).bytes.withUnsafeBytes { Digest256.of($0) }
+    let folder: Bytes = parentPath(of: path).bytes.withSpan { Digest256.of($0) }
     let start: Bytes = Self.magic + [Self.version] + key.id + folder.prefix(Self.originRange.count)
     self.init(header: start + secureRandomBytes(Self.headerBytes - start.count), path: path, key: key)
   }
@@ -70,6 +70,6 @@ package struct EncryptedFile {
 
   private mutating func nextNonce(isLast: Bool) -> Bytes {
     defer { chunkNumber += 1 }
-    return withUnsafeBytes(of: chunkNumber.bigEndian) { Bytes($0) } + [0, 0, 0, isLast ? 1 : 0]
+    return Bytes(bigEndian: chunkNumber) + [0, 0, 0, isLast ? 1 : 0]
   }
 }

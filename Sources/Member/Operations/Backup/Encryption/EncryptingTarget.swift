@@ -62,8 +62,7 @@ final class EncryptingTarget: BackupTarget {
     case encrypted(EncryptedFile)
   }
 
-  func read(_ path: String, _ receive: (UnsafeRawBufferPointer) throws(BackupError) -> Void) throws(BackupError)
-  {
+  func read(_ path: String, _ receive: (ByteSpan) throws(BackupError) -> Void) throws(BackupError) {
     var (state, pending): (Reading, Bytes) = (.header, [])
     try stored.read(path) { piece throws(BackupError) in
       if case .plaintext = state { return try receive(piece) }
@@ -77,12 +76,12 @@ final class EncryptingTarget: BackupTarget {
   /// Passes on as much of `pending` as can be authenticated, and leaves the rest there.
   private func consume(
     _ pending: inout Bytes, _ state: inout Reading, of path: String, isAtEnd: Bool,
-    _ receive: (UnsafeRawBufferPointer) throws(BackupError) -> Void
+    _ receive: (ByteSpan) throws(BackupError) -> Void
   ) throws(BackupError) {
     func deliver(_ bytes: Bytes) throws(BackupError) {
       if bytes.isEmpty { return }
-      try bytes.withUnsafeBufferPointer { buffer throws(BackupError) in
-        try receive(UnsafeRawBufferPointer(buffer))
+      try bytes.withSpan { buffer throws(BackupError) in
+        try receive(buffer)
       }
     }
     if case .header = state { state = try begin(path, with: &pending) }

@@ -45,7 +45,7 @@ struct S3Signature {
 
   private static let algorithm: String = "AWS4-HMAC-SHA256"
 
-  private static func digest(_ bytes: Bytes) -> String { hex(bytes.withUnsafeBytes { Digest256.of($0) }) }
+  private static func digest(_ bytes: Bytes) -> String { hex(bytes.withSpan { Digest256.of($0) }) }
 
   /// Without the default port, which a load balancer might remove.
   private static func host(_ authority: Substring, isSecure: Bool) -> String {

@@ -95,7 +95,7 @@ package final class S3Target: BackupTarget {
   }
 
   package func read(
-    _ path: String, _ receive: (UnsafeRawBufferPointer) throws(BackupError) -> Void
+    _ path: String, _ receive: (ByteSpan) throws(BackupError) -> Void
   ) throws(BackupError) {
     var failure: BackupError?
     try withoutActuallyEscaping(receive) { receive throws(BackupError) in
@@ -179,11 +179,11 @@ package final class S3Target: BackupTarget {
   private func send(
     _ method: String, _ path: String, _ query: String = "", body: Bytes? = nil,
     attempts: Int? = nil, beforeRetry: () throws(BackupError) -> Void = { () throws(BackupError) in },
-    receive: ((UnsafeRawBufferPointer) -> Bool)? = nil
+    receive: ((ByteSpan) -> Bool)? = nil
   ) throws(BackupError) -> WebReply {
     var hasReceived = false
     let sink = receive.map { receive in
-      { (piece: UnsafeRawBufferPointer) in
+      { (piece: ByteSpan) in
         hasReceived = true
         return receive(piece)
       }

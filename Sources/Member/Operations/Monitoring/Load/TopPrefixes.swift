@@ -1,5 +1,4 @@
 import EtcdBase
-import Glibc
 
 /// Finds the key prefixes that cost most, in a table of fixed size: the Space-Saving sketch (Metwally, Agrawal and El Abbadi,
 /// 2005) with a weight for each request.
@@ -42,55 +41,47 @@ package final class TopPrefixes {
   private let seed: UInt64
   private(set) var count = 0
   /// Hashes of the prefixes, 0 in free places; searched sixteen at a time.
-  private let tags = UnsafeMutablePointer<UInt32>.allocate(capacity: capacity)
-  private let costs = UnsafeMutablePointer<UInt64>.allocate(capacity: capacity)
-  private let rows = UnsafeMutablePointer<Row>.allocate(capacity: capacity)
-  private let text = UnsafeMutableRawPointer.allocate(
-    byteCount: capacity * Limits.Page.prefixBytes, alignment: 8)
+  private var tags: [Lanes] = Array(repeating: .zero, count: capacity / Lanes.scalarCount)
+  private var costs: [UInt64] = Array(repeating: 0, count: capacity)
+  private var rows: [Row] = Array(repeating: Row(), count: capacity)
+  private var text: Bytes = Bytes(repeating: 0, count: capacity * Limits.Page.prefixBytes)
 
   /// - Parameter seed: keys the hash, so that nobody can choose keys that collide.
   init(seed: UInt64) {
     invariant(Self.capacity % Lanes.scalarCount == 0, "the table is searched in whole lanes")
     self.seed = seed
-    rows.initialize(repeating: Row(), count: Self.capacity)
-    removeAll()
-  }
-
-  deinit {
-    tags.deallocate()
-    costs.deallocate()
-    rows.deallocate()
-    text.deallocate()
   }
 
   func removeAll() {
     count = 0
-    tags.initialize(repeating: 0, count: Self.capacity)
-    costs.initialize(repeating: 0, count: Self.capacity)
+    for index in tags.indices { tags[index] = .zero }
+    for index in costs.indices { costs[index] = 0 }
   }
 
   /// Records one request for this key. With `requests` 0 it adds bytes and time to an earlier one.
   ///
   /// - Parameter isName: it is not cut at a slash.
   func record(_ key: Bytes, isName: Bool = false, requests: UInt64 = 1, bytes: Int, took: TimeSpan) {
-    key.withUnsafeBytes { key in
+    key.withSpan { key in
       let length: Int = isName ? min(key.count, Limits.Page.prefixBytes) : Key.prefixLength(key)
-      let prefix = UnsafeRawBufferPointer(rebasing: key[..<length])
+      let prefix = key.extracting(..<length)
       let place = place(of: prefix)
-      rows[place].requests &+= requests
-      rows[place].bytes &+= UInt64(bytes)
-      rows[place].nanoseconds &+= UInt64(max(0, took.nanoseconds))
+      var row: Row = rows[place]
+      row.requests &+= requests
+      row.bytes &+= UInt64(bytes)
+      row.nanoseconds &+= UInt64(max(0, took.nanoseconds))
+      rows[place] = row
       costs[place] &+= requests &* 1_000 &+ UInt64(bytes) &+ UInt64(max(0, took.nanoseconds))
     }
   }
 
   /// The row of a prefix, which is added if it is missing.
-  private func place(of prefix: UnsafeRawBufferPointer) -> Int {
+  private func place(of prefix: ByteSpan) -> Int {
     let tag = tag(of: prefix)
     let wanted = Lanes(repeating: tag)
     var base = 0
     while base < count {
-      let found = UnsafeRawPointer(tags + base).loadUnaligned(as: Lanes.self) .== wanted
+      let found = tags[base / Lanes.scalarCount] .== wanted
       if any(found) {
         for lane in 0..<Lanes.scalarCount where found[lane] && holds(prefix, at: base + lane) {
           return base + lane
@@ -101,13 +92,15 @@ package final class TopPrefixes {
     return insert(prefix, tag)
   }
 
-  private func holds(_ prefix: UnsafeRawBufferPointer, at place: Int) -> Bool {
-    guard rows[place].length == prefix.count else { return false }
-    guard let bytes = prefix.baseAddress else { return true }
-    return memcmp(text + place * Limits.Page.prefixBytes, bytes, prefix.count) == 0
+  private func holds(_ prefix: ByteSpan, at place: Int) -> Bool {
+    text.withSpan { $0.extracting(range(at: place)).equals(prefix) }
   }
 
-  private func insert(_ prefix: UnsafeRawBufferPointer, _ tag: UInt32) -> Int {
+  private func range(at place: Int) -> Range<Int> {
+    place * Limits.Page.prefixBytes..<place * Limits.Page.prefixBytes + rows[place].length
+  }
+
+  private func insert(_ prefix: ByteSpan, _ tag: UInt32) -> Int {
     let place: Int
     if count < Self.capacity {
       place = count
@@ -115,9 +108,9 @@ package final class TopPrefixes {
     } else {
       place = cheapest()
     }
-    tags[place] = tag
+    tags[place / Lanes.scalarCount][place % Lanes.scalarCount] = tag
     rows[place] = Row(inherited: costs[place], length: prefix.count)
-    if let bytes = prefix.baseAddress { memcpy(text + place * Limits.Page.prefixBytes, bytes, prefix.count) }
+    text.overwrite(at: place * Limits.Page.prefixBytes, with: prefix)
     return place
   }
 
@@ -132,11 +125,11 @@ package final class TopPrefixes {
   }
 
   /// Eight bytes at a time; never 0.
-  private func tag(of prefix: UnsafeRawBufferPointer) -> UInt32 {
+  private func tag(of prefix: ByteSpan) -> UInt32 {
     var hash = seed ^ UInt64(prefix.count)
     var offset = 0
     while offset + 8 <= prefix.count {
-      hash = Self.mix(hash ^ prefix.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+      hash = Self.mix(hash ^ prefix.littleEndian(UInt64.self, at: offset))
       offset += 8
     }
     var rest: UInt64 = 0
@@ -155,9 +148,8 @@ package final class TopPrefixes {
   /// All rows, the most expensive first.
   package var entries: [Entry] {
     (0..<count).map { place in
-      let start = text + place * Limits.Page.prefixBytes
-      return Entry(
-        prefix: Bytes(UnsafeRawBufferPointer(start: start, count: rows[place].length)), cost: costs[place],
+      Entry(
+        prefix: Bytes(text[range(at: place)]), cost: costs[place],
         row: rows[place])
     }.sorted { $0.cost > $1.cost }
   }

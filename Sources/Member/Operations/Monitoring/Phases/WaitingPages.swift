@@ -48,7 +48,7 @@ package struct WaitingPages {
     pages.isExempt = {
       !$0.isOnClientPort || $0.isOptionsProbe && ["/readyz", "/health"].contains(where: $0.path.hasPrefix)
     }
-    return StandIn(pages) { [unowned loop] head in
+    return StandIn(pages) { [loop] head in
       if head.path == MemberStatus.path || head.path == "/livez" || recoveryPages[head.path] != nil {
         return .answer
       }

@@ -25,7 +25,7 @@ package final class CertificateProbe: PeerCallOwner {
   }
 
   package func peerCallBegan(_ call: PeerCall, status: Int, headers: HeaderList) { found = call.certificate }
-  package func peerCallBody(_ call: PeerCall, _ bytes: UnsafeRawBufferPointer) {}
+  package func peerCallBody(_ call: PeerCall, _ bytes: ByteSpan) {}
 
   package func peerCallEnded(_ call: PeerCall, failure: String?) { done.take()?(found) }
 }

@@ -146,7 +146,10 @@ package struct RemoteClusterClient {
   {
     let loop = EventLoop()
     let dialer = PeerCall.Dialer(loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: timeout)
-    defer { withExtendedLifetime(loop) { dialer.idle.close() } }
+    defer {
+      dialer.idle.close()
+      loop.close()
+    }
     return try work(dialer)
   }
 }

@@ -15,7 +15,7 @@ struct LinkWarnings {
   init(_ identity: PeerIdentity, _ loop: EventLoop, log: Log) {
     self.identity = identity
     self.log = log
-    now = { [unowned loop] in loop.now }
+    now = { [loop] in loop.now }
   }
 
   /// A peer refused this member's stream because it belongs to another cluster.

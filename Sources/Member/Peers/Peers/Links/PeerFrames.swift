@@ -86,29 +86,28 @@ struct PeerStreamDecoder {
 
   /// Calls `body` with each complete message. Skips heartbeats of the stream.
   mutating func receive(
-    _ bytes: UnsafeRawBufferPointer, _ body: (RaftMessage) -> Void
+    _ bytes: ByteSpan, _ body: (RaftMessage) -> Void
   ) throws(PeerFrameError) {
-    var rest = bytes[...]
+    var rest: ByteSpan = bytes
     while !held.isEmpty {
-      let piece = rest.prefix(wanted - held.count)
-      held.append(UnsafeRawBufferPointer(rebasing: piece))
-      rest = rest.dropFirst(piece.count)
+      held.append(rest.take(min(rest.count, wanted - held.count)))
       guard held.count == wanted else { return }
-      held.consume(try decode(held.unsent, body))
+      let buffer: OutputBuffer = held
+      buffer.consume(try buffer.withUnsent { frames throws(PeerFrameError) in try decode(frames, body) })
     }
-    rest = rest.dropFirst(try decode(UnsafeRawBufferPointer(rebasing: rest), body))
+    rest = rest.extracting(droppingFirst: try decode(rest, body))
     if rest.isEmpty { return }
     held.writer.reserve(min(wanted, 2 * Limits.Raft.messageBytes))
-    held.append(UnsafeRawBufferPointer(rebasing: rest))
+    held.append(rest)
   }
 
   /// Decodes all complete units. Returns their length in bytes.
   private mutating func decode(
-    _ bytes: UnsafeRawBufferPointer, _ body: (RaftMessage) -> Void
+    _ bytes: ByteSpan, _ body: (RaftMessage) -> Void
   ) throws(PeerFrameError) -> Int {
     var used = 0
     while used < bytes.count {
-      var reader = ByteReader(UnsafeRawBufferPointer(rebasing: bytes[used...]))
+      var reader = ByteReader(bytes.extracting(used...))
       guard let outcome = try unit(&reader) else { break }
       used += reader.offset
       if case .message(let message) = outcome { body(message) }
@@ -149,9 +148,10 @@ struct PeerStreamDecoder {
     do throws(DecodeError) { return try RaftMessage(decoding: raw) } catch { throw .undecodable(error) }
   }
 
+  @_lifetime(copy reader)
   private mutating func part(
     _ reader: inout ByteReader, _ size: UInt64
-  ) throws(PeerFrameError) -> UnsafeRawBufferPointer? {
+  ) throws(PeerFrameError) -> ByteSpan? {
     guard size <= Limits.Peer.frameBytes else { throw .tooLong(size) }
     if let raw = reader.raw(Int(size)) { return raw }
     wanted = reader.offset + Int(size)

@@ -79,7 +79,7 @@ final class PeerStreamReader: PeerCallOwner {
     }
   }
 
-  func peerCallBody(_ call: PeerCall, _ bytes: UnsafeRawBufferPointer) {
+  func peerCallBody(_ call: PeerCall, _ bytes: ByteSpan) {
     guard isOpen else {
       if reason.count < 256 { reason.append(contentsOf: bytes.prefix(256)) }
       return

@@ -116,7 +116,7 @@ package final class PeerPortHandler: ExchangeHandler {
     }
   }
 
-  package func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) {
+  package func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) {
     switch exchange.userData {
     case let request as Request:
       exchange.consumed(bytes.count)

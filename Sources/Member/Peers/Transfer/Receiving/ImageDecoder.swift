@@ -60,8 +60,8 @@ final class ImageDecoder: StoreDecoder {
     var last: Bytes?
     repeat {
       try destination.checkSpace(beforeWriting: last == nil ? 0 : Limits.Store.bytesPerLoadTransaction)
-      last = try store.load(bucket) { [path, last] (visit) throws(BackendError) in
-        do throws(BoltError) { try image.scan(place, after: last, visit) } catch {
+      last = try store.loadPairs(into: bucket) { [path, last] (visit) throws(BackendError) in
+        do throws(BoltError) { try image.forEachPair(in: place, after: last, visit) } catch {
           throw .damaged(path: path, rule: error.description)
         }
       }

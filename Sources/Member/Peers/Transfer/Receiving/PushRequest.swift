@@ -46,7 +46,7 @@ package final class PushRequest {
     }
   }
 
-  package func receive(_ bytes: UnsafeRawBufferPointer) {
+  package func receive(_ bytes: ByteSpan) {
     heardAt = receiver.member.loop.now
     if case .image(let reception) = state, reception.outcome == nil { return reception.add(Bytes(bytes)) }
     exchange.consumed(bytes.count)

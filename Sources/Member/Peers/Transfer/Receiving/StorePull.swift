@@ -67,7 +67,7 @@ package final class StorePull {
     return outcome.failure ?? (position.label.number == number ? Self.unreadable : nil)
   }
 
-  private func receive(_ headers: HeaderList, _ bytes: UnsafeRawBufferPointer) throws(TransferFailure) {
+  private func receive(_ headers: HeaderList, _ bytes: ByteSpan) throws(TransferFailure) {
     frames.rest += bytes
     while incoming?.encoding != .image, let message = try frames.next() {
       if let store = incoming?.store {

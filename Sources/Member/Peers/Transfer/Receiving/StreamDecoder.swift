@@ -19,22 +19,18 @@ final class StreamDecoder: StoreDecoder {
     guard let bucket = part.first.flatMap(Bucket.init) else { throw Self.invalid("a part of no bucket") }
     var (offset, isWhole) = (1, true)
     while offset < part.count {
-      _ = try store.load(bucket) { visit in
-        isWhole = part.withUnsafeBytes { Self.read($0, from: &offset, visit) }
+      _ = try store.loadPairs(into: bucket) { visit in
+        isWhole = part.withSpan { Self.read($0, from: &offset, visit) }
       }
       guard isWhole else { throw Self.invalid("a pair is longer than its part") }
     }
   }
 
   /// Returns false if a pair is cut off.
-  private static func read(_ part: UnsafeRawBufferPointer, from offset: inout Int, _ visit: PairVisitor) -> Bool
-  {
-    var reader = ByteReader(UnsafeRawBufferPointer(rebasing: part[offset...]))
-    func field() -> UnsafeRawBufferPointer? {
-      reader.varint().flatMap { $0 <= reader.remaining ? reader.raw(Int($0)) : nil }
-    }
+  private static func read(_ part: ByteSpan, from offset: inout Int, _ visit: SpanVisitor) -> Bool {
+    var reader = ByteReader(part.extracting(offset...))
     while !reader.isAtEnd {
-      guard let key = field(), let value = field() else { return false }
+      guard let key = reader.delimited(), let value = reader.delimited() else { return false }
       if !visit(key, value) { break }
     }
     offset = part.count - reader.remaining
@@ -47,7 +43,7 @@ final class StreamDecoder: StoreDecoder {
     guard lastPart.starts(with: head) else {
       throw Self.invalid("checksum mismatch: it is not the raft snapshot that was sent")
     }
-    guard try lastPart.dropFirst(head.count).withUnsafeBytes(CommitChecksums.init)?.sums == store.checksums()
+    guard try lastPart.dropFirst(head.count).withSpan(CommitChecksums.init)?.sums == store.checksums()
     else {
       throw Self.invalid("checksum mismatch: it is not the store that was sent")
     }

@@ -33,7 +33,7 @@ final class StoreStreamWriter {
   static func isLast(_ part: Bytes) -> Bool { part.first == endMark }
 
   static func headOfLastPart(for snapshot: RaftSnapshot) -> Bytes {
-    [endMark] + withUnsafeBytes(of: TransferStamp.checksum(of: snapshot).littleEndian) { Bytes($0) }
+    [endMark] + Bytes(littleEndian: TransferStamp.checksum(of: snapshot))
   }
 
   /// Nil after the last part. Throws if the store is damaged.
@@ -52,7 +52,7 @@ final class StoreStreamWriter {
     var part: ByteWriter = ByteWriter()
     if bucket == .key { part.reserve(partBytes + partBytes / 8) }
     part.append(bucket.rawValue)
-    try scan.scan(bucket, after: lastKey.take()) { key, value in
+    try scan.forEachPair(in: bucket, after: lastKey.take()) { key, value in
       part.append(varint: UInt64(key.count))
       part.append(key)
       part.append(varint: UInt64(value.count))

@@ -19,7 +19,7 @@ enum ClearPasswords {
 
   private static func mayHaveOne(_ entry: Entry) -> Bool {
     guard let data = entry.data, data.count <= longestRequest else { return false }
-    return data.withUnsafeBytes { bytes in
+    return data.withSpan { bytes in
       for place in 1..<max(bytes.count, 1) where bytes[place] == 0x44 {
         if tags.contains(where: { $0[0] == bytes[place - 1] }) { return true }
       }

@@ -33,7 +33,7 @@ final class DigestCheck {
     digests = StateDigests(member.stateMachine, hashes, replayedThrough: replayedThrough) {
       [longWork = member.longWork] tree, done in
       guard tree.isLarge else { return done(tree.digest) }
-      longWork.begin({ { MetaKey.encode(tree.digest) } }, { done($0.withUnsafeBytes(MetaKey.decode) ?? 0) })
+      longWork.begin({ { MetaKey.encode(tree.digest) } }, { done($0.withSpan(MetaKey.decode) ?? 0) })
     }
     comparison = DigestComparison(own: member.status.id, digests, member.proposer.releases, member.history)
     proposer = member.proposer

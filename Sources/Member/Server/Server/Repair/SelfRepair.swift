@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdDisk
 import EtcdInterfaces
+import EtcdLifecycle
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine

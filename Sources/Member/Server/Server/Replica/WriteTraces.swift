@@ -104,7 +104,7 @@ final class WriteTraces {
   /// Reads only `InternalRaftRequest.header`, because most entries are not sampled.
   private func write(of entry: Entry) -> Write? {
     guard entry.type == .normal, let data = entry.data else { return nil }
-    let id: UInt64? = try? data.withUnsafeBytes { bytes in
+    let id: UInt64? = try? data.withSpan { bytes in
       var reader = WireReader(bytes)
       return try reader.seek(tag: 100 << 3 | 2) ? RequestHeader(decoding: reader.raw()).id : nil
     }

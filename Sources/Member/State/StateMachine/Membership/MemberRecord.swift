@@ -52,7 +52,7 @@ package struct MemberRecord: Sendable, Equatable {
 
   /// The cluster's id, from the ids of its first members; it never changes.
   package static func clusterID(of members: [MemberID]) -> ClusterID {
-    let bytes = members.sorted().flatMap { id in withUnsafeBytes(of: id.rawValue.bigEndian) { Bytes($0) } }
+    let bytes = members.sorted().flatMap { id in Bytes(bigEndian: id.rawValue) }
     return ClusterID(SHA1.prefix64(bytes))
   }
 

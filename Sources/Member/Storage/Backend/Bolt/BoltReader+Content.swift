@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdChecksums
 import EtcdWire
 
 extension StoreImage {
@@ -31,10 +32,10 @@ package struct BucketContent {
   package mutating func isReadable(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
     switch bucket {
     case .key: isReadableRow(key, value)
-    case .lease: (try? LeaseRecord(decoding: value)) != nil
-    case .alarm: (try? AlarmMember(decoding: key)) != nil
-    case .authUsers: (try? AuthUser(decoding: value)) != nil
-    case .authRoles: (try? AuthRole(decoding: value)) != nil
+    case .lease: (try? LeaseRecord(decoding: value.span)) != nil
+    case .alarm: (try? AlarmMember(decoding: key.span)) != nil
+    case .authUsers: (try? AuthUser(decoding: value.span)) != nil
+    case .authRoles: (try? AuthRole(decoding: value.span)) != nil
     case .auth: !isNamed(key, "authRevision") || isCounter(value)
     case .meta: isKnownNumber(key, value)
     case .cluster, .members, .membersRemoved: true
@@ -43,7 +44,7 @@ package struct BucketContent {
 
   private mutating func isReadableRow(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Bool {
     guard let (revision, isTombstone) = RevisionKey.decode(key), revision > last, isValid(revision),
-      let record = try? KeyValue(decoding: value)
+      let record = try? KeyValue(decoding: value.span)
     else { return false }
     last = revision
     return isTombstone || record.version <= revision.main && record.createRevision <= revision.main
@@ -62,10 +63,10 @@ package struct BucketContent {
   }
 
   private func isNamed(_ key: UnsafeRawBufferPointer, _ name: StaticString) -> Bool {
-    compareBytes(key, name.raw) == 0
+    key.span.equals(name)
   }
 
   private func isCounter(_ value: UnsafeRawBufferPointer) -> Bool {
-    (MetaKey.decode(value) ?? .max) <= Limits.Raft.index
+    (MetaKey.decode(value.span) ?? .max) <= Limits.Raft.index
   }
 }

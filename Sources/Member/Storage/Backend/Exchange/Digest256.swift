@@ -27,6 +27,9 @@ package struct Digest256: ~Copyable {
     }
   }
 
+  package func update(_ bytes: ByteSpan) { update(bytes.pointer) }
+  package static func of(_ bytes: ByteSpan) -> Bytes { of(bytes.pointer) }
+
   package static func of(_ bytes: UnsafeRawBufferPointer) -> Bytes {
     let digest = Digest256()
     digest.update(bytes)

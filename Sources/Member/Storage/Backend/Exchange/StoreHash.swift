@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdChecksums
 
 /// Hashes over the content of a store, equal in every implementation and file layout.
 package enum StoreHash {

@@ -36,6 +36,6 @@ extension StoreImage {
 
   /// Index of the last log entry in the store. 0 if it is not stored.
   package func consistentIndex() throws(BoltError) -> UInt64 {
-    try value(.meta, MetaKey.consistentIndex).flatMap { $0.withUnsafeBytes(MetaKey.decode) } ?? 0
+    try value(.meta, MetaKey.consistentIndex).flatMap { $0.withSpan(MetaKey.decode) } ?? 0
   }
 }

@@ -43,7 +43,7 @@ package struct V2TreeCopy: Sendable, Equatable {
     var keyCount: Int?
     var tree = Bytes()
     try image.scan(place) { key, value in
-      if Bytes(key) == Self.countKey { keyCount = MetaKey.decode(value).map(Int.init(clamping:)) }
+      if Bytes(key) == Self.countKey { keyCount = MetaKey.decode(value.span).map(Int.init(clamping:)) }
       if key.starts(with: Self.partPrefix) { tree.append(contentsOf: value) }
       return true
     }

@@ -41,12 +41,7 @@ enum SnapshotInput {
       if let error { throw Failure(.error, "cannot read the snapshot: \(systemText(error))") }
       return part
     case .file(let file):
-      var part = Bytes(repeating: 0, count: Limits.Join.uploadPartBytes)
-      let count = try Failure.describing {
-        try part.withUnsafeMutableBytes { try file.read(into: $0, at: offset) }
-      }
-      part.removeLast(part.count - count)
-      return part
+      return try Failure.describing { try file.read(count: Limits.Join.uploadPartBytes, at: offset) }
     }
   }
 }

@@ -49,7 +49,7 @@ struct PrefixSizes {
 
   /// See `Key.folderLength`.
   static func prefix(of key: Bytes, depth: Int) -> Bytes {
-    key.withUnsafeBytes { Bytes($0[..<Key.folderLength($0, depth: depth)]) }
+    key.withSpan { Bytes($0.prefix(Key.folderLength($0, depth: depth))) }
   }
 
   /// Estimated size in bytes of a value that was not read.

@@ -95,8 +95,7 @@ final class UndeletePlan {
 
   func forEach(_ visit: (Step) throws -> Void) throws {
     for (start, end) in zip([0] + partEnds, partEnds) {
-      var part: Bytes = Bytes(repeating: 0, count: end - start)
-      _ = try part.withUnsafeMutableBytes { try file?.read(into: $0, at: start) }
+      let part: Bytes = try file?.read(count: end - start, at: start) ?? []
       try Self.forEach(in: part, visit)
     }
     try Self.forEach(in: tail, visit)

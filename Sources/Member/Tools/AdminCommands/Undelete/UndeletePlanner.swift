@@ -329,7 +329,7 @@ final class UndeletePlanner {
       key: old.key, modRevision: present?.modRevision ?? 0, value: old.value, lease: old.lease)
     // Its owner may have released it since, and would never delete it again.
     if fate == .gone || fate == .recreated, old.lease != 0,
-      old.key.withUnsafeBytes({ LockSearch.prefixLength(of: $0, LeaseID(old.lease)) }) != nil
+      old.key.withSpan({ LockSearch.prefixLength(of: $0, LeaseID(old.lease)) }) != nil
     {
       fate = .lock
     }

@@ -73,9 +73,9 @@ extension Invocation {
 
   /// Throws if a single snapshot file is encrypted, or is expected to be. Only whole backup folders can be decrypted.
   func refuseEncryption(ofFile path: String) throws(Failure) {
-    var start: Bytes = Bytes(repeating: 0, count: 8)
+    var start: Bytes = []
     if let file: any DiskFile = try? SystemDisk().open(path, .read) {
-      _ = start.withUnsafeMutableBytes { try? file.read(into: $0, at: 0) }
+      start = (try? file.read(count: 8, at: 0)) ?? []
       file.close()
     }
     if EncryptedFile.begins(start) {

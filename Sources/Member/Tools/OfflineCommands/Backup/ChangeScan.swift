@@ -29,11 +29,11 @@ struct ChangeScan {
     let (first, last): (Revision, Revision) = (
       Revision(main: scannedRevision), Revision(main: query.through, sub: .max)
     )
-    store.backend.scanRows(from: first, through: last) { revision, isTombstone, record in
+    store.backend.forEachRow(from: first, through: last) { revision, isTombstone, record in
       guard revision.main > first.main, let pair: KeyValue = try? KeyValue(decoding: record) else {
         return true
       }
-      if pair.key.withUnsafeBytes(query.range.holds) { query.visit(pair.key, revision.main, isTombstone) }
+      if pair.key.withSpan(query.range.holds) { query.visit(pair.key, revision.main, isTombstone) }
       return true
     }
     scannedRevision = store.currentRevision

@@ -24,7 +24,7 @@ package final class CachedReads: AnswerSource, WatchOwner {
 
   package var traceName: String? { "cache" }
 
-  package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
+  package func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     let written: [KeyRange]
     switch call.kind {
     case .put: written = [KeyRange(try message.decoded(PutRequest.self).key, [])]
@@ -42,7 +42,7 @@ package final class CachedReads: AnswerSource, WatchOwner {
     return false
   }
 
-  private func read(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) throws(RPCStatus) -> Bool {
+  private func read(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     let key = Self.key(of: message, hiddenKeyBytes: call.hiddenKeyBytes)
     if let reply = cache.reply(to: key, at: link.loop.now, floor: max(link.order.floor, call.lowestRevision)) {
       call.sendRestored(reply)
@@ -60,21 +60,18 @@ package final class CachedReads: AnswerSource, WatchOwner {
     guard cache.isTracked(range) else { return false }
     call.onReply = { [self] reply in
       cache.keep(
-        reply, to: key, range, revision: reply.withUnsafeBytes(ReplyHeader.revision) ?? 0, at: link.loop.now)
+        reply, to: key, range, revision: reply.withSpan(ReplyHeader.revision) ?? 0, at: link.loop.now)
     }
     return false
   }
 
   /// The request with its absolute keys. A reply is kept as the client gets it, so nested namespaces that read the same keys each have
   /// their own.
-  static func key(of request: UnsafeRawBufferPointer, hiddenKeyBytes: Int) -> Key {
+  static func key(of request: ByteSpan, hiddenKeyBytes: Int) -> Key {
     Key(
-      Bytes(unsafeUninitializedCapacity: request.count + 4) { memory, count in
-        let raw = UnsafeMutableRawBufferPointer(memory)
-        raw.copyMemory(from: request)
-        raw.storeBytes(
-          of: UInt32(truncatingIfNeeded: hiddenKeyBytes), toByteOffset: request.count, as: UInt32.self)
-        count = request.count + 4
+      Bytes(encoding: request.count + 4) { writer in
+        writer.raw(request)
+        writer.bigEndian(UInt32(truncatingIfNeeded: hiddenKeyBytes))
       })
   }
 

@@ -22,7 +22,7 @@ final class DownstreamKeepAlive: PendingAnswer {
     stream = hub.join(self)
   }
 
-  func receive(_ message: UnsafeRawBufferPointer, for call: ProxyCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ProxyCall) throws(RPCStatus) {
     let lease = try message.decoded(LeaseKeepAliveRequest.self).id
     openCount += 1
     try hub.renew(lease, by: stream)

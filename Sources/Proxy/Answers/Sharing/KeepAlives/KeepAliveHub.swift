@@ -83,7 +83,7 @@ final class KeepAliveHub: SharedStream {
     route?.expect(.renewal)
   }
 
-  override func received(_ message: UnsafeRawBufferPointer) {
+  override func received(_ message: ByteSpan) {
     guard let reply = try? LeaseKeepAliveResponse(decoding: message) else { return }
     (breaks, unanswered) = (0, unanswered - 1)
     route?.replyArrived()

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdDownstream
 import EtcdForwarding
 import EtcdTelemetry
@@ -12,7 +13,7 @@ package final class SharedRenewals: AnswerSource {
 
   package var traceName: String? { "shared_renewal" }
 
-  package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) -> Bool {
+  package func serve(_ call: ProxyCall, _ message: ByteSpan) -> Bool {
     guard call.head.isAnonymous else { return false }
     call.answer = DownstreamKeepAlive(call, hubs[call.head.requiresLeader ? 1 : 0])
     return true

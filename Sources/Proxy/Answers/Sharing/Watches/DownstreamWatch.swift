@@ -67,7 +67,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   // MARK: Requests
 
   /// The end of the requests does not end the stream: as in etcd 3.4, the client still receives events.
-  func receive(_ message: UnsafeRawBufferPointer, for call: ProxyCall) throws(RPCStatus) {
+  func receive(_ message: ByteSpan, for call: ProxyCall) throws(RPCStatus) {
     let request = try message.decoded(WatchRequest.self)
     guard queue.count - queueHead < Limits.GRPCProxy.watchesPerStream else { return fail(.tooManyRequests) }
     assert(isOver || unconfirmed >= 0 && (heldBytes == 0) == (queue.isEmpty && watches.isEmpty))
@@ -339,7 +339,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
       }
       call.server.send(byteCount: count) { writer in
         head.encode(to: &writer)
-        events.bytes.withUnsafeBytes { writer.raw(UnsafeRawBufferPointer(rebasing: $0[fragment])) }
+        events.bytes.withSpan { writer.raw($0.extracting(fragment)) }
       }
     }
   }

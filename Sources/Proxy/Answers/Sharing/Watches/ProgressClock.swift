@@ -32,7 +32,7 @@ final class ProgressClock: SharedStream {
     send(WatchRequest(requestUnion: .createRequest(create)))
   }
 
-  override func received(_ message: UnsafeRawBufferPointer) {
+  override func received(_ message: ByteSpan) {
     guard let reply = try? WatchResponse(decoding: message) else { return }
     if reply.canceled {
       closeStream()

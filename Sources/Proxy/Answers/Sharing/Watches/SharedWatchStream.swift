@@ -227,7 +227,7 @@ final class SharedWatchStream: SharedStream {
 
   // MARK: Replies
 
-  override func received(_ message: UnsafeRawBufferPointer) {
+  override func received(_ message: ByteSpan) {
     guard isOpen, var reply = try? WatchResponse(decoding: message) else { return }
     session.reviewsWithoutReply = nil
     // Go's gRPC proxy makes up such headers, with a revision that may not exist yet.

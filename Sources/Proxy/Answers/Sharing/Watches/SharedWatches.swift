@@ -86,7 +86,7 @@ package final class SharedWatches: AnswerSource {
 
   package var traceName: String? { "shared_watch" }
 
-  package func serve(_ call: ProxyCall, _ message: UnsafeRawBufferPointer) -> Bool {
+  package func serve(_ call: ProxyCall, _ message: ByteSpan) -> Bool {
     guard call.head.isAnonymous else { return false }
     // In an outage a gRPC client waits, because it would not repeat a refused watch. An HTTP client expects a status.
     guard call.head.encoding == .grpc || link.members.hasConnected || mirrored?.host.answersDuringOutage == true

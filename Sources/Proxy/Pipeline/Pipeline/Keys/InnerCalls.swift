@@ -79,7 +79,7 @@ final class InnerCalls: ExchangeHandler {
     claimEvents()
     if exchange.isClosed { return onCancel() }
     guard let current else { return }
-    message.withUnsafeBytes { message in
+    message.withSpan { message in
       do throws(RPCStatus) { try pipeline.receive(message, for: current) } catch { current.fail(error) }
     }
   }
@@ -95,7 +95,7 @@ final class InnerCalls: ExchangeHandler {
     return fields
   }
 
-  func requestBody(_ exchange: Exchange, _ bytes: UnsafeRawBufferPointer) { exchange.consumed(bytes.count) }
+  func requestBody(_ exchange: Exchange, _ bytes: ByteSpan) { exchange.consumed(bytes.count) }
   func requestEnded(_ exchange: Exchange) {}
   func requestCancelled(_ exchange: Exchange) { onCancel() }
   func exchangeDrained(_ exchange: Exchange) { if let current { pipeline.drained(current) } }

@@ -29,7 +29,7 @@ package final class UpstreamHistory {
   /// Another address of the same name responds, and speaks for the endpoint.
   var isOutvoted: (ConnectionPool) -> Bool = { _ in false }
   package internal(set) var choice: HistoryChoice<EndpointURL> = HistoryChoice()
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   /// Nil where the proxy has no directory.
   private(set) var saved: SavedState?
   private let log: EndpointLog

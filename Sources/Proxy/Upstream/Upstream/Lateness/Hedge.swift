@@ -36,7 +36,7 @@ final class Hedge: UpstreamWaiter, CallHandler {
     route.hedgeWon(call, on: connection)
   }
 
-  func callBody(_ call: Call, _ bytes: UnsafeRawBufferPointer) { call.consumed(bytes.count) }
+  func callBody(_ call: Call, _ bytes: ByteSpan) { call.consumed(bytes.count) }
   func callEnded(_ call: Call) { self.call = nil }
   func callFailed(_ call: Call, _ failure: CallFailure) { self.call = nil }
 }

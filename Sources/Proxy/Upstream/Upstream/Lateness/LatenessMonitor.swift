@@ -16,7 +16,7 @@ import EtcdSettings
 /// While no response is awaited, it runs only once a second.
 final class LatenessMonitor {
   private(set) var hedgeCount: UInt64 = 0
-  private unowned(unsafe) let members: UpstreamMembers
+  private unowned let members: UpstreamMembers
   /// The routes that expect a reply, in no order.
   private var routes: [MemberRoute] = []
   /// At most one for each endpoint.

@@ -137,7 +137,7 @@ struct V2AuthPages {
   /// The first JSON value of the body; the rest is ignored. As Go: json.Decoder.
   private func firstValue(_ call: V2Call) -> JSONValue? {
     if call.surplus > 0 { return nil }
-    return call.body.withUnsafeBytes { bytes in
+    return call.body.withSpan { bytes in
       var parser = JSONParser(bytes)
       return (try? parser.next()) ?? nil
     }

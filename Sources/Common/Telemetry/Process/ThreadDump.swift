@@ -5,19 +5,19 @@ import EtcdPlatform
 import Glibc
 
 /// A thread of this process, as the kernel lists it.
-struct ProcessThread {
-  let id: Int32
+package struct ProcessThread {
+  package let id: Int32
 
-  static var all: [ProcessThread] {
+  package static var all: [ProcessThread] {
     fileNames(inDirectory: "/proc/self/task").compactMap { Int32($0).map(ProcessThread.init) }
   }
 
-  var name: String {
+  package var name: String {
     String(utf8: contentsOfSystemFile("/proc/self/task/\(id)/comm").prefix { $0 != 0x0A })
   }
 
   /// The state (`S`, `R`, ...) and the CPU time in seconds: fields 3, 14 and 15 of proc(5).
-  var state: (letter: String, seconds: Double) {
+  package var state: (letter: String, seconds: Double) {
     let text = String(utf8: contentsOfSystemFile("/proc/self/task/\(id)/stat"))
     let fields = text.split(separator: ")").last?.split(separator: " ") ?? []
     guard fields.count > 12 else { return ("?", 0) }
@@ -27,11 +27,11 @@ struct ProcessThread {
 }
 
 /// The stacks of all threads. Sends each thread a signal and gives it a few milliseconds to record its stack.
-final class ThreadDump {
+package final class ThreadDump {
   private let threads = Array(ProcessThread.all.prefix(Limits.Page.dumpedThreads))
   private var timer: Timer?
 
-  init(_ loop: EventLoop, _ done: @escaping (String) -> Void) {
+  package init(_ loop: EventLoop, _ done: @escaping (String) -> Void) {
     for (slot, thread) in threads.enumerated() { _ = cshim_stack_ask(Int32(slot), thread.id) }
     timer = Timer(loop, after: Limits.Page.dumpTime) { [self] in done(text) }
   }

@@ -1,4 +1,5 @@
 import CEtcdShim
+import EtcdRuntime
 import Glibc
 
 /// A byte queue: appends at the end, removes from the start. For a connection's output, or a reply that is being built.
@@ -11,11 +12,16 @@ import Glibc
   /// Invariant: 0 <= start <= end <= capacity. The content is between `start` and `end`.
   @usableFromInline var start = 0
   @usableFromInline var end = 0
+  /// The spans that an `OutputBuffer` has given out. The memory must not be freed while there are any.
+  var loans: Int = 0
 
   package init() {}
   package init(capacity: Int) { grow(by: capacity) }
 
-  deinit { if let memory { cshim_block_free(memory) } }
+  deinit {
+    precondition(loans == 0)
+    if let memory { cshim_block_free(memory) }
+  }
 
   @inlinable package var count: Int { end - start }
   @inlinable package var isEmpty: Bool { start == end }
@@ -29,6 +35,7 @@ import Glibc
 
   @usableFromInline @inline(never)
   mutating func grow(by more: Int) {
+    invariant(loans == 0 && more >= 0, "a buffer grows while it is being read")
     if let memory, start > 0, start >= count, capacity - count >= more {
       memmove(memory, memory + start, count)
     } else if case let size = cshim_block_size(max(count + more, capacity + capacity / 2)), size > 0 {
@@ -69,20 +76,20 @@ import Glibc
     end += bytes.count
   }
 
+  @inline(__always) package mutating func append(_ bytes: ByteSpan) { append(bytes.pointer) }
   package mutating func append(_ bytes: Bytes) { bytes.withUnsafeBytes { append($0) } }
   package mutating func append(_ bytes: ArraySlice<UInt8>) { bytes.withUnsafeBytes { append($0) } }
   package mutating func append(_ text: StaticString) {
     append(text.raw)
   }
-  package mutating func append(_ text: String) {
-    var copy = text
-    copy.withUTF8 { append(UnsafeRawBufferPointer($0)) }
-  }
+  package mutating func append(_ text: String) { text.withSpan { append($0) } }
 
   /// Appends an integer with its most significant byte first.
-  package mutating func append<T: FixedWidthInteger>(bigEndian value: T) {
-    var ordered = value.bigEndian
-    Swift.withUnsafeBytes(of: &ordered) { append($0) }
+  @inline(__always)
+  package mutating func append<T: FixedWidthInteger & BitwiseCopyable>(bigEndian value: T) {
+    reserve(MemoryLayout<T>.size)
+    address.storeBytes(of: value.bigEndian, toByteOffset: end, as: T.self)
+    end += MemoryLayout<T>.size
   }
 
   /// Appends decimal digits.
@@ -135,14 +142,10 @@ import Glibc
     return UnsafeMutableRawBufferPointer(start: address + end, count: count)
   }
 
-  /// Appends `count` bytes. `fill` must write all of them, because they are uninitialised.
-  package mutating func append<E: Error>(
-    count: Int, _ fill: (UnsafeMutableRawBufferPointer) throws(E) -> Void
-  ) throws(E) {
-    reserve(count)
-    if count == 0 { return try fill(UnsafeMutableRawBufferPointer(start: nil, count: 0)) }
-    try fill(UnsafeMutableRawBufferPointer(start: address + end, count: count))
-    end += count
+  /// Appends exactly `count` bytes that `write` encodes in place.
+  @inline(__always)
+  package mutating func append(count: Int, _ write: (inout FixedWriter) -> Void) {
+    FixedWriter.fill(appendUninitialized(count), write)
   }
 
   /// Removes `count` bytes from the start, for example those that a socket accepted.
@@ -166,6 +169,7 @@ import Glibc
     start = 0
     end = 0
     guard capacity > keeping else { return }
+    invariant(loans == 0, "a buffer is freed while it is being read")
     cshim_block_free(memory)
     memory = nil
     capacity = 0
@@ -179,9 +183,22 @@ import Glibc
     return try body(UnsafeRawBufferPointer(start: memory + start, count: count))
   }
 
+  @inline(__always)
+  package borrowing func withSpan<Value, Failure: Error>(_ body: (ByteSpan) throws(Failure) -> Value)
+    throws(Failure) -> Value
+  {
+    try body(UnsafeRawBufferPointer(start: memory.map { $0 + start }, count: count).span)
+  }
+
+  /// Replaces exactly `count` bytes of the content.
+  @inline(__always)
+  package mutating func overwrite(at offset: Int, count: Int, _ write: (inout FixedWriter) -> Void) {
+    FixedWriter.fill(part(at: offset, count: count), write)
+  }
+
   /// A part of the content, to be overwritten before anything else is done with the writer.
   package mutating func part(at offset: Int, count length: Int) -> UnsafeMutableRawBufferPointer {
-    invariant(offset >= 0 && offset + length <= count, "a part beyond the content")
+    invariant(offset >= 0 && length >= 0 && offset + length <= count, "a part beyond the content")
     return UnsafeMutableRawBufferPointer(start: address + start + offset, count: length)
   }
 
@@ -199,7 +216,8 @@ import Glibc
   /// - Returns: the number of all bytes, with the varint.
   package mutating func appendDelimited(_ encode: (inout ByteWriter) -> Int) -> Int {
     let (start, width): (Int, Int) = (count, 5)
-    _ = appendUninitialized(width)
+    append(0)
+    append(bigEndian: UInt32(0))
     let later: Int = encode(&self)
     let length: Int = count - start - width + later
     let varint: UnsafeMutableRawBufferPointer = part(at: start, count: width)

@@ -8,3 +8,8 @@ package func systemText(_ code: Int32) -> String {
   guard let first = message.first, message.dropFirst().first?.isUppercase != true else { return message }
   return first.lowercased() + message.dropFirst()
 }
+
+/// The system's text for a signal, such as "Killed".
+package func signalText(_ signal: Int32) -> String {
+  strsignal(signal).map { String(cString: $0) } ?? "signal \(signal)"
+}

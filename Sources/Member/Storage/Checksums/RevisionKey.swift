@@ -1,3 +1,5 @@
+import EtcdBase
+
 /// The key of a revision in the key bucket: main and sub as eight big-endian bytes each with `_` between them, and a
 /// `t` at the end for a tombstone. As etcd 3.4: mvcc/revision.go.
 ///
@@ -32,6 +34,10 @@ package enum RevisionKey {
     buffer[8] = UInt8(ascii: "_")
     buffer.storeBytes(of: revision.sub.bigEndian, toByteOffset: 9, as: Int64.self)
     if isTombstone { buffer[17] = UInt8(ascii: "t") }
+  }
+
+  package static func decode(_ key: ByteSpan) -> (revision: Revision, isTombstone: Bool)? {
+    decode(key.pointer)
   }
 
   /// Nil if the bytes have neither format.

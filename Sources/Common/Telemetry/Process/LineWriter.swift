@@ -8,13 +8,13 @@ import Synchronization
 /// Writes lines to a file, a pipe or a terminal on a thread of its own. So a slow disk or reader never holds up the event loop.
 ///
 /// At most `Limits.AccessLog.waitingBytes` wait. Further lines are lost and counted.
-final class LineWriter {
+package final class LineWriter {
   private enum Task: Sendable {
     case write(Bytes)
     case reopen(Log)
   }
 
-  private unowned let loop: EventLoop
+  private let loop: EventLoop
   /// The lines of this turn.
   private var batch = Bytes()
   private let tasks = Mailbox<Task>()
@@ -35,7 +35,7 @@ final class LineWriter {
   }
 
   /// - Parameter name: `stdout`, `stderr` or a file, which is created or appended to.
-  init(_ name: String, _ loop: EventLoop) throws(LogSinkFailure) {
+  package init(_ name: String, _ loop: EventLoop) throws(LogSinkFailure) {
     self.loop = loop
     let output = try LogOutput.named(name)
     let (tasks, progress) = (tasks, progress)
@@ -58,7 +58,7 @@ final class LineWriter {
 
   // MARK: On the loop
 
-  func write(_ line: Bytes) {
+  package func write(_ line: Bytes) {
     let waiting = progress.waitingBytes.load(ordering: .relaxed) + batch.count
     guard waiting + line.count <= Limits.AccessLog.waitingBytes else { return lostCount += 1 }
     if batch.isEmpty { loop.post(postedFlush) }
@@ -73,7 +73,7 @@ final class LineWriter {
   }
 
   /// The lines lost since the last call; nil if there are none.
-  func takeLosses() -> (count: Int, reason: String)? {
+  package func takeLosses() -> (count: Int, reason: String)? {
     let failed = progress.failedCount.exchange(0, ordering: .acquiring)
     let count = lostCount + failed
     lostCount = 0
@@ -83,13 +83,13 @@ final class LineWriter {
     )
   }
 
-  func reopen(_ log: Log) {
+  package func reopen(_ log: Log) {
     flush()
     tasks.post(.reopen(log))
   }
 
   /// Waits for the last lines, but not forever: nobody may read the pipe any more.
-  func close() {
+  package func close() {
     flush()
     tasks.close()
     let until = loop.clock + Limits.AccessLog.closeTime

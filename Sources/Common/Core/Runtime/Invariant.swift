@@ -1,4 +1,5 @@
 import Glibc
+import Synchronization
 
 /// Checks an invariant, also in release builds.
 ///
@@ -21,10 +22,19 @@ package func broken(_ rule: String, file: StaticString = #fileID, line: UInt = #
 }
 
 /// Gets the reason of `damaged`, on any thread. A member that can repair itself sets it once, and does not return from it.
-package nonisolated(unsafe) var onDamage: (@Sendable (String) -> Void)?
+package var onDamage: DamageHandler? {
+  get { damageHandlers.withLock { $0.repair } }
+  set { damageHandlers.withLock { $0.repair = newValue } }
+}
 
 /// Gets the reason of `damaged` if no repair follows, on any thread. It tells the operator what to do, and does not return.
-package nonisolated(unsafe) var onFatalDamage: (@Sendable (String) -> Void)?
+package var onFatalDamage: DamageHandler? {
+  get { damageHandlers.withLock { $0.fatal } }
+  set { damageHandlers.withLock { $0.fatal = newValue } }
+}
+
+package typealias DamageHandler = @Sendable (String) -> Void
+private let damageHandlers: Mutex<(repair: DamageHandler?, fatal: DamageHandler?)> = Mutex((nil, nil))
 
 /// Reports stored data that breaks a rule. It stops the process like a broken invariant, unless the member can repair itself.
 @inline(never)

@@ -20,15 +20,15 @@ package enum Restart {
     /// A memory fault or an abort, which either a damaged page or a bug can cause. The signal is 0 if the previous program did not record it.
     case crash(signal: Int32)
 
-    var damage: String? { if case .damage(let text) = self { text } else { nil } }
+    package var damage: String? { if case .damage(let text) = self { text } else { nil } }
 
     /// For the log.
-    var text: String {
+    package var text: String {
       switch self {
       case .damage(let text): text
       case .crash(0): "the member crashed"
       case .crash(let signal):
-        "the member crashed with signal \(signal) (\(String(cString: strsignal(signal))))"
+        "the member crashed with signal \(signal) (\(signalText(signal)))"
       }
     }
 
@@ -44,6 +44,8 @@ package enum Restart {
     }
   }
 
+  /// Repairs in one run of the program. More point to a broken disk or to a bug, and the member ends at the next damage.
+  private static let mostRepairs: Int = 20
   private static let damageName: String = "MEMBER_DAMAGE"
   private static let crashName: String = "MEMBER_CRASH"
   private static let countName: String = "MEMBER_REPAIRS"
@@ -79,21 +81,21 @@ package enum Restart {
   }
 
   /// From now on damaged data leads to a restart instead of a crash. The store is mapped, so a damaged page may cause a memory fault.
-  static func onDamage() {
-    guard EtcdBase.onDamage == nil, isPossible else { return }
+  package static func onDamage() {
+    guard EtcdRuntime.onDamage == nil, isPossible else { return }
     let list: ExecList = execList((["\(crashName)=00"] + environment).map(\.bytes))
-    EtcdBase.onDamage = { now(because: "the store is damaged: \($0)") }
+    EtcdRuntime.onDamage = { now(because: "the store is damaged: \($0)") }
     cshim_restart_after_crash(list, list[0]?.advanced(by: crashName.utf8.count + 1))
   }
 
   /// Returns only if the program cannot be started, or was too often. A member that was told to stop exits instead: its next start finds
   /// the damage.
-  static func now(because reason: String) {
+  package static func now(because reason: String) {
     LogRelay.shared.flush()
     if isPossible { cshim_restart(execList((["\(damageName)=\(reason)"] + environment).map(\.bytes))) }
   }
 
-  private static var isPossible: Bool { program != nil && count < Limits.Repair.restarts }
+  private static var isPossible: Bool { program != nil && count < mostRepairs }
 
   /// Before Linux 6.14, a program that is executed by descriptor has that number as its name, so `ps` and the journal would not find it.
   private static func restoreProcessName() {

@@ -1,7 +1,5 @@
 import CEtcdResolver
 import EtcdBase
-import EtcdEvent
-import EtcdSettings
 
 /// One service record (RFC 2782).
 package struct SRVRecord: Hashable, Sendable {
@@ -12,6 +10,13 @@ package struct SRVRecord: Hashable, Sendable {
   package var port: UInt16
   /// Without a dot at the end.
   package var target: String
+
+  package init(priority: UInt16, weight: UInt16, port: UInt16, target: String) {
+    self.priority = priority
+    self.weight = weight
+    self.port = port
+    self.target = target
+  }
 }
 
 /// A name server's response to a query for service records. glibc parses it.
@@ -113,7 +118,7 @@ private struct RecordReader {
 
   private func followAliases(from question: String) throws(DNSFailure) -> DNSResponse.Content {
     var (name, timeToLive) = (question, UInt32.max)
-    for step in 0...Limits.Discovery.dnsAliases {
+    for step in 0...Limits.Resolver.aliases {
       timeToLive = min(timeToLive, seconds[name] ?? .max)
       if let found = services[name] {
         // The target "." means that the domain does not offer the service.
@@ -127,6 +132,6 @@ private struct RecordReader {
       }
       name = next
     }
-    throw .malformed("more than \(Limits.Discovery.dnsAliases) aliases")
+    throw .malformed("more than \(Limits.Resolver.aliases) aliases")
   }
 }

@@ -1,6 +1,4 @@
 import EtcdBase
-import EtcdEvent
-import EtcdPlatform
 import Glibc
 
 /// Checks for `--check-config` if a start would fail. Leaves no files behind.
@@ -37,25 +35,6 @@ package enum StartChecks {
     let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
     guard stat(directory, &info) == 0 else { return refusal(systemText(errno)) }
     return obstacle(toWritingIn: directory).map(refusal)
-  }
-
-  /// The reason why listening at `url` would fail, or nil.
-  ///
-  /// - Parameter isReplaced: called with a port that is in use. Returns true if the program that uses it will give it up.
-  package static func obstacle(
-    toListeningAt url: EndpointURL, reusesPort: Bool, isReplaced: (UInt16) -> Bool = { _ in false }
-  ) -> String? {
-    do throws(ListenError) {
-      let address = try Ports.address(of: url)
-      guard case .unix(let path) = address.kind else {
-        let error = Listener.obstacle(to: address, reusesPort: reusesPort)
-        return error?.errno == EADDRINUSE && isReplaced(address.port) ? nil : error?.description
-      }
-      let directory = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
-      // A start does not create this directory.
-      guard access(directory.isEmpty ? "/" : directory, F_OK) == 0 else { return refusal(directory, directory) }
-      return obstacle(toWritingIn: directory)
-    } catch { return error.description }
   }
 
   /// True if a process holds a lock on one of these files or directories. Reads the kernel's list of locks: trying to lock could

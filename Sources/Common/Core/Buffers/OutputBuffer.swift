@@ -1,3 +1,5 @@
+import EtcdRuntime
+
 /// A connection's unsent bytes. The protocol code appends them, the socket removes them, so a reply is copied only once.
 ///
 /// An empty buffer keeps little memory, so that idle connections are cheap. It has no limit of its own: writers must check
@@ -14,10 +16,28 @@ package final class OutputBuffer {
   package var count: Int { writer.count }
   package var isEmpty: Bool { writer.isEmpty }
 
-  /// The unsent bytes; valid until the next change.
-  package var unsent: UnsafeRawBufferPointer { writer.withUnsafeBytes { $0 } }
+  /// Calls `body` with the unsent bytes. The process stops if `body` makes the buffer move or free them.
+  @inline(__always)
+  package func withUnsent<Value, Failure: Error>(_ body: (ByteSpan) throws(Failure) -> Value) throws(Failure)
+    -> Value
+  {
+    writer.loans &+= 1
+    defer { writer.loans &-= 1 }
+    return try body(writer.withUnsafeBytes { $0 }.span)
+  }
 
-  package func append(_ bytes: UnsafeRawBufferPointer) { writer.append(bytes) }
+  /// Removes the unsent bytes, and calls `body` with them. `body` may use this buffer.
+  @inline(__always)
+  package func takeUnsent(_ body: (ByteSpan) -> Void) {
+    var taken = ByteWriter()
+    swap(&taken, &writer)
+    taken.withSpan(body)
+    guard writer.isEmpty else { return }
+    taken.removeAll(keeping: Self.keptBytes)
+    swap(&taken, &writer)
+  }
+
+  package func append(_ bytes: ByteSpan) { writer.append(bytes) }
   package func append(_ bytes: Bytes) { writer.append(bytes) }
   package func append(_ text: StaticString) { writer.append(text) }
   package func append(_ text: String) { writer.append(text) }
@@ -29,7 +49,8 @@ package final class OutputBuffer {
   package func append(hex value: Int) { writer.append(hex: UInt64(value)) }
 
   /// Appends `count` bytes that `fill` writes.
-  package func append(count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+  @inline(__always)
+  package func append(count: Int, _ fill: (inout FixedWriter) -> Void) {
     writer.append(count: count, fill)
   }
 

@@ -8,14 +8,14 @@ import Glibc
 ///
 /// A signal interrupts each thread after a fixed amount of its CPU time and records its stack. The format is that of gperftools
 /// (cpuprofile-fileformat): native words, then the process's memory mappings as text.
-final class CPUProfile {
+package final class CPUProfile {
   private static let samplesPerSecond = 100
   private var timer: Timer?
   private var ticks: Int
   private let done: (Bytes) -> Void
 
   /// Nil while another profile is being recorded.
-  init?(_ loop: EventLoop, seconds: Int, _ done: @escaping (Bytes) -> Void) {
+  package init?(_ loop: EventLoop, seconds: Int, _ done: @escaping (Bytes) -> Void) {
     let words = min(seconds * Self.samplesPerSecond * 32 * 2, Limits.Page.profileWords)
     guard cshim_profile_begin(words, Int32(Self.samplesPerSecond)) == 0 else { return nil }
     self.done = done

@@ -49,23 +49,24 @@ package enum ProcessFacts {
 
   /// Calls `body` with what one read of a file returns; empty after an error.
   private static func withStart<Value>(
-    of path: String, byteCount: Int, _ body: (UnsafeRawBufferPointer) -> Value
+    of path: String, byteCount: Int, _ body: (ByteSpan) -> Value
   ) -> Value {
     let descriptor: Int32 = isSimulated ? -1 : cshim_open(path, O_RDONLY, 0)
     defer { if descriptor >= 0 { close(descriptor) } }
     return withUnsafeTemporaryAllocation(byteCount: byteCount, alignment: 1) { buffer in
-      body(
-        UnsafeRawBufferPointer(rebasing: buffer[..<max(0, read(descriptor, buffer.baseAddress, buffer.count))]))
+      let count: Int = max(0, read(descriptor, buffer.baseAddress, buffer.count))
+      return body(UnsafeRawBufferPointer(rebasing: buffer[..<count]).span)
     }
   }
 
   /// Counts the fields after the name in parentheses, because the name may contain spaces.
-  package static func memory(in text: UnsafeRawBufferPointer) -> Memory {
+  package static func memory(in text: ByteSpan) -> Memory {
     guard let close = text.lastIndex(of: UInt8(ascii: ")")) else { return Memory() }
     var field = 2
     var number = 0
     var found = Memory()
-    for byte in text[(close + 1)...] {
+    for index in close + 1..<text.count {
+      let byte: UInt8 = text[index]
       if byte == 0x20 {
         switch field {
         case 20: found.threads = number

@@ -5,33 +5,33 @@ extension Limits.AccessLog {
   /// Lines that wait for a slow disk or pipe: some five thousand. Further ones are lost, and their number is logged.
   package static var waitingBytes: Int { 1024 * 1024 }
   /// Bytes shown of a path or a name. Clients choose them, and they may be as long as a head.
-  static var shownBytes: Int { 512 }
+  package static var shownBytes: Int { 512 }
   /// At its end the program waits this long for the last lines.
-  static var closeTime: TimeSpan { .seconds(1) }
+  package static var closeTime: TimeSpan { .seconds(1) }
 }
 
 extension Limits.Input {
   /// A log line waits this long for a full pipe. Then it is dropped.
-  static var logWaitMilliseconds: Int32 { 100 }
+  package static var logWaitMilliseconds: Int32 { 100 }
   /// The longest that a caller waits for its log line. A quarter of the default election timeout, so that a leader keeps its role.
-  static var logStallTime: TimeSpan { .milliseconds(250) }
+  package static var logStallTime: TimeSpan { .milliseconds(250) }
   /// Log lines that are kept while the output is blocked: some thousands, which covers an ordinary disk stall.
   package static var queuedLogBytes: Int { 1024 * 1024 }
   /// An exiting process waits this long for a blocked log output, because its last lines say why it exits.
-  static var logFlushTime: TimeSpan { .seconds(5) }
+  package static var logFlushTime: TimeSpan { .seconds(5) }
 }
 
 extension Limits.Page {
   /// Request body of a page. They accept the name of a log level at most.
   package static var bodyBytes: Int { 64 * 1024 }
   /// Longest CPU profile.
-  static var profileSeconds: Int { 300 }
+  package static var profileSeconds: Int { 300 }
   /// Memory for its samples, in words: 8 MB, some forty thousand stacks.
-  static var profileWords: Int { 1 << 20 }
+  package static var profileWords: Int { 1 << 20 }
   /// Bytes read of a file in `/proc`, which reports no size: a thousand mappings.
-  static var processFileBytes: Int { 1024 * 1024 }
+  package static var processFileBytes: Int { 1024 * 1024 }
   /// Threads in a stack dump. A member has four and a few short-lived ones.
-  static var dumpedThreads: Int { 64 }
+  package static var dumpedThreads: Int { 64 }
   /// Time for all threads to write their stack: a hundred times what it takes, unless they are inside the kernel.
-  static var dumpTime: TimeSpan { .milliseconds(20) }
+  package static var dumpTime: TimeSpan { .milliseconds(20) }
 }

@@ -1,4 +1,5 @@
 import CEtcdShim
+import EtcdRuntime
 
 /// CRC-32C (Castagnoli), which the write-ahead log, snapshots and hashes use.
 package struct CRC32C: Sendable {
@@ -9,6 +10,7 @@ package struct CRC32C: Sendable {
   package mutating func update(_ bytes: UnsafeRawBufferPointer) {
     value = cshim_crc32c(value, bytes.baseAddress, bytes.count)
   }
+  package mutating func update(_ bytes: ByteSpan) { update(bytes.pointer) }
   package mutating func update(_ bytes: Bytes) { bytes.withUnsafeBytes { update($0) } }
 
   package static func of(_ bytes: Bytes) -> UInt32 {
