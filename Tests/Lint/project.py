@@ -14,6 +14,7 @@ import boundary_rules
 import code_rules
 import doc_rules
 import limit_rules
+import memory_rules
 import module_rules
 import mutation_rules
 import route_rules
@@ -23,7 +24,8 @@ import type_rules
 from source_tree import MissingFile, Tree
 
 RULE_MODULES = [
-    boundary_rules, code_rules, doc_rules, limit_rules, module_rules, mutation_rules, route_rules, simulator_rules, text_rules, type_rules]
+    boundary_rules, code_rules, doc_rules, limit_rules, memory_rules, module_rules, mutation_rules, route_rules, simulator_rules,
+    text_rules, type_rules]
 RULES = [rule for module in RULE_MODULES for name, rule in vars(module).items() if name.startswith("check_")]
 
 

@@ -26,7 +26,7 @@ WHOLE = [
     "proxy_certificates", "deployments", "watch_history", "formats_of_38", "false_alarms", "repair_restarts", "stop_checks", "hidden_faults",
     "reference_pages", "runner", "peer_handshakes", "chaos checkers", "release_stages", "release_volumes", "config_examples",
     "credential_files", "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals", "scratch_cleanup",
-    "main_path", "system_packages", "retried_calls", "stale_members"]
+    "main_path", "system_packages", "retried_calls", "stale_members", "freed_memory"]
 
 
 def at_once(kind, *cases):
