@@ -34,6 +34,15 @@ import Testing
     }
   }
 
+  @Test func `writers that are swapped stop the process`() async {
+    await #expect(processExitsWith: .failure) {
+      _ = Bytes(encoding: 0) { outer in
+        _ = Bytes(encoding: 1) { swap(&outer, &$0) }
+        outer.byte(1)
+      }
+    }
+  }
+
   @Test func `bytes that were taken stay valid while their buffer is used again`() {
     let (buffer, long) = (OutputBuffer(), Bytes(repeating: 7, count: 100_000))
     buffer.append(long)

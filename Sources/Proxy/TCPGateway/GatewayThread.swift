@@ -68,6 +68,7 @@ final class GatewayThread {
       let watch = mailboxes.toThread.watch(on: loop) { [unowned self] in perform($0) }
       loop.onTurnEnd = { [unowned self] in endedPairs = [] }
       withExtendedLifetime(watch) { loop.run() }
+      loop.close()
     }
 
     private func perform(_ task: Task) {

@@ -18,8 +18,10 @@ package struct FixedWriter: ~Copyable {
   @inline(__always)
   package static func fill(_ memory: UnsafeMutableRawBufferPointer, _ write: (inout FixedWriter) -> Void) {
     var writer = FixedWriter(memory)
+    let end: UnsafeMutableRawPointer = writer.end
     write(&writer)
-    if writer.cursor != writer.end { mismatch() }
+    // The second comparison notices a writer that was swapped for another.
+    if writer.cursor != end || writer.end != end { mismatch() }
   }
 
   /// Calls `use` with the `count` bytes that `write` produces. A small number of them needs no allocation.

@@ -51,7 +51,10 @@ package final class OutputBuffer {
   /// Appends `count` bytes that `fill` writes.
   @inline(__always)
   package func append(count: Int, _ fill: (inout FixedWriter) -> Void) {
-    writer.append(count: count, fill)
+    let memory: UnsafeMutableRawBufferPointer = writer.appendUninitialized(count)
+    writer.loans &+= 1
+    FixedWriter.fill(memory, fill)
+    writer.loans &-= 1
   }
 
   /// Removes `count` bytes from the start.

@@ -9,6 +9,7 @@ package func addressBytes(_ text: String) -> Bytes? {
 
 /// The text of an address of 4 or 16 bytes.
 package func addressText(_ bytes: Bytes) -> String {
+  guard bytes.count == 4 || bytes.count == 16 else { return "?" }
   var buffer: [CChar] = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
   guard inet_ntop(bytes.count == 4 ? AF_INET : AF_INET6, bytes, &buffer, socklen_t(buffer.count)) != nil else {
     return "?"

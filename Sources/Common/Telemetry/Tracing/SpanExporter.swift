@@ -26,6 +26,7 @@ package final class SpanExporter {
       LogField("sampling-rate", settings.samplesPerMillion))
     thread = Thread(name: "etcd-tracing") { [queue, closing] in
       let loop = EventLoop()
+      defer { loop.close() }
       let resolver = Resolver(loop)
       let link = CollectorLink(endpoint, settings, queue, loop, resolver, log: log)
       let watch = queue.wake.watch(on: loop) { closing.isRaised ? link.flushAndStop() : link.advance() }

@@ -21,6 +21,7 @@ package func runProgram(
   signal(SIGPIPE, SIG_IGN)
   HeldSignals.hold()
   let loop = EventLoop()
+  defer { loop.close() }
   let program = try make(loop)
   let expiry = CertificateWatch(loop, certificates, log: log)
   program.metrics?.add { text in

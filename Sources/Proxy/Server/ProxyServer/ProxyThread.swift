@@ -60,6 +60,7 @@ final class ProxyThread {
   /// The part that runs on the thread.
   private static func run(_ start: Start, _ clients: AtomicCount, _ tasks: Inbox<Task>) {
     let loop = EventLoop()
+    defer { loop.close() }
     var proxy: ProxyEngine?
     // The main thread has read the same settings and files before.
     do {
