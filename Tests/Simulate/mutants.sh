@@ -22,11 +22,11 @@ prepare() {
   rm -rf "$fresh"
   mkdir -p "$fresh" "$source"
   tar -c --exclude=Tests/ClientLibrary Makefile Package.swift Sources Tests | tar -x -C "$fresh"
-  cp "$mutations/Mutant.swift.txt" "$fresh/Sources/Common/Core/Base/Mutant.swift"
+  cp "$mutations/Mutant.swift.txt" "$fresh/Sources/Common/Core/Runtime/Mutant.swift"
   for file in "$mutations"/*.patch; do
     patch -d "$fresh" -p1 -s --no-backup-if-mismatch < "$file" || { echo "$file does not apply"; exit 1; }
   done
-  # The switch is in Base, which not every file imports.
+  # The switch is in Runtime, which Base exports, and which not every file imports.
   grep -rl 'isMutant("' "$fresh/Sources" | while read -r file; do
     grep -qx 'import EtcdBase' "$file" || sed -i '1i import EtcdBase' "$file"
   done
