@@ -27,8 +27,12 @@ from support.own_releases import EARLIER_RELEASE, RELEASE_030, RELEASE_040
 from support.release_data import signed_in, succeed
 from support.witnesses import WitnessCluster
 
-# These lists hold patterns for "SUBJECT: ITEM". The first two name the intended changes of a release.
+# These lists hold patterns for "SUBJECT: ITEM". The first three name the intended changes of a release.
 METHOD_REFUSAL = r"(status 405|allows GET|header (allow|x-content-type-options|content-type))"
+CHANGED_IN_060 = [
+    # Members told each other whose data needs no check for later writes after a restore. Now all data is checked.
+    r'^field: JSONField\("givenUp"',
+]
 CHANGED_IN_050 = [
     # These restore what 0.3.0 did.
     r"^(?!member|witness|standby).*OPTIONS /(livez|readyz)(\?verbose)?: " + METHOD_REFUSAL,
@@ -51,7 +55,7 @@ CHANGED_IN_040 = [
     r"^(?!member|m0|gateway).* without a user, .*((?i:lease/\w+|maintenance/status|member.?list)|endpoint status): (?!exists)",
     r"^(?!member|gateway).* without a user, (POST /v3/kv/\w+: status 403|\S+/Downgrade: code)",
 ]
-CHANGED = {RELEASE_030: CHANGED_IN_040 + CHANGED_IN_050, RELEASE_040: CHANGED_IN_050}.get(EARLIER_RELEASE, [])
+CHANGED = CHANGED_IN_060 + {RELEASE_030: CHANGED_IN_040 + CHANGED_IN_050, RELEASE_040: CHANGED_IN_050}.get(EARLIER_RELEASE, [])
 # These differ between two runs of one release, and are compared elsewhere.
 VARYING = [
     # They depend on whether a proxy happens to ask the leader. The members' own ports show them all.
