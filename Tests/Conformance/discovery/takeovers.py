@@ -44,7 +44,10 @@ def confirm(host, text):
 
 
 def refuses(host, words, reason):
-    return until(lambda: (result := host.ctl("cluster", *words, KEY))[0] != 0 and reason in result[1], PATIENCE_SECONDS)
+    if until(lambda: (result := host.ctl("cluster", *words, KEY))[0] != 0 and reason in result[1], PATIENCE_SECONDS):
+        return True
+    print(host.ctl("cluster", *words, KEY))
+    return False
 
 
 def writes(host):

@@ -77,7 +77,7 @@ extension RollCall {
     }
     guard !found.isEmpty else { return nil }
     return
-      "unreachable members are alive: the processes of \(ClusterFacts.list(found.map(\.title))) accept connections, but do not reply. "
+      "unreachable members are alive: the processes of \(ClusterFacts.list(Set(found.map(\.title)).sorted())) accept connections, but do not reply. "
       + "Resume or stop them. To give up their writes anyway, add --force"
   }
 
