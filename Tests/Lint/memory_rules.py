@@ -9,7 +9,8 @@ import re
 from source_tree import code
 
 POINTERS = re.compile(
-    r"\b(?:with)?Unsafe\w+|\bUnmanaged\b|\bOpaquePointer\b|\bunsafe(?:BitCast|Downcast|Load|Uninitialized|Address|Mutable)\w*|\bunsafelyUnwrapped\b|\(unsafe\)|(?<![\w.])(?<!case )unsafe [\w(]"
+    r"\b(?:with)?Unsafe\w+|\bUnmanaged\b|\bOpaquePointer\b|\bunsafe(?:BitCast|Downcast|Load|Uninitialized|Address|Mutable)\w*"
+    r"|\bunsafelyUnwrapped\b|\(unsafe\)|(?<![\w.])(?<!case )unsafe [\w(]"
     r"|@(?:un)?safe\b|\[unchecked:|\buncheckedBounds:|\b_overrideLifetime\b|\bwithUTF8\b|\bwithCString\b|\bcString:|\.(?:baseAddress|pointee|pointer|utf8Start)\b"
     r"|\b(?:memcpy|memmove|memcmp|memchr|memset|malloc|strdup)\(")
 
