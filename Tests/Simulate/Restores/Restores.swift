@@ -29,7 +29,7 @@ final class Restores {
     for host in hosts { world.clientProcess.spawn { self.write(at: host) } }
     sleep(.seconds(1))
     saveSnapshot()
-    if hosts.count > 2, chance.oneIn(4) { restoreWithoutOneMember() }
+    if hosts.count > 2, chance.oneIn(2) { chance.oneIn(2) ? restoreWithoutOneMember() : restoreAtPartition() }
     let end = max(end, now + .seconds(30))
     world.operatorProcess.spawn { world.nemesis.strike(until: end) }
     let second = chance.oneIn(4) ? world.operatorProcess.spawn { self.operate(until: end) } : nil
@@ -204,6 +204,25 @@ final class Restores {
     expectProxiesToFollow(timelines.all.last?.history)
     reconnect()
     if plan.target == .name { fabric.groups[JoinPlan.name] = hosts.map(\.machine) }
+  }
+
+  /// The coordinator loses its peers before they have stopped, or just after it has begun the new timeline, and then they restart.
+  private func restoreAtPartition() {
+    let coordinator = hosts[0]
+    let (isEarly, before) = (chance.oneIn(2), timelines.all.count)
+    let partition = world.operatorProcess.spawn { [self] in
+      let isDue = poll(atMost: .seconds(30), every: .milliseconds(1)) {
+        isEarly ? coordinator.replica == nil : timelines.all.count > before
+      }
+      guard isDue else { return }
+      let reconnect = fabric.impair(
+        world.nemesis.both(.blackHole, [coordinator.machine], world.members.map(\.machine), port: 2380))
+      for host in hosts.dropFirst() where !isEarly { host.kill(losesPower: false, downFor: .zero) }
+      sleep(.seconds(25))
+      reconnect()
+    }
+    run(["restore", Self.snapshotPath], at: coordinator, isDisturbed: false)
+    partition.join()
   }
 
   private func expectProxiesToFollow(_ history: History?) {
