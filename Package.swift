@@ -341,8 +341,8 @@ func module(_ path: String, uses: String..., exclude: [String] = []) -> Target {
     "ConsoleFiles", "Storage", "MVCC")
   // These pass paths to the C library, which counts as unsafe. They parse nothing from clients or peers, and lint refuses pointers there.
   let callsLibc = isAmong("Config", "Backup", "Tools")
-  let safety: [SwiftSetting] =
-    isUnsafeCore || callsLibc ? [] : [.strictMemorySafety(), .treatWarning("StrictMemorySafety", as: .error)]
+  // The Makefile makes its warnings errors.
+  let safety: [SwiftSetting] = isUnsafeCore || callsLibc ? [] : [.strictMemorySafety()]
   return .target(
     name: prefixed(path), dependencies: dependencies(uses), path: "Sources/" + path, exclude: exclude,
     swiftSettings: settings(isInlined: isInlined, release: flags) + safety,
