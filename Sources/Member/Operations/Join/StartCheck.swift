@@ -43,6 +43,7 @@ package struct StartCheck {
     (presence, twinTitle) = (base, twin)
     (presence.stage, presence.id) = (.starting, record.id)
     presence.cluster = record.cluster ?? record.membership.map { ClusterKey(id: $0.cluster, history: nil) }
+    presence.known = record.known
     presence.hasMoved = record.peerURLs != base.peerURLs
     isNew = record.membership != nil && record.cluster?.history == nil
     deadline = now + Limits.Join.startCheckTime
