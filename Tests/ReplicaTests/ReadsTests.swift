@@ -47,6 +47,37 @@ import Testing
     #expect(ready.count == 1 && reads.isEmpty)
   }
 
+  @Test func `requests overlap on a slow network, and each serves only the reads that came before it`() {
+    var reads = reads(since: 1)
+    reads.beginRequest()
+    let first = reads.nextContext(now: at(1))
+    #expect(!reads.mayRequest(now: at(1)))
+    reads.roundTrip = .seconds(8)
+    var last = first
+    while reads.mayRequest(now: at(1)) {
+      reads.add(RecordingCaller(), now: at(1))
+      reads.beginRequest()
+      last = reads.nextContext(now: at(1))
+    }
+    #expect(reads.count == Limits.Replica.promptReadRounds && reads.mayRequest(now: at(2)))
+    for (context, count) in [(first, 1), (last, reads.count - 1)] {
+      var ready: [Reads.Waiting] = []
+      reads.confirm(ReadState(index: 3, context: context))
+      reads.removeReady(applied: 3, into: &ready)
+      #expect(ready.count == count)
+    }
+    #expect(reads.isEmpty)
+  }
+
+  @Test func `the index of a new leader replaces one that was never committed`() {
+    var reads = reads(since: 1)
+    reads.beginRequest()
+    for index: UInt64 in [9, 4] {
+      reads.confirm(ReadState(index: index, context: reads.nextContext(now: at(1))))
+    }
+    #expect(reads.index == 4)
+  }
+
   @Test func `many reads wait for others, while these come and not for long`() {
     let pause = Limits.Replica.gatheringPause
     var reads = Reads(firstContext: 7)

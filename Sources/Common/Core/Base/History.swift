@@ -58,6 +58,9 @@ package struct History: Hashable, Sendable {
   package static let path: String = "/history"
   /// The header with which a proxy marks its own requests for that endpoint.
   package static let checkField: String = "etcd-proxy-check"
+  /// Headers of the response to a health check with that mark: the member leads, and it took so many microseconds to respond.
+  package static let leaderField: String = "etcd-leader"
+  package static let durationField: String = "etcd-check-microseconds"
 
   /// As log lines, error messages and tools show it.
   package var name: String { "\(system.hex)/\(timeline.hex)" }

@@ -214,3 +214,16 @@ package enum Limits {
   /// A member that votes and keeps no keys, and the preferred leader.
   package enum Witness {}
 }
+
+extension Limits {
+  package enum RoundTrips {
+    /// A route that has become longer shows after this many samples.
+    static var kept: Int { 16 }
+    /// A process counts as loaded only if this many samples in a row were slow.
+    static var recent: Int { 3 }
+    /// The first samples include cold caches and handshakes.
+    static var settled: Int { 5 }
+    /// Shorter times and differences are within the noise of scheduling.
+    package static var noise: TimeSpan { .milliseconds(1) }
+  }
+}

@@ -131,6 +131,7 @@ extension Node {
     pendingChangeIndex = 0
     leaveIndex = 0
     uncommittedBytes = 0
+    reportedIndex = 0
     reads.reset()
   }
 

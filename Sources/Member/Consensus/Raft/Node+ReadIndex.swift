@@ -5,7 +5,7 @@ import EtcdWire
 struct PendingReads {
   struct Waiting {
     let request: RaftMessage
-    /// The commit index when the request came. The reader must have applied this much.
+    /// The leader's `commitBound` when the request came. The reader must have applied this much.
     let index: UInt64
     /// Heartbeats for this read carry this number.
     let number: UInt64
@@ -108,10 +108,10 @@ extension Node {
 
   private mutating func startRead(_ m: RaftMessage) {
     if isOnlyVoter || isConfirmedByItsSender(m) {
-      completeRead(m, index: log.committed)
+      completeRead(m, index: commitBound)
       return
     }
-    let context = reads.add(m, index: log.committed, confirmedBy: id)
+    let context = reads.add(m, index: commitBound, confirmedBy: id)
     if Self.waitsForHeartbeat(m.entries[0].data) { return }
     // The witness confirms the read with the next heartbeat, should the others not do so first.
     broadcastHeartbeat(context: context, except: reliesOnWitness ? 0 : witness)
@@ -123,7 +123,7 @@ extension Node {
   ///
   /// `logTerm` has the sender's term when it made the request. Go etcd and earlier releases neither set nor read it.
   private func isConfirmedByItsSender(_ m: RaftMessage) -> Bool {
-    m.logTerm == term && tracker.membership.voters.result { $0 == id || $0 == m.from ? true : nil } == .won
+    m.logTerm == term && formsQuorum(with: m.from)
   }
 
   /// The context of a read that no client waits for. Those of clients have eight bytes.

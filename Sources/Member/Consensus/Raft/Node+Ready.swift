@@ -22,6 +22,8 @@ struct Writes {
   private(set) var hardState = HardState()
   /// Term and vote that are known to be durable.
   private(set) var durable = HardState()
+  /// Messages whose writes are durable. They must not wait for later writes, which never end under steady load.
+  var released: [RaftMessage] = []
 
   mutating func begin(softState: SoftState, hardState: HardState) {
     self.softState = softState
@@ -75,7 +77,8 @@ extension Node {
   /// True if `ready()` may have something to return. It changes nothing, but a plain getter would copy this large struct.
   package var hasReady: Bool {
     mutating get {
-      !messages.isEmpty || owesAppend || log.unstable.hasUnwritten || log.hasCommitted(limit: applyLimit)
+      !messages.isEmpty || !writes.released.isEmpty || owesAppend || log.unstable.hasUnwritten
+        || log.hasCommitted(limit: applyLimit)
         || !readStates.isEmpty || writes.hardState != hardState || writes.softState != softState
     }
   }
@@ -111,6 +114,10 @@ extension Node {
       ready.batch = writes.begin(ready)
     }
     if writesBehind { sort(&ready.messages) } else { swap(&ready.messages, &messages) }
+    if !writes.released.isEmpty {
+      ready.messages.insert(contentsOf: writes.released, at: 0)
+      writes.released.removeAll(keepingCapacity: true)
+    }
     // There may have been only messages that must wait.
     return ready.isEmpty ? nil : ready
   }
@@ -140,11 +147,13 @@ extension Node {
     for write in writes.finish(through: batch) {
       if write.snapshot > 0 { log.stable(snapshotAt: write.snapshot) }
       if write.index > 0 { log.stable(through: write.index, term: write.term) }
-      messages.append(contentsOf: write.held)
+      writes.released.append(contentsOf: write.held)
     }
-    guard writesBehind && role == .leader else { return }
+    guard writesBehind else { return }
+    guard role == .leader else { return commitReportedEntries() }
     acknowledgeOwn()
     if maybeCommit() { broadcastAppend() }
+    if sharesCommits { reportDurableIndex() }
   }
 
   /// Everything through `index` is applied, or installed if it is a snapshot.

@@ -56,6 +56,11 @@ package struct Node {
   /// leave at 0. It only tells the owner which entries are not worth keeping in memory, so a wrong value costs at most a snapshot.
   package internal(set) var replicatedIndex: UInt64 = 0
 
+  /// Set by the owner: as leader, this member lets its followers commit by themselves. See `Node+FollowerCommit`.
+  package var sharesCommits: Bool = false
+  /// The highest durable index that the leader of this term has reported, or 0.
+  var reportedIndex: UInt64 = 0
+
   /// The voter that keeps no data, or 0. The owner sets it. See `Node+Witness`.
   package var witness: UInt64 = 0 {
     didSet { if witness != oldValue { reliesOnWitness = false } }
@@ -296,6 +301,7 @@ package struct Node {
     case .timeoutNow: handleTimeoutNow(m)
     case .readIndex: forward(m, "index reading")
     case .readIndexResp: handleReadResponse(m)
+    case .appResp: handleDurableIndex(m)
     case .preVoteResp: handlePollResponse(m)
     default: break
     }

@@ -12,4 +12,5 @@
 // Behaviour is that of etcd 3.4's package `raft`, whose own test scripts run here unchanged. Comments name the
 // differences: reads have numbers of the leader's (Node+ReadIndex.swift), a member with an unapplied snapshot does
 // not campaign (Node+Election.swift), writes may be in progress while the node decides (Node+Ready.swift), and a
-// rejected append skips whole terms, as in 3.5 (Node+Replication.swift). Go's has no witness (Node+Witness.swift).
+// rejected append skips whole terms, as in 3.5 (Node+Replication.swift). Go's has no witness (Node+Witness.swift),
+// and its followers never commit by themselves (Node+FollowerCommit.swift).

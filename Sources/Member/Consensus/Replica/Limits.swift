@@ -49,6 +49,12 @@ extension Limits.Peer {
 }
 
 extension Limits.Replica {
+  /// On a slow network, this many requests for a read index may overlap without a pause. That serves a few clients in one round trip.
+  static var promptReadRounds: Int { 4 }
+  /// Further requests are spread over the round trip, so that a read waits for at most this fraction of it.
+  static var readRoundsPerRoundTrip: Int64 { 8 }
+  /// The most that overlap, as when the leader does not respond.
+  static var readRounds: Int { 32 }
   /// Linearizable reads that wait for others before they request an index. Fewer do not wait.
   package static var gatheringReads: Int { 8 }
   /// They stop waiting when no other has come for this long. A client needs less to read a reply and to send its next request.

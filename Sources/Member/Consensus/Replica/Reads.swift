@@ -3,8 +3,8 @@ import EtcdRaft
 
 /// Linearizable reads that wait for their index.
 ///
-/// All reads of a turn share one read index. Reads that come while it is requested share the next one.
-/// As etcd 3.4: etcdserver/v3_server.go, linearizableReadLoop.
+/// All reads of a turn share one read index. On a fast network, reads that come while it is requested share the next one, as in etcd 3.4
+/// (etcdserver/v3_server.go, linearizableReadLoop). On a slow one that would cost them up to a second round trip, so requests overlap.
 package struct Reads {
   package struct Waiting {
     package var caller: any ReplicaCaller
@@ -12,19 +12,27 @@ package struct Reads {
     var since: Instant
   }
 
+  /// The reads that share a request.
+  private struct Round {
+    var count: Int
+    /// The last context before this round began.
+    let formerContext: UInt64
+    /// The received index, until it is applied.
+    var index: UInt64?
+  }
+
   /// Reads that came since the last index was requested.
   private var gathering: [Waiting] = []
-  /// Reads that wait for the requested index.
+  /// The reads of `rounds`. Both are oldest first.
   private var requested: [Waiting] = []
+  private var rounds: [Round] = []
   private var context: UInt64
-  /// The last context before the requests for `requested`.
-  private var formerContext: UInt64 = 0
-  /// When the index was last requested.
+  /// When an index was last requested.
   package private(set) var requestedAt = Instant(nanoseconds: 0)
   /// When the gathered reads began to wait for others; nil if they have not.
   private var waitingSince: Instant?
-  /// The received index, until it is applied.
-  private(set) var index: UInt64?
+  /// The least time that a request takes; nil on a fast network.
+  var roundTrip: TimeSpan?
 
   init(firstContext: UInt64) { context = firstContext }
 
@@ -32,12 +40,21 @@ package struct Reads {
   package var isEmpty: Bool { gathering.isEmpty && requested.isEmpty }
   /// An index is requested or not applied yet.
   var isRequested: Bool { !requested.isEmpty }
-  var isWaitingForIndex: Bool { !requested.isEmpty && index == nil }
+  var isWaitingForIndex: Bool { !rounds.isEmpty && rounds[rounds.count - 1].index == nil }
+  /// The index that the oldest reads wait to see applied.
+  var index: UInt64? { rounds.first?.index }
   /// There are reads for which no index is requested yet.
   package var hasGathered: Bool { !gathering.isEmpty }
 
   mutating func add(_ caller: any ReplicaCaller, now: Instant) {
     gathering.append(Waiting(caller: caller, since: now))
+  }
+
+  func mayRequest(now: Instant) -> Bool {
+    guard let roundTrip, isRequested else { return !isRequested }
+    return rounds.count < Limits.Replica.promptReadRounds
+      || rounds.count < Limits.Replica.readRounds
+        && (now - requestedAt) * Limits.Replica.readRoundsPerRoundTrip >= roundTrip
   }
 
   /// True while the gathered reads should wait for others. Each index costs messages between the members, and clients that have just got a reply
@@ -51,9 +68,10 @@ package struct Reads {
 
   /// The gathered reads now wait for the index that is requested next.
   mutating func beginRequest() {
-    swap(&requested, &gathering)
+    rounds.append(Round(count: gathering.count, formerContext: context))
+    if requested.isEmpty { swap(&requested, &gathering) } else { requested += gathering }
+    gathering.removeAll(keepingCapacity: true)
     waitingSince = nil
-    formerContext = context
   }
 
   /// A context for the next request. A leader of Go etcd ignores a request whose context it is still confirming.
@@ -64,27 +82,39 @@ package struct Reads {
   }
 
   mutating func confirm(_ state: ReadState) {
-    // A reply that comes after its reads have failed must not answer the next ones: they may have to see more.
-    guard isWaitingForIndex, state.context.count == 8 else { return }
-    // Any request since these reads began will do. On a slow link, no reply arrives before the request is repeated.
+    guard state.context.count == 8 else { return }
     let number: UInt64 = state.context.reduce(0) { $0 << 8 | UInt64($1) }
-    if context &- number < context &- formerContext { index = state.index }
+    // Any request since a round began will do: on a slow link, no reply arrives before the request is repeated. An earlier request must
+    // not count, because the round's reads may have to see more.
+    for place in rounds.indices {
+      let requestsSince: UInt64 = context &- rounds[place].formerContext
+      guard context &- number < requestsSince else { return }
+      rounds[place].index = min(state.index, rounds[place].index ?? .max)
+    }
   }
 
   /// Moves the reads whose index is applied to `ready`, which must be empty. Its memory serves the next reads.
   mutating func removeReady(applied: UInt64, into ready: inout [Waiting]) {
-    guard let index, applied >= index else { return }
-    self.index = nil
-    swap(&ready, &requested)
+    var count: Int = 0
+    while let index, index <= applied { count += rounds.removeFirst().count }
+    if count == 0 { return }
+    if rounds.isEmpty { return swap(&ready, &requested) }
+    ready += requested[..<count]
+    requested.removeFirst(count)
   }
 
   /// Removes reads older than `span`: repeated requests for an index must not let them wait forever.
   mutating func removeLate(now: Instant, after span: TimeSpan) -> [Waiting] {
-    guard let oldest = requested.first ?? gathering.first, now - oldest.since > span else { return [] }
-    let late = (requested + gathering).filter { now - $0.since > span }
-    requested.removeAll { now - $0.since > span }
-    gathering.removeAll { now - $0.since > span }
-    if requested.isEmpty { index = nil }
+    var late: [Waiting] = []
+    for read in requested.prefix(while: { now - $0.since > span }) {
+      late.append(read)
+      rounds[0].count -= 1
+      if rounds[0].count == 0 { rounds.removeFirst() }
+    }
+    requested.removeFirst(late.count)
+    let gathered: Int = gathering.prefix { now - $0.since > span }.count
+    late += gathering[..<gathered]
+    gathering.removeFirst(gathered)
     return late
   }
 
@@ -92,7 +122,7 @@ package struct Reads {
     defer {
       gathering = []
       requested = []
-      index = nil
+      rounds = []
     }
     return requested + gathering
   }

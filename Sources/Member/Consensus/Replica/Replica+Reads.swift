@@ -18,9 +18,9 @@ extension Replica {
     if !ready.isEmpty { probes.noteProof() }
   }
 
-  /// Requests an index for the reads that gathered, unless one is requested already.
+  /// Requests an index for the reads that gathered, unless they should wait for an earlier request.
   func requestReadIndex(now: Instant) {
-    guard !reads.isRequested, reads.hasGathered, node.lead != 0 else { return }
+    guard reads.hasGathered, reads.mayRequest(now: now), node.lead != 0 else { return }
     if !isOnlyVoter, reads.waitForMore(now: now) { return }
     reads.beginRequest()
     sendReadIndex(now: now)

@@ -50,6 +50,7 @@ package final class Replica {
   package internal(set) var confState: ConfState
   /// Whether a stream to another member is open. Set by the owner. Proposals wait while there is none to the leader.
   package var isLinked: (MemberID) -> Bool = { _ in true }
+  package var timings: ReplicaTimings = ReplicaTimings()
   var applying: Applying = Applying()
   package private(set) var isStopped = false
   var fitness: Fitness = Fitness()
@@ -94,6 +95,7 @@ package final class Replica {
   package func tick(now: Instant) {
     node.tick()
     releaseDelayedAppends()
+    adaptToDistance()
     tickFitness(now: now)
     probes.tick(lastIndex: node.log.lastIndex)
     tickSuccession(now: now)
@@ -246,7 +248,8 @@ package final class Replica {
     (leadership.leader, leadership.succession.reignTicks) = (leader, 0)
     leadership.leaderlessSince = leader == 0 ? now : nil
     output.events.append(.leaderChanged)
-    if leader != 0, reads.isWaitingForIndex { sendReadIndex(now: now) }
+    // An index from the former leader may name an entry that was never committed, and lie beyond the new leader's log.
+    if leader != 0, reads.isRequested { sendReadIndex(now: now) }
   }
 
   /// When the last leader was lost; nil while one is known.

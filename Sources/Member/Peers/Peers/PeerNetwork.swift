@@ -50,6 +50,7 @@ package final class PeerNetwork {
     heartbeats = HeartbeatMonitor(interval: settings.heartbeatInterval)
     outage = QuorumOutage(electionTimeout: replica.options.electionTimeout)
     replica.isLinked = { [unowned transport] in transport.hasStream($0) }
+    replica.timings.roundTrip = { [unowned transport] in transport.roundTrip(to: $0) }
   }
 
   var replica: Replica { input.replica }

@@ -5,6 +5,7 @@ import EtcdBase
 struct LinkTimes {
   /// Smoothed; nil before the first reply. Go's value starts at zero and takes a minute to become accurate.
   private(set) var roundTrip: TimeSpan?
+  private(set) var samples: RoundTrips = RoundTrips()
   /// How far this member's clock is ahead of the other's.
   private(set) var clockDifference = TimeSpan.zero
 
@@ -16,6 +17,7 @@ struct LinkTimes {
     let smoothed =
       roundTrip.map { TimeSpan(nanoseconds: $0.nanoseconds / 8 * 7 + span.nanoseconds / 8) } ?? span
     roundTrip = smoothed
+    samples.add(span)
     guard let theirs else { return }
     let onTheWay = TimeSpan(nanoseconds: smoothed.nanoseconds / 2)
     clockDifference = TimeSpan(nanoseconds: ours) - TimeSpan(nanoseconds: theirs) - onTheWay

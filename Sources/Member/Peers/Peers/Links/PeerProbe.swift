@@ -18,7 +18,7 @@ final class PeerProbe {
   private unowned let peer: Peer
   /// The result of the last probe; nil before the first one.
   private var last: (result: Result<MemberStatus?, PeerFetchFailure>, at: Instant)?
-  private var times: LinkTimes = LinkTimes()
+  private(set) var times: LinkTimes = LinkTimes()
   /// The peer's present process does not know `/status`.
   private var lacksStatus: Bool = false
   private var interval: Backoff = Backoff(from: Limits.Peer.probeInterval, upTo: Limits.Peer.probeInterval)
