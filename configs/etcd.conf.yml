@@ -441,8 +441,8 @@ proxy-endpoint-weights: []
 # tenants, ordering and leasing imply this. Not in Go etcd.
 proxy-share: false
 
-# Prefer the members with the lowest round-trip time, and fail over to others only if those are
-# unreachable. Not in Go etcd.
+# Use only the members with the lowest round-trip time, whatever their weights and load, unless
+# those are unreachable. Not in Go etcd.
 proxy-nearest-first: false
 
 # Prefix added to all keys in all requests. Not in Go etcd.

@@ -37,8 +37,11 @@ import Testing
   @Test func `the nearest come first, whatever their weights and load`() {
     var preference = EndpointPreference(prefersNearest: true)
     var facts = [100, 1].map(EndpointPreference.Facts.init)
-    facts[0].measured(.milliseconds(40))
-    facts[1].measured(.milliseconds(2))
+    for (index, time): (Int, Int64) in [(0, 40), (1, 2)] {
+      var trips = RoundTrips()
+      trips.add(.milliseconds(time))
+      facts[index].measured(trips)
+    }
     facts[1].openRequests = 1_000
     #expect(choices(&preference, 50, facts) == [0, 50])
     #expect(choices(&preference, 50, [facts[0], nil]) == [50, 0])

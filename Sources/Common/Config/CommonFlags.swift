@@ -239,7 +239,7 @@ extension CommonFlagOwner {
       ),
       Flag(
         "nearest-first", .bool(\.proxyFeatures.preference.prefersNearest), "false",
-        "Prefer the members with the lowest round-trip time, and fail over to others only if those are unreachable.",
+        "Use only the members with the lowest round-trip time, whatever their weights and load, unless those are unreachable.",
         [.reloads, .tcp]),
       Flag(
         "namespace", .text(\.proxyFeatures.namespace), "", "Prefix added to all keys in all requests.", .guarded

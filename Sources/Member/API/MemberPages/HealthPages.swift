@@ -67,16 +67,27 @@ final class HealthPages {
   private func health(_ request: PageRequest) {
     let (isLocal, excluded) = (request.query["serializable"] == "true", request.names("exclude"))
     if let problem = problem(excluding: excluded, isLocal: isLocal) { return reply(request, problem) }
+    let isFromProxy: Bool = request.exchange.headers.contains(History.checkField)
+    let began: Instant = loop.now
     // Proxies ask every few seconds, and should not keep an idle disk busy.
-    checkFitness(request.exchange.headers.contains("etcd-proxy-check")) { [self] impairment in
+    checkFitness(isFromProxy) { [self] impairment in
       let isAboutSpace = impairment == .diskFull || impairment == .lowSpace
       if let impairment, impairment != .fewPeers, !excluded.contains(isAboutSpace ? "NOSPACE" : "DISK") {
         return reply(request, impairment.healthReason)
       }
       if isLocal { return reply(request, nil) }
       if replica.areCommitsStalled, !excluded.contains("DISK") { return reply(request, "RAFT NO COMMITS") }
-      probe { [self] status in reply(request, status.map { "RANGE ERROR:\($0.message)" }) }
+      probe { [self] status in
+        if isFromProxy { addRoutingFields(to: request.exchange, began: began) }
+        reply(request, status.map { "RANGE ERROR:\($0.message)" })
+      }
     }
+  }
+
+  /// A proxy deducts the duration from its measurement of the round trip.
+  private func addRoutingFields(to exchange: Exchange, began: Instant) {
+    if replica.isLeader { exchange.replyFields.add(History.leaderField, "true") }
+    exchange.replyFields.add(History.durationField, "\((loop.clock - began).nanoseconds / 1_000)")
   }
 
   private func problem(excluding excluded: Set<String>, isLocal: Bool) -> String? {

@@ -22,7 +22,7 @@ package final class ClientServices {
   private var checkedGeneration: UInt64 = 0
   let renewals: LeaseRenewals
   private let authorizer: Authorizer
-  private let health: HealthService = HealthService()
+  private let health: HealthService
   private let all: [any Service]
   private var dispatchers: [CallDispatcher] = []
   private let member: MemberContext
@@ -49,6 +49,7 @@ package final class ClientServices {
     locks = LockDispatcher(member, requests, authorizer, renewals, watch.internalWatches)
     elections = ElectionService(status: member.status, dispatcher: locks)
     defragmenter = Defragmenter(member, requests, storage)
+    health = HealthService { member.status.isLeader }
     ledger = LedgerService(member, authorizer, storage)
     all = [
       KVService(

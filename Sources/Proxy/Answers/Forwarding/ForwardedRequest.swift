@@ -313,6 +313,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     }
     reply.recentBytes = 0
     if upload.isComplete { route.probeIfLate(at: now) }
+    if renewsLeases, route.isTooFar, mitigation != nil { move() }
   }
 
   /// Drops the call at the member; the client's stays open.

@@ -52,11 +52,13 @@ package final class MemberStates {
   /// Terms begin again in another history.
   func forgetLeader() { (leader, term) = (nil, 0) }
 
-  /// Sends a read to the leader. If it is not known or does not reply soon, `done` gets nil.
+  /// Sends a read to the leader. If it is not known, is farther than another member or does not reply soon, `done` gets nil.
   func readAtLeader(
     _ range: RangeRequest, _ done: @escaping (Result<RangeResponse, RPCFailure>?, Contact?) -> Void
   ) {
-    guard let leader, let client = states[leader]?.client else { return done(nil, nil) }
+    guard let leader, let client = states[leader]?.client, !members.table.isDistant(leader) else {
+      return done(nil, nil)
+    }
     let deadline = members.now + Limits.Mirror.leaderReplyTime
     client.call(EtcdRPC.rangeOnce, range, deadline: deadline) { [weak self, members] result in
       switch result {

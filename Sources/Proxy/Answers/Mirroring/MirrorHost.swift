@@ -334,8 +334,8 @@ package final class MirrorHost {
       onEnd: { [unownedSelf] in unownedSelf.target?.watchEnded(number, $0) })
     let route: MemberRoute? = (client.router as? OwnCalls)?.monitor(rpc) { [unownedSelf] in
       guard let host = unownedSelf.target, host.stream?.number == number else { return }
+      if host.stream?.route?.isTooFar != true { host.noteInterruption("its member has stopped responding") }
       host.closeWatch()
-      host.noteInterruption("its member has stopped responding")
       host.mirror.watchEnded(stream: number, now: host.loop.now)
     }
     stream = (number, rpc, route)

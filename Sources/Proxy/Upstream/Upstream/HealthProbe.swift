@@ -54,7 +54,7 @@ struct HealthProbe {
 
   /// The call needs no permission and no quorum: every etcd refuses a call that requires a leader while it knows none.
   private func call(on lane: Lane = .calls, _ then: @escaping (EndpointHealth) -> Void) {
-    var metadata: HeaderList = ["hasleader": "true"]
+    var metadata: HeaderList = ["hasleader": "true", ConnectionCheck.field: "true"]
     downstream.add(to: &metadata)
     let fetch = MemberFetch(Self.callPath, metadata, message: [], to: .pool(pool, lane))
     fetch.expectsPromptReply = true
@@ -96,7 +96,19 @@ struct HealthProbe {
       )
     }
     var result = EndpointHealth.interpret(status: reply.status, body: reply.body, call: reply.callStatus)
-    result.health.roundTrip = reply.connection?.roundTrip
+    result.health.roundTrip = roundTrip(of: reply)
+    result.health.isLeader =
+      reply.headers.contains(History.leaderField) && reply.connection?.finding?.isProxy != true
     return result
+  }
+
+  /// The kernel's measurement is the last resort, because it ends at a sidecar or a tunnel. `GET /health` waits for a quorum, and Go etcd
+  /// does not say for how long.
+  private func roundTrip(of reply: MemberFetch) -> TimeSpan? {
+    if reply.callStatus != nil { return reply.responseTime }
+    guard let microseconds = reply.headers[History.durationField].flatMap({ UInt32($0) }) else {
+      return reply.connection?.roundTrip
+    }
+    return max(.zero, reply.responseTime - .microseconds(Int64(microseconds)))
   }
 }

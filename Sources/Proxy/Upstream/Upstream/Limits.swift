@@ -75,6 +75,20 @@ extension Limits {
     package static var trialHedges: (readsEach: Int, initial: Int, saved: Int) { (200, 4, 8) }
   }
 
+  /// How a proxy prefers near members.
+  enum Distance {
+    /// Round trips that differ by up to this share count as equal, so that their members share the load.
+    static var equalPercent: Int64 { 25 }
+    /// Open streams move only for a larger difference, so that they cannot move back and forth.
+    static var streamPercent: Int64 { 100 }
+    /// Streams leave an endpoint at most once in this time, and only for one that has not failed within it.
+    static var streamInterval: TimeSpan { .seconds(10) }
+    /// The pause between the first probes of an endpoint, until its distance is known.
+    static var firstProbeInterval: TimeSpan { .milliseconds(25) }
+    /// An endpoint is overloaded if its requests take this many times as long as another's. Two round trips are normal at a follower.
+    static var overloadFactor: Int64 { 3 }
+  }
+
   /// A proxy's requests to the members on behalf of its tenants.
   enum LedgerCall {
     /// For all attempts together. It is longer than a member waits for the first scan of a prefix.

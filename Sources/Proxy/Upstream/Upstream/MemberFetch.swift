@@ -37,6 +37,8 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   /// Why the reply is missing or incomplete.
   package private(set) var failure: EndpointHealth?
   private(set) var connection: UpstreamConnection?
+  /// From the request until the head of the reply.
+  private(set) var responseTime: TimeSpan = .zero
 
   private let request: (path: String, fields: HeaderList, message: Bytes?)
   private let target: Target
@@ -155,7 +157,8 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
       self.call.take()?.cancel()
       return route.cameBack(isWhole: true)
     }
-    connection?.noteReply(after: loop.now - sentAt)
+    responseTime = loop.now - sentAt
+    connection?.noteReply(after: responseTime)
     if [HealthProbe.callPath, History.path].contains(request.path) {
       connection?.pool.pace.challengeAnswered(sentAt: sentAt, at: loop.now)
     }

@@ -54,8 +54,8 @@ package final class MemberRoute: UpstreamWaiter, Listed {
   private(set) var request: (any RoutedRequest)?
   /// The member had failed before, and no other was left.
   private var isLastResort: Bool = false
-  /// The connection before this request: the bytes that had left on it, and whether it had carried other requests.
-  private var before: (sentBytes: UInt64, wasUsed: Bool) = (0, false)
+  /// The connection before this request: the bytes that had left on it, whether it had carried other requests, and the time.
+  private var before: (sentBytes: UInt64, wasUsed: Bool, time: Instant) = (0, false, Instant(nanoseconds: 0))
   private var sentAt: Instant?
   /// Members that do not get the request again, and how many of them were tried as a last resort.
   private var tried: [EndpointTable.ID] = []
@@ -86,21 +86,25 @@ package final class MemberRoute: UpstreamWaiter, Listed {
     self.request = request
     guard attempts < Limits.HTTPProxy.attempts else { return refuse(refusal) }
     let lane = request.lane
-    guard let pool = pick(for: request, lane) else {
+    let reply: ExpectedReply? = request.expectedReply
+    guard let pool = pick(for: request, lane, isWrite: reply == .write) else {
       if let reason = unlisted?.reason { return members.loop.post { self.refuse(.notListed(reason)) } }
       return wait == nil ? refuse(refusal) : members.waiting.add(self)
     }
     attempts += 1
     self.pool = pool
     if wait == nil { isLastResort = members.requestStarted(pool.id) }
-    if let reply = request.expectedReply { expect(reply) }
+    if let reply { expect(reply) }
     pool.connect(self, lane)
   }
 
-  private func pick(for request: any RoutedRequest, _ lane: Lane) -> ConnectionPool? {
+  private func pick(for request: any RoutedRequest, _ lane: Lane, isWrite: Bool) -> ConnectionPool? {
     if let onlyMember { return unlisted == nil ? members.connectedPool(onlyMember) : nil }
     func pick(without excluded: [EndpointTable.ID]) -> ConnectionPool? {
-      members.pick(without: unlisted.map { excluded + $0.members } ?? excluded, amongConnected: wait != nil) {
+      members.pick(
+        without: unlisted.map { excluded + $0.members } ?? excluded, amongConnected: wait != nil,
+        isWrite: isWrite
+      ) {
         request.isServedByLearner
       }
     }
@@ -126,8 +130,8 @@ package final class MemberRoute: UpstreamWaiter, Listed {
     guard let request else { return }
     guard connection.admits(request) else { return skip(connection, request) }
     self.connection = connection
-    before = (connection.sentBytes, connection.isUsed)
-    sentAt = members.now
+    before = (connection.sentBytes, connection.isUsed, members.now)
+    sentAt = before.time
     connection.pool.pace.requests.increment()
     if !request.open(on: connection) {
       fail(connection.health(after: "the connection cannot be used"), isBlamed: false, isReplayable: true)
@@ -255,6 +259,11 @@ package final class MemberRoute: UpstreamWaiter, Listed {
     restarts = 0
   }
 
+  /// The request is a stream that should continue at a nearer member, if it can move.
+  package var isTooFar: Bool {
+    connection != nil && pool?.pace.streamsDismissedAt.map { $0 > before.time } == true
+  }
+
   package var hasAlternative: Bool { pool.map { members.table.hasAlternative(to: $0.id) } ?? false }
 
   /// Returns false if no other member is suitable.
@@ -272,7 +281,9 @@ package final class MemberRoute: UpstreamWaiter, Listed {
   func hedgeWon(_ call: Call, on connection: UpstreamConnection) {
     guard let request, let first = pool, sentAt != nil else { return call.cancel() }
     leaveMember()
-    (pool, self.connection, before, mayHaveArrived) = (connection.pool, connection, (0, true), true)
+    (pool, self.connection, before, mayHaveArrived) = (
+      connection.pool, connection, (0, true, members.now), true
+    )
     if wait == nil { isLastResort = members.requestStarted(connection.pool.id) }
     connection.pool.pace.requests.increment()
     members.lateness.overtaken(first)

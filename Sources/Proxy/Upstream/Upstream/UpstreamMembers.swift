@@ -181,9 +181,12 @@ package final class UpstreamMembers {
 
   /// The endpoint for a request or a client's connection; nil when it has `tried` all of them.
   package func pick(
-    without tried: [EndpointTable.ID], amongConnected: Bool = false, isServedByLearner: () -> Bool = { false }
+    without tried: [EndpointTable.ID], amongConnected: Bool = false, isWrite: Bool = false,
+    isServedByLearner: () -> Bool = { false }
   ) -> ConnectionPool? {
-    table.pick(without: tried, amongConnected: amongConnected, isServedByLearner: isServedByLearner).map {
+    table.pick(
+      without: tried, amongConnected: amongConnected, isWrite: isWrite, isServedByLearner: isServedByLearner
+    ).map {
       pools[$0]
     }
   }
@@ -215,7 +218,8 @@ package final class UpstreamMembers {
 
   /// A client of the TCP gateway has been connected.
   package func reached(_ pool: ConnectionPool, roundTrip: @autoclosure () -> TimeSpan?) {
-    if settings.prefersNearest, let time = roundTrip() { table.measured(pool.id, time) }
+    // The probes measure any other endpoint.
+    if table[pool.id]?.state == .opaque, let time = roundTrip() { table.measured(pool.id, time) }
     if table[pool.id]?.state == .unreachable { probeSoon(pool.endpoint) }
   }
 
@@ -321,6 +325,7 @@ package final class UpstreamMembers {
       }
       closeAbandonedConnections(of: pool)
     }
+    reviewDistances()
     traffic.publish(self)
     for pool in leaving where now - (pool.retiredAt ?? now) >= settings.removalTime ?? .zero {
       // The endpoint may only have been replaced by its addresses.
@@ -332,6 +337,14 @@ package final class UpstreamMembers {
     assert(
       dialer.http1Count == (pools + leaving).flatMap(\.connections).count { !$0.lane.isHTTP2 },
       "a connection has leaked")
+  }
+
+  private func reviewDistances() {
+    table.compareResponseTimes(pools.map(\.pace.responseTime))
+    for pool in pools where table.shouldLoseStreams(pool.id, at: now) {
+      if let last = pool.pace.streamsDismissedAt, now - last < Limits.Distance.streamInterval { continue }
+      pool.pace.streamsDismissedAt = now
+    }
   }
 
   func leaderHasLost(_ member: MemberID) {

@@ -37,7 +37,7 @@ extension ProxyCommand {
         "Accept SRV records of members without TLS, and skip verification of discovered members."),
       Flag(
         "endpoint-weights", .list(\.older.weights), "",
-        "Load-balancing weights from 1 to 65535, in the order of --endpoints, such as 5,1,1. If empty, endpoints are used round-robin.",
+        "Load-balancing weights from 1 to 65535, in the order of --endpoints, such as 5,1,1. If empty, the nearest endpoints share the load.",
         .reloads),
     ]
     + same(

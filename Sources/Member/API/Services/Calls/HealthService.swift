@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdHTTP
 import EtcdWire
 
 /// grpc.health.v1. As etcd 3.5: etcdserver/api/v3rpc/health.go, which uses grpc-go's server.
@@ -9,8 +10,10 @@ package final class HealthService: Service {
   private var isServing = true
   /// Open Watch calls for all services together. They are told of each change.
   private var watching: [ServerCall] = []
+  private let isLeader: () -> Bool
 
-  package init() {}
+  /// - Parameter isLeader: proxies are told this, so that they can send writes to the leader.
+  package init(isLeader: @escaping () -> Bool = { false }) { self.isLeader = isLeader }
 
   /// Returns true if this changes anything.
   package func set(isServing: Bool) -> Bool {
@@ -29,6 +32,9 @@ package final class HealthService: Service {
     let request = try decode(HealthCheckRequest.self, message)
     if call.method.name == "Watch" { return watch(request.service, call) }
     guard request.service.isEmpty else { throw RPCStatus(.notFound, "unknown service") }
+    if isLeader(), call.exchange.headers.contains(History.checkField) {
+      call.exchange.replyFields.add(History.leaderField, "true")
+    }
     call.reply(reply)
   }
 

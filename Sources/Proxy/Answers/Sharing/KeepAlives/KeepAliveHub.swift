@@ -51,6 +51,7 @@ final class KeepAliveHub: SharedStream {
       sharedCount += 1
       clients[stream]?.renewed(LeaseKeepAliveResponse(header: header, id: renewal.lease, ttl: renewal.ttl))
     case .wait: break
+    case .send where route?.isTooFar == true: reopenStream()
     case .send: isOpen ? sendRenewal(of: lease) : openStream()
     }
   }

@@ -2,8 +2,9 @@ import EtcdBase
 
 /// Chooses among endpoints of equal rank. It does no I/O.
 ///
-/// Only the nearest endpoints count if `prefersNearest` is set. Of these, the ones with the fewest open requests for their weight.
-/// Among the rest weights decide by chance; without weights endpoints take turns.
+/// Without weights, a request goes where it completes first: to the nearest endpoints, and a write to the leader if that is among them. With
+/// weights, distance counts only if `prefersNearest` is set. Of the remaining endpoints, those with the fewest open requests for their weight
+/// are chosen, by chance if there are weights and otherwise in turn.
 package struct EndpointPreference: Sendable {
   /// What is known of an endpoint. Its owner keeps it.
   package struct Facts: Sendable {
@@ -11,15 +12,28 @@ package struct EndpointPreference: Sendable {
     package var weight: Int
     /// Always 0 where the owner does not count them.
     package var openRequests = 0
-    /// The average of the last measurements; nil before the first.
-    package private(set) var roundTrip: TimeSpan?
+    package var isLeader: Bool = false
+    /// Its requests take much longer than those of another endpoint, so it is not preferred for its distance or its role.
+    package var isOverloaded: Bool = false
+    /// The values of `RoundTrips`; nil before the first measurement.
+    private var times: (shortest: TimeSpan, recent: TimeSpan, isSettled: Bool)?
 
     package init(weight: Int = 0) { self.weight = weight }
 
-    package mutating func measured(_ time: TimeSpan) {
-      let before = roundTrip ?? time
-      // One slow packet must not move requests to another place.
-      roundTrip = TimeSpan(nanoseconds: (3 * before.nanoseconds + time.nanoseconds) / 4)
+    var roundTrip: TimeSpan? { times?.shortest }
+    var takesWrites: Bool { isLeader && !isOverloaded }
+
+    package mutating func measured(_ trips: RoundTrips) {
+      times = trips.shortest.map { ($0, trips.recent ?? $0, trips.isSettled) }
+    }
+
+    /// Whether the other endpoint, under its present load, responds sooner than this one ever does.
+    ///
+    /// - Parameter percent: differences up to this share of the other's time do not count.
+    func isFarther(than other: Facts, percent: Int64 = Limits.Distance.equalPercent) -> Bool {
+      guard let times, let near = other.times?.recent, !other.isOverloaded else { return false }
+      let margin: TimeSpan = times.isSettled ? Limits.RoundTrips.noise : Limits.Lateness.margin
+      return (times.shortest - margin) * 100 > near * (100 + percent)
     }
 
     fileprivate func isLessBusy(than other: Facts) -> Bool {
@@ -39,13 +53,14 @@ package struct EndpointPreference: Sendable {
   }
 
   /// The index of the next endpoint; nil if none can serve. `facts` returns nil for those that cannot.
-  package mutating func choose(among count: Int, _ facts: (Int) -> Facts?) -> Int? {
+  package mutating func choose(among count: Int, isWrite: Bool = false, _ facts: (Int) -> Facts?) -> Int? {
     candidates.removeAll(keepingCapacity: true)
     for index in 0..<count {
       if let facts = facts(index) { candidates.append((index, facts)) }
     }
     if candidates.isEmpty { return nil }
     if prefersNearest { keepNearest() }
+    if candidates.allSatisfy({ $0.facts.weight == 0 }) { keepFastest(isWrite: isWrite) }
     keepLeastBusy()
     let chosen = chooseByWeight() ?? chooseInTurn()
     last = chosen
@@ -57,6 +72,17 @@ package struct EndpointPreference: Sendable {
   private mutating func keepNearest() {
     guard let shortest = candidates.compactMap(\.facts.roundTrip).min() else { return }
     candidates.removeAll { $0.facts.roundTrip ?? shortest > shortest * 2 + .milliseconds(1) }
+  }
+
+  private mutating func keepFastest(isWrite: Bool) {
+    while let far = candidates.firstIndex(where: { one in
+      candidates.contains { one.facts.isFarther(than: $0.facts) }
+    }) {
+      candidates.remove(at: far)
+    }
+    if isWrite, candidates.contains(where: \.facts.takesWrites) {
+      candidates.removeAll { !$0.facts.takesWrites }
+    }
   }
 
   private mutating func keepLeastBusy() {

@@ -59,9 +59,10 @@ package struct EndpointTable {
     fileprivate var requestsSinceProbe: Int = 0
     fileprivate var lateness: Lateness = .none
     fileprivate var priority: UInt16 = 0
-    fileprivate var facts: EndpointPreference.Facts = EndpointPreference.Facts()
+    fileprivate(set) var facts: EndpointPreference.Facts = EndpointPreference.Facts()
+    fileprivate var roundTrips: RoundTrips = RoundTrips()
     /// The endpoints with the lowest rank get the requests. Nil if this one gets none.
-    fileprivate var rank: Int?
+    fileprivate(set) var rank: Int?
     /// A learner beside voters. It gets only the requests that it can serve.
     fileprivate var isStandIn: Bool = false
 
@@ -69,14 +70,21 @@ package struct EndpointTable {
     package var isAvailable: Bool { servesAll && state.isAvailable }
     fileprivate var isRecent: Bool { confirmedAt - since < Limits.Upstream.abandonTime * 2 }
     var isBusy: Bool { requestsSinceProbe >= Limits.Upstream.busyRequests }
+
+    fileprivate mutating func measured(_ roundTrip: TimeSpan) {
+      roundTrips.add(roundTrip)
+      facts.measured(roundTrips)
+    }
   }
 
   package private(set) var records: [Record] = []
-  /// The indices of the best endpoints, if they are connected voters that differ only in their load. That is the usual case.
+  /// The indices of the best and nearest endpoints, if they are connected voters without weights. That is the usual case.
   private var equals: [Int] = []
+  /// The index of the one among them that gets the writes.
+  private var leader: Int?
   private var turn: Int = 0
   private(set) var timings: Timings
-  private var preference: EndpointPreference
+  private(set) var preference: EndpointPreference
 
   init(_ timings: Timings, prefersNearest: Bool = false, seed: UInt64 = 1) {
     (self.timings, preference) = (timings, EndpointPreference(prefersNearest: prefersNearest, seed: seed))
@@ -126,6 +134,8 @@ package struct EndpointTable {
       !records[$0].isConnected || records[$0].isStandIn || records[$0].facts.weight > 0
     }
     if differ || preference.prefersNearest { equals = [] }
+    equals = equals.filter { one in !equals.contains { records[one].facts.isFarther(than: records[$0].facts) } }
+    leader = equals.first { records[$0].facts.takesWrites }
   }
 
   /// The next in turn among those with the fewest open requests.
@@ -136,7 +146,6 @@ package struct EndpointTable {
       let other: Int = (first + step) % equals.count
       if records[equals[other]].facts.openRequests < records[equals[turn]].facts.openRequests { turn = other }
     }
-    records[equals[turn]].requestsSinceProbe += 1
     return equals[turn]
   }
 
@@ -146,9 +155,14 @@ package struct EndpointTable {
   ///   - amongConnected: only connected endpoints count, and their open requests do not.
   ///   - isServedByLearner: called only if no voter is available. A learner may be far behind, so it is no first choice for any request.
   mutating func pick(
-    without tried: [ID] = [], amongConnected: Bool = false, isServedByLearner: () -> Bool = { false }
+    without tried: [ID] = [], amongConnected: Bool = false, isWrite: Bool = false,
+    isServedByLearner: () -> Bool = { false }
   ) -> Int? {
-    if tried.isEmpty, !equals.isEmpty { return pickAmongEquals(byLoad: !amongConnected) }
+    if tried.isEmpty, !equals.isEmpty {
+      let chosen: Int = (isWrite ? leader : nil) ?? pickAmongEquals(byLoad: !amongConnected)
+      records[chosen].requestsSinceProbe += 1
+      return chosen
+    }
     var (best, bestVoter): (Int, Int) = (.max, .max)
     for index in records.indices {
       guard let rank = records[index].rank, records[index].isConnected || !amongConnected,
@@ -158,7 +172,7 @@ package struct EndpointTable {
       if !records[index].isStandIn { bestVoter = min(bestVoter, rank) }
     }
     if best != bestVoter, !isServedByLearner() { best = bestVoter }
-    let chosen: Int? = preference.choose(among: records.count) { [records] index in
+    let chosen: Int? = preference.choose(among: records.count, isWrite: isWrite) { [records] index in
       guard records[index].rank == best, records[index].isConnected || !amongConnected,
         !tried.contains(records[index].id)
       else { return nil }
@@ -192,7 +206,20 @@ package struct EndpointTable {
   }
 
   mutating func measured(_ id: ID, _ roundTrip: TimeSpan) {
-    if let index = index(of: id) { records[index].facts.measured(roundTrip) }
+    guard let index = index(of: id) else { return }
+    records[index].measured(roundTrip)
+    updateRanks()
+  }
+
+  /// - Parameter times: for each record, the mean time of its endpoint's requests, or nil if it has had none.
+  mutating func compareResponseTimes(_ times: [TimeSpan?]) {
+    let fastest: TimeSpan? = zip(records, times).filter { $0.0.servesAll && $0.0.state == .healthy }
+      .compactMap { $1 ?? $0.facts.roundTrip }.min()
+    for (index, time) in times.enumerated() {
+      let limit: TimeSpan? = fastest.map { $0 * Limits.Distance.overloadFactor + Limits.Lateness.margin }
+      records[index].facts.isOverloaded = time.map { $0 > limit ?? $0 } ?? false
+    }
+    updateRanks()
   }
 
   func lateness(of id: ID) -> Lateness { index(of: id).map { records[$0].lateness } ?? .none }
@@ -250,7 +277,8 @@ package struct EndpointTable {
     (record.state, record.reason, record.confirmedAt) = (health.state, health.reason, now)
     if health.state > .untested { record.lastError = (health.reason, now) }
     record.role = health.role ?? (health.state == .opaque && record.repeats > 1 ? .voter : record.role)
-    if let roundTrip = health.roundTrip { record.facts.measured(roundTrip) }
+    if let roundTrip = health.roundTrip { record.measured(roundTrip) }
+    record.facts.isLeader = health.isLeader
     if !health.state.isAvailable { record.failureCount += 1 }
     switch health.state {
     case .silent where concernsOpenConnections: record.silentSince = record.silentSince ?? now
@@ -259,6 +287,7 @@ package struct EndpointTable {
     default: (record.isForeign, record.isConnected, record.silentSince) = (false, true, nil)
     }
     let wasOutage: Bool = !hasAvailable
+    if health.isLeader { for other in records.indices { records[other].facts.isLeader = false } }
     records[index] = record
     updateRanks()
     if !wasOutage, !hasAvailable { retryFailed(at: now) }
@@ -272,6 +301,9 @@ package struct EndpointTable {
       Backoff(from: Limits.Upstream.firstRetryInterval, upTo: limit).delay(after: record.repeats)
     }
     return switch health.state {
+    case .healthy
+    where health.roundTrip != nil && !record.roundTrips.isSettled && !health.isCostly && records.count > 1:
+      Limits.Distance.firstProbeInterval
     case .healthy:
       health.isCostly
         ? Limits.Upstream.costlyProbeInterval

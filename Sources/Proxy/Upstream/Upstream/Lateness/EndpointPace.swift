@@ -24,6 +24,12 @@ package struct EndpointPace {
   var lastChallenge: Instant = Instant(nanoseconds: 0)
   var lastReadTest: Instant = Instant(nanoseconds: 0)
 
+  /// Streams that were opened before this time should move to a nearer endpoint.
+  var streamsDismissedAt: Instant?
+
+  /// The mean time of reads or of writes, whichever is longer.
+  var responseTime: TimeSpan? { [reads.mean, writes.mean].compactMap(\.self).max() }
+
   func limit(for reply: ExpectedReply) -> TimeSpan {
     let times: ResponseTimes = reply == .write ? writes : reads
     return times.mean == nil ? challenges.limit : times.limit

@@ -172,6 +172,7 @@ final class LatenessMonitor {
   private func examine(_ route: MemberRoute, _ stalls: [EndpointTable.ID: Mitigation.Evidence], at now: Instant)
   {
     guard let (reply, since) = route.expected, let pool = route.pool else { return }
+    if reply == .events, route.isTooFar { return route.request?.move() ?? () }
     if reply != .events {
       guard now - since < Limits.Lateness.attentionTime else { return route.expectNothing() }
       let limit: TimeSpan = pool.pace.limit(for: reply)
