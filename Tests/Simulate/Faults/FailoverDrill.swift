@@ -11,13 +11,7 @@ struct FailoverDrill {
 
   private let caller: Caller = Caller("the failover drill", user: "root")
 
-  private static var proxies: [ProxyHost] {
-    world.proxies.filter {
-      $0.plan.upstream == nil && $0.plan.command != .gateway && $0.plan.options["tcp"] == nil
-        && !$0.traits.isReadOnly
-        && !$0.traits.isIsolated
-    }
-  }
+  private static var proxies: [ProxyHost] { world.proxies.filter(\.movesRenewals) }
 
   static var isPossible: Bool {
     !world.hasManyHistories && !proxies.isEmpty && world.members.count >= 3 && !world.plan.hasWitness
@@ -46,7 +40,9 @@ struct FailoverDrill {
     guard poll(atMost: .seconds(10), every: .milliseconds(100), until: { Self.isCalm }) else { return }
     let stream = caller.open("Lease/LeaseKeepAlive")
     defer { stream.cancel() }
-    guard let follower = renew(on: stream).flatMap(world.member), follower !== world.leader, Self.isCalm else {
+    guard let follower = caller.answerer(on: stream).flatMap(world.member), follower !== world.leader,
+      Self.isCalm
+    else {
       return
     }
     failUnderRenewals(follower, on: stream)
@@ -57,7 +53,7 @@ struct FailoverDrill {
     let reconnect = fabric.impair(world.nemesis.both(.blackHole, [follower.machine], peers, port: 2380))
     if chance.oneIn(2) { follower.process?.pause() }
     let (start, term) = (now, world.leader?.replica?.node.term)
-    _ = renew(on: stream)
+    _ = caller.answerer(on: stream)
     expect(
       now - start < Self.renewalTime || world.leader?.replica?.node.term != term
         || !Self.isCalm(besides: follower),
@@ -70,12 +66,5 @@ struct FailoverDrill {
 
   private static func isCalm(besides failed: MemberHost) -> Bool {
     !world.isOperatorActive && world.servers.allSatisfy { $0 === failed || $0.keepsRunning }
-  }
-
-  /// Returns the member that has answered. No lease has a negative ID, so nothing but a member can answer.
-  private func renew(on stream: Stream) -> UInt64? {
-    stream.send(LeaseKeepAliveRequest(id: -1))
-    caller.wait(atMost: .seconds(3)) { stream.hasMessage || stream.isOver }
-    return (stream.takeMessage() as LeaseKeepAliveResponse?)?.header?.memberID
   }
 }

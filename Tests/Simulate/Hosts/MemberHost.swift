@@ -39,6 +39,7 @@ final class MemberHost: ServerHost {
     if world.plan.memberOptions["quota-backend-bytes"] == nil, chance.oneIn(2) {
       machine.drive.fragmentedBytes = 2 << 20
     }
+    if world.plan.hasZones { machine.zone = world.members.count }
     if world.plan.hasRemoteMembers, chance.oneIn(3) { machine.distance = chance.span(upTo: .milliseconds(20)) }
   }
 

@@ -12,6 +12,7 @@ final class ProxyHost: ServerHost {
   init(_ name: String, _ plan: ProxyPlan) {
     self.plan = plan
     super.init(name)
+    machine.zone = chance.pick(world.members)?.machine.zone
   }
 
   override var traits: Traits { plan.traits }
@@ -24,6 +25,12 @@ final class ProxyHost: ServerHost {
     let needsOthers =
       plan.command == .http || world.plan.usesNames && (plan.command == .gateway || plan.options["tcp"] != nil)
     return needsOthers && now - startedAt < .seconds(60) && !world.isCalm(since: startedAt)
+  }
+
+  /// It chooses the member for each stream of lease renewals, and can move the stream.
+  var movesRenewals: Bool {
+    plan.upstream == nil && plan.command != .gateway && plan.options["tcp"] == nil && !traits.isReadOnly
+      && !traits.isIsolated
   }
 
   override var arguments: [String] {

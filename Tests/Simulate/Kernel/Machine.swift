@@ -23,6 +23,8 @@ final class Machine {
   let readsPerPreemption: Int = chance.among(30, 1_000, 100_000)
   /// Added to the time that packets to and from its peers travel.
   var distance: TimeSpan = .zero
+  /// Packets between machines in different zones take `Fabric.zoneDelay` longer. A machine without a zone is near all others.
+  var zone: Int?
   var wallError: TimeSpan = .zero
   private var rate: Double = 1
   /// A reading of the clock, and the true time of that reading.

@@ -21,6 +21,8 @@ struct Plan {
   var usesNames: Bool = chance.oneIn(3)
   /// Some members are far from their peers, so clients often know more than they do.
   var hasRemoteMembers: Bool = chance.oneIn(2)
+  /// Each member has a zone of its own, and each proxy shares one with a member. Followers then commit by themselves.
+  var hasZones: Bool = chance.oneIn(3)
   /// Writers of keys use only leasing proxies.
   var usesLeasing: Bool = chance.oneIn(10)
   var heartbeatInterval: TimeSpan = .milliseconds(chance.among(50, 100, 100, 100, 300))
@@ -112,6 +114,7 @@ struct Plan {
       false, false, false, false, 0
     )
     hasOversizedWatch = false
+    hasZones = false
     memberOptions = Options()
     knobs = knobs.filter { $0.key == .walSegmentBytes }
   }

@@ -128,9 +128,26 @@ final class RaftChecker {
         expect(
           entry.index == committed.count + 1 && (entry.term == 1 || !host.isWitness),
           "only \(host.name) has committed \(entry.index)")
+        checkOwnCommit(of: entry.index, host, replica)
         commit(entry)
       }
     }
+  }
+
+  /// A follower that commits an entry before its leader must form a quorum with it, and both must have the entry on disk.
+  private func checkOwnCommit(of index: UInt64, _ host: MemberHost, _ replica: Replica) {
+    guard let leader = world.member(withID: replica.node.lead)?.replica, leader.isLeader,
+      leader.node.term == replica.node.term, leader.node.log.committed < index
+    else { return }
+    counts.add("commits by followers")
+    let open = leader.node.log.entries(leader.node.appliedIndex + 1..<index + 1, maxBytes: .max) ?? []
+    expect(
+      min(leader.node.stableIndex, replica.node.stableIndex) >= index,
+      "\(host.name) commits entry \(index) before it and its leader have it on disk")
+    expect(
+      leader.confState.voters.count <= 3 && leader.confState.voters.contains(replica.id.rawValue)
+        && open.allSatisfy { $0.type == .normal },
+      "\(host.name) commits entry \(index) without a quorum of the members")
   }
 
   private func commit(_ entry: Entry) {

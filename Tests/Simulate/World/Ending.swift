@@ -22,6 +22,9 @@ struct Ending {
     fabric.windowBytes = 1 << 20
     // Writes wait for the lease of a leasing proxy that has crashed, which lasts a minute.
     expectWithin(Self.recoveryTime * (world.plan.usesLeasing ? 3 : 1), "recovered", outage)
+    expectWithin(Self.recoveryTime, "returned to near members") {
+      world.zoneClients.lazy.compactMap(\.problem).first
+    }
     // Watches that have only stopped during the faults must be seen to miss something.
     sleep(.seconds(2))
     world.hasTraffic = false

@@ -21,6 +21,7 @@ final class World {
   private(set) var watchClients: [WatchClient] = []
   /// By the name of their proxy.
   private(set) var steadyWatchers: [String: WatchClient] = [:]
+  private(set) var zoneClients: [ZoneClient] = []
   /// Faults never reach the operator's machine.
   let operatorProcess: SimulatedProcess = SimulatedProcess(on: Machine("operator"))
   let clientProcess: SimulatedProcess = SimulatedProcess(on: Machine("clients"))
@@ -66,6 +67,7 @@ final class World {
   private func build(hasAccidents: Bool) {
     fabric.latency = .microseconds(chance.among(100, 500, 3_000))
     fabric.windowBytes = chance.among(4 << 10, 64 << 10, 1 << 20, 1 << 20)
+    fabric.zoneDelay = .milliseconds(chance.among(2, 15, 30))
     if plan.hasGoMembers { fabric.rewrite = Self.hideRelease }
     truth.minimumTTL = (plan.electionTimeout.nanoseconds * 3 / 2 + 999_999_999) / 1_000_000_000
     for number in 1...plan.memberCount { addMember(isWitness: plan.hasWitness && number == plan.memberCount) }
@@ -125,6 +127,8 @@ final class World {
     start(proxies.contains(where: \.traits.servesKV) && !plan.usesLeasing ? 2 : 0, "poller") { name, _ in
       PollingClient(name).run()
     }
+    zoneClients = proxies.compactMap(ZoneClient.init)
+    start(zoneClients.count, "") { [self] in zoneClients[$1].run() }
     start(plan.hasOversizedWatch && !proxies.isEmpty ? 1 : 0, "") { _, _ in OversizedWatchClient().run() }
     start(plan.watchClients, "watcher") { [self] name, _ in run(WatchClient(name)) }
     start(plan.usesAuthentication ? members.count : 0, "resident watcher") { [self] in

@@ -65,6 +65,7 @@ final class Fabric {
 
   var machines: [Machine] = []
   var latency: TimeSpan = .microseconds(200)
+  var zoneDelay: TimeSpan = .zero
   /// What a connection buffers in each direction.
   var windowBytes: Int = 1 << 20
   var nameFault: NameFault?
@@ -111,6 +112,7 @@ final class Fabric {
   func timing(of byteCount: Int, on route: Route) -> (travel: TimeSpan, transmission: TimeSpan) {
     var travel = latency + chance.span(upTo: latency)
     if route.port == 2380 { travel = travel + route.from.distance + route.to.distance }
+    if let from = route.from.zone, let to = route.to.zone, from != to { travel = travel + zoneDelay }
     var transmission = TimeSpan.zero
     for impairment in impairments where impairment.covers(route) {
       switch impairment.kind {
