@@ -31,6 +31,14 @@ package final class Client {
     self.init(try Balancer(loop, settings))
   }
 
+  /// Closing the connections would otherwise fail the open calls, which then use this client.
+  deinit {
+    for rpc in live.values {
+      router.forget(rpc)
+      rpc.abandon()
+    }
+  }
+
   package var settings: ClientSettings { router.settings }
   package var loop: EventLoop { router.loop }
   package var now: Instant { loop.now }

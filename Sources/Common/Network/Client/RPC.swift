@@ -90,13 +90,20 @@ package final class RPC {
 
   /// Ends the call. `onEnd` is not called.
   package func cancel() {
+    guard !isOver else { return }
+    client.forget(self)
+    abandon()
+  }
+
+  // MARK: Called by `Client`
+
+  /// Ends the call without using its client, which may be in the middle of its deinitializer.
+  func abandon() {
     onEnd = nil
     let call = call
     release()
     call?.cancel()
   }
-
-  // MARK: Called by `Client`
 
   func startTimer(_ loop: EventLoop) {
     guard let deadline = options.deadline else { return }
@@ -113,6 +120,7 @@ package final class RPC {
   func end(_ failure: RPCFailure?) {
     let done: ((RPCFailure?) -> Void)? = onEnd.take()
     release()
+    client.forget(self)
     done?(failure)
   }
 
@@ -120,7 +128,6 @@ package final class RPC {
     timer = nil
     call = nil
     (outbox, outboxBytes) = ([], 0)
-    client.forget(self)
   }
 }
 
