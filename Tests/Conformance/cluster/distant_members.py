@@ -4,11 +4,13 @@ usage: distant_members.py [CASE ...]
 """
 import collections
 import contextlib
+import time
 
 from support.clusters import STEADY, ClusterMember
 from support.failovers import total
+from support.faults import Faults
 from support.fronts import Watch
-from support.lib import GO, OURS, Client, Score, until
+from support.lib import GO, OURS, Client, Score, message, until
 from support.own_releases import EARLIER
 from support.zoned import ZonedCluster, renewer
 
@@ -55,6 +57,27 @@ def follower_commits(score: Score) -> None:
             client.close()
 
 
+def hanging_follower(score: Score) -> None:
+    """The other follower is down, so the leader cannot commit a write that it has reported."""
+    with zones(0.05) as cluster:
+        leader, follower, other = cluster.members
+        faults = Faults()
+        follower.stop()
+        follower.env = faults.env
+        follower.start()
+        cluster.lead(leader)
+        client = Client(leader.endpoint)
+        assert until(lambda: is_ahead(Client(follower.endpoint), client))
+        lease = client.call("Lease/LeaseGrant", TTL=60).ID
+        other.stop()
+        faults.set("hang", 1)
+        client.attempt("KV/Put", key=b"k", timeout=1)
+        score.check("reads at the leader time out", until(lambda: client.attempt("KV/Range", key=b"k")[0] == "error"))
+        time.sleep(3)
+        renewals = client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=lease)]), timeout=20, metadata=[("hasleader", "true")])
+        score.equal("it still renews leases for Go's client", next(renewals).TTL, 60)
+
+
 def beside_other_releases(score: Score) -> None:
     for name, binary in ("Go etcd", GO), ("the last release", EARLIER):
         with zones(0.1, (OURS, OURS, binary)) as cluster:
@@ -72,7 +95,8 @@ def near_member(score: Score) -> None:
         for mode, flags in MODES.items():
             proxy = cluster.start_proxy([near], flags)
             client = Client(proxy.endpoint)
-            score.check(f"{mode}: writes go to the member in the proxy's zone", until(lambda client=client: set(answerers(client, "KV/Put")) == {near.member_id}))
+            score.check(f"{mode}: writes go to the member in the proxy's zone",
+                        until(lambda client=client: set(answerers(client, "KV/Put")) == {near.member_id}))
 
             def reads_stay_near(client: Client = client) -> bool:
                 before = started(leader, "Range")
@@ -127,4 +151,4 @@ def weights(score: Score) -> None:
         score.check("weights outrank distance and leadership", until(lambda: answerers(client, "KV/Put")[cluster.members[1].member_id] >= 11))
 
 
-Score("distant_members").run([follower_commits, beside_other_releases, near_member, returning_streams, equally_near, weights])
+Score("distant_members").run([follower_commits, hanging_follower, beside_other_releases, near_member, returning_streams, equally_near, weights])

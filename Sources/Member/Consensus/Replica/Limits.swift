@@ -53,7 +53,9 @@ extension Limits.Replica {
   static var promptReadRounds: Int { 4 }
   /// Further requests are spread over the round trip, so that a read waits for at most this fraction of it.
   static var readRoundsPerRoundTrip: Int64 { 8 }
-  /// The most that overlap, as when the leader does not respond.
+  /// After a slow commit, followers do not commit by themselves for this long.
+  static var slowCommitMemory: TimeSpan { .seconds(10) }
+  /// The most requests for a read index that overlap, as when the leader does not respond.
   static var readRounds: Int { 32 }
   /// Linearizable reads that wait for others before they request an index. Fewer do not wait.
   package static var gatheringReads: Int { 8 }

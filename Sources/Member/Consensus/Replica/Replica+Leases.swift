@@ -50,7 +50,8 @@ extension Replica {
   }
 
   func noteContact(with member: UInt64, now: Instant) {
-    guard lessor.isPrimary else { return }
+    // Clients and proxies leave a leader that is not current.
+    guard lessor.isPrimary, isCurrent else { return }
     let gap: TimeSpan = leases.contact.note(member, at: now, voters: confState.voters)
     let tolerated: TimeSpan = options.heartbeatInterval * Limits.Lease.toleratedHeartbeats
     if gap > tolerated { lessor.discount(gap - tolerated) }

@@ -70,9 +70,15 @@ extension Replica {
   /// A member that gets no response to its probes, or lacks the entries that they name, is cut off or catching up. One that has the entries
   /// and is slow to write or apply them is only busy, until that takes longer than a request may.
   package var isCurrent: Bool {
-    isWitness
-      || probes.ticks - probes.received.tick <= hangTicks * Limits.Fitness.unprovenFactor
-        && probes.ticks - probes.provenTick <= ticks(in: options.requestTimeout)
+    isWitness || receivesEntries && probes.ticks - probes.provenTick <= ticks(in: options.requestTimeout)
+  }
+
+  /// This leader has a quorum, and has applied every entry that it knows to be committed. It can then renew leases and serve watches, even
+  /// if its reads wait for entries that it has reported and that no follower's disk completes.
+  package var leadsQuorum: Bool { isLeader && receivesEntries && node.log.applied == node.log.committed }
+
+  private var receivesEntries: Bool {
+    probes.ticks - probes.received.tick <= hangTicks * Limits.Fitness.unprovenFactor
   }
 
   /// Sends a probe if one is due. Returns a time as of which the applied entries have just been proven complete. The owner calls it in

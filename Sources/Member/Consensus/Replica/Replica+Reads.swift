@@ -36,8 +36,11 @@ extension Replica {
   /// Requests the index again, since a reply may get lost.
   /// As etcd 3.4.45: etcdserver/v3_server.go, readIndexRetryTime.
   func repeatReadIndex(now: Instant) {
-    guard reads.isWaitingForIndex, now - reads.requestedAt >= .milliseconds(500) else { return }
-    counters.slowReadIndexes += 1
+    // An index from a former leader may never be reached.
+    guard reads.isWaitingForIndex || reads.index ?? 0 > node.log.lastIndex,
+      now - reads.requestedAt >= .milliseconds(500)
+    else { return }
+    if reads.isWaitingForIndex { counters.slowReadIndexes += 1 }
     sendReadIndex(now: now)
   }
 

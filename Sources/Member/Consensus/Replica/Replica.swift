@@ -95,7 +95,7 @@ package final class Replica {
   package func tick(now: Instant) {
     node.tick()
     releaseDelayedAppends()
-    adaptToDistance()
+    adaptToDistance(now: now)
     tickFitness(now: now)
     probes.tick(lastIndex: node.log.lastIndex)
     tickSuccession(now: now)

@@ -313,7 +313,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     }
     reply.recentBytes = 0
     if upload.isComplete { route.probeIfLate(at: now) }
-    if renewsLeases, route.isTooFar, mitigation != nil { move() }
+    // A member that has restarted has lost its simple tokens, and would end the stream.
+    if renewsLeases, route.isTooFar, mitigation != nil, head?.token == nil { move() }
   }
 
   /// Drops the call at the member; the client's stays open.

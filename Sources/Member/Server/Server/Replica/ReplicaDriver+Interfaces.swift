@@ -20,7 +20,9 @@ extension ReplicaDriver: ReplicaStatus {
   var isLearner: Bool { replica.isLearner }
   var isWitness: Bool { replica.isWitness }
   var isStopping: Bool { replica.isStopped }
-  var isLeftBehind: Bool { replica.isStalled && !replica.isLeader || !replica.isCurrent }
+  var isLeftBehind: Bool {
+    replica.isStalled && !replica.isLeader || !replica.isCurrent && !replica.leadsQuorum
+  }
   var areCommitsStalled: Bool { replica.areCommitsStalled }
   func hasSlowedReads(since start: Instant) -> Bool { replica.hasSlowedReads(since: start) }
   var leaderID: UInt64 { replica.node.lead }
