@@ -43,6 +43,8 @@ def median_seconds(action: Callable[[], object], calls: int) -> float | None:
 
 def idle_row(endpoint: str, round_trip: float, calls: int) -> list[str]:
     client, watch, pending = Client(endpoint), Watch(endpoint), []
+    # The watch must not get the last put of the previous row.
+    time.sleep(8 * round_trip)
     watch.create(b"watched")
     watch.next()
 
@@ -65,6 +67,7 @@ def loaded_row(endpoint: str, seconds: float) -> list[str]:
     time.sleep(seconds)
     stop(groups[0] + groups[1])
     client.close()
+    assert not (failures := {each.error for worker in groups[0] + groups[1] for each in worker.requests} - {None}), failures
     cuts = [statistics.quantiles([1000 * (each.ended - each.began) for worker in group for each in worker.requests], n=100) for group in groups]
     return [f"{percentiles[place]:.1f}" for percentiles in cuts for place in (49, 98)]
 

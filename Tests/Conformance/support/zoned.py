@@ -43,6 +43,8 @@ class ZonedCluster(Cluster):
 
     def start_proxy(self, near: list[ClusterMember], flags: Iterable[str] = (), command: str = "proxy --refresh-interval 0") -> FrontProcess:
         port = free_port()
+        # Go's gRPC proxy exits if it cannot reach itself there.
+        flags = [*flags, f"--advertise-client-url=127.0.0.1:{port}"] if command.startswith("grpc-proxy") else flags
         self.proxies.append(FrontProcess([self.members[0].binary, *command.split(), "--data-dir", scratch("proxy"), "--listen-addr", f"127.0.0.1:{port}",
                                           "--endpoints", ",".join(self.addresses(near)), *flags], port))
         client = Client(self.proxies[-1].endpoint)
