@@ -91,7 +91,7 @@ let member: [Target] = [
   module("Member/Tools/OfflineCommands", uses: "Recovery", "Backup", "CLI"),
   module("Member/Tools/V2Commands", uses: "OfflineCommands"),
   module("Member/Tools/V3Support", uses: "StateMachine", "CLI"),
-  module("Member/Tools/AdminCommands", uses: "Join", "JoinSecret", "OfflineCommands", "V3Support"),
+  module("Member/Tools/AdminCommands", uses: "Join", "JoinSecret", "OfflineCommands", "Process", "V3Support"),
   module("Member/Tools/V3Commands", uses: "AdminCommands"),
   program("Member/Tools/etcdctl", uses: "V2Commands", "V3Commands"),
   program("Member/Tools/etcdutl", uses: "OfflineCommands"),
@@ -103,7 +103,7 @@ let proxy: [Target] = [
 
   module("Proxy/Answers/Forwarding", uses: "Services", "Upstream", "Policy", "Downstream"),
   module("Proxy/Answers/Mirror", uses: "StateMachine"),
-  module("Proxy/Answers/Mirroring", uses: "Forwarding", "Mirror"),
+  module("Proxy/Answers/Mirroring", uses: "Forwarding", "Mirror", "MemberServices"),
   module("Proxy/Answers/Sharing", uses: "Mirroring"),
   module("Proxy/Answers/Leasing", uses: "Sharing"),
 

@@ -84,6 +84,11 @@ def part_tutorial():
         score.check("tutorial: " + commands.split("\n")[0], re.fullmatch(pattern, output.strip(), re.S), "expected:\n%sgot:\n%s" % (shown, output))
 
 
+def part_service_discovery():
+    with Reader("service-discovery.md", "discovery") as reader:
+        reader.check("reloading", "the service is at 127.0.0.1:8080")
+
+
 def part_bootstrap():
     for section, words in (("token", "http://127.0.0.1:32380"), ("dns", "http://n2.example.test:2379"), ("tls", "greeting\nhello")):
         with Reader("bootstrap.md", section) as reader:
@@ -282,7 +287,8 @@ def part_moving():
 
 
 PARTS = {"tutorial": part_tutorial, "bootstrap": part_bootstrap, "replace": part_replace, "external": part_external, "stacked": part_stacked,
-         "moving": part_moving, "profiles": part_profiles, "readme": part_readme, "migrate": part_migrate}
+         "moving": part_moving, "profiles": part_profiles, "readme": part_readme, "migrate": part_migrate,
+         "service_discovery": part_service_discovery}
 
 
 if __name__ == "__main__":

@@ -38,7 +38,7 @@ package final class Balancer: CallRouter {
     self.settings = settings
     resolver = Resolver(loop)
     tlsFiles = TLSFileWatch(settings.tls)
-    ring = EndpointRing(count: settings.endpoints.count)
+    ring = EndpointRing(count: settings.endpoints.count, longestWaitSeconds: settings.reconnectSeconds)
     random = SeededRandom(seed: settings.seed)
     failures = EndpointFailures(loop, resolver, probes: settings.failsFast)
     channels = endpoints.enumerated().map { channel($0, to: $1) }

@@ -16,6 +16,8 @@ package struct ClientSettings {
   package var password = ""
   /// Etcd's clients send nothing without a password, and a server knows them by their certificate or not at all.
   var canSignIn: Bool { !user.isEmpty && !password.isEmpty }
+  /// The longest wait between attempts to connect to an endpoint.
+  package var reconnectSeconds: Double = Limits.Client.backoffSeconds
   /// Limits how long calls wait for a connection; nil: until their own deadline.
   package var connectWait: ConnectWait?
   package struct ConnectWait: Sendable {

@@ -20,8 +20,12 @@ package struct EndpointRing: Sendable {
   private var places: [Place]
   /// The endpoint of the last call.
   private var last: Int = -1
+  private let longestWaitSeconds: Double
 
-  package init(count: Int) { places = [Place](repeating: Place(), count: count) }
+  package init(count: Int, longestWaitSeconds: Double = Limits.Client.backoffSeconds) {
+    places = [Place](repeating: Place(), count: count)
+    self.longestWaitSeconds = longestWaitSeconds
+  }
 
   package var hasReady: Bool { places.contains { $0.state == .ready } }
   /// Every endpoint has failed and none is being tried.
@@ -64,7 +68,7 @@ package struct EndpointRing: Sendable {
   package mutating func failed(_ index: Int, at now: Instant, _ random: inout SeededRandom) {
     var seconds: Double = 1
     for _ in 0..<min(places[index].failures, 16) { seconds *= 1.6 }
-    seconds = min(seconds, Limits.Client.backoffSeconds)
+    seconds = min(seconds, longestWaitSeconds)
     let factor = 0.8 + 0.4 * Double(random.below(1_000)) / 1_000
     places[index].failures += 1
     places[index].state = .waiting(

@@ -4,7 +4,7 @@ extension Limits.Client {
   /// Checking a password is expensive, so calls that time out cause at most one check in this time.
   static var tokenReplacementTime: TimeSpan { .seconds(5) }
   /// Longest wait between attempts to connect. As grpc-go: backoff.DefaultConfig.
-  static var backoffSeconds: Double { 120.0 }
+  package static var backoffSeconds: Double { 120.0 }
   /// Attempts of one unary call. As etcd 3.4: clientv3/options.go, defaultUnaryMaxRetries.
   static var attempts: Int { 100 }
   /// Wait after each round over a quorum of the endpoints, give or take a tenth.

@@ -75,3 +75,34 @@ extension Limits.Undelete {
   /// Between two requests for the progress of that search. Go's members serve watchers that are behind every 100 ms.
   static var progressInterval: TimeSpan { .milliseconds(250) }
 }
+
+extension Limits {
+  /// `etcdctl register` and `etcdctl follow`.
+  enum Agent {
+    /// Go's client waits up to two minutes, but a service must be listed again within its TTL.
+    static var reconnectSeconds: Double { 0.5 }
+    /// The pause after a call that failed at every endpoint.
+    static var retryPause: TimeSpan { .milliseconds(250) }
+    /// With a long TTL, a deleted key still returns after this time.
+    static var longestRenewalInterval: TimeSpan { .seconds(5) }
+    /// The pause between two checks of a service.
+    static var checkInterval: TimeSpan { .seconds(1) }
+    /// How long an unreachable cluster may delay the stop of a service.
+    static var removalTime: TimeSpan { .seconds(2) }
+    /// Keys that change all the time cause at most ten reads and fsyncs per second.
+    static var shortestReadPause: TimeSpan { .milliseconds(100) }
+    /// While a watch cannot be opened, the keys are read this often.
+    static var longestReadPause: TimeSpan { .seconds(2) }
+    /// The keys are also read without an event, because Go's gRPC proxy keeps a watch open and silent after a restore.
+    static var rereadInterval: TimeSpan { .seconds(30) }
+    /// Keys in one read, so that a large prefix does not occupy a member for long.
+    static var pageKeys: Int64 { 1_000 }
+    /// The backoff of a command that fails.
+    static var firstCommandPause: TimeSpan { .seconds(1) }
+    static var longestCommandPause: TimeSpan { .seconds(30) }
+    /// How long a running command gets to exit when `follow` is stopped.
+    static var commandStopTime: TimeSpan { .seconds(5) }
+    /// The most that Linux follows in one path.
+    static var symbolicLinks: Int { 40 }
+  }
+}

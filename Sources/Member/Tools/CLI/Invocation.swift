@@ -15,6 +15,8 @@ package final class Invocation {
   package let loop: EventLoop
   /// Writes a line to standard error for each failed attempt of a call, as etcd 3.4 does.
   package var logsFailedAttempts = true
+  /// The longest wait between attempts to connect; nil for that of Go's client.
+  package var reconnectSeconds: Double?
   private var isEnvironmentRead = false
   private var made: Client?
   private var waitTimer: Timer?
@@ -218,6 +220,7 @@ package final class Invocation {
     settings.keepaliveTimeout = flags.duration("keepalive-timeout")
     settings.sendBytes = try messageLimit("max-request-bytes", or: Limits.Client.sendBytes)
     settings.receiveBytes = try messageLimit("max-recv-bytes", or: Limits.Client.receiveBytes)
+    settings.reconnectSeconds = reconnectSeconds ?? settings.reconnectSeconds
     settings.seed = UInt64(bitPattern: loop.wallNanoseconds)
     return settings
   }

@@ -12,7 +12,7 @@ package enum CommandTable {
       .version(of: "etcdctl"),
       .lease,
       .member, .snapshot, .backup, .auth, .user, .role, .makeMirror, .migrate, .lock, .elect, .check, .doctor,
-      .space, .events, .undelete, .cluster, .tenant,
+      .space, .events, .undelete, .cluster, .tenant, .register, .follow,
       .help,
       .completion(for: "etcdctl"), .downgrade,
     ])

@@ -39,29 +39,10 @@ struct KeyPage {
 
   func body(for query: KeyQuery) -> (type: String, bytes: Bytes) {
     if !query.isPrefix, let value = pairs.first?.value {
-      return (Self.text(value) == nil ? "application/octet-stream" : "text/plain; charset=utf-8", value)
+      let isText: Bool = String(validating: value, as: UTF8.self) != nil
+      return (isText ? "text/plain; charset=utf-8" : "application/octet-stream", value)
     }
-    let next: JSONValue? =
-      hasMore ? pairs.last.map { .string(query.link(after: $0.key, revision: revision)) } : nil
-    let list = JSONValue(["kvs": .array(pairs.map(Self.json)), "next": next])
-    return ("application/json", list.serialized(escapesHTML: false) + [0x0A])
+    let next: String? = hasMore ? pairs.last.map { query.link(after: $0.key, revision: revision) } : nil
+    return ("application/json", pairs.listText(next: next))
   }
-
-  private static func json(_ pair: KeyValue) -> JSONValue {
-    .object([
-      field("key", pair.key), field("value", pair.value),
-      .init("create_revision", .integer(pair.createRevision)),
-      .init("mod_revision", .integer(pair.modRevision)), .init("version", .integer(pair.version)),
-    ])
-  }
-
-  private static func field(_ name: String, _ bytes: Bytes) -> JSONValue.Member {
-    if let text = text(bytes) {
-      .init(name, .string(text))
-    } else {
-      .init(name + "_base64", .string(Base64.encode(bytes)))
-    }
-  }
-
-  private static func text(_ bytes: Bytes) -> String? { String(validating: bytes, as: UTF8.self) }
 }
