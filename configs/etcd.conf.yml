@@ -487,6 +487,10 @@ proxy-mirror-user:
 # none), 'always' (no limit) or a duration such as '10m'. Not in Go etcd.
 proxy-stale: 'never'
 
+# Save a password hash and the permissions of each user of the mirror, so that they can
+# authenticate and read during an outage. Not in Go etcd.
+proxy-cache-credentials: false
+
 # Maximum staleness of a serializable read from the mirror. Not in Go etcd.
 proxy-max-staleness: 10000000000
 

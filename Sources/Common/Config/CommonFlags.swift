@@ -282,6 +282,10 @@ extension CommonFlagOwner {
         "Maximum age of the data that the mirror serves while the cluster is unreachable: 'never' (serve none), 'always' (no limit) or a duration such as '10m'."
       ),
       Flag(
+        "cache-credentials", .bool(\.proxyFeatures.mirror.cachesCredentials), "false",
+        "Save a password hash and the permissions of each user of the mirror, so that they can authenticate and read during an outage."
+      ),
+      Flag(
         "max-staleness", .duration(\.proxyFeatures.mirror.maxStaleness), "10s",
         "Maximum staleness of a serializable read from the mirror."),
     ]

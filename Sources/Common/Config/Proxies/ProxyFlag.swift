@@ -109,7 +109,8 @@ enum ProxyFlag {
 
   private static let features: [Row] =
     shared(
-      "mirror-user", "mirror-max-bytes", "max-staleness", "namespace", "namespace-isolation", "tenants-file",
+      "mirror-user", "cache-credentials", "mirror-max-bytes", "max-staleness", "namespace",
+      "namespace-isolation", "tenants-file",
       "forward-identity", "serializable-ordering", "leasing-prefix", "advertise-self", "share") + [
       Row(
         "advertise-client-urls", .list(\.given.advertisedURLs), "",

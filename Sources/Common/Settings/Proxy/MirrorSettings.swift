@@ -12,6 +12,8 @@ package struct MirrorSettings: Sendable, Equatable {
   package var maxStaleness = TimeSpan.zero
   /// `NAME:PASSWORD`, if the cluster has authentication enabled.
   package var user = ""
+  /// The proxy authenticates its known users during an outage.
+  package var cachesCredentials: Bool = false
 
   package var isOn: Bool { !prefixes.isEmpty }
   package var mirrorsAll: Bool { prefixes.contains("all") }
@@ -40,6 +42,9 @@ package struct MirrorSettings: Sendable, Equatable {
     if outageStaleness == nil {
       return "invalid value \(goQuoted(stale)) for --\(flagPrefix)stale: "
         + "expected 'never', 'always' or a time such as '10m'"
+    }
+    if cachesCredentials, !isOn || outageStaleness == .zero {
+      return "--\(flagPrefix)cache-credentials requires --\(flagPrefix)mirror and --\(flagPrefix)stale"
     }
     if !user.isEmpty, !user.contains(":") {
       return "--\(flagPrefix)mirror-user must be NAME:PASSWORD"

@@ -78,7 +78,8 @@ extension Mirror {
   package var isReadable: Bool {
     // Events of several ranges cannot be put together without progress replies.
     store.isCopy && !isContradicted && !lineage.mayBeMixed && state != .stopped
-      && (trustsProgress || options.coverage.ranges.count == 1)
+      && (trustsProgress || options.coverage.ranges.count == 1
+        || progressReplies == .unknown && store.currentRevision == trustedRevision)
   }
   /// True if the mirror learns of revisions that changed none of its keys. With all keys there are none.
   private var knowsProgress: Bool { trustsProgress || options.hasAllRevisions }

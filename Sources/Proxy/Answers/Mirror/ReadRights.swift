@@ -67,6 +67,8 @@ package final class ReadRights {
 
   /// Old replies are allowed while the cluster cannot be reached. What clients were allowed last then holds.
   package var remembers = false
+  /// False if it remembers only whether authentication is off, because the proxy has the users' permissions.
+  package var remembersClients: Bool = true
   /// The cluster cannot be reached. Ignored unless `remembers` is set.
   package var isOutage = false
   private var remembered: RememberedReads = .init()
@@ -125,7 +127,7 @@ package final class ReadRights {
 
   /// Checks a read that is being forwarded, so that its current verdict applies during the next outage. Nobody waits for the reply.
   package func refresh(_ key: Bytes, _ rangeEnd: Bytes, token: Bytes, user: Bytes, now: Instant) {
-    guard remembers, !allowEverything(now: now) else { return }
+    guard remembers, remembersClients, !allowEverything(now: now) else { return }
     _ = verdictOrProbe(Read(token: token, user: user, key: key, rangeEnd: rangeEnd), now: now)
   }
 
@@ -175,7 +177,7 @@ package final class ReadRights {
   private func verdict(_ status: RPCStatus?, on read: Read, isLate: Bool) -> Verdict {
     let verdict = Self.verdict(status)
     switch verdict {
-    case .allowed: if remembers { remembered.insert(read) }
+    case .allowed: if remembers, remembersClients || read == .open { remembered.insert(read) }
     case .refused:
       if read == .open { noteAuthenticationEnabled() }
       remembered.noteDenial(of: read)

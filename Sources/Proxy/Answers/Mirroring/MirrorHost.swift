@@ -41,20 +41,19 @@ package final class MirrorHost {
   private(set) var isClosed = false
   let loop: EventLoop
   /// For calls that may outlive the host. Weak references to it would slow each read.
-  private lazy var unownedSelf: UnownedReference<MirrorHost> = UnownedReference(self)
+  private(set) lazy var unownedSelf: UnownedReference<MirrorHost> = UnownedReference(self)
   /// With the mirror's own user.
-  private let client: Client
+  let client: Client
   /// For the rights of clients, which are checked with their own tokens.
-  private let judging: Client
+  let judging: Client
   private let files: MirrorFiles
   private let members: MemberStates
-  private let log: Log
+  let log: Log
   /// The watch stream, and its number in the mirror. `rpc` is nil while the mirror signs in.
   private var stream: (number: UInt64, rpc: RPC?, route: MemberRoute?)?
   private var ticker: Timer?
   private var confirmationTimer: Timer?
-  /// When the time of the last confirmation was stored.
-  private var storedAt: Instant?
+  package let outage: OutageState = OutageState()
   /// The cluster of a stored copy that was made under other flags, until the proxy has chosen its own.
   private var doubtedOrigin: ClusterIdentity?
 
@@ -100,7 +99,17 @@ package final class MirrorHost {
     mirror.progressReplies = options.hasAllRevisions ? .reliable : .unknown
     rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
     rights.wasOpen = rights.remembers && (kept ?? files.unconverted)?.get(.meta, Self.openMark) != nil
-    if mirror.store.isCopy { log(.info, "the mirror continues at revision \(mirror.store.currentRevision)") }
+    rights.remembersClients = !settings.cachesCredentials
+    if settings.cachesCredentials { outage.logins = OfflineLogins(self, members) }
+    if options.outageStaleness > .zero { outage.answers = SavedAnswers(self, members) }
+    guard mirror.store.isCopy else { return }
+    let backend: any Backend = mirror.store.backend
+    if let row = backend.get(.meta, Self.confirmedAt), let confirmedAt { outage.stamp = (row, confirmedAt) }
+    if let stamp = outage.stamp, backend.get(.meta, Self.trustedMark) == stamp.row {
+      mirror.trustedRevision = mirror.store.currentRevision
+    }
+    outage.load(from: backend)
+    log(.info, "the mirror continues at revision \(mirror.store.currentRevision)")
   }
 
   deinit { unownedSelf.cut() }
@@ -122,7 +131,14 @@ package final class MirrorHost {
     files.watch(on: loop) { [unowned self] in endTurn() }
     ticker = Timer(loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() }
     confirmationTimer = Timer(loop) { [unowned self] in tick() }
-    if !mirror.options.hasAllRevisions { members.onStatus = { [unowned self] in mirror.progressReplies = $0 } }
+    if !mirror.options.hasAllRevisions {
+      members.onStatus = { [unowned self] in
+        mirror.progressReplies = $0
+        if $0 == .useless, mirror.store.isCopy, mirror.store.backend.get(.meta, Self.trustedMark) != nil {
+          mirror.store.backend.delete(.meta, Self.trustedMark)
+        }
+      }
+    }
     members.start()
     reportHistory()
     performEffects()
@@ -155,6 +171,7 @@ package final class MirrorHost {
     files.discardUnconverted()
     reportHistory()
     rights.forgetAll()
+    outage.removeAll()
     members.forgetLeader()
     previous.isFollowing = false
   }
@@ -166,6 +183,7 @@ package final class MirrorHost {
     confirmationTimer = nil
     closeWatch()
     members.close()
+    outage.logins?.close()
     files.close()
   }
 
@@ -183,9 +201,10 @@ package final class MirrorHost {
     rights.isOutage = mirror.isClusterAway
     rights.tick(now: loop.now)
     sendProbes()
+    outage.tick()
     storeAge()
     // The new copy needs its age and `openMark` to be served after a restart during an outage.
-    if mirror.state == .following, storedAt != nil || !rights.wasOpen {
+    if mirror.state == .following, outage.storedAt != nil || !rights.wasOpen {
       files.replaceUnconverted(with: mirror.store.backend)
     }
     performEffects()
@@ -236,7 +255,10 @@ package final class MirrorHost {
   private func perform(_ effect: MirrorEffect) {
     switch effect {
     case .openBackend: openBackend()
-    case .discard(let backend, let keys): files.discard(backend, keys: keys)
+    case .discard(let backend, let keys):
+      files.discard(backend, keys: keys)
+      // A new copy may have taken its place.
+      outage.storedAt = nil
     case .fetchPage(let range, let number): read(range, number, timeout: Limits.Mirror.pageTimeout)
     case .confirm(let range, let number): confirm(range, number)
     case .openWatch(let requests, let number): openWatch(requests, number)
@@ -448,9 +470,17 @@ package final class MirrorHost {
   package var isServingStale: Bool { staleSeconds > 0 && answersDuringOutage }
 
   package var answersDuringOutage: Bool {
-    mirror.isReadable && rights.allowsAnyReadDuringOutage
-      && mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now))
+    mirror.isReadable && mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now))
+      && (rights.allowsAnyReadDuringOutage || outage.logins?.users.hasUsable == true)
   }
+
+  /// The cluster cannot be reached, and `--stale` allows the copy to be served.
+  var isServingOutage: Bool {
+    mirror.isClusterAway && mirror.isReadable && mirror.options.allowsDuringOutage(age: mirror.age(now: now))
+  }
+
+  /// When the cluster last confirmed the copy; nil if that is not known.
+  var confirmedAt: Instant? { mirror.age(now: now) == .always ? nil : now - mirror.age(now: now) }
 
   /// The age, rounded up, for replies while the cluster cannot be reached; otherwise 0.
   var staleSeconds: UInt64 { mirror.isClusterAway ? ageSeconds + 1 : 0 }
@@ -466,6 +496,8 @@ package final class MirrorHost {
   func markOld(_ exchange: Exchange) { exchange.replyFields.add("etcd-stale-seconds", "\(staleSeconds)") }
 
   private static let confirmedAt = "confirmedAt".bytes
+  /// Repeats `confirmedAt` while a copy of several ranges shows one revision.
+  private static let trustedMark: Bytes = "mirrorTrustedAt".bytes
   /// There while authentication is off.
   private static let openMark = "open".bytes
 
@@ -480,15 +512,25 @@ package final class MirrorHost {
     backend.commitAndWait()
   }
 
+  /// Something in `outage` has changed.
+  func storeSoon() { outage.isChanged = true }
+
   /// Stores when the state was last the newest, so that a later process knows how old it is.
   private func storeAge(isLast: Bool = false) {
+    defer { if mirror.store.isCopy { outage.storeChanges(in: mirror.store.backend) } }
     guard mirror.state == .following else { return }
-    if let last = storedAt, !isLast, loop.now - last < Limits.Mirror.ageInterval { return }
+    if let last = outage.storedAt, !isLast, loop.now - last < Limits.Mirror.ageInterval { return }
     let age = mirror.age(now: loop.now)
-    guard age < Limits.Mirror.ageInterval, !rights.remembers || rights.wasOpen || isLast else { return }
-    storedAt = loop.now
+    guard age < Limits.Mirror.ageInterval, !rights.remembers || rights.wasOpen || outage.logins != nil || isLast
+    else { return }
+    outage.storedAt = loop.now
     let backend = mirror.store.backend
-    backend.put(.meta, Self.confirmedAt, String(loop.wallNanoseconds - age.nanoseconds).bytes)
+    let stamp: Bytes = String(loop.wallNanoseconds - age.nanoseconds).bytes
+    backend.put(.meta, Self.confirmedAt, stamp)
+    if mirror.isReadable, mirror.options.coverage.ranges.count > 1 {
+      backend.put(.meta, Self.trustedMark, stamp)
+    }
+    outage.stamp = (stamp, loop.now - age)
     if rights.wasOpen { backend.put(.meta, Self.openMark, [1]) }
   }
 

@@ -21,5 +21,9 @@ extension MirrorHost {
     text.gauge("etcd_proxy_mirror_keys", "Number of keys in the mirror.", store.keyCount)
     text.gauge("etcd_proxy_mirror_bytes", "Disk space that the mirror uses.", store.backend.sizeInUseBytes)
     text.counter("etcd_proxy_mirror_reads_total", "Total number of reads served by the mirror.", answered)
+    text.gauge(
+      "etcd_proxy_mirror_saved_users",
+      "Number of users that the mirror could authenticate if an outage began now.",
+      outage.logins?.users.usableCount ?? 0)
   }
 }

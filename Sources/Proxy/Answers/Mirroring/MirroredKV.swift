@@ -105,6 +105,8 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
           passOn(call)
         }
       }
+    case (.passOn, let query?) where host.outage.logins != nil:
+      host.checkSilence { [weak self] _ in if let self, call.answer === self { readAsSavedUser(call, query) } }
     case (.refused, .range(let range)?) where call.head.isAnonymous:
       // A member can give a probe another status than a forwarded JSON call, and clients of a mirror rely on the former.
       host.askAgain(range.key, range.rangeEnd) { [weak self] verdict in
@@ -112,6 +114,15 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
         if case .refused(let status) = verdict { call.server.fail(status) } else { passOn(call) }
       }
     default: passOn(call)
+    }
+  }
+
+  private func readAsSavedUser(_ call: ProxyCall, _ query: ReadQuery) {
+    switch host.outage.logins?.readable(by: call.head) {
+    case .success(let keys)? where keys.covers(query): read(call, access(to: query))
+    case .success?: call.server.fail(.permissionDenied)
+    case .failure(let status)?: call.server.fail(status)
+    case nil: passOn(call)
     }
   }
 

@@ -40,6 +40,10 @@ package final class AnswerSources {
     if features.mirror.isOn, let directory = settings.mirrorDirectory {
       let host = try MirrorHost(features.mirror, directory: directory, link, within: namespace)
       (mirrorHost, mirror) = (host, MirroredKV(host, link))
+      if let logins = host.outage.logins {
+        keyReads?.passwords.offline = logins
+        tenants?.localUser = logins.user(ofToken:)
+      }
       // Mirrored prefixes are those of v3.
       if features.mirror.mirrorsAll, settings.forwardsPages, !features.isolatesNamespace, tenants == nil {
         v2Mirror = MirroredV2Keys(host, link, next: forwarder)
@@ -61,6 +65,8 @@ package final class AnswerSources {
 
   package var health: ClusterHealth { ClusterHealth(link: link, mirror: mirrorHost) }
 
+  var outage: OutageState? { mirrorHost?.outage }
+
   func answering(_ kind: CallRoute.Kind) -> [any AnswerSource] {
     let local: [(any AnswerSource)?] =
       switch kind {
@@ -69,10 +75,11 @@ package final class AnswerSources {
       case .rangeStream: [mirror]
       case .watch: [watches]
       case .keepAlive: [renewals]
-      case .memberList: [memberList]
-      case .health, .other: []
+      case .memberList: [memberList, outage?.answers]
+      case .other: [outage?.answers]
+      case .health: []
       }
-    return ([tenants?.source] + local).compactMap(\.self) + [forwarder]
+    return ([tenants?.source, outage?.logins] + local).compactMap(\.self) + [forwarder]
   }
 
   /// Whether a source needs the messages of a call that could otherwise pass as bytes. The cache needs only the writes: translating a
@@ -91,7 +98,7 @@ package final class AnswerSources {
   private lazy var all: [any ProxyState] = {
     let all: [(any ProxyState)?] = [
       link.order, memberList, keyReads, tenants, mirror, leasing, watches, cache, renewals, authentication,
-      v2Mirror,
+      v2Mirror, outage?.logins,
       forwarder,
     ]
     return all.compactMap(\.self)

@@ -61,6 +61,7 @@ final class MemberHostCheck {
       // Another proxy on the way answers like this when it cannot reach a member.
       let isAnswer: Bool =
         reply.failure == nil && reply.status < 500 && ![408, 421, 429].contains(reply.status)
+        && !reply.headers.contains("etcd-stale-seconds")
       finishCheck(of: host, isAllowed: isAnswer || isRefused ? !isRefused : nil)
     }
   }

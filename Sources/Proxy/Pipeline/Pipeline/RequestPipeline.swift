@@ -139,6 +139,8 @@ package final class RequestPipeline: ExchangeHandler, Service {
     if changesCalls, exchange.isForGateway {
       // Only for the gateway's own error. A later member may know the path.
       decoder.refuseAtGateway(exchange)
+    } else if let saved = sources.outage?.answers, saved.hasPage(for: exchange) {
+      if hostCheck.admits(exchange, orLater: self) { saved.sendPage(exchange) }
     } else if let mirror = sources.v2Mirror, mirror.mayServe(exchange) {
       if hostCheck.admits(exchange, orLater: self) { mirror.requestBegan(exchange) }
     } else {

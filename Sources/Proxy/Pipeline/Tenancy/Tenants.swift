@@ -20,6 +20,8 @@ package final class Tenants: ProxyState {
   let loop: EventLoop
   let gate: TenantGate
   private let tokens: TokenUsers
+  /// The user of a token, as the proxy itself decides during an outage; nil if members decide.
+  package var localUser: (_ token: String) -> Result<String, RPCStatus>? = { _ in nil }
 
   package init(_ file: TenantsFile, _ link: ClusterLink) {
     let ledger = TenantLedger(link.members)
@@ -65,6 +67,7 @@ package final class Tenants: ProxyState {
   {
     let certificate = exchange.certificateHolder.flatMap { $0.isEmpty ? nil : $0 }
     guard let token, !token.isEmpty else { return .success(certificate) }
+    if let local = localUser(token) { return local.map(\.self) }
     let answer = tokens.user(of: token, connection: exchange.connection.map(ObjectIdentifier.init)) {
       HeldRequest(exchange, handler).resume
     }

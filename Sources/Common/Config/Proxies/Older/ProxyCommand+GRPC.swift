@@ -19,6 +19,7 @@ extension ProxyCommand {
     "cert-file", "key-file", "trusted-ca-file", "auto-tls", "client-crl-file", "self-signed-cert-validity",
     "namespace", "namespace-isolation",
     "forward-identity", "tenants-file", "advertise-self", "mirror", "mirror-max-bytes", "mirror-user", "stale",
+    "cache-credentials",
     "max-staleness",
     "dial-keepalive-time", "permit-without-stream")
 

@@ -11,15 +11,15 @@ import Glibc
 ///
 /// The threads start with the first task. Anybody may cause tasks, so clients that cause many wait behind those that cause few
 /// (`PasswordQueue`).
-final class PasswordPool {
-  enum Work: Sendable {
+package final class PasswordPool {
+  package enum Work: Sendable {
     case check(password: String, hash: Bytes)
     case hash(password: String, cost: Int)
     /// A token for this user that expires at this second.
     case sign(Credential, expiry: Int64)
   }
 
-  enum Outcome: Sendable {
+  package enum Outcome: Sendable {
     case checked(isGood: Bool)
     case hashed(Result<Bytes, RPCStatus>)
     /// Nil if signing failed.
@@ -74,7 +74,7 @@ final class PasswordPool {
   private var verified: [Bytes: Check] = [:]
   private let secret = secureRandomBytes(32)
 
-  init(keys: [TokenKey], _ completions: Completions) {
+  package init(keys: [TokenKey], _ completions: Completions) {
     self.keys = keys
     self.completions = completions
   }
@@ -84,7 +84,7 @@ final class PasswordPool {
   /// Does the work on another thread. `done` runs on the event loop, later, and not at all once `isCancelled` returns true.
   ///
   /// - Parameter sources: the client and user that the work counts for. Work without sources comes first.
-  func begin(
+  package func begin(
     _ work: Work, from sources: [PasswordSource] = [], isCancelled: @escaping () -> Bool = { false },
     _ done: @escaping (Outcome) -> Void
   ) {
@@ -150,7 +150,7 @@ final class PasswordPool {
   }
 
   /// True if this password has matched this hash before; false says nothing.
-  func isVerified(_ password: String, _ hash: Bytes) -> Bool {
+  package func isVerified(_ password: String, _ hash: Bytes) -> Bool {
     guard let known = verified[hash] else { return false }
     return known == check(password, hash)
   }
@@ -181,7 +181,7 @@ final class PasswordPool {
   }
 
   /// Lets the threads end after the tasks that they have.
-  func stop() { for mailbox in mailboxes { mailbox.close() } }
+  package func stop() { for mailbox in mailboxes { mailbox.close() } }
 
   private static func perform(_ work: Work, _ key: TokenKey?) -> Outcome {
     switch work {

@@ -86,7 +86,7 @@ struct PasswordQueue<Task> {
 }
 
 /// The client or user that a password task counts for.
-enum PasswordSource: Hashable {
+package enum PasswordSource: Hashable {
   case connection(ObjectIdentifier)
   case address(String)
   case user(String)
@@ -105,7 +105,7 @@ enum PasswordSource: Hashable {
 
 extension [PasswordSource] {
   /// The sources of a password to check. `user` is the user that the request names; nil for an unknown name.
-  static func client(of exchange: Exchange, user: String?) -> [PasswordSource] {
+  package static func client(of exchange: Exchange, user: String?) -> [PasswordSource] {
     [user.map { .user($0) } ?? .unknownUser] + client(of: exchange)
   }
 

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
+import EtcdMVCC
 import EtcdMirror
 import EtcdMirroring
 import EtcdPolicy
@@ -31,6 +32,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   let clientID: Int
   private let call: ProxyCall
   private let hub: SharedWatches
+  /// Nil for an anonymous client. Any other is served here only during an outage.
+  private let pass: OfflineLogins.Pass?
   /// By the client's watch ID, and by the hub's.
   private var ids: [Int64: WatchTable.WatcherID] = [:]
   private var watches: [WatchTable.WatcherID: Watch] = [:]
@@ -56,7 +59,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   private var reportedRevision: Int64 = 0
   private lazy var progressTimer: Timer = Timer(hub.link.loop) { [weak self] in self?.requestProgress() }
 
-  init(_ call: ProxyCall, _ hub: SharedWatches, id: Int) {
+  init(_ call: ProxyCall, _ hub: SharedWatches, id: Int, pass: OfflineLogins.Pass?) {
+    self.pass = pass
     self.call = call
     self.hub = hub
     clientID = id
@@ -98,6 +102,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
 
   /// False when the request has to wait for the reply to an earlier one.
   private func begin(_ request: WatchRequest) -> Bool {
+    guard checkPass() else { return false }
     if case .createRequest(var create)? = request.requestUnion {
       // As etcd 3.4: etcdserver/api/v3rpc/watch.go, recvLoop.
       if create.key.isEmpty { create.key = [0] }
@@ -137,6 +142,12 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
       refuse("mvcc: duplicate watch ID provided on the WatchStream")
     } else if isTooMany {
       refuse("etcdserver: too many requests")
+    } else if pass?.readable.contains(key: create.key, rangeEnd: create.rangeEnd) == false {
+      refuse(RPCStatus.permissionDenied.description)
+    } else if pass != nil {
+      // Only a member can serve it. Ending the stream before the outage is over would make the client reconnect in a loop.
+      guard isMirrored else { return false }
+      watch(create, range)
     } else if isJoin, range.source == .any {
       check(create, range)
     } else {
@@ -259,6 +270,17 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
 
   private func fail(_ status: RPCStatus) { call.server.fail(status) }
 
+  /// Clients resume their watches after this code, and a member then checks their permissions.
+  private static let needsMember: RPCStatus = RPCStatus(
+    .unavailable, "etcdproxy: only a member can serve this user's watch")
+
+  /// Ends the stream of a user once the outage is over, and then returns false.
+  @discardableResult
+  func checkPass() -> Bool {
+    if pass?.isValid() == false { fail(Self.needsMember) }
+    return !isOver
+  }
+
   /// The watches cannot go on in another history. After any other end, clients would resume them at their old revisions, as they do at a
   /// restored member, and miss events. A compaction is the one error after which they read the keys again.
   func historyChanged() {
@@ -281,6 +303,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
 
   /// Only for a reply without events, which has no keys to restore. A tenant's watches are counted from these replies.
   private func send(_ reply: WatchResponse) {
+    guard checkPass() else { return }
     call.head.tenantUser == nil ? call.server.send(reply) : call.send(reply.encoded())
   }
 
@@ -303,6 +326,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   }
 
   func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
+    // The refusal is meant for anonymous clients, and this one would never repeat a canceled watch.
+    if pass != nil, reply.compactRevision == 0 { return fail(Self.needsMember) }
     guard let watch = watches.removeValue(forKey: id) else { return }
     heldBytes -= watch.bytes
     defer { noteHeldBytes() }
@@ -318,7 +343,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   }
 
   func watchDelivered(_ id: WatchTable.WatcherID, _ delivery: SharedEvents, first: Int) {
-    guard !isOver, let watch = watches[id] else { return }
+    guard checkPass(), let watch = watches[id] else { return }
     let events = delivery.encoded(watch.selection, from: first, in: call.namespace)
     if !events.ends.isEmpty { send(events, of: delivery, to: watch) }
     if !isOver, !call.server.canSend {

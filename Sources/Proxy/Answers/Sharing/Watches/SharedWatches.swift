@@ -55,6 +55,7 @@ package final class SharedWatches: AnswerSource {
 
   /// Advances the positions, and moves watches to where they are best served.
   private func review() {
+    if mirrored?.host.outage.logins != nil { for client in clients.values { client.checkPass() } }
     mirrored?.review()
     returnToMirror()
     for stream in streams.values {
@@ -87,12 +88,14 @@ package final class SharedWatches: AnswerSource {
   package var traceName: String? { "shared_watch" }
 
   package func serve(_ call: ProxyCall, _ message: ByteSpan) -> Bool {
-    guard call.head.isAnonymous else { return false }
+    let pass: OfflineLogins.Pass? =
+      call.head.isAnonymous ? nil : mirrored?.host.outage.logins?.pass(for: call.head)
+    guard call.head.isAnonymous || pass != nil else { return false }
     // In an outage a gRPC client waits, because it would not repeat a refused watch. An HTTP client expects a status.
     guard call.head.encoding == .grpc || link.members.hasConnected || mirrored?.host.answersDuringOutage == true
     else { return false }
     lastClient += 1
-    let client = DownstreamWatch(call, self, id: lastClient)
+    let client = DownstreamWatch(call, self, id: lastClient, pass: pass)
     (clients[ObjectIdentifier(client)], call.answer) = (client, client)
     return true
   }

@@ -3,6 +3,7 @@ import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
 import EtcdInternalClient
+import EtcdMirroring
 import EtcdTLS
 import EtcdUpstream
 import EtcdWire
@@ -20,6 +21,8 @@ final class PasswordTokens {
     let receivedAt: Instant
   }
 
+  /// Nil without `--cache-credentials`.
+  var offline: OfflineLogins?
   private let link: ClusterLink
   /// The tables are indexed by a keyed hash, and hold no password.
   private let secret: Bytes = secureRandomBytes(AuthenticatedCipher.keyBytes)
@@ -44,24 +47,41 @@ final class PasswordTokens {
     }
     logins[id] = [done]
     loginCounts[client, default: 0] += 1
+    let request = AuthenticateRequest(name: credentials.name, password: credentials.password)
+    let finish: (Answer) -> Void = { [self] in loginEnded($0, id, client: client) }
     var metadata = HeaderList()
     ForwardedFields.addClients(exchange.headers, client, to: &metadata)
-    link.client.callOnce(
-      "/etcdserverpb.Auth/Authenticate",
-      AuthenticateRequest(name: credentials.name, password: credentials.password), metadata: metadata,
-      timeout: Limits.KeyReads.loginTimeout
-    ) { [self] reply in
-      loginCounts[client] = loginCounts[client].flatMap { $0 > 1 ? $0 - 1 : nil }
-      let answer = answer(to: reply, earlier: entries.removeValue(forKey: id)?.token)
-      if case .success(let token) = answer {
-        if entries.count >= Limits.KeyReads.passwords { entries.remove(at: entries.startIndex) }
-        entries[id] = Entry(token: token, receivedAt: link.loop.now)
-      } else if answer == .failure(.authFailed) {
-        if wrongUntil.count >= Limits.KeyReads.passwords { forgetWrongPasswords() }
-        wrongUntil[id] = link.loop.now + Limits.KeyReads.wrongPasswordTime
-      }
-      for done in logins.removeValue(forKey: id) ?? [] { done(answer) }
+    guard let offline else { return askMember(request, metadata, finish) }
+    offline.logIn(request, exchange) { [self] answer in
+      if let answer { finish(answer) } else { askMember(request, metadata, finish) }
     }
+  }
+
+  private func askMember(
+    _ request: AuthenticateRequest, _ metadata: HeaderList, _ finish: @escaping (Answer) -> Void
+  ) {
+    link.client.callOnce(
+      "/etcdserverpb.Auth/Authenticate", request, metadata: metadata, timeout: Limits.KeyReads.loginTimeout
+    ) { [self] reply in
+      if case .success(let message) = reply { offline?.loggedIn(request, reply: message) }
+      finish(
+        reply.flatMap {
+          (try? AuthenticateResponse(decoding: $0)).map { .success($0.token) } ?? .failure(.authFailed)
+        })
+    }
+  }
+
+  private func loginEnded(_ reply: Answer, _ id: Key, client: String) {
+    loginCounts[client] = loginCounts[client].flatMap { $0 > 1 ? $0 - 1 : nil }
+    let answer = answer(to: reply, earlier: entries.removeValue(forKey: id)?.token)
+    if case .success(let token) = answer {
+      if entries.count >= Limits.KeyReads.passwords { entries.remove(at: entries.startIndex) }
+      entries[id] = Entry(token: token, receivedAt: link.loop.now)
+    } else if answer == .failure(.authFailed) {
+      if wrongUntil.count >= Limits.KeyReads.passwords { forgetWrongPasswords() }
+      wrongUntil[id] = link.loop.now + Limits.KeyReads.wrongPasswordTime
+    }
+    for done in logins.removeValue(forKey: id) ?? [] { done(answer) }
   }
 
   private func isUsable(_ entry: Entry) -> Bool {
@@ -69,14 +89,10 @@ final class PasswordTokens {
       || !link.members.table.reachesLeader
   }
 
-  private func answer(to reply: Result<Bytes, RPCStatus>, earlier: String?) -> Answer {
-    switch reply {
-    case .success(let message):
-      return (try? AuthenticateResponse(decoding: message)).map { .success($0.token) } ?? .failure(.authFailed)
-    case .failure(let error):
-      if error.isOutage, let earlier { return .success(earlier) }
-      return error == .authNotEnabled ? .success("") : .failure(error)
-    }
+  private func answer(to reply: Answer, earlier: String?) -> Answer {
+    guard case .failure(let error) = reply else { return reply }
+    if error.isOutage, let earlier { return .success(earlier) }
+    return error == .authNotEnabled ? .success("") : reply
   }
 
   /// Returns true if the error shows that the token is outdated. The next request then logs in again.

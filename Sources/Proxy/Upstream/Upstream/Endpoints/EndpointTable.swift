@@ -361,6 +361,7 @@ package struct EndpointTable {
     }
   }
   package var hasAvailable: Bool { records.contains(where: \.isAvailable) }
+  package var hasResponding: Bool { records.contains { $0.servesAll && $0.state.responds } }
   var hasConnected: Bool { records.contains { $0.servesAll && $0.isConnected } }
   package var reachesLeader: Bool {
     records.contains { $0.servesAll && $0.isConnected && $0.state < .leaderless }

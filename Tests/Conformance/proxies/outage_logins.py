@@ -1,0 +1,259 @@
+"""A mirror with --cache-credentials: programs start, log in and read while all members are down.
+
+usage: outage_logins.py [part ...]
+"""
+import json
+import os
+import pathlib
+import socket
+import struct
+import time
+
+from support import certified, originals
+from support.clusters import Cluster
+from support.fronts import ENV, FrontProcess, Watch, fetch
+from support.lib import GO, GOCTL, OURCTL, OURS, Client, Score, Server, free_port, message, run, scratch, until, value
+
+score = Score("outage_logins")
+WRONG_PASSWORD, NO_TOKEN, DENIED, INVALID_TOKEN = (("error", code) for code in (3, 3, 7, 16))
+KEYS = {b"/app/a": b"1", b"/app/b": b"2", b"/secret": b"3", b"/skydns/test/web": b'{"host":"10.0.0.7"}'}
+USERS = ("app", "revoked", "changed", "deleted", "absent")
+CACHING = ("--cache-credentials",)
+
+
+def set_up(client):
+    """Each user can read /app/ and /skydns/, and can only write /secret."""
+    for key, content in KEYS.items():
+        client.call("KV/Put", key=key, value=content)
+    for role in ("root", "reader", "mirror"):
+        client.call("Auth/RoleAdd", name=role)
+    for role, kind, key, end in [("reader", 0, b"/app/", b"/app0"), ("reader", 0, b"/skydns/", b"/skydns0"), ("reader", 1, b"/secret", b""),
+                                 ("mirror", 0, b"\0", b"\0")]:
+        client.call("Auth/RoleGrantPermission", name=role, perm=message("Permission")(permType=kind, key=key, range_end=end))
+    for name in ("root", "mirror", *USERS):
+        client.call("Auth/UserAdd", name=name, password="pw")
+        client.call("Auth/UserGrantRole", user=name, role="reader" if name in USERS else name)
+    client.call("Auth/AuthEnable")
+
+
+def secured_member(binary=OURS):
+    member = Server(binary, flags=["--bcrypt-cost", "4"])
+    set_up(Client(member.endpoint))
+    return member
+
+
+def mirror(endpoint, *flags, prefixes="all"):
+    port, metrics = free_port(), free_port()
+    front = FrontProcess([OURS, "proxy", "--endpoints", endpoint, "--listen-addr", f"127.0.0.1:{port}", "--data-dir", scratch("proxy"), "--mirror", prefixes,
+                          "--stale", "1h", "--mirror-user", "mirror:pw", "--metrics-addr", f"http://127.0.0.1:{metrics}", *flags], port)
+    front.metrics = metrics
+    assert until(lambda: metric(front, "following") == 1), front.tail()
+    return front
+
+
+def metric(front, name):
+    return value(fetch(f"http://127.0.0.1:{front.metrics}/metrics")[1], "etcd_proxy_mirror_" + name)
+
+
+def restarted(front):
+    front.process.terminate()
+    front.process.wait(60)
+    again = FrontProcess(front.process.args, front.port)
+    again.metrics = front.metrics
+    return again
+
+
+def log_in(server, name, password="pw"):
+    return Client(server.endpoint).attempt("Auth/Authenticate", name=name, password=password, timeout=8)
+
+
+def token(server, name):
+    reply = until(lambda: (found := log_in(server, name))[0] == "ok" and found[1])
+    assert reply, server.tail()
+    return (("token", reply.token),)
+
+
+def read(server, key, metadata):
+    reply = Client(server.endpoint).attempt("KV/Range", key=key, metadata=metadata, timeout=8)
+    return reply[1].kvs[0].value if reply[0] == "ok" else reply[:2]
+
+
+def saves(front, count):
+    score.check(f"the proxy has {count} users", until(lambda: metric(front, "saved_users") == count, 60), front.tail())
+
+
+def restart_in_an_outage():
+    member = secured_member()
+    front = mirror(member.endpoint, *CACHING)
+    before = token(front, "app")
+    token(front, "root")
+    saves(front, 2)
+    member.kill()
+    front = restarted(front)
+    offline = token(front, "app")
+    score.equal("it reads a key that it has never read", read(front, b"/app/b", offline), b"2")
+    score.equal("a write permission is no read permission", read(front, b"/secret", offline), DENIED)
+    score.equal("root reads every key", read(front, b"/secret", token(front, "root")), b"3")
+    score.equal("both branches of a transaction count", Client(front.endpoint).attempt(
+        "KV/Txn", metadata=offline, success=[{"request_range": {"key": b"/app/a"}}], failure=[{"request_range": {"key": b"/secret"}}])[:2], DENIED)
+    score.equal("a wrong password is refused", log_in(front, "app", "guess")[:2], WRONG_PASSWORD)
+    score.equal("a user who has never logged in here cannot", log_in(front, "absent")[0], "error")
+    score.equal("a member's token makes its client log in again", read(front, b"/app/a", before), INVALID_TOKEN)
+    score.equal("anonymous reads are refused", read(front, b"/app/a", None), NO_TOKEN)
+    score.equal("the proxy is healthy", fetch(f"http://{front.endpoint}/health")[0], 200)
+    watch = Watch(front.endpoint, offline)
+    watch.create(b"/secret")
+    score.check("a watch without the permission is refused", "permission denied" in watch.next(20).cancel_reason)
+    watch.create(b"/app/a")
+    score.check("another one opens", not watch.next(20).canceled)
+    member.start()
+    Client(member.endpoint).call("KV/Put", key=b"/app/a", value=b"new", metadata=token(member, "root"))
+    score.equal("the stream ends before any new event", watch.replies.get(timeout=60).code().name, "UNAVAILABLE")
+    score.equal("a member refuses the proxy's token", read(member, b"/app/a", offline), INVALID_TOKEN)
+    score.check("and so does the proxy", until(lambda: read(front, b"/app/a", offline) == INVALID_TOKEN))
+    score.equal("a new login reads the new value", read(front, b"/app/a", token(front, "app")), b"new")
+
+
+def changed_users(binary=OURS):
+    """The users stay idle after their login."""
+    member = secured_member(binary)
+    front, direct = mirror(member.endpoint, *CACHING), Client(member.endpoint)
+    for name in USERS[:4]:
+        token(front, name)
+    saves(front, 4)
+    direct.call("Auth/UserRevokeRole", name="revoked", role="reader", metadata=token(member, "root"))
+    # With Go members, each user has its own time of confirmation, so the later changes do not prove that this one was seen.
+    time.sleep(0 if binary == OURS else 25)
+    direct.call("Auth/UserChangePassword", name="changed", password="other", metadata=token(member, "root"))
+    direct.call("Auth/UserDelete", name="deleted", metadata=token(member, "root"))
+    saves(front, 2)
+    member.kill()
+    front = restarted(front)
+    score.equal("an unchanged user reads", read(front, b"/app/a", token(front, "app")), b"1")
+    score.equal("a revoked permission is gone", read(front, b"/app/a", token(front, "revoked")), DENIED)
+    for name in ("changed", "deleted"):
+        score.equal(f"the {name} user cannot log in", log_in(front, name)[0], "error")
+
+
+def go_member():
+    changed_users(GO)
+
+
+def lost_quorum():
+    """The first login after the proxy's start must not fail: Traefik tries no second one."""
+    cluster = Cluster([OURS] * 3, ["--bcrypt-cost", "4"])
+    set_up(Client(cluster.leader().endpoint))
+    front = mirror(cluster.endpoints, *CACHING)
+    token(front, "app")
+    saves(front, 1)
+    for member in cluster.members[1:]:
+        member.kill()
+    front = restarted(front)
+    score.equal("the first login succeeds", log_in(front, "app")[0], "ok")
+    score.equal("the status names no leader", Client(front.endpoint).call("Maintenance/Status", metadata=token(front, "app")).leader, 0)
+
+
+def without_the_setting():
+    """Also when the directory has records from a time with it."""
+    member = secured_member()
+    front = mirror(member.endpoint, *CACHING)
+    token(front, "app")
+    saves(front, 1)
+    member.kill()
+    front.process.args.remove(*CACHING)
+    front = restarted(front)
+    score.equal("nobody logs in", log_in(front, "app")[0], "error")
+    score.equal("the proxy is not healthy", fetch(f"http://{front.endpoint}/health")[0], 503)
+    front.process.args.append(*CACHING)
+    score.equal("the records are gone", metric(restarted(front), "saved_users"), 0)
+    code, _, errors = run([OURS, "proxy", "--endpoints", member.endpoint, "--mirror", "all", "--data-dir", scratch("proxy"), *CACHING])
+    score.check("the setting needs --stale", code != 0 and "requires --mirror and --stale" in errors, errors)
+
+
+def tenant():
+    member, tenants = certified.start_members([OURS, "--identity-proxies", certified.EDGE])[0], scratch("tenants")
+    set_up(certified.User(member, ""))
+    pathlib.Path(tenants).write_text("tenants:\n  - {name: first, users: [app], prefix: /app/}\n")
+    front = mirror("https://" + member.endpoint, "--tenants-file", tenants, *certified.shown(certified.EDGE), *CACHING)
+    score.equal("the tenant reads", read(front, b"a", token(front, "app")), b"1")
+    saves(front, 1)
+    member.kill()
+    front = restarted(front)
+    score.equal("also after a restart in an outage", read(front, b"b", token(front, "app")), b"2")
+
+
+def first_questions():
+    """The version, the status and the members, without authentication."""
+    member = Server(OURS)
+    front = mirror(member.endpoint)
+    version = fetch(f"http://{front.endpoint}/version")
+    # No metric shows that the answers are saved. They are requested as soon as the mirror follows.
+    time.sleep(3)
+    member.kill()
+    front = restarted(front)
+    score.check("/version is the member's", until(lambda: fetch(f"http://{front.endpoint}/version") == version), front.tail())
+    score.check("it is marked as stale", "etcd-stale-seconds" in run(["curl", "-si", f"http://{front.endpoint}/version"])[1].lower())
+    score.equal("the member list has the member", [each.name for each in Client(front.endpoint).call("Cluster/MemberList").members], ["default"])
+    status = json.loads(run([OURCTL, "--endpoints", front.endpoint, "endpoint", "status", "-w", "json"])[1])[0]["Status"]
+    score.equal("the status has a version and no leader", (bool(status["version"]), status.get("leader", 0)), (True, 0))
+
+
+def several_prefixes():
+    member = Server(OURS)
+    Client(member.endpoint).call("KV/Put", key=b"/b/k", value=b"1")
+    front = mirror(member.endpoint, prefixes="/a/,/b/")
+    front.process.terminate()
+    front.process.wait(60)
+    member.kill()
+    score.equal("the copy is served after a restart", read(restarted(front), b"/b/k", None), b"1")
+
+
+class CoreDNS(FrontProcess):
+    def __init__(self, front):
+        port, settings, pair = free_port(), scratch("Corefile"), certified.pair("")
+        pathlib.Path(settings).write_text(
+            f"test:{port} {{\n bind 127.0.0.1\n etcd {{\n endpoint https://{front.endpoint}\n credentials app pw\n tls {pair} {pair} {certified.CA}\n }}\n}}\n")
+        super().__init__([os.path.join(originals.from_conda_forge("coredns", ["coredns"], ["coredns"]), "coredns"), "-conf", settings], port)
+
+    def address(self):
+        """Of web.test."""
+        with socket.socket(type=socket.SOCK_DGRAM) as udp:
+            udp.settimeout(20)
+            udp.sendto(struct.pack(">6H", 1, 0x100, 1, 0, 0, 0) + b"\3web\4test\0\0\1\0\1", ("127.0.0.1", self.port))
+            return socket.inet_ntoa(udp.recv(512)[-4:])
+
+
+def real_clients():
+    """With TLS, users and three members, all of which are down while the proxy and its clients start."""
+    members = certified.start_members(*[[OURS, "--identity-proxies", certified.EDGE]] * 3)
+    set_up(certified.User(members[0], ""))
+    front = mirror(",".join("https://" + each.endpoint for each in members), "--readonly", "--forward-identity", *CACHING,
+                   *certified.files(""), *certified.shown(certified.EDGE))
+    go = [f"--endpoints=https://{front.endpoint}", *certified.shown(""), "--user=app:pw", "--dial-timeout=20s", "--command-timeout=20s"]
+
+    def curl(key, name, *words):
+        return run(["curl", "-s", "--cacert", certified.CA, "--cert", certified.pair(name), *words, f"https://{front.endpoint}/kv{key}"])[1]
+    score.equal("a password and a certificate read", (curl("/app/a", "", "-u", "app:pw"), curl("/app/a", "absent")), ("1", "1"))
+    saves(front, 2)
+    for member in members:
+        member.kill()
+    front = restarted(front)
+    score.check("curl reads with a password", until(lambda: curl("/app/b", "", "-u", "app:pw") == "2"), front.tail())
+    score.equal("and with a certificate", curl("/app/b", "absent"), "2")
+    score.check("but not everything", "permission denied" in curl("/secret", "absent"))
+    for program in (GOCTL, originals.programs("3.5")[1], OURCTL):
+        score.equal(f"{program} reads", run([program, *go, "get", "/app/b"], env=ENV)[:2], (0, "/app/b\n2\n"))
+    # The watches of Go's etcdctl require a leader.
+    watch = FrontProcess([OURCTL, *go, "watch", "/app/b", "--rev=1"], 0, wait=False)
+    dns = CoreDNS(front)
+    score.equal("CoreDNS resolves a name", dns.address(), "10.0.0.7")
+    members = [FrontProcess(each.process.args, each.port) for each in members]
+    root = certified.User(certified.ready(members[0]), "root")
+    root.call("KV/Put", key=b"/skydns/test/web", value=b'{"host":"10.0.0.8"}')
+    root.call("KV/Put", key=b"/app/b", value=b"changed")
+    score.check("CoreDNS gets the change", until(lambda: dns.address() == "10.0.0.8"), dns.tail())
+    score.equal("curl gets it", curl("/app/b", "", "-u", "app:pw"), "changed")
+    score.check("so does a watch", until(lambda: "changed" in watch.tail()), watch.tail())
+
+
+score.run([restart_in_an_outage, changed_users, go_member, lost_quorum, without_the_setting, tenant, first_questions, several_prefixes, real_clients])
