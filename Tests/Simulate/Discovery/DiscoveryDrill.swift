@@ -140,7 +140,6 @@ final class DiscoveryDrill {
     guard case .success = reply else { return false }
     // A restarted mirror answers reads from its saved copy, so only this shows that it has found a member.
     let status: Reply<StatusResponse> = caller.call("Maintenance/Status", StatusRequest(), timeout: timeout).0
-    if case .success = status { return true }
-    return false
+    return status.value?.header?.staleSeconds == 0
   }
 }

@@ -89,6 +89,7 @@ struct Plan {
   private static func drawKnobs() -> [Knob: Int] {
     // A power cut copies the whole file, so segments are always small.
     var knobs: [Knob: Int] = [.walSegmentBytes: chance.among(4, 16, 64) * 1_024]
+    knobs[.savedPasswordCost] = 4
     if chance.oneIn(2) { knobs[.raftMessageBytes] = chance.among(200, 2_000) }
     if chance.oneIn(2) { knobs[.inflightMessages] = chance.among(2, 8) }
     if chance.oneIn(2) { knobs[.deletionSliceKeys] = 1 }

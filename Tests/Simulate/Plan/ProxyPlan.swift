@@ -17,6 +17,7 @@ struct Traits {
   /// `--stale`; nil for `never`.
   var staleLimit: TimeSpan?
   var maxStaleness: TimeSpan = .zero
+  var cachesCredentials: Bool = false
   // These two are not inherited.
   var hasMirror: Bool = false
   var ordersReads: Bool = false
@@ -199,8 +200,16 @@ struct ProxyPlan {
     let maxStaleness: Int64 = chance.among(1, 10)
     options["max-staleness"] = "\(maxStaleness)s"
     traits.maxStaleness = max(traits.maxStaleness, .seconds(maxStaleness))
-    guard chance.oneIn(2) else { return }
-    let limit: Int64 = chance.among(5, 20, 3_600)
+    let cachesCredentials = world.plan.usesAuthentication && chance.oneIn(2)
+    guard cachesCredentials || chance.oneIn(2) else { return }
+    if cachesCredentials { options["cache-credentials"] = "true" }
+    traits.cachesCredentials = traits.cachesCredentials || cachesCredentials
+    let suitsDrill = cachesCredentials && !chance.oneIn(4)
+    if suitsDrill {
+      options["mirror-user"] = "root:root"
+      options["mirror-max-bytes"] = nil
+    }
+    let limit: Int64 = suitsDrill ? 3_600 : chance.among(5, 20, 3_600)
     options["stale"] = "\(limit)s"
     traits.staleLimit = max(traits.staleLimit ?? .zero, .seconds(limit))
   }

@@ -146,6 +146,12 @@ final class Restores {
       counts.add("refused plans")
       return nil
     }
+    // See docs/guarantees.md: nothing can tell this member from the first one of a new cluster.
+    if plan.target == .chain, host === hosts.first, shown.contains("\(host.name); no data"),
+      confirmation.contains("--replace-history=none")
+    {
+      timelines.isForced = true
+    }
     let isStruck = isDisturbed && !world.nemesis.isHealed && chance.oneIn(2)
     if isStruck { world.operatorProcess.spawn { self.disturb(host) } }
     let before = timelines.all.count

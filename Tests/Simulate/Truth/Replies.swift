@@ -23,7 +23,7 @@ extension Truth {
     return window(of: attempt, age: age)
   }
 
-  private func window(of attempt: Attempt, age: TimeSpan) -> ClosedRange<Int> {
+  func window(of attempt: Attempt, age: TimeSpan) -> ClosedRange<Int> {
     (attempt.endpoint.mayMisjudgeAge ? 0 : index(at: attempt.sentAt - age.withDrift))...index
   }
 
@@ -73,6 +73,9 @@ extension Truth {
         of: header.revision, isFromMirror: isFromMirror, isStale: header.staleSeconds > 0, attempt)
     }
     if !txn.onlyReads { attempt.endpoint.noteWrite(at: header.revision, attempt) }
+    if header.staleSeconds > 0, txn.namesKeys {
+      checkSavedPermissions(of: attempt, staleSeconds: header.staleSeconds) { $0.permits(attempt.user, txn) }
+    }
     guard !txn.mayBeStale, header.staleSeconds == 0, txn.namesKeys else { return }
     // A mirror caches permissions for less than a second.
     let first =
@@ -128,6 +131,7 @@ extension Truth {
       isExplained =
         world.mayHaveLostToken(issuedAfter: attempt.tokenRequestedAt)
         || explains(window) { attempt.mayTokenBeRevoked(in: $0) }
+        || attempt.endpoint.traits.cachesCredentials && !world.isCalm(since: attempt.sentAt)
     default:
       guard let refusal = State.Refusal(rawValue: failure.message) else { return }
       isExplained = explains(window) { state in

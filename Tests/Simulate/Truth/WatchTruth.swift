@@ -66,8 +66,12 @@ final class WatchTruth {
     counts.add("watch events", received.count)
     guard let last = received.last?.kv?.modRevision, !attempt.user.isEmpty else { return }
     let range = KeyRange(request.key, request.rangeEnd)
+    var first = truth.index(ofRevision: last)
+    if attempt.hasOfflineToken {
+      first = truth.index(at: truth.steps[first].time - Truth.savedUserLifetime.withDrift)
+    }
     expect(
-      truth.explains(truth.index(ofRevision: last)...truth.index) {
+      truth.explains(first...truth.index) {
         !$0.access.isEnabled || $0.access.permits(attempt.user, toRead: range) && !attempt.isUserDeleted(in: $0)
       },
       "\(attempt) gets revision \(last), which was written after its user had lost the permission")

@@ -32,6 +32,7 @@ struct Ending {
     world.raft.compareLogs(of: world.members)
     world.isOver = true
     caller.disconnect()
+    CredentialDrill()?.run()
     stop(world.proxies.reversed())
     expectWithin(Self.releaseTime, "released everything", leftovers)
     expectWithin(Self.settlingTime, "identical stores", difference)

@@ -30,6 +30,8 @@ struct SteadyFaults {
 
   func run() {
     counts.add("liveness checks")
+    // Through a TCP gateway, a connection needs two round trips on each of two links.
+    caller.connectTimeout = .seconds(2) + Self.delay * 8
     let dataMembers = world.members.filter { !$0.isWitness && $0.keepsRunning }
     if hasConnectedQuorum, Self.delay * 8 < world.plan.electionTimeout {
       expectOnce {

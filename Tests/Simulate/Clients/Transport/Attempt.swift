@@ -28,8 +28,10 @@ final class Attempt: CustomStringConvertible {
   var user: String { token?.user ?? "" }
   var tokenRequestedAt: Instant { token?.requestedAt ?? now }
 
+  var hasOfflineToken: Bool { token?.isOffline == true }
+
   func isTokenRevoked(in state: State) -> Bool {
-    token.map { state.access.tokensRevokedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? true
+    token.map { $0.isOffline || state.access.tokensRevokedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? true
   }
   func isUserDeleted(in state: State) -> Bool {
     token.map { state.access.deletedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? false
@@ -37,6 +39,7 @@ final class Attempt: CustomStringConvertible {
 
   /// Any change of users or roles outdates a JWT.
   func mayTokenBeRevoked(in state: State) -> Bool {
+    if hasOfflineToken { return true }
     if world.plan.usesJWT, let token {
       return state.access.revision > truth.steps[token.entries.lowerBound].state.access.revision
     }
@@ -54,4 +57,6 @@ struct Token {
   let requestedAt: Instant
   /// One of these has created it.
   let entries: ClosedRange<Int>
+  /// A proxy has issued it during an outage.
+  var isOffline: Bool = false
 }

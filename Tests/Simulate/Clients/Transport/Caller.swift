@@ -10,6 +10,7 @@ final class Caller: ChannelOwner {
   /// The user to authenticate as when an endpoint demands it.
   var user: String? { didSet { if user != oldValue { token = nil } } }
   var requiresLeader: Bool = false
+  var connectTimeout: TimeSpan = .seconds(2)
   private(set) var endpoint: ServerHost
   private let accepts: (ServerHost) -> Bool
   private let loop: EventLoop = EventLoop()
@@ -57,7 +58,7 @@ final class Caller: ChannelOwner {
     channels[version] = channel
     isConnecting = true
     channel.connect()
-    wait(atMost: .seconds(2)) { !isConnecting }
+    wait(atMost: connectTimeout) { !isConnecting }
     return channel.isReady ? channel : nil
   }
 
@@ -194,14 +195,22 @@ final class Caller: ChannelOwner {
 
   /// Every user's password is the user's name.
   @discardableResult
-  func authenticate(timeout: TimeSpan = .seconds(5)) -> Bool {
+  func authenticate(password: String? = nil, timeout: TimeSpan = .seconds(5)) -> Bool {
     token = nil
     guard let user else { return false }
     let (reply, attempt): (Reply<AuthenticateResponse>, _) = call(
-      "Auth/Authenticate", AuthenticateRequest(name: user, password: user), timeout: timeout)
+      "Auth/Authenticate", AuthenticateRequest(name: user, password: password ?? user), timeout: timeout)
     guard case .success(let response) = reply else { return false }
+    let staleSeconds = response.header?.staleSeconds ?? 0
+    if staleSeconds > 0 {
+      truth.checkOfflineLogin(of: user, staleSeconds: staleSeconds, attempt)
+      if password == nil, chance.oneIn(3) {
+        expect(!authenticate(password: "wrong", timeout: timeout), "\(endpoint.name) accepts a wrong password")
+      }
+    }
     token = Token(
-      text: response.token, user: user, requestedAt: attempt.sentAt, entries: attempt.floor...truth.index)
+      text: response.token, user: user, requestedAt: attempt.sentAt, entries: attempt.floor...truth.index,
+      isOffline: staleSeconds > 0)
     counts.add("tokens")
     return true
   }
