@@ -51,7 +51,7 @@ struct ConfigReader {
       }
     }
     if let word = operands.first?.text {
-      let commands: [String] = ["gateway", "grpc-proxy", "discovery-token", "proxy", "reload"]
+      let commands: [String] = ["gateway", "grpc-proxy", "discovery-token", "proxy", "reload", "can-stop"]
       return refusal(.verifying("'\(word)' is not a valid flag\(didYouMean(word, commands))"))
     }
     if settings.printsVersion {

@@ -11,6 +11,7 @@ enum Help {
       etcd proxy [flags]      Run a proxy in front of a cluster. See `etcd proxy --help`.
       etcd discovery-token    Create a discovery URL for a new cluster.
       etcd reload PID         Make a member or proxy reload its configuration, and wait for the result.
+      etcd can-stop PID       Ask a member whether its cluster keeps working without it.
 
     Examples:
       # One member, with its console at http://localhost:2379/

@@ -4,7 +4,7 @@ enum ManualPage {
     var page = Roff(name: "etcd", purpose: "member, proxy and gateway of a distributed key-value store")
     page.section("SYNOPSIS")
     page.lines([
-      "etcd [flags]", "etcd --config-file FILE", "etcd proxy [flags]", "etcd reload PID",
+      "etcd [flags]", "etcd --config-file FILE", "etcd proxy [flags]", "etcd reload PID", "etcd can-stop PID",
       "etcd gateway start [flags]", "etcd grpc-proxy start [flags]",
       "etcd discovery-token [--size N] [--endpoints URL]",
     ])

@@ -21,3 +21,12 @@ extension Limits {
     static var recordBytes: Int { 64 * 1024 }
   }
 }
+
+extension Limits {
+  enum StopInquiry {
+    /// In a rolling upgrade, the previous member may still be catching up.
+    static var timeout: TimeSpan { .seconds(15) }
+    /// Each inquiry makes idle members test their disks.
+    static var pollMicroseconds: UInt32 { 250_000 }
+  }
+}

@@ -13,7 +13,7 @@ struct ReloadTarget: Equatable {
   private let caughtSignals: UInt64
 
   /// Nil if the process has exited.
-  init?(_ id: pid_t) {
+  init?(_ id: pid_t, recordName: String = ReloadRecord.fileName) {
     let line = String(utf8: contentsOfSystemFile("/proc/\(id)/stat"))
     guard let nameEnd = line.lastIndex(of: ")") else { return nil }
     // These are fields 3 (state), 22 (starttime) and 34 (sigcatch) in proc(5).
@@ -23,7 +23,7 @@ struct ReloadTarget: Equatable {
     startTicks = start
     caughtSignals = caught
     let name = String(line[..<nameEnd].drop { $0 != "(" }.dropFirst())
-    recordPath = Self.findRecord(in: "/proc/\(id)/fd")
+    recordPath = Self.findRecord(recordName, in: "/proc/\(id)/fd")
     isEtcd = name == "etcd" || Self.runsThisProgram(id)
   }
 
@@ -39,10 +39,10 @@ struct ReloadTarget: Equatable {
       && (own.st_dev, own.st_ino) == (other.st_dev, other.st_ino)
   }
 
-  private static func findRecord(in path: String) -> String? {
+  private static func findRecord(_ name: String, in path: String) -> String? {
     guard let directory = opendir(path) else { return nil }
     defer { closedir(directory) }
-    let wanted = "/memfd:\(ReloadRecord.fileName) (deleted)"
+    let wanted = "/memfd:\(name) (deleted)"
     var link = [CChar](repeating: 0, count: wanted.utf8.count + 1)
     while let entry = readdir(directory) {
       let file =

@@ -180,12 +180,14 @@ package final class DescriptorLogSink: LogSink {
 
 /// systemd's journal through its native protocol: one datagram per record.
 private final class JournalSocket: Sendable {
+  private static let path: Bytes = "/run/systemd/journal/socket".bytes
+
   private let descriptor: Int32
   private let program: String
 
   /// Nil if the system has no journal.
   init?() {
-    guard let opened = connectedDatagramSocket(to: "/run/systemd/journal/socket".bytes) else { return nil }
+    guard let opened = connectedDatagramSocket(to: Self.path) else { return nil }
     descriptor = opened
     program = ProcessArguments.texts.first?.split(separator: "/").last.map(String.init) ?? "etcd"
   }
@@ -199,9 +201,15 @@ private final class JournalSocket: Sendable {
     Self.append("PACKAGE", package.bytes, to: &record)
     Self.append("SYSLOG_IDENTIFIER", program.bytes, to: &record)
     Self.append("MESSAGE", message, to: &record)
-    return record.withUnsafeBytes {
-      Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) == $0.count
-    }
+    if Self.send(record, to: descriptor) { return true }
+    // The connection stays with the old socket if the journal's is created again.
+    guard let current = connectedDatagramSocket(to: Self.path) else { return false }
+    defer { close(current) }
+    return Self.send(record, to: current)
+  }
+
+  private static func send(_ record: Bytes, to descriptor: Int32) -> Bool {
+    record.withUnsafeBytes { Glibc.send(descriptor, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) == $0.count }
   }
 
   /// Appends `NAME=value`, or name, length and bytes if the value has several lines.

@@ -39,5 +39,8 @@ if Restorer.enterChild() {
 if ProcessArguments.texts.dropFirst().first == "reload" {
   exit(ReloadCommand.run(Array(ProcessArguments.texts.dropFirst(2))))
 }
+if ProcessArguments.texts.dropFirst().first == "can-stop" {
+  exit(StopInquiryCommand.run(Array(ProcessArguments.texts.dropFirst(2))))
+}
 ProgramSignals.prepareProcess()
 end(LinuxProcess().launch())

@@ -4,6 +4,7 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
 import EtcdInterfaces
+import EtcdLifecycle
 import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
@@ -37,6 +38,7 @@ final class Housekeeping {
   private let batchLimit: Int
   private let loop: EventLoop
   private var timers: [Timer] = []
+  private var stopInquiry: StopInquiry?
 
   init(
     _ member: MemberContext, _ driver: ReplicaDriver, _ requests: Requests,
@@ -67,6 +69,7 @@ final class Housekeeping {
       recorder?.caughtUp()
       ports.openToClients()
       member.log.named("etcdmain")(.notice, member.readySummary)
+      if let warning = member.ignoredSettings { member.log.named("etcdmain")(.warning, warning) }
       Notify.ready()
       ProgramPages.releaseAfterStart(member.loop)
     }
@@ -76,6 +79,14 @@ final class Housekeeping {
   }
 
   func start(_ observer: any ClusterObserver, afterTick: @escaping () -> Void) {
+    stopInquiry = StopInquiry(loop) { [id = driver.id] done in
+      observer.examine { cluster in
+        let verdict = cluster.members.first { $0.id == id }.map {
+          cluster.verdict(onStopping: $0, allowsOutage: true)
+        }
+        done((verdict?.isSafe == true, verdict?.text ?? "this member does not know its cluster yet"))
+      }
+    }
     every(settings.heartbeatInterval) { [unowned self] in
       tick()
       afterTick()

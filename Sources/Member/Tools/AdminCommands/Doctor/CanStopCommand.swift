@@ -70,15 +70,9 @@ private func approval(_ invocation: Invocation, _ visit: ClusterVisit) throws(Fa
   }
   let member: ClusterFacts.Member = try target(
     invocation, at: try invocation.endpoints().first.flatMap(visit.member(at:)) ?? responder, in: cluster)
-  switch member.isLearner ? .safe : cluster.view.safety(after: [.stop(member.id)]).verdict {
-  case .safe: return "\(member.title) can be stopped"
-  case .unsafe(.tooSmall) where invocation.flags.bool("allow-outage"):
-    return "\(member.title) can be stopped, but the cluster accepts no writes until it is back"
-  case .unsafe(let hazard):
-    throw Failure(.error, "stopping \(member.title) would stop the cluster: \(hazard.text)")
-  case .unknown(let hazard):
-    throw Failure(.badConnection, "cannot tell whether \(member.title) can be stopped: \(hazard.text)")
-  }
+  let (isSafe, text) = cluster.verdict(onStopping: member, allowsOutage: invocation.flags.bool("allow-outage"))
+  guard isSafe == true else { throw Failure(isSafe == nil ? .badConnection : .error, text) }
+  return text
 }
 
 /// - Parameter id: the member at the endpoint.
