@@ -48,10 +48,11 @@ credit() {
 deb() {
   local root=$work/deb libraries file
   packaging/install.sh "$root" /usr /lib/systemd/system
-  install -D -m 0644 packaging/debian/etcd.service.d.conf "$root/lib/systemd/system/etcd.service.d/package.conf"
-  for file in etcd-proxy etcd-grpc-proxy; do
-    install -D -m 0644 packaging/debian/proxy.service.d.conf "$root/lib/systemd/system/$file.service.d/package.conf"
+  # These settings become part of the units, because a drop-in would also apply to the administrator's own unit.
+  for file in etcd:etcd etcd-proxy:proxy etcd-grpc-proxy:proxy; do
+    cat "packaging/debian/${file#*:}.service.d.conf" >> "$root/lib/systemd/system/${file%:*}.service"
   done
+  install -D -m 0755 -t "$root/usr/share/etcd-swift" packaging/debian/member-settings
   install -D -m 0644 packaging/debian/lintian-overrides "$root/usr/share/lintian/overrides/etcd-swift"
   install -D -m 0644 -t "$root/usr/share/etcd-swift/default" packaging/default/*
   install -m 0644 configs/systemd/unfiltered.conf "$root/usr/share/etcd-swift"
@@ -104,12 +105,13 @@ archive() {
   documents "$root"
   install -D -m 0644 packaging/archive/sysusers.conf "$root/lib/sysusers.d/etcd-swift.conf"
   install -m 0644 packaging/archive/etcd-user.service "$root/lib/systemd/system"
-  for service in etcd etcd-proxy etcd-grpc-proxy; do
-    install -D -m 0644 packaging/archive/user.conf "$root/lib/systemd/system/$service.service.d/archive.conf"
-  done
-  # An archive cannot tell whether it replaces an installation that relies on sudo or setcap, which the filter disables.
-  for service in etcd etcd-proxy; do
-    install -m 0644 configs/systemd/unfiltered.conf "$root/lib/systemd/system/$service.service.d/00-unfiltered.conf"
+  install -D -m 0755 packaging/archive/generator "$root/lib/systemd/system-generators/etcd-swift"
+  install -D -m 0644 -t "$root/share/etcd-swift" packaging/archive/user.conf configs/systemd/unfiltered.conf
+  for service in "$root"/lib/systemd/system/{etcd,etcd-proxy,etcd-grpc-proxy}.service; do
+    cat packaging/archive/user.conf >> "$service"
+    # Unpacking deletes nothing, so the drop-ins of releases before 0.6.0 are overwritten.
+    mkdir "$service.d"
+    echo '# Intentionally empty.' | tee "$service.d/archive.conf" > "$service.d/00-unfiltered.conf"
   done
   if [ -n "$static" ]; then
     install -m 0755 "$static"/{etcd,etcdctl,etcdutl} "$root/bin"

@@ -15,7 +15,7 @@ SPLIT = [
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",
     "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64", "lease_timing", "live_watches", "takeovers",
-    "ended_alarms", "proxy_settings", "distant_members"]
+    "ended_alarms", "proxy_settings", "distant_members", "outage_logins", "agents", "package_histories"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [

@@ -16,7 +16,7 @@ QUICK = [
 
 # These mostly wait, so they start first.
 SLOW = [
-    "http_pages", "v2", "acceptance", "release_volumes", "upgrades rolling", "restore_times earlier_release", "packages services",
+    "http_pages", "v2", "acceptance", "release_volumes", "upgrades rolling", "restore_times earlier_release", "packages services", "package_histories own_unit",
     "hanging_disks single_member silent_behind_gateway full_disk_with_priority", "slow_disks", "swift_partitions short"]
 
 # With SLOW, these cover every row of the acceptance list, which `run.py --proof` checks.
@@ -36,7 +36,7 @@ PROXIES = [
     *each("tenant_history", "no_more_than_needed only_for_writes"),
     *each("namespace_replies", "relative_keys empty_key"),
     *each("live_watches", "oversized as_at_a_member read_your_writes behind_go_proxy compacted_at_go_member mirror_without_access wrong_password"),
-    "freed_memory",
+    "freed_memory", *each("outage_logins", "restart_in_an_outage changed_users lost_quorum without_the_setting tenant first_questions several_prefixes"),
     *each("proxy_settings", "agreement origins_and_tags what_it_reports refusals_and_warnings first_requests"),
     "member_metrics client_port", "unsent_writes", "proxy_history restores", *each("upstream_matrix", "frozen cut_off_proxy")]
 
@@ -51,7 +51,8 @@ TOOLS = [
     "etcdctl live", *each("etcdctl_v2", "live_on_ours failover"),
     "member_replace dead", *each("doctor", "alerts proxies coverage"), "events deletions", "undelete rules",
     "auth_apply ours", *each("backups", "moments bucket"), "backup_checks encrypted", "tracing member_spans proxy_spans", "flag_values", "guides readme",
-    "deployments local_cluster", "config_examples coverage readonly_proxy", "helm_chart package templates tenants", "release_stages", "scratch_cleanup"]
+    "deployments local_cluster", "config_examples coverage readonly_proxy", "helm_chart package templates tenants", "release_stages", "scratch_cleanup",
+    *each("agents", "checked_service takeover supervised_service followed_file prefix_file outages secured_proxy"), "guides service_discovery"]
 
 RELEASES = ["release_files", "backup_histories releases", "migration users", "beside_35", "data_exchange snapshots killed"]
 

@@ -1,0 +1,231 @@
+"""The Debian package on machines that have a history. Each goes through installation, upgrade and removal, with reboots in between.
+
+usage: package_histories.py [case ...]
+"""
+import functools
+import glob
+import os
+import pathlib
+import re
+import shutil
+import sys
+
+from packages import EXAMPLE_CLUSTER, FILL, Operator, apt, prepare
+from support import own_releases
+from support.lib import ROOT, Score, need, scratch, until
+from support.machines import NETWORK, Machine, command, within
+
+score = Score("package_histories")
+INSTALL, UPGRADE = "install ./etcd-swift_*.deb", "install --reinstall ./etcd-swift_*.deb"
+MAIN_PID = "systemctl show -p MainPID --value etcd"
+# As in the common deployment guides.
+OWN_UNIT = """[Service]
+Type=notify
+User=root
+Environment=PLACE=/var/lib/etcd
+ExecStart=/usr/bin/etcd --name node1 --data-dir=${PLACE} \\
+  --snapshot-count 5000
+SystemCallFilter=@system-service mincore
+[Install]
+WantedBy=multi-user.target
+"""
+
+
+def serves(machine, step, is_ours=True):
+    keys = "ETCDCTL_API=3 etcdctl get key --prefix --keys-only | grep -c key"
+    score.check(f"the keys are served after {step}", until(lambda: machine.run(keys)[1] == "100\n", 60), machine.run("journalctl -u etcd -n 20 --no-pager")[1])
+    score.equal(f"by the installed program after {step}", (machine.run(f"readlink /proc/$({MAIN_PID})/exe")[1], "etcd-swift" in machine.must("etcd --version")),
+                ("/usr/bin/etcd\n", is_ours))
+
+
+def reboot(machine):
+    machine.kill()
+    machine.start()
+
+
+def life(machine, kept="true", first=INSTALL, after_installation="true"):
+    """The member has the keys, or gets them after the installation. `kept` is a command whose output must not change."""
+    before, has_keys = machine.must(kept), machine.run("command -v etcd")[0] == 0
+    apt(machine, first)
+    machine.must(after_installation)
+    if not has_keys:
+        machine.must(FILL)
+    steps = {"the installation": lambda: None, "a reboot": lambda: reboot(machine), "the upgrade": lambda: apt(machine, UPGRADE),
+             "another reboot": lambda: reboot(machine)}
+    for step, act in steps.items():
+        act()
+        serves(machine, step)
+        score.equal(f"the administrator's files after {step}", machine.must(kept), before)
+    apt(machine, "remove etcd-swift")
+    score.equal("no member outlives its package", machine.must(MAIN_PID), "0\n")
+    apt(machine, "install etcd-server etcd-client")
+    serves(machine, "the return to Go etcd", is_ours=False)
+    machine.must("dpkg --purge etcd-swift")
+    reboot(machine)
+    serves(machine, "a purge of etcd-swift", is_ours=False)
+    score.equal("the administrator's files at the end", machine.must(kept), before)
+
+
+def with_go_etcd(preparation="true"):
+    machine = Machine(1)
+    machine.must(preparation)
+    apt(machine, "install etcd-server etcd-client")
+    return machine
+
+
+def fresh():
+    life(Machine(1))
+
+
+def debian():
+    """Its packages are purged while ours uses their data, user and settings."""
+    machine = with_go_etcd()
+    machine.must("echo ETCD_DATA_DIR=/var/lib/etcd/other >> /etc/default/etcd; systemctl restart etcd; " + FILL)
+    life(machine, "stat -c '%F %i' /var/lib/etcd; tail -n 1 /etc/default/etcd", after_installation="dpkg --purge etcd-server")
+
+
+def with_own_unit():
+    machine = with_go_etcd()
+    machine.must("systemctl disable --now etcd; rm -r /var/lib/etcd/*; cat > /etc/systemd/system/etcd.service; systemctl daemon-reload; "
+                 "systemctl enable --now etcd; " + FILL, input=OWN_UNIT)
+    return machine
+
+
+UNIT_SETTINGS = "systemctl show -p User -p SystemCallFilter etcd"
+
+
+def own_unit():
+    life(with_own_unit(), UNIT_SETTINGS)
+
+
+def wrapper():
+    """The unit does not show where the data is."""
+    machine = with_go_etcd()
+    machine.must("printf '#!/bin/sh\\nexec /usr/bin/etcd --data-dir /srv/kv\\n' > /opt/run; chmod +x /opt/run; "
+                 "printf '[Service]\\nExecStart=/opt/run\\n[Install]\\nWantedBy=multi-user.target\\n' > /etc/systemd/system/etcd.service; "
+                 "systemctl daemon-reload; systemctl reenable etcd; systemctl restart etcd; " + FILL)
+    apt(machine, INSTALL)
+    serves(machine, "the installation")
+    apt(machine, "install etcd-server etcd-client")
+    serves(machine, "the return to Go etcd", is_ours=False)
+
+
+def linked():
+    machine = Machine(1)
+    machine.must("mkdir -p /data/etcd && ln -s /data/etcd /var/lib/etcd")
+    life(machine, "readlink /var/lib/etcd")
+
+
+def mounted():
+    machine = Machine(1)
+    machine.must("mkdir -p /disk/lost+found /var/lib/etcd && echo /disk /var/lib/etcd none bind >> /etc/fstab && mount -a")
+    life(machine, "mountpoint /var/lib/etcd; stat -c %U /disk/lost+found")
+
+
+@functools.cache
+def earlier_package(commit):
+    """Made by that release's own scripts. Its programs are debug builds, which load the Swift runtime from the toolchain."""
+    programs, source, tools = os.path.dirname(own_releases.program(commit)), scratch("source"), scratch("tools")
+    need(programs + "/etcdutl", "the release " + commit)
+    command(["sh", "-ec", 'mkdir "$2" "$3"; git -C "$0" archive "$1" | tar -x -C "$2"', ROOT, commit, source, tools])
+    pathlib.Path(tools, "dpkg-shlibdeps").write_text("#!/bin/sh\necho shlibs:Depends=libc6\n")
+    os.chmod(tools + "/dpkg-shlibdeps", 0o755)
+    script = pathlib.Path(source, "packaging/package.sh")
+    script.write_text(script.read_text().partition("\ndeb\n")[0] + "\ndeb\n")
+    command([str(script)], env=dict(os.environ, PATH=f"{tools}:{os.environ['PATH']}", PROGRAMS=programs, DPKG_DEB_COMPRESSOR_TYPE="none"))
+    return glob.glob(source + "/dist/*.deb")[0], re.findall(r"=> (\S+)", command(["ldd", *glob.glob(programs + "/*")]))
+
+
+def provide(machine, commit):
+    """Returns the arguments with which apt installs that release."""
+    package, libraries = earlier_package(commit)
+    for library in libraries:
+        if not os.path.exists(machine.root + library):
+            os.makedirs(os.path.dirname(machine.root + library), exist_ok=True)
+            shutil.copy(library, machine.root + library)
+    shutil.copy(package, machine.home + "/earlier.deb")
+    return "install ./earlier.deb"
+
+
+def release_050(commit=own_releases.LAST_RELEASE):
+    machine = Machine(1)
+    life(machine, first=provide(machine, commit))
+
+
+def release_040():
+    release_050(own_releases.RELEASE_040)
+
+
+def affected_by_050():
+    """Its drop-in has changed the user of an own unit, so the member has failed after a reboot."""
+    machine = with_own_unit()
+    before = machine.must(UNIT_SETTINGS)
+    apt(machine, provide(machine, own_releases.LAST_RELEASE))
+    reboot(machine)
+    score.check("0.5.0 cannot start the member", machine.run("systemctl is-active etcd")[0] != 0)
+    apt(machine, INSTALL)
+    serves(machine, "the upgrade")
+    score.equal("the unit has its own settings again", machine.must(UNIT_SETTINGS), before)
+
+
+def copied_unit():
+    """A copy of the unit of 0.5.0 relies on that release's drop-in for its user, its name and its directory."""
+    machine = Machine(1)
+    apt(machine, provide(machine, own_releases.LAST_RELEASE))
+    machine.must("sed 's,^ExecStart=.*,ExecStart=etcd --data-dir /var/lib/etcd,' /lib/systemd/system/etcd.service > /etc/systemd/system/etcd.service; "
+                 "systemctl daemon-reload; systemctl restart etcd; " + FILL)
+    life(machine, "systemctl show -p User etcd")
+
+
+def surroundings():
+    """A socket unit, a restart of the journal's socket, policy-rc.d, and a purge that meets a link."""
+    machine = Machine(1)
+    machine.must("mkdir -p /data/etcd && ln -s /data/etcd /var/lib/etcd")
+    apt(machine, INSTALL)
+    machine.must("systemctl stop systemd-journald{.socket,.service} && systemctl start systemd-journald{.socket,.service} && systemctl reload etcd")
+    score.check("the member still logs", until(lambda: "received SIGHUP" in machine.must("journalctl --no-pager -u etcd"), 20))
+    machine.must("systemctl start etcd-proxy; printf '#!/bin/sh\\nexit 101\\n' > /usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d")
+    apt(machine, UPGRADE)
+    score.check("policy-rc.d protects a proxy", "upgrade" not in machine.must("journalctl --no-pager -u etcd-proxy; rm /usr/sbin/policy-rc.d"))
+    machine.must("printf '[Socket]\\nListenStream=127.0.0.1:2379\\n' > /etc/systemd/system/etcd.socket; systemctl daemon-reload; "
+                 "systemctl stop etcd; systemctl start etcd.socket etcd; " + FILL)
+    apt(machine, "purge etcd-swift")
+    score.equal("a removal stops the socket", machine.run("systemctl is-active etcd.socket etcd.service")[1], "inactive\ninactive\n")
+    score.equal("a purge leaves the link and its data", machine.run("test -L /var/lib/etcd -a -e /var/lib/etcd/default/member")[0], 0)
+
+
+def upgrade_with_one_down(machines):
+    before = machines[0].must(MAIN_PID)
+    apt(machines[0], UPGRADE)
+    score.check("an upgrade restarts a member of a healthy cluster", machines[0].must(MAIN_PID) not in (before, "0\n"))
+    machines[2].must("systemctl stop etcd")
+    for machine in machines[:2]:
+        before = machine.must(MAIN_PID)
+        said = machine.must(f"apt-get -y {UPGRADE} 2>&1")
+        score.check(f"with one member down, it leaves {machine.name} running", machine.must(MAIN_PID) == before and "would stop the cluster" in said, said)
+
+
+def needed_member():
+    """The cluster is set up as /etc/default/etcd says, at first without the deletion."""
+    machines = [Machine(number) for number in (1, 2, 3)]
+    for number, machine in enumerate(machines, 1):
+        apt(machine, INSTALL)
+        machine.must(f"sed -i 's/^#ETCD/ETCD/; /INITIAL_CLUSTER=/!s/m1/m{number}/; /INITIAL_CLUSTER=/!s/0.0.1:23/0.0.{number}:23/g; "
+                     f"s/127.0.0.{number}/127.0.0.1/; s/10.0.0./{NETWORK}/g' /etc/default/etcd; systemctl restart etcd")
+        score.check("the member warns of its ignored settings",
+                    until(lambda machine=machine: "To form the listed cluster" in machine.must("journalctl -u etcd")))
+        machine.must("sed -n 's/^#   //p' /etc/default/etcd | sh")
+    score.check("the instructions form one cluster", until(lambda: machines[0].run("etcdctl endpoint health --cluster 2>&1")[1].count("is healthy") == 3))
+    upgrade_with_one_down(machines)
+
+
+def needed_member_with_tls():
+    operator = Operator()
+    operator.follow(EXAMPLE_CLUSTER)
+    upgrade_with_one_down(list(operator.machines.values()))
+
+
+if "--list" not in sys.argv:
+    within(prepare)
+score.run([fresh, debian, own_unit, wrapper, linked, mounted, release_040, release_050, affected_by_050, copied_unit, surroundings,
+           needed_member, needed_member_with_tls])
