@@ -60,6 +60,8 @@ final class Peer {
 
   var isActive: Bool { activeSince != nil }
   var hasStream: Bool { isActive || !writers.isEmpty }
+  /// Otherwise each message to it needs a POST request.
+  var sendsOnStream: Bool { writers[.message] != nil }
   var link: QuorumOutage.Link {
     isActive ? .connected : obstacle.map { .refused($0) } ?? lostAt.map { .lost(at: $0) } ?? .notReached
   }

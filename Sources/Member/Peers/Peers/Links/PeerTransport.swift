@@ -152,8 +152,10 @@ package final class PeerTransport {
   /// Whether a stream is open, from this member or to it.
   func hasStream(_ id: MemberID) -> Bool { peers[id]?.hasStream ?? false }
 
-  /// The network's round-trip time to a member to which a stream is open.
-  func roundTrip(to id: MemberID) -> TimeSpan? { hasStream(id) ? peers[id]?.probe.times.samples.shortest : nil }
+  /// The network's round-trip time to a member. Nil without a stream to it, because further messages would then delay the others.
+  func roundTrip(to id: MemberID) -> TimeSpan? {
+    peers[id].flatMap { $0.sendsOnStream ? $0.probe.times.samples.shortest : nil }
+  }
 
   /// The addresses of the members that are connected.
   package var activeURLs: [MemberID: EndpointURL] { peers.filter(\.value.isActive).mapValues(\.url) }
