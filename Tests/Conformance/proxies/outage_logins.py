@@ -198,10 +198,27 @@ def first_questions():
     score.equal("the status has a version and no leader", (bool(status["version"]), status.get("leader", 0)), (True, 0))
 
 
+def behind_a_namespace():
+    """The user's permission for /app/ must not open the key that the mirror knows by that name."""
+    member, port = secured_member(), free_port()
+    Client(member.endpoint).call("KV/Put", key=b"/inner/app/a", value=b"hidden", metadata=token(member, "root"))
+    inner = FrontProcess([OURS, "proxy", "--endpoints", member.endpoint, "--listen-addr", f"127.0.0.1:{port}", "--data-dir", scratch("proxy"),
+                          "--namespace", "/inner", "--advertise-self"], port)
+    front = mirror(inner.endpoint, *CACHING)
+    token(front, "app")
+    score.check("the user is not saved", until(lambda: '"app" cannot use the mirror' in front.tail()), front.tail())
+    token(front, "mirror")
+    saves(front, 1)
+    member.kill()
+    score.equal("one who can read everything is", until(lambda: read(front, b"/app/a", token(front, "mirror")) == b"hidden"), True)
+
+
 def several_prefixes():
     member = Server(OURS)
     Client(member.endpoint).call("KV/Put", key=b"/b/k", value=b"1")
     front = mirror(member.endpoint, prefixes="/a/,/b/")
+    # The mirror must have learned that authentication is off.
+    assert until(lambda: read(front, b"/b/k", None) and metric(front, "reads_total"))
     front.process.terminate()
     front.process.wait(60)
     member.kill()
@@ -256,4 +273,5 @@ def real_clients():
     score.check("so does a watch", until(lambda: "changed" in watch.tail()), watch.tail())
 
 
-score.run([restart_in_an_outage, changed_users, go_member, lost_quorum, without_the_setting, tenant, first_questions, several_prefixes, real_clients])
+score.run([restart_in_an_outage, changed_users, go_member, lost_quorum, without_the_setting, tenant, first_questions, behind_a_namespace,
+           several_prefixes, real_clients])

@@ -82,6 +82,8 @@ struct CredentialDrill {
   }
 
   private func checkUser() {
+    // Its connection may be to the proxy's former process.
+    user.disconnect()
     let isKnown = change == .otherUser || change == .permission
     expect(user.authenticate() == isKnown, "\(proxy.name) misjudges a login after the change '\(change)'")
     guard isKnown else { return }

@@ -23,6 +23,8 @@ struct Lineage {
   var lastMatch: (at: Instant, term: UInt64)?
   /// The newest confirmed revision that the copy is assumed to reflect, where progress replies cannot prove it.
   var assumedRevision: Int64 = 0
+  /// See `Mirror.trustStoredCopy`.
+  var trustedRevision: Int64?
 }
 
 extension Mirror {

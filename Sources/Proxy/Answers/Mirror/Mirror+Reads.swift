@@ -79,8 +79,10 @@ extension Mirror {
     // Events of several ranges cannot be put together without progress replies.
     store.isCopy && !isContradicted && !lineage.mayBeMixed && state != .stopped
       && (trustsProgress || options.coverage.ranges.count == 1
-        || progressReplies == .unknown && store.currentRevision == trustedRevision)
+        || progressReplies == .unknown && store.currentRevision == lineage.trustedRevision)
   }
+  /// The stored copy was put together with reliable progress replies. In an outage, no member can confirm that.
+  package func trustStoredCopy() { lineage.trustedRevision = store.currentRevision }
   /// True if the mirror learns of revisions that changed none of its keys. With all keys there are none.
   private var knowsProgress: Bool { trustsProgress || options.hasAllRevisions }
   /// The last confirmation has found changes of mirrored keys, and the watch has delivered nothing since.

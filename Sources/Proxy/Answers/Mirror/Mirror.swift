@@ -85,8 +85,6 @@ package final class Mirror {
   package internal(set) var isClusterAway = false
   /// The owner sets this when it learns more about the upstream.
   package var progressReplies: ProgressReplies = .reliable
-  /// The revision of a stored copy that was put together with reliable progress replies. In an outage, no member can confirm that.
-  package var trustedRevision: Int64?
   var trustsProgress: Bool { progressReplies == .reliable }
   var stall: WatchStall = WatchStall()
   /// For the one thing that is under way at a time: a watch, a page or a new copy.

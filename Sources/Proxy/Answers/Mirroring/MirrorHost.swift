@@ -106,7 +106,7 @@ package final class MirrorHost {
     let backend: any Backend = mirror.store.backend
     if let row = backend.get(.meta, Self.confirmedAt), let confirmedAt { outage.stamp = (row, confirmedAt) }
     if let stamp = outage.stamp, backend.get(.meta, Self.trustedMark) == stamp.row {
-      mirror.trustedRevision = mirror.store.currentRevision
+      mirror.trustStoredCopy()
     }
     outage.load(from: backend)
     log(.info, "the mirror continues at revision \(mirror.store.currentRevision)")

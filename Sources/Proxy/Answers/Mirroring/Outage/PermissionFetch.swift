@@ -3,6 +3,7 @@ import EtcdForwarding
 import EtcdHTTP
 import EtcdInternalClient
 import EtcdMVCC
+import EtcdMirror
 import EtcdTelemetry
 import EtcdWire
 
@@ -14,11 +15,13 @@ final class PermissionFetch {
   private let client: Client
   private let user: String
   private let password: String?
+  private let mirrored: [KeyRange]
   private var ranges: [KeyRange] = []
   private var done: ((Result<KeyIntervals, RPCStatus>) -> Void)?
 
   /// - Parameter password: nil for a certificate user.
-  init(_ client: Client, user: String, password: String?, token: String) {
+  init(_ client: Client, user: String, password: String?, token: String, mirrored: [KeyRange]) {
+    self.mirrored = mirrored.map { KeyRange($0.key.isEmpty ? [0] : $0.key, $0.rangeEnd) }
     self.client = client
     self.user = user
     self.password = password
@@ -61,10 +64,34 @@ final class PermissionFetch {
   }
 
   private func fetchPermissions(of roles: ArraySlice<String>) {
-    guard let role = roles.first else { return finish(.success(KeyIntervals(merging: ranges))) }
+    guard let role = roles.first else { return verify(KeyIntervals(merging: ranges).keyRanges[...]) }
     call("RoleGet", AuthRoleGetRequest(role: role)) { [self] (reply: AuthRoleGetResponse) in
       ranges += reply.perm.filter { $0.permType != .write }.map { KeyRange($0.key, $0.rangeEnd) }
       fetchPermissions(of: roles.dropFirst())
+    }
+  }
+
+  /// Roles name keys as the members store them. A proxy with a namespace on the way gives them other names, so each range must be
+  /// allowed as this proxy names it.
+  private func verify(_ granted: ArraySlice<KeyRange>) {
+    guard let range = granted.first else { return addAllowed(mirrored[...]) }
+    probe(range) { [self] in $0 ? verify(granted.dropFirst()) : finish(.failure(.permissionDenied)) }
+  }
+
+  /// Behind such a proxy, a wide permission can cover the mirrored keys without naming them.
+  private func addAllowed(_ candidates: ArraySlice<KeyRange>) {
+    guard let range = candidates.first else { return finish(.success(KeyIntervals(merging: ranges))) }
+    probe(range) { [self] isAllowed in
+      if isAllowed { ranges.append(range) }
+      addAllowed(candidates.dropFirst())
+    }
+  }
+
+  private func probe(_ range: KeyRange, _ then: @escaping (_ isAllowed: Bool) -> Void) {
+    let request = RangeRequest(key: range.key, rangeEnd: range.rangeEnd, revision: .max)
+    client.probe(request, metadata: metadata, timeout: Limits.SavedUsers.callTime) { [self] failure in
+      if ReadRights.verdict(failure) == .allowed { return then(true) }
+      failure == .permissionDenied ? then(false) : finish(.failure(failure ?? .permissionDenied))
     }
   }
 

@@ -158,7 +158,8 @@ final class SavedUsers {
       guard let entry = entries[id], !entry.isFetching else { continue }
       let (began, authRevision) = (host.now, due.authRevision)
       let fetch = PermissionFetch(
-        host.judging, user: id.text, password: entry.password?.text, token: entry.token)
+        host.judging, user: id.text, password: entry.password?.text, token: entry.token,
+        mirrored: host.mirror.options.coverage.ranges)
       entry.isFetching = true
       fetchCount += 1
       fetch.start { [weak self] result in
