@@ -222,7 +222,9 @@ def several_prefixes():
     front.process.terminate()
     front.process.wait(60)
     member.kill()
-    score.equal("the copy is served after a restart", read(restarted(front), b"/b/k", None), b"1")
+    front = restarted(front)
+    # Until the proxy has tried its members, it forwards reads.
+    score.check("the copy is served after a restart", until(lambda: read(front, b"/b/k", None) == b"1", 10), front.tail())
 
 
 class CoreDNS(FrontProcess):
