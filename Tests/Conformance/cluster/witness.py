@@ -199,7 +199,7 @@ def clients(score):
         client, wanted = Client(front.endpoint), {member.member_id for member in cluster.members}
 
         def serving():
-            replies = [client.attempt("KV/Put", key=b"a", timeout=20) for _ in range(12)]
+            replies = [client.attempt("KV/Range", key=b"a", timeout=20) for _ in range(12)]
             return {reply[1].header.member_id if reply[0] == "ok" else reply for reply in replies}
         until(lambda: serving() == wanted)
         score.equal("a gRPC proxy that begins with %s uses both members with data" % name, serving(), wanted)
