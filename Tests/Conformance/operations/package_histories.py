@@ -172,7 +172,8 @@ def copied_unit():
     """A copy of the unit of 0.5.0 relies on that release's drop-in for its user, its name and its directory."""
     machine = Machine(1)
     apt(machine, provide(machine, own_releases.LAST_RELEASE))
-    machine.must("sed 's,^ExecStart=.*,ExecStart=etcd --data-dir /var/lib/etcd,' /lib/systemd/system/etcd.service > /etc/systemd/system/etcd.service; "
+    machine.must("sed '/ETCD_DATA_DIR/d; s,^ExecStart=.*,ExecStart=etcd --data-dir /var/lib/etcd,' /lib/systemd/system/etcd.service "
+                 "> /etc/systemd/system/etcd.service; "
                  "systemctl daemon-reload; systemctl restart etcd; " + FILL)
     life(machine, "systemctl show -p User etcd")
 
