@@ -210,6 +210,7 @@ def clients(score):
     everyone = ",".join(member.endpoint for member in cluster.everyone)
     score.equal("its reads succeed with the witness among the endpoints", {run([NEWERCTL, "--endpoints", everyone, "get", "a"])[0] for _ in range(6)}, {0})
     leader = cluster.leader()
+    leader.call("KV/Put", key=b"a")
     add_root(leader)
     leader.call("Auth/AuthEnable")
     for order in itertools.permutations([witness.endpoint, cluster.members[0].endpoint]):
