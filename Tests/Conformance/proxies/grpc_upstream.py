@@ -94,7 +94,7 @@ def left(score, fault):
     client = Client(front.endpoint)
 
     def serving():
-        replies = [client.attempt("KV/Put", key=b"a", timeout=20) for _ in range(9)]
+        replies = [client.attempt("KV/Range", key=b"a", timeout=20) for _ in range(9)]
         return {reply[1].header.member_id if reply[0] == "ok" else reply for reply in replies}
     ids = [member.member_id for member in cluster.members]
     assert until(lambda: serving() == set(ids), 60)
