@@ -216,7 +216,7 @@ mutants: libraries
 crash: build go-etcd
 	set -e; for seed in 1 2 3 4 5; do $(PYTHON) Tests/Conformance/storage/crashes.py 200 $$seed; done
 
-# Random configurations under random faults, on real processes; see docs/chaos.md.
+# Random configurations under random faults, on real processes; see docs/internals/chaos.md.
 chaos: build peers last-release
 	$(PYTHON) Tests/Conformance/chaos/chaos.py $(CHAOS)
 

@@ -1,6 +1,6 @@
 """Migrates a cluster with an aged store from Go etcd 3.5 and back, under load, with a snapshot transfer in each direction.
 
-Each member has an ext4 file system of the size that docs/large-stores.md gives for a migration, so this needs root and loop devices.
+Each member has an ext4 file system of the size that docs/sizing.md gives for a migration, so this needs root and loop devices.
 No kept store is deleted.
 """
 import argparse

@@ -80,7 +80,7 @@ def check_versions(tree):
     project, etcd, api = (match[1] for match in matches)
     if not etcd.startswith(api + "."):
         yield source.path, source.line_at(matches[1].start()), f"etcdVersion {etcd} is not a release of etcdAPIVersion {api}"
-    expected = {"CHANGELOG.md": f"# Changelog\n\n## {project}", "docs/kubernetes.md": f"imageTag: {etcd}\n", "docs/containers.md": f" etcd:{etcd} "}
+    expected = {"CHANGELOG.md": f"# Changelog\n\n## {project}", "docs/kubernetes.md": f"imageTag: {etcd}\n", "docs/install.md": f" etcd:{etcd} "}
     for path, text in expected.items():
         if text not in tree.file(path).text:
             yield path, 1, f"the current version is missing: expected {text!r}"

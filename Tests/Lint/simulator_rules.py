@@ -1,4 +1,4 @@
-"""The simulator draws every flag of the servers, or says why it does not. See docs/simulation.md."""
+"""The simulator draws every flag of the servers, or says why it does not. See docs/internals/simulation.md."""
 
 import re
 

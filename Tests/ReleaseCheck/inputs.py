@@ -24,7 +24,7 @@ def pages_of(folder: str) -> list[str]:
     pages: set[str] = set()
     for file in files:
         text = file.read_text()
-        pages.update("*" + name for name in re.findall(r'"(?:[\w.]+/)*([\w*-]+\.md)"', text))
+        pages.update("*" + name for name in re.findall(r'"(?:[\w.]+/)*([\w*-]+\.md)["#]', text))
         imported = re.findall(r"\w+", " ".join(re.findall(r"from support(\.\w+| import .*)", text)))
         files += [path for path in {CONFORMANCE / "support" / (name + ".py") for name in imported} if path.exists() and path not in files]
     return sorted(pages)

@@ -3,7 +3,7 @@ import EtcdBase
 import Glibc
 
 // The simulator: unchanged members and proxies on a simulated operating system, under faults that follow from a seed. See
-// docs/simulation.md.
+// docs/internals/simulation.md.
 @main enum Simulate {
   static func main() {
     restartWithFixedEnvironment()

@@ -1,4 +1,4 @@
-// Runs the decisions of `--join` on simulated machines, with faults that follow from a seed. See docs/simulation.md.
+// Runs the decisions of `--join` on simulated machines, with faults that follow from a seed. See docs/internals/simulation.md.
 //
 //   simulate-join --seeds 1-100 [--minutes M] [--loud]
 import EtcdBase

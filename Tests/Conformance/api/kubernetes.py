@@ -32,7 +32,7 @@ def kill_leader(score: Score, etcd: Etcd, writer: Writer) -> None:
 
 
 def replace_members(score: Score, etcd: Etcd, writer: Writer) -> None:
-    """A member without data takes the place of each, as docs/replace-member.md says."""
+    """A member without data takes the place of each, as docs/members.md says."""
     for member in etcd.members:
         others = ",".join("https://" + other.endpoint for other in etcd.members if other is not member)
         code, said = etcd.etcdctl("member", "replace", member.name, "--force", "--wait=false", at=others)

@@ -1,4 +1,4 @@
-"""A seeded fault test on real processes, in the manner of Jepsen. See docs/chaos.md.
+"""A seeded fault test on real processes, in the manner of Jepsen. See docs/internals/chaos.md.
 
 Without seeds, it runs the self-tests, which show that the checks can fail. Those named old_* run release 0.2.0, and only on request.
 """

@@ -123,7 +123,7 @@ class Load:
 
 
 def rotation(score: Score) -> None:
-    """The steps of docs/rotate-ca.md, for both CAs."""
+    """The steps of docs/tls.md, for both CAs."""
     old, old_peer, new, new_peer = (root("/CN=" + name) for name in ("clients", "peers", "new clients", "new peers"))
     members: list[Member] = [Member(f"m{number}", old, old_peer) for number in range(3)]
     initial: str = "--initial-cluster=" + ",".join(f"{member.name}=https://127.0.0.1:{member.peer}" for member in members)

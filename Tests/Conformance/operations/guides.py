@@ -113,7 +113,7 @@ def part_profiles():
 
 
 def part_replace():
-    with Reader("replace-member.md", "replace", env={"HOME": scratch("home")}) as reader:
+    with Reader("members.md", "replace", env={"HOME": scratch("home")}) as reader:
         reader.check("removed m2", "and votes", "greeting\nhello")
 
 

@@ -13,10 +13,14 @@ from support.lib import _running
 score = Score("packages")
 # The case `guide` follows these in order. Each guide continues with the cluster that the previous one leaves.
 # The other guides have their own cases.
-GUIDES = ["install.md", "deploy-cluster.md", "users.md", "deploy-proxies.md", "rotate-ca.md", "monitoring.md", "snapshots.md", "replace-member.md",
-          "witness.md", "lost-quorum.md", "go-etcd.md"]
+INSTALL = "install.md#install-the-debian-package"
+EXAMPLE_CLUSTER = [INSTALL, "deploy-cluster.md", "users.md#enable-authentication"]
+PROXY = "proxies.md#deploy-a-proxy"
+LOST_QUORUM = "recovery.md#recover-from-a-lost-quorum"
+GUIDES = [*EXAMPLE_CLUSTER, PROXY, "tls.md#rotate-a-ca", "monitoring.md", "backup.md#save-and-restore-a-snapshot", "members.md#replace-a-member",
+          "witness.md", LOST_QUORUM, "go-etcd.md"]
 # These sections do not use the package. guides.py covers them in its cases `replace` and `moving`.
-SKIPPED_SECTIONS = {"Practice on one machine", "Convert a data directory manually"}
+SKIPPED_SECTIONS = ["members.md#practice-on-one-machine", "go-etcd.md#convert-a-data-directory-manually"]
 
 
 def prepare():
@@ -311,12 +315,6 @@ class Operator(Workstation):
     def members(self):
         return {member["name"]: member for member in json.loads(self.must("etcdctl member list -w json"))["members"]}
 
-    def section(self, page, *words):
-        """Follows only the section with this title."""
-        titles = set(re.findall(r"^##? (.*)", pathlib.Path(ROOT, "docs", page).read_text(), re.M))
-        titles.remove(" ".join(words))
-        self.follow([page], titles)
-
     def provide(self, name, model):
         """A further machine with the package, and with the settings of `model`."""
         new = self.machines[name] = Machine(int(name[1:]))
@@ -401,7 +399,11 @@ class Operator(Workstation):
         self.proxies_serve()
 
 
-EXAMPLE_CLUSTER = ["install.md", "deploy-cluster.md", "users.md"]
+SINGLE_MEMBER = "members.md#move-a-single-member-cluster"
+ALL_ADDRESSES = "members.md#change-all-addresses"
+LOST_PASSWORD = "users.md#recover-from-a-lost-root-password"
+ROOT_CERTIFICATE = "users.md#issue-a-certificate-for-root"
+TEMPORARY_PORT = "users.md#open-a-temporary-local-port"
 
 
 def part_guide():
@@ -409,55 +411,55 @@ def part_guide():
 
 
 def part_resize():
-    Operator().follow(EXAMPLE_CLUSTER + ["deploy-proxies.md", "resize-cluster.md"])
+    Operator().follow(EXAMPLE_CLUSTER + [PROXY, "members.md#grow-or-shrink-a-cluster"])
 
 
 def part_one_address():
     """Then the cluster shrinks to one member, which moves too."""
     operator = Operator()
-    operator.follow(EXAMPLE_CLUSTER + ["change-address.md"], {"Move a single-member cluster", "Change all addresses"})
+    operator.follow(EXAMPLE_CLUSTER + ["members.md#change-a-members-address"], [SINGLE_MEMBER, ALL_ADDRESSES])
     operator.lead("m1")
     operator.must("export ETCDCTL_ENDPOINTS=https://%s1:2379" % NETWORK)
     for name in ("m3", "m2"):
         operator.must("until etcdctl member can-stop %s --wait 1m --allow-outage && etcdctl member remove %x; do sleep 1; done"
                       % (name, operator.members()[name]["ID"]))
         operator.retire(name)
-    operator.section("change-address.md", "Move a single-member cluster")
+    operator.follow([SINGLE_MEMBER])
 
 
 def part_all_addresses():
     """First as planned, and then without preparation, from the last leader."""
     operator = Operator()
     operator.follow(EXAMPLE_CLUSTER)
-    operator.section("change-address.md", "Change all addresses")
+    operator.follow([ALL_ADDRESSES])
     operator.lead("m1")
     operator.lose("m2", "m3")
-    forced = re.search(r"```sh\n([^`]*FORCE_NEW_CLUSTER=true[^`]*)```", pathlib.Path(ROOT, "docs/lost-quorum.md").read_text())[1]
+    forced = re.search(r"```sh\n([^`]*FORCE_NEW_CLUSTER=true[^`]*)```", manual_text(LOST_QUORUM))[1]
     operator.edits = [("//10.77.0.1:", "//10.77.0.21:"), ("systemctl restart etcd", forced)]
-    operator.section("change-address.md", "Move a single-member cluster")
+    operator.follow([SINGLE_MEMBER])
 
 
 def part_root_password():
     """Both methods, each from the old password."""
     operator = Operator()
-    operator.follow(EXAMPLE_CLUSTER + ["lost-root-password.md"], {"Open a temporary local port"})
+    operator.follow(EXAMPLE_CLUSTER + [LOST_PASSWORD], [TEMPORARY_PORT])
     operator.must("echo secret | etcdctl user passwd root --interactive=false")
-    operator.follow(["lost-root-password.md"], {"Issue a certificate for root"})
+    operator.follow([LOST_PASSWORD], [ROOT_CERTIFICATE])
 
 
 def part_root_password_without_tls():
     """A member with the package's default settings, and then the example cluster without its TLS settings."""
     operator = Operator()
-    operator.follow(["install.md"])
+    operator.follow([INSTALL])
     standalone = operator.machines["m1"]
     standalone.must("etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable")
     operator.edits = [("etcdctl member can-stop.*", "")]
-    operator.section("lost-root-password.md", "Open a temporary local port")
+    operator.follow([TEMPORARY_PORT])
     score.equal("a standalone member accepts the new password", standalone.must("etcdctl --user root:new-secret get greeting"), "greeting\nhello\n")
     operator.edits = [(r"(ETCD_\w+_(FILE|AUTH)|export ETCDCTL_CACERT)=.*\n", ""), ("https:", "http:")]
     operator.follow(EXAMPLE_CLUSTER[1:])
     operator.edits = []
-    operator.follow(["lost-root-password.md"], {"Issue a certificate for root"})
+    operator.follow([LOST_PASSWORD], [ROOT_CERTIFICATE])
 
 
 def part_srv():
@@ -494,7 +496,7 @@ def part_upgrade():
     operator.use_older_proxies()
     for machine in operator.machines.values():
         shutil.copy(older, os.path.join(machine.home, os.path.basename(made("*.deb"))))
-    operator.follow(EXAMPLE_CLUSTER + ["deploy-proxies.md"])
+    operator.follow(EXAMPLE_CLUSTER + [PROXY])
     before = operator.machines["m1"].must(PROXY_PIDS)
     operator.follow(["upgrade.md"])
     score.equal("no proxy was restarted", operator.machines["m1"].must(PROXY_PIDS), before)
@@ -514,7 +516,7 @@ def part_containers():
                  "printf '[containers]\\ncgroups=\"disabled\"\\n' > /etc/containers/containers.conf")
     shutil.copytree(made("*-image"), os.path.join(machine.home, os.path.basename(made("*-image"))))
     workstation = Workstation(score, [machine])
-    workstation.follow(["containers.md"])
+    workstation.follow(["install.md#run-in-a-container"])
     workstation.expect("OK")
     score.check("the member is reached from elsewhere", run([OURCTL, "--endpoints", machine.address + ":2379", "get", "greeting"], env=PATIENT_ETCDCTL)[1] == "greeting\nhello\n")
 

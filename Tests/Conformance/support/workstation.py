@@ -8,9 +8,22 @@ import pathlib
 from support.machines import *
 
 
+def manual_text(address):
+    """A page of docs/, or with `page.md#anchor` one of its sections, including the subsections."""
+    page, _, anchor = address.partition("#")
+    text = pathlib.Path(ROOT, "docs", page).read_text()
+    if not anchor:
+        return text
+    # A comment in a code block looks like a heading.
+    headings = [found for found in re.finditer(r"^```.*?^```|^(#+) ([^\n]*)", text, re.S | re.M) if found[1]]
+    [first] = [found for found in headings if re.sub(r"[^\w -]", "", found[2].lower()).replace(" ", "-") == anchor]
+    ends = [found.start() for found in headings if found.start() > first.start() and len(found[1]) <= len(first[1])]
+    return text[first.start():min(ends, default=len(text))]
+
+
 class Workstation:
     """Where the operator sits. Folders and exported variables stay from block to block."""
-    STEP = re.compile(r"^(?:<!-- run: (?P<where>[^>]+) -->\n)?```sh\n(?P<block>.*?)^```|^<!-- test:\n(?P<order>.*?)^-->|^##? (?P<title>.*?)$", re.S | re.M)
+    STEP = re.compile(r"^(?:<!-- run: (?P<where>[^>]+) -->\n)?```sh\n(?P<block>.*?)^```|^<!-- test:\n(?P<order>.*?)^-->|^#+ (?P<title>.*?)$", re.S | re.M)
 
     def __init__(self, score, machines):
         self.score = score
@@ -61,14 +74,14 @@ class Workstation:
             return self.in_turn(names, block)
         return self.everywhere(names if where == "each" else [where], block)
 
-    def follow(self, pages, skipped=()):
-        """Runs these pages of docs/ in order, except for the sections in `skipped`. Stops at the first block that fails: later ones depend on it."""
-        text = "".join(pathlib.Path(ROOT, "docs", page).read_text() for page in pages)
+    def follow(self, addresses, skipped=()):
+        """Runs these parts of the manual in order, except for the sections in `skipped`. Stops at the first block that fails: later ones depend on it."""
+        text = "".join(map(manual_text, addresses))
+        for address in skipped:
+            text = text.replace(manual_text(address), "")
         title = ""
         for found in self.STEP.finditer(text):
             title = found["title"] or title
-            if title in skipped:
-                continue
             for order in (found["order"] or "").splitlines():
                 getattr(self, order.split()[0])(*order.split()[1:])
             if found["block"]:

@@ -33,7 +33,7 @@ final class MembershipOperator {
     if let learner = records.first(where: \.isLearner), !chance.oneIn(3) {
       send("MemberPromote", MemberPromoteRequest(id: learner.id.rawValue))
     } else if chance.oneIn(2), let record = chance.pick(records),
-      // Under faults, the removal of one of two voters can lose the quorum: see docs/resize-cluster.md.
+      // Under faults, the removal of one of two voters can lose the quorum: see docs/members.md.
       records.count(where: { !$0.isLearner && $0.id != record.id && !leaving.contains($0.id) }) >= 2
     {
       let wasLeaving = !leaving.insert(record.id).inserted

@@ -1,1 +1,1 @@
-"""The parts of chaos.py. docs/chaos.md describes how they work together."""
+"""The parts of chaos.py. docs/internals/chaos.md describes how they work together."""

@@ -41,7 +41,7 @@ def move_leader(cluster, random):
 
 
 def rotate_certificates(cluster, random):
-    """As docs/rotate-ca.md. The restart at the end forces new handshakes with processes that have reloaded their files."""
+    """As docs/tls.md. The restart at the end forces new handshakes with processes that have reloaded their files."""
     for step in (cluster.certificates.trust_new_ca, cluster.certificates.issue, cluster.certificates.distrust_old_ca):
         step()
         for member in cluster.members:
@@ -121,7 +121,7 @@ def replace_member(cluster, random):
 
 
 def replace(cluster, member):
-    """As docs/replace-member.md, for a member that is down."""
+    """As docs/members.md, for a member that is down."""
     cluster.note("  replacement of %s" % member)
     cluster.wait("the replacement of %s" % member, lambda: change(cluster, member, "replace", member.name, "--wait=false", "--force"))
     start_empty(cluster, member)

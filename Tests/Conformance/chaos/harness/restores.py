@@ -91,7 +91,7 @@ def restore_witness(cluster, witness):
 
 
 def force_new_cluster(cluster, random):
-    """As docs/lost-quorum.md. The survivor has applied the last write, so nothing may be lost."""
+    """As docs/recovery.md. The survivor has applied the last write, so nothing may be lost."""
     log = finish_timeline(cluster, random)
     survivor, *lost = cluster.members
     for member in cluster.members:

@@ -1,4 +1,4 @@
-"""Damaged, emptied and rolled-back volumes, within the limits of docs/history.md and docs/self-repair.md.
+"""Damaged, emptied and rolled-back volumes, within the limits of docs/history.md and docs/corruption.md.
 
 Durable data is destroyed only after the other members have committed a write without the victim, which proves that they have all of it.
 """
