@@ -34,9 +34,9 @@ let common: [Target] = [
   module("Common/Network/Client", uses: "Wire", "Transport"),
   module("Common/Network/Fetch", uses: "TLS", "CLibcurl"),
 
-  module("Common/Telemetry/Process", uses: "Settings", "Event", "HTTP"),
-  module("Common/Telemetry/Telemetry", uses: "Wire", "Transport", "Process"),
-  module("Common/Telemetry/Tracing", uses: "Client", "Telemetry"),
+  module("Common/Observability/Process", uses: "Settings", "Event", "HTTP"),
+  module("Common/Observability/Telemetry", uses: "Wire", "Transport", "Process"),
+  module("Common/Observability/Tracing", uses: "Client", "Telemetry"),
   module("Common/Lifecycle", uses: "Config", "Telemetry"),
 ]
 
@@ -57,35 +57,36 @@ let member: [Target] = [
   module("Member/State/MVCC", uses: "Backend", "Watchers"),
   module("Member/State/V2Tree", uses: "Wire"),
   module("Member/State/StateMachine", uses: "StoreFiles", "MVCC", "V2Tree"),
-
-  module("Member/Consensus/Raft", uses: "Wire"),
-  module("Member/Consensus/Times", uses: "Base"),
-  module("Member/Consensus/Replica", uses: "Raft", "Times", "Diagnosis", "Recovery"),
+  module("Member/State/Times", uses: "Base"),
 
   module("Member/Operations/Diagnosis", uses: "Base"),
   module("Member/Operations/CertificateExpiry", uses: "Telemetry", "Diagnosis"),
-  module("Member/Operations/Monitoring", uses: "Config", "Replica", "CertificateExpiry", "Services"),
   module("Member/Operations/Recovery", uses: "StateMachine"),
   module("Member/Operations/Backup", uses: "Fetch", "WAL", "Backend", "V2Tree", "Times", "Diagnosis", "CExpat"),
   module("Member/Operations/Join", uses: "Diagnosis"),
   module("Member/Operations/JoinSecret", uses: "Config", "TLS"),
-  module("Member/Operations/JoinHost", uses: "Lifecycle", "Backup", "Join", "JoinSecret", "Bootstrap"),
 
-  module("Member/Peers/Transfer", uses: "Interfaces"),
-  module("Member/Peers/Peers", uses: "Transfer"),
+  module("Member/Consensus/Raft", uses: "Wire"),
+  module("Member/Consensus/Replica", uses: "Raft", "Times", "Diagnosis", "Recovery"),
+
+  module("Member/Services", uses: "Tracing", "StateMachine"),
+  module("Member/Monitoring", uses: "Config", "Replica", "CertificateExpiry", "Services"),
+  module("Member/Interfaces", uses: "Monitoring"),
+
+  module("Member/Replication/Transfer", uses: "Interfaces"),
+  module("Member/Replication/Peers", uses: "Transfer"),
 
   cModule("Member/API/Console/CConsole"),
   module("Member/API/Console/ConsoleFiles", uses: "Base", "CConsole"),
   module("Member/API/Console", uses: "HTTP", "ConsoleFiles", exclude: ["Web", "CConsole", "ConsoleFiles"]),
   module("Member/API/Crypt", uses: "Base", "CCrypt"),
-  module("Member/API/Services", uses: "Tracing", "StateMachine"),
   module("Member/API/MemberServices", uses: "Discovery", "Interfaces", "Crypt"),
   module("Member/API/MemberPages", uses: "Peers", "Console", "MemberServices"),
 
-  module("Member/Server/Interfaces", uses: "Monitoring"),
-  module("Member/Server/Bootstrap", uses: "Discovery", "Peers"),
-  module("Member/Server/Server", uses: "JoinHost", "MemberPages"),
-  program("Member/Server/etcd", uses: "Launch", "OfflineCommands"),
+  module("Member/Startup/JoinHost", uses: "Lifecycle", "Backup", "Join", "JoinSecret", "Bootstrap"),
+  module("Member/Startup/Bootstrap", uses: "Discovery", "Peers"),
+
+  module("Member/Server", uses: "JoinHost", "MemberPages"),
 
   module("Member/Tools/CLI", uses: "Config", "Discovery"),
   module("Member/Tools/OfflineCommands", uses: "Recovery", "Backup", "CLI"),
@@ -93,13 +94,14 @@ let member: [Target] = [
   module("Member/Tools/V3Support", uses: "StateMachine", "CLI"),
   module("Member/Tools/AdminCommands", uses: "Join", "JoinSecret", "OfflineCommands", "Process", "V3Support"),
   module("Member/Tools/V3Commands", uses: "AdminCommands"),
-  program("Member/Tools/etcdctl", uses: "V2Commands", "V3Commands"),
-  program("Member/Tools/etcdutl", uses: "OfflineCommands"),
 ]
 
 let proxy: [Target] = [
-  module("Proxy/Upstream/ProxyHistory", uses: "Base"),
-  module("Proxy/Upstream/Upstream", uses: "Telemetry", "Discovery", "Disk", "Diagnosis", "ProxyHistory"),
+  module("Proxy/Connections/ProxyHistory", uses: "Base"),
+  module("Proxy/Connections/Upstream", uses: "Telemetry", "Discovery", "Disk", "Diagnosis", "ProxyHistory"),
+  module("Proxy/Connections/Downstream", uses: "Lifecycle", "CertificateExpiry"),
+
+  module("Proxy/Policy", uses: "Wire", "Settings", "TLS", "HTTP"),
 
   module("Proxy/Answers/Forwarding", uses: "Services", "Upstream", "Policy", "Downstream"),
   module("Proxy/Answers/Mirror", uses: "StateMachine"),
@@ -107,14 +109,17 @@ let proxy: [Target] = [
   module("Proxy/Answers/Sharing", uses: "Mirroring"),
   module("Proxy/Answers/Leasing", uses: "Sharing"),
 
-  module("Proxy/Pipeline/Policy", uses: "Wire", "Settings", "TLS", "HTTP"),
-  module("Proxy/Pipeline/Tenancy", uses: "Forwarding"),
-  module("Proxy/Pipeline/Pipeline", uses: "Console", "Leasing", "Tenancy"),
-
+  module("Proxy/Tenancy", uses: "Forwarding"),
+  module("Proxy/Pipeline", uses: "Console", "Leasing", "Tenancy"),
   module("Proxy/TCPGateway", uses: "Upstream", "Downstream"),
-  module("Proxy/Server/Downstream", uses: "Lifecycle", "CertificateExpiry"),
-  module("Proxy/Server/ProxyServer", uses: "Pipeline", "TCPGateway"),
-  module("Proxy/Launch", uses: "Server", "ProxyServer"),
+  module("Proxy/ProxyServer", uses: "Pipeline", "TCPGateway"),
+]
+
+let programs: [Target] = [
+  module("Programs/Launch", uses: "Server", "ProxyServer"),
+  program("Programs/etcd", uses: "Launch", "OfflineCommands"),
+  program("Programs/etcdctl", uses: "V2Commands", "V3Commands"),
+  program("Programs/etcdutl", uses: "OfflineCommands"),
 ]
 
 let testing: [Target] = [
@@ -179,7 +184,7 @@ let package = Package(
     .executable(name: "simulate", targets: [prefixed("Simulator")]),
     .executable(name: "simulate-join", targets: [prefixed("JoinSimulator")]),
   ],
-  targets: withIndirectDependencies(common + discovery + member + proxy + testing),
+  targets: withIndirectDependencies(common + discovery + member + proxy + programs + testing),
   swiftLanguageModes: [.v6]
 )
 

@@ -29,7 +29,7 @@ EXEMPT = {
     "libraries that the simulator does not run": [
         "Member/Storage/LMDB/", "Common/Network/Fetch/", "Common/Network/TLS/CiphertextPipe.swift", "Discovery/DNS/DNSResolver.swift"],
     "the real process: its log, its crashes, and what it passes to the next program": [
-        "Common/Telemetry/Process/LogRelay.swift", "Common/Core/Runtime/Invariant.swift", "Common/Core/Base/Aging.swift",
+        "Common/Observability/Process/LogRelay.swift", "Common/Core/Runtime/Invariant.swift", "Common/Core/Base/Aging.swift",
         "Common/Core/Platform/PipedFiles.swift", "Common/Network/Event/ListeningSockets.swift", "Common/Lifecycle/"],
 }
 

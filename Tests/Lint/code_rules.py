@@ -11,7 +11,7 @@ def program_sources(tree):
 
 
 def server_sources(tree):
-    return [file for file in program_sources(tree) if not file.path.startswith("Sources/Member/Tools/")]
+    return [file for file in program_sources(tree) if not file.path.startswith(("Sources/Member/Tools/", "Sources/Programs/etcdctl/", "Sources/Programs/etcdutl/"))]
 
 
 def client_library(tree):
@@ -40,7 +40,7 @@ def check_forced_try_and_cast(tree):
 
 
 def check_implicitly_unwrapped_properties(tree):
-    for file, number, line in code_with(tree.below(("Sources/Member/", "Sources/Proxy/"), ".swift"), "!"):
+    for file, number, line in code_with(tree.below(("Sources/Member/", "Sources/Proxy/", "Sources/Programs/"), ".swift"), "!"):
         if line.endswith("!") and "var " in line and "=" not in line:
             yield file.path, number, "implicitly unwrapped property: set it in the initializer"
 

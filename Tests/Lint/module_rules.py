@@ -5,7 +5,7 @@ from itertools import takewhile
 from source_tree import code_with, expect_more_than, lines_with
 
 # A module imports only from its own layer and from earlier ones.
-LAYERS = ["Common", "Discovery", "Member", "Proxy"]
+LAYERS = ["Common", "Discovery", "Member", "Proxy", "Programs"]
 FORBIDDEN_IMPORTS = {"Base": ["Platform"], "Services": ["Raft", "Replica"], "MemberServices": ["Raft", "Peers", "Bootstrap"], "Peers": ["MemberServices"]}
 MAX_MODULE_LINES = 8000
 LMDB_FOLDER = "Sources/Member/Storage/LMDB/"
