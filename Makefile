@@ -60,7 +60,7 @@ SIMULATE := Tests/Simulate/run.sh --built
 UNIT_LOG := .build/unit.log
 UNIT_TARGETS := $(if $(ONLY),$(shell Tests/Support/targets.sh '$(ONLY)'))
 # The simulators run only in a release build.
-TEST_TARGETS := etcd etcdctl etcdutl WireGenerator Fuzzer $(notdir $(wildcard Tests/*Tests))
+TEST_TARGETS := etcd etcdctl etcdutl WireGenerator Fuzzer $(shell Tests/Support/targets.sh)
 DEBUG_TARGETS := ONLY_TARGETS='$(if $(ONLY),$(if $(filter-out unit,$(MAKECMDGOALS)),etcd etcdctl etcdutl,Base) $(UNIT_TARGETS),$(TEST_TARGETS))'
 # SwiftPM asks for batch mode, which DEBUG overrides, and the compiler says so twice for every module.
 QUIET := sed -u -e '/ignoring .-enable-batch-mode/d' -e '/Incremental compilation has been disabled/d'

@@ -7,7 +7,7 @@
 //
 // To add a flag of a member: add a row to `Member/MemberFlagTable.swift` and a property to `Settings.swift`. The
 // parser, the environment variable, the key in the configuration file, the help text, `docs/flags.md` and
-// `configs/etcd.conf.yml` follow from the row; `Tests/ConfigTests` writes the last two.
+// `configs/etcd.conf.yml` follow from the row; `Tests/Unit/Common/Config` writes the last two.
 //
 // `CommonFlags.swift` declares the flags that members and proxies share, and `Proxies/` the others of `etcd proxy`, with the translations
 // of the older commands. `Validation.swift` refuses settings that contradict each other.

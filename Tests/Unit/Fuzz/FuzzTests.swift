@@ -6,8 +6,7 @@ import Testing
 /// A trap ends the test process: the last line printed names the target, and `fuzz run` with the same seed finds the
 /// input again and keeps it.
 @Suite(.serialized) struct FuzzTests {
-  private static let corpus = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-    .deletingLastPathComponent().appendingPathComponent("Fuzz/corpus")
+  private static let corpus = URL(filePath: #filePath).appending(path: "../../../Fuzz/corpus").standardized
 
   @Test(arguments: FuzzTarget.all.map(\.name))
   func `every input of the corpus goes through its target`(name: String) throws {

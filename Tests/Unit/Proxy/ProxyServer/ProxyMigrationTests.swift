@@ -51,7 +51,7 @@ import Testing
   @Test(arguments: lines)
   func `the printed file configures the same proxy`(line: String) throws {
     let words = line.split(separator: " ").map(String.init)
-    let root = URL(filePath: #filePath).appending(path: "../../..").standardized
+    let root = URL(filePath: #filePath).appending(path: "../../../../..").standardized
     let file =
       try words.first { $0.hasPrefix("configs/") }.map {
         try String(contentsOf: root.appending(path: $0), encoding: .utf8)

@@ -162,8 +162,7 @@ private func decode<M: WireMessage>(_ type: M.Type, _ bytes: Bytes) throws -> By
 }
 
 /// The root of the package, found from this file.
-private let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-  .deletingLastPathComponent()
+private let root = URL(filePath: #filePath).appending(path: "../../../../..").standardized
 
 private let compiler = "/usr/bin/protoc"
 private let wiregen = root.appendingPathComponent(".build/debug/wiregen").path

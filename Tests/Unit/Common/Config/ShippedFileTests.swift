@@ -6,8 +6,7 @@ import Testing
 
 /// The files that are shipped under `configs`, which people copy.
 @Suite struct ShippedFileTests {
-  private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-    .deletingLastPathComponent()
+  private static let root = URL(filePath: #filePath).appending(path: "../../../../..").standardized
 
   private func text(_ name: String) throws -> String {
     String(decoding: try Data(contentsOf: Self.root.appending(path: name)), as: UTF8.self)
