@@ -4,8 +4,14 @@ from itertools import takewhile
 
 from source_tree import code_with, expect_more_than, lines_with
 
-# A module imports only from its own layer and from earlier ones.
-LAYERS = ["Common", "Discovery", "Member", "Proxy", "Programs"]
+# The folders of Sources. A module imports only from its own folder and from earlier ones.
+LAYERS = [
+    "Common/Core", "Common/Wire", "Common/Settings", "Common/Config", "Common/Network", "Common/Observability", "Common/Lifecycle",
+    "Discovery",
+    "Member/Storage", "Member/State", "Member/Operations", "Member/Consensus", "Member/Services", "Member/Monitoring", "Member/Interfaces",
+    "Member/Replication", "Member/API", "Member/Startup", "Member/Server", "Member/Tools",
+    "Proxy/Connections", "Proxy/Policy", "Proxy/Answers", "Proxy/Tenancy", "Proxy/Pipeline", "Proxy/TCPGateway", "Proxy/ProxyServer",
+    "Programs"]
 FORBIDDEN_IMPORTS = {"Base": ["Platform"], "Services": ["Raft", "Replica"], "MemberServices": ["Raft", "Peers", "Bootstrap"], "Peers": ["MemberServices"]}
 MAX_MODULE_LINES = 8000
 LMDB_FOLDER = "Sources/Member/Storage/LMDB/"
@@ -58,15 +64,25 @@ def forbid_imports(tree, module_name, others, reason):
 
 def check_import_direction(tree):
     ranks = {}
-    for module in tree.libraries:
-        layer = module.folder.split("/")[1]
-        if layer in LAYERS:
-            ranks[module.name] = LAYERS.index(layer)
+    for module in tree.modules:
+        rank = next((rank for rank, layer in enumerate(LAYERS) if f"{module.folder}/".startswith(f"Sources/{layer}/")), None)
+        if rank is None:
+            yield module.folder, 1, f"{module.name} is in none of the layers that Tests/Lint/module_rules.py lists"
         else:
-            yield module.folder, 1, f"{module.name} is in none of the layers {', '.join(LAYERS)}"
+            ranks[module.name] = rank
     for name, rank in ranks.items():
         later = [other for other in ranks if ranks[other] > rank]
-        yield from forbid_imports(tree, name, later, f"the order of layers is {', '.join(LAYERS)}")
+        yield from forbid_imports(tree, name, later, f"it is in a higher layer than {LAYERS[rank]}")
+
+
+def check_paths(tree):
+    for module in tree.modules:
+        names = module.folder.split("/")
+        if len(set(names)) < len(names):
+            yield module.folder, 1, "the path repeats a name"
+    for folder in {file.path.rpartition("/")[0] for file in tree.below("Tests/Unit/", ".swift")} - {"Tests/Unit/Fuzz"}:
+        if not (tree.root / folder.replace("Tests/Unit", "Sources")).is_dir():
+            yield folder, 1, "unit tests have the path of their folder in Sources"
 
 
 def check_forbidden_imports(tree):

@@ -10,6 +10,7 @@ A rule is a function named `check_...` in one of the modules below. It takes the
 import sys
 from pathlib import Path
 
+import assignment_rules
 import boundary_rules
 import code_rules
 import doc_rules
@@ -24,8 +25,8 @@ import type_rules
 from source_tree import MissingFile, Tree
 
 RULE_MODULES = [
-    boundary_rules, code_rules, doc_rules, limit_rules, memory_rules, module_rules, mutation_rules, route_rules, simulator_rules,
-    text_rules, type_rules]
+    assignment_rules, boundary_rules, code_rules, doc_rules, limit_rules, memory_rules, module_rules, mutation_rules, route_rules,
+    simulator_rules, text_rules, type_rules]
 RULES = [rule for module in RULE_MODULES for name, rule in vars(module).items() if name.startswith("check_")]
 
 

@@ -1,4 +1,4 @@
-"""The files and modules of the package, read once for all rules. Git is not used, so that an unpacked archive can be checked too."""
+"""The files and modules of the package, read once for all rules. They are found without Git, so that an unpacked archive can be checked too."""
 
 import os
 import re

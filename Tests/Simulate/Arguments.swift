@@ -45,7 +45,9 @@ struct Arguments {
       case "--minutes": minutes = value()
       case "--proxies": proxies = value() as Int
       case "--commit": commit = value()
-      case "--twice": (runsTwice, showsTrace) = (true, true)
+      case "--twice":
+        runsTwice = true
+        showsTrace = true
       case "--keep-going": keepsGoing = true
       case "--loud": isLoud = true
       default:

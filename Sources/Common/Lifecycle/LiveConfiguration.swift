@@ -114,7 +114,8 @@ package final class LiveConfiguration {
     try apply(merged) { [self] in
       settings = merged
       let sink = log.sink as? DescriptorLogSink
-      let (before, level) = (sink?.level ?? .info, merged.logging.level)
+      let before = sink?.level ?? .info
+      let level = merged.logging.level
       if let opened { sink?.adopt(opened) }
       // The report is written at the more verbose of the two levels.
       sink?.level = min(before, level)

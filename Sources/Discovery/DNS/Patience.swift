@@ -21,7 +21,8 @@ struct Patience: Sendable {
       log(.warning, "\(failure); trying again for \(GoDuration.text(timeout))")
     }
     while true {
-      let (results, arrival) = (Mailbox<Result<Found, SRVFailure>>(), Wake())
+      let results = Mailbox<Result<Found, SRVFailure>>()
+      let arrival = Wake()
       _ = Thread(name: "srv") {
         results.post(attempt())
         arrival.signal()

@@ -86,7 +86,8 @@ package final class EndpointLookup {
       query.records.map { "SRV records of \($0.domain)" } ?? "the addresses of --join"
     switch (query, effect) {
     case (.clientRecords(let records, _), .log(let level, let text, let endpoints, let error)):
-      let (server, list) = (LogField("srv-server", records.domain), LogField("endpoints", .texts(endpoints)))
+      let server = LogField("srv-server", records.domain)
+      let list = LogField("endpoints", .texts(endpoints))
       error.isEmpty ? log(level, text, server, list) : log(level, text, server, list, LogField("error", error))
     case (.clientRecords, _), (.token, _): break
     case (_, .use(let peers)): log(.info, "DNS names the peers [\(peers.map(\.url).joined(separator: " "))]")

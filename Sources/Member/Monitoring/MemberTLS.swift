@@ -70,7 +70,8 @@ extension [CertificateUse] {
     {
       append(CertificateUse(.servingClients, settings.clientTLS.serving, CertificateFlag("--cert-file")))
     }
-    let (files, listens) = (settings.peerTLS, settings.listenPeerURLs.contains(where: \.scheme.isSecure))
+    let files = settings.peerTLS
+    let listens = settings.listenPeerURLs.contains(where: \.scheme.isSecure)
     if listens { append(CertificateUse(.servingPeers, files.serving, CertificateFlag("--peer-cert-file"))) }
     let others = (try? InitialCluster(parsing: settings.initialCluster))?.members.values.flatMap { $0 } ?? []
     if listens || others.contains(where: \.scheme.isSecure) {

@@ -23,7 +23,8 @@ extension ProxySettings {
 extension ClusterSource {
   init(_ settings: ProxySettings, usesServerRecords: Bool, ownURLs: [EndpointURL]) throws {
     self.init(try Self.seeds(settings, usesServerRecords: usesServerRecords))
-    let (compatibility, hasMirror) = (settings.compatibility, settings.features.mirror.isOn)
+    let compatibility = settings.compatibility
+    let hasMirror = settings.features.mirror.isOn
     if hasMirror || settings.hasDirectory || namesPeers && settings.join.isEmpty {
       directory = settings.dataDirectory
     }
@@ -67,7 +68,8 @@ extension ClusterSource {
 
 extension UpstreamSettings {
   init(_ settings: ProxySettings, _ source: ClusterSource) {
-    let (given, features) = (settings.timings, settings.features)
+    let given = settings.timings
+    let features = settings.features
     self.init(
       failureWait: given.failureWait,
       dialTimeout: given.dialTimeout > .zero ? given.dialTimeout : .seconds(3_600),

@@ -6,7 +6,8 @@ import EtcdWire
 /// Decodes both kinds of stream between members. However a stream is split, its messages must be the same.
 func fuzzPeers(_ bytes: UnsafeRawBufferPointer) {
   var program = Program(bytes)
-  let (kind, seed) = (program.byte() & 1 == 0 ? PeerStreamKind.message : .append, program.byte())
+  let kind = program.byte() & 1 == 0 ? PeerStreamKind.message : .append
+  let seed = program.byte()
   let input = program.rest()
   func messages(pieces: UInt8) -> [RaftMessage] {
     var decoder = PeerStreamDecoder(kind, from: MemberID(2), to: MemberID(1))
@@ -24,7 +25,9 @@ func peerSeeds() -> [(name: String, bytes: Bytes)] {
     var output = ByteWriter()
     for index in UInt64(1)...3 {
       var message = RaftMessage(type: .app)
-      (message.term, message.logTerm, message.index) = (2, 2, index)
+      message.term = 2
+      message.logTerm = 2
+      message.index = index
       message.entries = [Entry(term: 2, index: index + 1, data: [1, 2, 3])]
       encoder.encode(message, to: &output)
     }

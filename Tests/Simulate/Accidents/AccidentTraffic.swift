@@ -16,7 +16,10 @@ final class AccidentTraffic {
   init(_ writes: WriteTree) { self.writes = writes }
 
   /// A new cluster gets time to form.
-  func forgetCluster() { (lastAcknowledgement, lastLeader) = (now, nil) }
+  func forgetCluster() {
+    lastAcknowledgement = now
+    lastLeader = nil
+  }
 
   func write() {
     let caller = Caller("the writer")

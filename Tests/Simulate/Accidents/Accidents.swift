@@ -87,7 +87,9 @@ final class Accidents {
     for host in hosts {
       guard let content = volume(host) else { continue }
       host.machine.drive.content = content
-      (host.isRetired, host.isForced, host.isDamaged) = (false, false, false)
+      host.isRetired = false
+      host.isForced = false
+      host.isDamaged = false
       writes.forget(host)
       scheduler.after(chance.span(upTo: .seconds(1)), host.start)
     }

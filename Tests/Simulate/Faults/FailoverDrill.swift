@@ -52,7 +52,8 @@ struct FailoverDrill {
     let peers = world.members.map(\.machine)
     let reconnect = fabric.impair(world.nemesis.both(.blackHole, [follower.machine], peers, port: 2380))
     if chance.oneIn(2) { follower.process?.pause() }
-    let (start, term) = (now, world.leader?.replica?.node.term)
+    let start = now
+    let term = world.leader?.replica?.node.term
     _ = caller.answerer(on: stream)
     expect(
       now - start < Self.renewalTime || world.leader?.replica?.node.term != term

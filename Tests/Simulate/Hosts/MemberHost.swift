@@ -77,7 +77,8 @@ final class MemberHost: ServerHost {
     options["heartbeat-interval"] = "\(Int(world.plan.heartbeatInterval.milliseconds))"
     options["election-timeout"] = "\(Int(world.plan.electionTimeout.milliseconds))"
     if isWitness {
-      (options["witness"], options["wal-dir"]) = ("true", nil)
+      options["witness"] = "true"
+      options["wal-dir"] = nil
     } else if priority != 1 {
       options["leader-priority"] = "\(priority)"
     }
@@ -106,7 +107,10 @@ final class MemberHost: ServerHost {
     let thread = SimulatedThread.current
     observeReplica.value = { [self] replica in
       self.replica = replica
-      (id, backend, roles, isForced) = (replica.id.rawValue, replica.stateMachine.backend, RoleChecker(), false)
+      id = replica.id.rawValue
+      backend = replica.stateMachine.backend
+      roles = RoleChecker()
+      isForced = false
       storeReplacedAt = now
       if let accidents = world.accidents {
         accidents.started(self, replica)

@@ -77,7 +77,8 @@ final class SimulatedProcess: OperatingSystem, @unchecked Sendable {
   func pause() { isPaused = true }
 
   func resume() {
-    (isPaused, pausesInTurn) = (false, false)
+    isPaused = false
+    pausesInTurn = false
     for thread in exchange(&wokenInPause, with: []) {
       scheduler.after(chance.span(upTo: .microseconds(200)), thread.wakeAtOnce)
     }

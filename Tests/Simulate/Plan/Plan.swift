@@ -77,7 +77,10 @@ struct Plan {
     usesAuthentication = usesAuthentication && !usesLeasing
     hasV2Users = hasV2Users && !usesAuthentication
     hasTenants = hasTenants && proxyCount > 0 && usesAuthentication && !hasGoMembers
-    if hasGoMembers { (hasPriorities, changesMembers) = (false, false) }
+    if hasGoMembers {
+      hasPriorities = false
+      changesMembers = false
+    }
   }
 
   /// Some runs meet only a few kinds of faults, so that one kind does not hide what another would show.
@@ -107,13 +110,21 @@ struct Plan {
 
   /// Three members with default settings, and nothing else that could disturb them.
   mutating func simplify() {
-    (memberCount, proxyCount, heartbeatInterval, faults) = (3, 0, .milliseconds(100), [])
-    (hasWitness, hasPriorities, hasGoMembers, changesMembers, usesAuthentication, usesLeasing) = (
-      false, false, false, false, false, false
-    )
-    (hasRemoteMembers, hasV2Users, changesVersion, hasChurn, pipeliningClients) = (
-      false, false, false, false, 0
-    )
+    memberCount = 3
+    proxyCount = 0
+    heartbeatInterval = .milliseconds(100)
+    faults = []
+    hasWitness = false
+    hasPriorities = false
+    hasGoMembers = false
+    changesMembers = false
+    usesAuthentication = false
+    usesLeasing = false
+    hasRemoteMembers = false
+    hasV2Users = false
+    changesVersion = false
+    hasChurn = false
+    pipeliningClients = 0
     hasOversizedWatch = false
     hasZones = false
     memberOptions = Options()
@@ -121,8 +132,12 @@ struct Plan {
   }
 
   private mutating func arrangeForAccidents(proxyCount: Int) {
-    (self.proxyCount, mirrorsAll) = (proxyCount, true)
-    (hasGoMembers, changesMembers, usesAuthentication, usesLeasing) = (false, false, false, false)
+    self.proxyCount = proxyCount
+    mirrorsAll = true
+    hasGoMembers = false
+    changesMembers = false
+    usesAuthentication = false
+    usesLeasing = false
     if memberCount == 3, !hasWitness, chance.oneIn(4) { memberCount = 2 }
     memberOptions.keep(
       only: "snapshot-count", "snapshot-catchup-entries", "pre-vote", "max-wals", "max-snapshots")
@@ -132,10 +147,13 @@ struct Plan {
   }
 
   private mutating func arrangeForRestores(proxyCount: Int) {
-    (self.proxyCount, mirrorsAll) = (proxyCount, true)
-    (hasGoMembers, changesMembers, usesAuthentication, usesLeasing, hasPriorities) = (
-      false, false, false, false, false
-    )
+    self.proxyCount = proxyCount
+    mirrorsAll = true
+    hasGoMembers = false
+    changesMembers = false
+    usesAuthentication = false
+    usesLeasing = false
+    hasPriorities = false
     memberCount = chance.among(1, 2, 3, 3, 3, 3, 3, 4, 5)
     hasWitness = hasWitness && memberCount == 3
     heartbeatInterval = .milliseconds(100)
@@ -157,7 +175,12 @@ struct Plan {
 
   private mutating func arrangeForBenchmark() {
     simplify()
-    (proxyCount, keyClients, leaseClients, lockClients, watchClients, v2Clients) = (2, 4, 2, 2, 4, 1)
+    proxyCount = 2
+    keyClients = 4
+    leaseClients = 2
+    lockClients = 2
+    watchClients = 4
+    v2Clients = 1
     clientPause = .milliseconds(30)
   }
 }

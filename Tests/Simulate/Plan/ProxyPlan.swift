@@ -51,7 +51,8 @@ struct ProxyPlan {
       command != .http && candidate?.plan.options["advertise-self"] != nil && !mustLease && !mustMirror
     upstream = canChain && (world.plan.chainsMirrors || !chance.oneIn(3)) ? candidate : nil
     traits = upstream?.traits ?? Traits()
-    (traits.hasMirror, traits.ordersReads) = (false, false)
+    traits.hasMirror = false
+    traits.ordersReads = false
     switch command {
     case .gateway: options.draw("retry-delay", "1s", "10s", odds: 1)
     case .http: drawHTTPProxy()
@@ -112,13 +113,16 @@ struct ProxyPlan {
   }
 
   private mutating func drawGRPCProxy() {
-    (traits.shares, traits.servesHTTP, traits.servesKV) = (true, false, false)
+    traits.shares = true
+    traits.servesHTTP = false
+    traits.servesKV = false
     options.draw("endpoints-auto-sync-interval", "3s")
     drawNamespace()
     guard !world.plan.usesAuthentication, !traits.isReadOnly, !traits.isIsolated, chance.oneIn(2) else {
       return
     }
-    (options["resolver-prefix"], options["resolver-ttl"]) = (Self.registry, "5")
+    options["resolver-prefix"] = Self.registry
+    options["resolver-ttl"] = "5"
   }
 
   /// All users are in one tenant, or in a second one with the same keys.
@@ -136,7 +140,10 @@ struct ProxyPlan {
   private mutating func drawUnifiedProxy(mustLease: Bool, servesTenants: Bool) {
     options.drawReloadable()
     options.draw("threads", "1", "2")
-    guard mustLease || world.plan.hasTenants || !chance.oneIn(10) else { return options["tcp"] = "true" }
+    guard mustLease || world.plan.hasTenants || !chance.oneIn(10) else {
+      options["tcp"] = "true"
+      return
+    }
     traits.servesKV = true
     options.drawClientPort()
     options.draw("write-timeout", "1s")
@@ -148,19 +155,29 @@ struct ProxyPlan {
     options.draw("dial-keepalive-timeout", "5s")
     options.draw("advertise-self", "true", odds: world.plan.chainsMirrors ? 1 : 2)
     if mustLease {
-      (options["leasing-prefix"], options["advertise-self"]) = ("/owners/", "true")
-      (traits.shares, traits.usesLeasing) = (true, true)
+      options["leasing-prefix"] = "/owners/"
+      options["advertise-self"] = "true"
+      traits.shares = true
+      traits.usesLeasing = true
       return
     }
-    if chance.oneIn(5) { (options["readonly"], traits.isReadOnly) = ("true", true) }
+    if chance.oneIn(5) {
+      options["readonly"] = "true"
+      traits.isReadOnly = true
+    }
     if chance.oneIn(8), !world.plan.hasTenants {
       options["max-response-bytes"] = "2000"
       traits.limitsResponses = true
     }
-    if chance.oneIn(4) { (options["share"], traits.shares) = ("true", true) }
+    if chance.oneIn(4) {
+      options["share"] = "true"
+      traits.shares = true
+    }
     // Behind a proxy with tenants, it would need a certificate to read its first revision.
     if chance.oneIn(6), !traits.hasTenants {
-      (options["serializable-ordering"], traits.shares, traits.ordersReads) = ("true", true, true)
+      options["serializable-ordering"] = "true"
+      traits.shares = true
+      traits.ordersReads = true
     }
     if servesTenants { addTenants() } else { drawNamespace() }
     if world.plan.chainsMirrors || chance.oneIn(2) { drawMirror(coversAll: chance.oneIn(2)) }
@@ -168,7 +185,10 @@ struct ProxyPlan {
 
   private mutating func addTenants() {
     options["tenants-file"] = Self.tenantsPath
-    (traits.hasTenants, traits.isIsolated, traits.shares, traits.namespace) = (true, true, true, Keys.root)
+    traits.hasTenants = true
+    traits.isIsolated = true
+    traits.shares = true
+    traits.namespace = Keys.root
     drawTenants()
   }
 
@@ -180,7 +200,8 @@ struct ProxyPlan {
     traits.namespace += added
     traits.shares = true
     if !traits.isIsolated, chance.oneIn(3) {
-      (options["namespace-isolation"], traits.isIsolated) = ("true", true)
+      options["namespace-isolation"] = "true"
+      traits.isIsolated = true
     }
   }
 
@@ -191,7 +212,8 @@ struct ProxyPlan {
       ? "all"
       : prefixes.map { String(utf8: $0.dropFirst(options["tenants-file"] == nil ? traits.namespace.count : 0)) }
         .joined(separator: ",")
-    (traits.shares, traits.hasMirror) = (true, true)
+    traits.shares = true
+    traits.hasMirror = true
     if world.plan.usesAuthentication, !chance.oneIn(4) {
       // The operator keeps deleting the second user, and changing its permissions.
       options["mirror-user"] = chance.among("root:root", "root:root", "user0:user0")

@@ -215,7 +215,8 @@ final class Restores {
   /// The coordinator loses its peers before they have stopped, or just after it has begun the new timeline, and then they restart.
   private func restoreAtPartition() {
     let coordinator = hosts[0]
-    let (isEarly, before) = (chance.oneIn(2), timelines.all.count)
+    let isEarly = chance.oneIn(2)
+    let before = timelines.all.count
     let partition = world.operatorProcess.spawn { [self] in
       let isDue = poll(atMost: .seconds(30), every: .milliseconds(1)) {
         isEarly ? coordinator.replica == nil : timelines.all.count > before

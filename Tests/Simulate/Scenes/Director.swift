@@ -62,7 +62,8 @@ final class Director {
 
   /// Blocks until the first turn after which the condition holds.
   func until(atMost limit: TimeSpan = .seconds(15), _ isDone: () -> Bool) throws {
-    let (thread, end) = (SimulatedThread.current, now + limit)
+    let thread = SimulatedThread.current
+    let end = now + limit
     while !isDone() {
       guard now < end else { throw Miss() }
       world.afterTurn = thread.wakeAtOnce

@@ -43,24 +43,35 @@ enum Scene: CaseIterable {
   func arrange(_ plan: inout Plan) {
     let hasGoMembers = chance.oneIn(3)
     plan.simplify()
-    (plan.leaseClients, plan.lockClients, plan.v2Clients) = (0, 0, 0)
+    plan.leaseClients = 0
+    plan.lockClients = 0
+    plan.v2Clients = 0
     switch self {
-    case .oldTerm: (plan.knobs[.raftMessageBytes], plan.keyClients) = (1, 0)
+    case .oldTerm:
+      plan.knobs[.raftMessageBytes] = 1
+      plan.keyClients = 0
     case .longTail:
-      (plan.memberOptions["snapshot-count"], plan.memberOptions["snapshot-catchup-entries"]) = ("20", "1")
+      plan.memberOptions["snapshot-count"] = "20"
+      plan.memberOptions["snapshot-catchup-entries"] = "1"
     case .tornWrite: plan.knobs[.walSegmentBytes] = 256 << 10
     case .frozenLeader: plan.clientPause = .milliseconds(30)
-    case .lastVoter: (plan.memberCount, plan.keyClients, plan.changesMembers) = (2, 0, true)
+    case .lastVoter:
+      plan.memberCount = 2
+      plan.keyClients = 0
+      plan.changesMembers = true
     case .savedSnapshot:
-      (
-        plan.memberOptions["snapshot-count"], plan.memberOptions["max-wals"],
-        plan.memberOptions["max-snapshots"]
-      ) = ("20", "1", "1")
-      (plan.knobs[.walSegmentBytes], plan.keyClients) = (4 << 10, 0)
+      plan.memberOptions["snapshot-count"] = "20"
+      plan.memberOptions["max-wals"] = "1"
+      plan.memberOptions["max-snapshots"] = "1"
+      plan.knobs[.walSegmentBytes] = 4 << 10
+      plan.keyClients = 0
     case .lostMachine, .returningMember, .staleMember, .slowWitnessDisk:
-      (plan.hasWitness, plan.hasGoMembers) = (true, hasGoMembers)
+      plan.hasWitness = true
+      plan.hasGoMembers = hasGoMembers
     case .hangingDiskBesideWitness: plan.hasWitness = true
-    case .outdatedMirror: (plan.proxyCount, plan.mirrorsAll) = (1, true)
+    case .outdatedMirror:
+      plan.proxyCount = 1
+      plan.mirrorsAll = true
     case .lostReadIndex, .slowLeaderDisk, .oddMember, .lostLog, .hangingDisk, .hangingDiskWithoutSuccessor:
       break
     }

@@ -73,7 +73,8 @@ final class RaftChecker {
   }
 
   private func noteProposed(_ replica: Replica, after noted: UInt64) -> UInt64 {
-    let (first, last) = (max(noted, replica.node.log.committed) + 1, replica.node.log.lastIndex)
+    let first = max(noted, replica.node.log.committed) + 1
+    let last = replica.node.log.lastIndex
     guard first <= last, replica.node.term >= leaders.keys.max() ?? 0 else { return noted }
     for entry in replica.node.log.entries(first..<last + 1, maxBytes: .max) ?? [] {
       proposed[entry.index] = entry

@@ -48,7 +48,8 @@ struct SteadyFaults {
     }
     for host in dataMembers + world.proxies as [ServerHost]
     where host.keepsRunning && host.traits.servesHTTP && host.traits.staleLimit == nil {
-      let (probe, path) = (Probe(caller, at: host), chance.among("/health", "/readyz"))
+      let probe = Probe(caller, at: host)
+      let path = chance.among("/health", "/readyz")
       expectOnce {
         probe.health(path) == nil ? probe.read().map { "\(host.name) passes \(path), but \($0)" } : nil
       }

@@ -104,7 +104,8 @@ package final class MemoryNetwork: Network, @unchecked Sendable {
     }
     connectionCount += 1
     lastDescriptor += 2
-    let (client, server) = (lastDescriptor - 1, lastDescriptor)
+    let client = lastDescriptor - 1
+    let server = lastDescriptor
     let own = SocketAddress.ip([127, 0, 0, 1], port: newPort())
     ends[client] = End(local: own, peer: server, capacityBytes: capacityBytes)
     ends[server] = End(local: address, peer: client, capacityBytes: capacityBytes)

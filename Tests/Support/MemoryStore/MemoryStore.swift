@@ -191,7 +191,9 @@ package final class MemoryStore: DurableStore {
 
   package func reapCommit() {
     if isDefragmenting, shortage == nil {
-      (isDefragmenting, defragmentResult, freeBytes) = (false, .success(()), 0)
+      isDefragmenting = false
+      defragmentResult = .success(())
+      freeBytes = 0
     }
     guard isReported else { return }
     (sealed, isReported) = (nil, false)

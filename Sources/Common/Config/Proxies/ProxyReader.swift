@@ -5,7 +5,8 @@ struct ProxyReader {
   let input: ConfigInput
 
   func outcome(_ words: [Argument]) -> ConfigOutcome {
-    var (parser, given) = (FlagParser(ProxyFlag.all, .pflag), ProxyCommand.proxy.defaults)
+    var parser = FlagParser(ProxyFlag.all, .pflag)
+    var given = ProxyCommand.proxy.defaults
     do throws(FlagParser<ProxyCommandLine>.Stop) {
       if let operand = try parser.parse(words, into: &given).first {
         throw .malformed(

@@ -81,8 +81,10 @@ package enum Base64 {
     let values: ByteSpan = table.extracting(0..<256)
     var seen: UInt8 = 0
     @inline(__always) func word(_ group: UInt32) -> UInt32 {
-      let (a, b) = (values[Int(group >> 24)], values[Int(group >> 16 & 0xFF)])
-      let (c, d) = (values[Int(group >> 8 & 0xFF)], values[Int(group & 0xFF)])
+      let a = values[Int(group >> 24)]
+      let b = values[Int(group >> 16 & 0xFF)]
+      let c = values[Int(group >> 8 & 0xFF)]
+      let d = values[Int(group & 0xFF)]
       seen |= a | b | c | d
       return UInt32(a) << 18 | UInt32(b) << 12 | UInt32(c) << 6 | UInt32(d)
     }

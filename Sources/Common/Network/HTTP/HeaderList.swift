@@ -108,7 +108,8 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   /// Removes every field of this name.
   package mutating func remove(_ name: String) {
     guard let first: Int = index(of: name) else { return }
-    var (kept, end): (Int, Int32) = (first, fields[first].start)
+    var kept: Int = first
+    var end: Int32 = fields[first].start
     for index in first + 1..<fields.count where !nameEquals(index, name) {
       let field: Field = fields[index]
       let text: Range<Int32> = field.start..<field.end

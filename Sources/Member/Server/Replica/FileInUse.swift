@@ -14,7 +14,9 @@ struct FileInUse {
   /// Nil if there is no such file.
   init?(_ path: String) {
     guard let status = try? localDisk.value.status(of: path) else { return nil }
-    (self.path, device, inode) = (path, status.device, status.inode)
+    self.path = path
+    device = status.device
+    inode = status.inode
   }
 
   /// Nil while the path leads to the same file.

@@ -373,7 +373,10 @@ package struct Bootstrap {
       options.watchProgressInterval = max(settings.watchProgressInterval, .milliseconds(100))
     }
     let stateMachine = StateMachine(backend: backend, v2: v2, membership: membership, options: options)
-    if let rows = Knob.readSliceRows.value { (stateMachine.store.sliceRows, v2.listedNodes) = (rows, rows) }
+    if let rows = Knob.readSliceRows.value {
+      stateMachine.store.sliceRows = rows
+      v2.listedNodes = rows
+    }
     if let rows = Knob.watchSliceRows.value { stateMachine.hub.slice.rows = rows }
     if let bytes = Knob.watchResponseBytes.value { stateMachine.hub.slice.responseBytes = bytes }
     return (backend, stateMachine)

@@ -60,7 +60,10 @@ package struct WatchEncoding {
         return fault = .pairCompacted(change.revision.main)
       }
       bytes += event.fieldSize
-      if bytes > largestBytes { return fault = .tooLarge }
+      if bytes > largestBytes {
+        fault = .tooLarge
+        return
+      }
       paired.append(event)
     }
   }

@@ -43,7 +43,9 @@ package final class MemberStates {
   package var isStarted: Bool { timer != nil }
 
   func close() {
-    (timer, leader, states) = (nil, nil, [:])
+    timer = nil
+    leader = nil
+    states = [:]
     retryTimer = nil
   }
 

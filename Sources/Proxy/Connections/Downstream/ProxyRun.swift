@@ -104,7 +104,8 @@ private final class ProxyRun {
   // MARK: End
 
   private func stop(_ reason: ProgramSignals.Stop, signal: String) {
-    let (times, wasStopping) = (configuration.settings.proxySettings.drain, exchange(&isStopping, with: true))
+    let times = configuration.settings.proxySettings.drain
+    let wasStopping = exchange(&isStopping, with: true)
     if reason == .immediately || wasStopping { return loop.stop() }
     guard reason == .shutdown else {
       log(.notice, "draining the connections of process \(getpid()) for the upgrade")

@@ -255,7 +255,9 @@ package final class MemberRoute: UpstreamWaiter, Listed {
 
   /// A stream has made progress, so its earlier failures no longer count.
   package func forgetFailures() {
-    (attempts, tried, lastResorts) = (1, [], 0)
+    attempts = 1
+    tried = []
+    lastResorts = 0
     restarts = 0
   }
 
@@ -281,9 +283,10 @@ package final class MemberRoute: UpstreamWaiter, Listed {
   func hedgeWon(_ call: Call, on connection: UpstreamConnection) {
     guard let request, let first = pool, sentAt != nil else { return call.cancel() }
     leaveMember()
-    (pool, self.connection, before, mayHaveArrived) = (
-      connection.pool, connection, (0, true, members.now), true
-    )
+    pool = connection.pool
+    self.connection = connection
+    before = (0, true, members.now)
+    mayHaveArrived = true
     if wait == nil { isLastResort = members.requestStarted(connection.pool.id) }
     connection.pool.pace.requests.increment()
     members.lateness.overtaken(first)

@@ -156,7 +156,9 @@ package final class UpstreamConnection: Listed, CallConnection {
   /// The connection may carry requests from now on.
   func admit() {
     guard !isClosed, !isReady else { return }
-    (readySince, isUsed, lastChange) = (dialer.loop.now, false, dialer.loop.now)
+    readySince = dialer.loop.now
+    isUsed = false
+    lastChange = dialer.loop.now
     pool.connectionReady(self)
   }
 

@@ -91,7 +91,8 @@ import Testing
 
   @Test(arguments: 0..<4)
   func `random command lines print a file for the same proxy`(command: Int) throws {
-    var (random, started) = (SeededRandom(seed: UInt64(command)), 0)
+    var random = SeededRandom(seed: UInt64(command))
+    var started = 0
     for _ in 0..<150 {
       let sources = [
         "--join=p", "--discovery-srv=e.test",

@@ -119,7 +119,9 @@ extension ProxyCommand {
 
   /// As etcd 3.4: etcdmain/grpc_proxy.go, checkArgs.
   @Sendable private static func conflictOfGRPCProxy(_ line: ProxyCommandLine) -> String? {
-    let (older, registers, files) = (line.older, !line.given.resolverPrefix.isEmpty, line.given.clientTLS)
+    let older = line.older
+    let registers = !line.given.resolverPrefix.isEmpty
+    let files = line.given.clientTLS
     if registers, older.resolverSeconds < 1 { return "invalid resolver-ttl \(older.resolverSeconds)" }
     if !registers, older.resolverSeconds > 0 { return "invalid resolver-prefix \"\"" }
     if registers, older.advertisedAddress.isEmpty { return "invalid advertise-client-url \"\"" }
@@ -138,7 +140,8 @@ extension ProxyCommand {
 
   /// As etcd 3.5: etcdmain/grpc_proxy.go, checkArgs.
   private static func tlsConflict(_ line: ProxyCommandLine) -> String? {
-    let (oldest, newest) = (line.tls.minVersion, line.tls.maxVersion)
+    let oldest = line.tls.minVersion
+    let newest = line.tls.maxVersion
     if line.given.clientTLS.isAutomatic, !(1...1_000).contains(line.tls.selfSignedYears) {
       return "selfSignedCertValidity is invalid,it should be greater than 0"
         + (line.tls.selfSignedYears > 0 ? " and at most 1000" : "")

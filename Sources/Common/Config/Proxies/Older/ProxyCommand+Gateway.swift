@@ -42,9 +42,9 @@ extension ProxyCommand {
   }
 
   @Sendable private static func conflictOfGateway(_ line: ProxyCommandLine) -> String? {
-    let (delay, files, metrics) = (
-      line.given.timings.failureWait, line.given.memberTLS, line.older.metricsAddress
-    )
+    let delay = line.given.timings.failureWait
+    let files = line.given.memberTLS
+    let metrics = line.older.metricsAddress
     if delay < .zero { return "invalid retry-delay \(GoDuration.text(delay)): it must not be negative" }
     if files.certificateFile.isEmpty != files.keyFile.isEmpty {
       return "--cert and --key must be given together"

@@ -56,7 +56,8 @@ extension Settings {
   }
 
   private func translateLogLines(into wording: inout ProxyWording, handlesCalls: Bool) {
-    let (mode, isZap) = (proxy == "readonly" ? "readonly" : "on", logging.format == .zap)
+    let mode = proxy == "readonly" ? "readonly" : "on"
+    let isZap = logging.format == .zap
     wording.styles = handlesCalls ? [.httpProxy, .grpcProxy] : [.httpProxy]
     wording.portsPackage = "embed"
     wording.logsFailure = true

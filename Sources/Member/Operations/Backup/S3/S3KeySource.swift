@@ -144,7 +144,8 @@ struct AWSProfile {
         let words: [String]? = CredentialProcess.words(String(line.dropFirst().prefix { $0 != "]" }))
         isOurs = words == [name] && kind == "profile" || words == [kind, name]
       } else if let (left, right): (String, String) = line.cut(at: "=") {
-        let (key, value): (String, String) = (Self.trimmed(left[...]).lowercased(), Self.trimmed(right[...]))
+        let key: String = Self.trimmed(left[...]).lowercased()
+        let value: String = Self.trimmed(right[...])
         if isOurs { values[parent.map { "\($0.name).\(key)" } ?? key] = value }
         if parent == nil, value.isEmpty { parent = (key, depth) }
       }

@@ -72,7 +72,8 @@ package struct RemoteClusterClient {
   /// What each member states about its copy, and the hash of its keys at a revision. The members are asked at the same time, so that
   /// silent ones cost one timeout together.
   package func hashes(of members: [MemberRecord], revision: Int64, timeout: TimeSpan) -> [Copy] {
-    let (client, copies) = (TransferBox(self), Mailbox<Copy>())
+    let client = TransferBox(self)
+    let copies = Mailbox<Copy>()
     let threads = members.map { member in
       Thread(name: "etcd-hash-check") {
         copies.post(client.value.copy(of: member, revision: revision, timeout: timeout))

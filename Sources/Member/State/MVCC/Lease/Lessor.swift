@@ -229,7 +229,8 @@ package final class Lessor {
   private func setExpiry(of id: LeaseID, from start: Instant, ttl: Int64? = nil, now: Instant) {
     guard var lease: Lease = leases[id] else { return }
     let isFirst: Bool = lease.promotion != promotion.number
-    (lease.promotion, lease.expiry) = (promotion.number, start + .seconds(ttl ?? lease.effectiveTTL))
+    lease.promotion = promotion.number
+    lease.expiry = start + .seconds(ttl ?? lease.effectiveTTL)
     // A later deadline needs no new entry: the old one checks the lease when it is due.
     if isFirst || lease.expiry < lease.queuedAt {
       lease.queuedAt = lease.expiry

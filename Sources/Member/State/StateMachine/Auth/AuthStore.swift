@@ -65,7 +65,8 @@ package final class AuthStore {
   /// The snapshot does not show which entries it replaces. If users or roles have changed at all, those may have revoked any token, so all
   /// tokens are dropped and clients authenticate again. Password hashes are salted, so a user with an unchanged hash is the same user.
   func install(_ backend: any Backend) {
-    let (formerUsers, formerRevision): ([Key: User], UInt64) = (users, revision)
+    let formerUsers: [Key: User] = users
+    let formerRevision: UInt64 = revision
     restore(from: backend)
     if revision != formerRevision { tokens.removeAll() }
     for (name, user) in users {

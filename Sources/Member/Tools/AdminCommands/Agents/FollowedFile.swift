@@ -49,7 +49,8 @@ struct FollowedFile {
     if let old, old.st_size == content.count, (try? localDisk.value.contents(of: path)) == content {
       return false
     }
-    let (target, temporary) = (target, companion("\(getpid()).new"))
+    let target = target
+    let temporary = companion("\(getpid()).new")
     unlink(temporary)
     defer { unlink(temporary) }
     try write(content, to: temporary, like: old)

@@ -57,7 +57,10 @@ final class SavedUsers {
   func note(_ name: String, password: String?) {
     guard let now = host.target?.now else { return }
     let id = SavedUser.ID(name: Key(name), hasPassword: password != nil)
-    if let known = entries[id], known.password?.text.bytes == password?.bytes { return known.usedAt = now }
+    if let known = entries[id], known.password?.text.bytes == password?.bytes {
+      known.usedAt = now
+      return
+    }
     let entry = Entry(usedAt: now)
     entry.record = entries[id]?.record
     entry.password = password.map { ($0, nil) }
@@ -156,7 +159,8 @@ final class SavedUsers {
   private func fetchNext() {
     while fetchCount < Limits.SavedUsers.fetches, let host = host.target, let id = due.users.popLast() {
       guard let entry = entries[id], !entry.isFetching else { continue }
-      let (began, authRevision) = (host.now, due.authRevision)
+      let began = host.now
+      let authRevision = due.authRevision
       let fetch = PermissionFetch(
         host.judging, user: id.text, password: entry.password?.text, token: entry.token,
         mirrored: host.mirror.options.coverage.ranges)

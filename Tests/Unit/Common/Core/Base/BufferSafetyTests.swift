@@ -44,7 +44,8 @@ import Testing
   }
 
   @Test func `bytes that were taken stay valid while their buffer is used again`() {
-    let (buffer, long) = (OutputBuffer(), Bytes(repeating: 7, count: 100_000))
+    let buffer = OutputBuffer()
+    let long = Bytes(repeating: 7, count: 100_000)
     buffer.append(long)
     var taken: Bytes = []
     buffer.takeUnsent { bytes in
