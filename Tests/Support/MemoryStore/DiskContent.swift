@@ -6,6 +6,9 @@ import Glibc
 ///
 /// It outlives the processes on it. Those use it through a `MemoryDisk` each, which dies with them.
 package final class DiskContent {
+  /// Held during each operation, because a member's threads use its disk at the same time.
+  let lock: RecursiveLock = RecursiveLock()
+
   package final class Inode {
     let isDirectory: Bool
     /// Identifies the file on its disk, as long as it has a name.

@@ -76,6 +76,8 @@ package final class MemoryDisk: Disk {
   }
 
   package func open(_ path: String, _ access: DiskAccess) throws(DiskError) -> any DiskFile {
+    disk.lock.acquire()
+    defer { disk.lock.release() }
     if isDead { throw DiskError(.open, path, code: EIO) }
     if let inode = disk.inodes[path] { return File(self, inode, path) }
     guard case .create = access, disk.inodes[parentPath(of: path)] != nil else {
@@ -88,7 +90,9 @@ package final class MemoryDisk: Disk {
   }
 
   package func status(of path: String) throws(DiskError) -> DiskStatus? {
-    disk.inodes[path].map {
+    disk.lock.acquire()
+    defer { disk.lock.release() }
+    return disk.inodes[path].map {
       DiskStatus(
         isDirectory: $0.isDirectory, size: $0.content.count, mode: $0.isDirectory ? 0o700 : 0o600,
         inode: $0.number)
@@ -96,17 +100,23 @@ package final class MemoryDisk: Disk {
   }
 
   package func names(in directory: String) throws(DiskError) -> [String] {
+    disk.lock.acquire()
+    defer { disk.lock.release() }
     if disk.inodes[directory] == nil { throw DiskError(.list, directory, code: ENOENT) }
     return disk.children(of: directory)
   }
 
   package func rename(_ path: String, to newPath: String) throws(DiskError) {
+    disk.lock.acquire()
+    defer { disk.lock.release() }
     if disk.inodes[path] == nil { throw DiskError(.rename, path, code: ENOENT) }
     try step(.rename, path)
     disk.move(path, to: newPath)
   }
 
   package func remove(_ path: String) throws(DiskError) {
+    disk.lock.acquire()
+    defer { disk.lock.release() }
     guard let inode = disk.inodes[path] else { throw DiskError(.remove, path, code: ENOENT) }
     if inode.isDirectory, !disk.children(of: path).isEmpty { throw DiskError(.remove, path, code: ENOTEMPTY) }
     try step(.remove, path)
@@ -114,12 +124,16 @@ package final class MemoryDisk: Disk {
   }
 
   package func makeDirectory(_ path: String) throws(DiskError) {
+    disk.lock.acquire()
+    defer { disk.lock.release() }
     if disk.inodes[path] != nil { throw DiskError(.mkdir, path, code: EEXIST) }
     try step(.mkdir, path)
     disk.link(path, DiskContent.Inode(isDirectory: true))
   }
 
   package func syncDirectory(_ path: String) throws(DiskError) {
+    disk.lock.acquire()
+    defer { disk.lock.release() }
     if disk.inodes[path] == nil { throw DiskError(.open, path, code: ENOENT) }
     try step(.fsync, path)
     syncs += 1
@@ -129,6 +143,8 @@ package final class MemoryDisk: Disk {
   package func space(at path: String) throws(DiskError) -> (free: Int64, total: Int64) { (free, 1 << 40) }
 
   package func lockDirectory(_ path: String) throws(DiskError) -> any DiskLock {
+    disk.lock.acquire()
+    defer { disk.lock.release() }
     let file = try open(path, .write)
     try file.lock()
     return Lock(file)
@@ -151,9 +167,15 @@ package final class MemoryDisk: Disk {
       self.path = path
     }
 
-    func size() throws(DiskError) -> Int { inode.content.count }
+    func size() throws(DiskError) -> Int {
+      owner.disk.lock.acquire()
+      defer { owner.disk.lock.release() }
+      return inode.content.count
+    }
 
     func write(_ bytes: UnsafeRawBufferPointer, at offset: Int) throws(DiskError) {
+      owner.disk.lock.acquire()
+      defer { owner.disk.lock.release() }
       var failure: DiskError?
       let wasDead = owner.isDead
       do throws(DiskError) { try owner.step(.write, path) } catch { failure = error }
@@ -168,6 +190,8 @@ package final class MemoryDisk: Disk {
     }
 
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) throws(DiskError) -> Int {
+      owner.disk.lock.acquire()
+      defer { owner.disk.lock.release() }
       let end = min(offset + buffer.count, inode.content.count)
       guard offset < end else { return 0 }
       inode.content.withUnsafeBytes {
@@ -177,11 +201,15 @@ package final class MemoryDisk: Disk {
     }
 
     func truncate(to size: Int) throws(DiskError) {
+      owner.disk.lock.acquire()
+      defer { owner.disk.lock.release() }
       try owner.step(.truncate, path)
       resize(size)
     }
 
     func preallocate(to size: Int) throws(DiskError) {
+      owner.disk.lock.acquire()
+      defer { owner.disk.lock.release() }
       try owner.step(.preallocate, path)
       if size > inode.content.count { resize(size) }
     }
@@ -192,6 +220,8 @@ package final class MemoryDisk: Disk {
     }
 
     func syncData() throws(DiskError) {
+      owner.disk.lock.acquire()
+      defer { owner.disk.lock.release() }
       do throws(DiskError) { try owner.step(.fdatasync, path) } catch {
         // As Linux does it: the pages are marked clean all the same, and the next sync has nothing to write.
         // Until the power goes they read as if they had been written.
@@ -205,11 +235,15 @@ package final class MemoryDisk: Disk {
     func sync() throws(DiskError) { try syncData() }
 
     func lock() throws(DiskError) {
+      owner.disk.lock.acquire()
+      defer { owner.disk.lock.release() }
       if (inode.lockedBy as? File)?.owner.isDead == false { throw DiskError(.lock, path, code: EWOULDBLOCK) }
       inode.lockedBy = self
     }
 
     func close() {
+      owner.disk.lock.acquire()
+      defer { owner.disk.lock.release() }
       if inode.lockedBy === self { inode.lockedBy = nil }
     }
   }
