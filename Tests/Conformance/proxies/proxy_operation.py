@@ -355,6 +355,9 @@ def probes(score):
     score.check("NOSPACE fails /health", fronts["http"].becomes("/health", 503))
     for kind, front in fronts.items():
         score.check(kind + ": ready despite NOSPACE", front.becomes("/readyz", 200))
+    # A proxy fails over only to healthy members.
+    late = start("http", member, {})
+    score.check("the member counts as healthy despite NOSPACE", until(lambda: late.metric('etcd_proxy_endpoints{state="healthy"}') == 1))
     check_probe_methods(score, fronts, 200)
     member.kill()
     for kind, front in fronts.items():
