@@ -52,6 +52,7 @@ extension Nemesis {
     case .resetStorm: resetAgainAndAgain(host, times: 60)
     case .lostResponses:
       impair(both(.resets(percent: chance.among(5, 30)), from, to, port: port), for: .seconds(15))
+    case .halfOpenConnections where host is MemberHost && chance.oneIn(2): loseEntries(of: leader)
     case .halfOpenConnections: for socket in sockets(of: host) where chance.oneIn(3) { socket.silence() }
     case .lateNames: return breakNames(.late(chance.span(upTo: .seconds(8))))
     case .failingNames: return breakNames(.unreachable)
@@ -99,6 +100,17 @@ extension Nemesis {
 
   private func sockets(of host: ServerHost) -> [SimulatedSocket] {
     fabric.sockets.filter { $0.route.from === host.machine && $0.route.to !== world.operatorProcess.machine }
+  }
+
+  /// The leader's other messages still arrive, so its followers hear of entries that the next leader replaces.
+  private func loseEntries(of leader: MemberHost) {
+    for socket in fabric.sockets where socket.carriesEntries && socket.route.to === leader.machine {
+      socket.silence()
+    }
+    later(within: .seconds(1)) { [self] in
+      leader.kill(losesPower: false, downFor: world.plan.electionTimeout * 3)
+      if let successor = chance.pick(world.members.filter(\.isRunning)) { slow(successor.machine.drive) }
+    }
   }
 
   /// As a firewall that rejects packets: connections that these machines have opened are reset too.

@@ -77,7 +77,7 @@ extension Nemesis {
     return true
   }
 
-  private func slow(_ drive: Drive) {
+  func slow(_ drive: Drive) {
     drive.slowness = Int64(20 + chance.below(300))
     later(within: .seconds(20)) { drive.slowness = 1 }
   }

@@ -26,6 +26,8 @@ final class SimulatedSocket: Descriptor {
   private(set) var isSilenced: Bool = false
   /// It has sent a TLS handshake, so its bytes depend on the random numbers of OpenSSL.
   private var usesTLS: Bool = false
+  /// A member has opened it to receive its leader's entries.
+  private(set) var carriesEntries: Bool = false
   private var inbox: Bytes = []
   private var hasPeerFinished: Bool = false
   private var flight: [(arrival: Instant, payload: Payload)] = []
@@ -92,6 +94,7 @@ final class SimulatedSocket: Descriptor {
     guard space > 0 else { return failure(EAGAIN) }
     var bytes = Bytes(buffer.prefix(space))
     fabric.rewrite?(route, &bytes)
+    carriesEntries = carriesEntries || bytes.starts(with: "GET /raft/stream/msgapp/".utf8)
     usesTLS = usesTLS || bytes.starts(with: [0x16, 0x03])
     scheduler.record(usesTLS ? UInt64(bytes.count) : bytes.reduce(0) { $0 &* 31 &+ UInt64($1) })
     if showsTrace, !usesTLS { say("\(route.from.name) sends to \(route.to.name): \(hex(bytes))") }
