@@ -12,12 +12,14 @@ from support.lib import ROOT
 
 PROTOS = pathlib.Path(ROOT, "Sources/Common/Wire/Protos")
 DESCRIPTIONS = pathlib.Path(__file__).with_name("api_descriptions.toml")
-STREAMING = {(False, False): "none", (False, True): "server", (True, False): "client", (True, True): "bidirectional"}
 COMMON_FIELDS = {"range_end": "Exclusive end of the [key range](#key-ranges)."}
 INTRODUCTION = """# API reference
 
 This page lists the gRPC services of the v3 API and their messages. An RPC that has a JSON path can also be called with
 an HTTP POST request; see [JSON API](json-api.md). For consistency and durability, see [Guarantees](guarantees.md).
+
+Each field is listed with its type and number. The `header` field of a response, a [ResponseHeader](#responseheader), is left out, and so are the
+messages that have no other field.
 
 The page is generated from `Sources/Common/Wire/Protos` and `Tests/Conformance/support/api_descriptions.toml`. To update
 it, run `ETCD_REWRITE_GOLDENS=1 make conformance ONLY=reference_pages`.
@@ -41,9 +43,12 @@ def parse_protos():
         return FileDescriptorSet.FromString(output.read()).file
 
 
-def link(type_name):
-    name = type_name.rpartition(".")[2]
-    return f"[{name}](#{name.lower()})"
+def short_name(type_name):
+    return type_name.rpartition(".")[2]
+
+
+def own_fields(message):
+    return [field for field in message.field if (field.name, field.number) != ("header", 1)]
 
 
 def table(columns, rows):
@@ -72,8 +77,9 @@ class APIPage:
                 self.collect(method.input_type, used)
                 self.collect(method.output_type, used)
         blocks.append("## Messages")
-        for name in sorted(used, key=link):
-            blocks += self.message(self.messages[name])
+        for name in sorted(used, key=short_name):
+            if self.has_section(name):
+                blocks += self.message(self.messages[name])
         obsolete = {name: list(rest) for name, rest in self.descriptions.items() if rest}
         assert not obsolete, f"{DESCRIPTIONS.name} describes names that are not in the API: {obsolete}"
         return "\n\n".join(filter(None, blocks)) + "\n"
@@ -85,24 +91,30 @@ class APIPage:
             for field in self.messages[name].field:
                 self.collect(field.type_name, used)
 
+    def has_section(self, type_name):
+        return own_fields(self.messages[type_name]) or short_name(type_name) in self.descriptions
+
+    def link(self, type_name, is_stream=False):
+        name = short_name(type_name)
+        return "stream of " * is_stream + (f"[{name}](#{name.lower()})" if self.has_section(type_name) else name)
+
     def service(self, file, service):
         descriptions, rows = self.descriptions[service.name], []
         paths = dict(re.findall(r"rpc (\w+)\(.*// post: (.*)", (PROTOS / file.name).read_text()))
         for method in service.method:
             assert method.name in descriptions, f"describe {service.name}.{method.name} in {DESCRIPTIONS.name}"
             rows.append([
-                f"`{method.name}`", descriptions.pop(method.name), link(method.input_type), link(method.output_type),
-                STREAMING[method.client_streaming, method.server_streaming],
+                f"`{method.name}`", descriptions.pop(method.name),
+                self.link(method.input_type, method.client_streaming), self.link(method.output_type, method.server_streaming),
                 " or ".join(f"`{path}`" for path in paths.get(method.name, "").split()) or "none"])
         about = textwrap.fill(f"{descriptions.pop('about')} The full service name is `{file.package}.{service.name}`.", 120)
-        return [f"## {service.name} service", about, table(["RPC", "Description", "Request", "Response", "Streaming", "JSON path"], rows)]
+        return [f"## {service.name} service", about, table(["RPC", "Description", "Request", "Response", "JSON path"], rows)]
 
     def message(self, message):
         descriptions = self.descriptions.get(message.name, {})
-        rows = [[f"`{field.name}`", str(field.number), self.type(field), descriptions.pop(field.name, COMMON_FIELDS.get(field.name, ""))]
-                for field in message.field]
-        blocks = [f"### {message.name}", descriptions.pop("about", ""),
-                  table(["Field", "Number", "Type", "Description"], rows) if rows else "This message has no fields."]
+        items = [f"- `{field.name}` ({self.type(field)}, {field.number}): {descriptions.pop(field.name, COMMON_FIELDS.get(field.name, ''))}"
+                 for field in own_fields(message)]
+        blocks = [f"### {message.name}", descriptions.pop("about", ""), "\n".join(item.removesuffix(": ") for item in items)]
         for index in range(len(message.oneof_decl)):
             names = [f"`{field.name}`" for field in message.field if field.HasField("oneof_index") and field.oneof_index == index]
             blocks.append(f"Only one of {', '.join(names)} can be set.")
@@ -113,5 +125,6 @@ class APIPage:
         return blocks
 
     def type(self, field):
-        name = link(field.type_name) if field.type_name in self.messages else FieldDescriptorProto.Type.Name(field.type).removeprefix("TYPE_").lower()
+        scalar = FieldDescriptorProto.Type.Name(field.type).removeprefix("TYPE_").lower()
+        name = self.link(field.type_name) if field.type_name in self.messages else scalar
         return f"repeated {name}" if field.label == field.LABEL_REPEATED else name
