@@ -1,5 +1,7 @@
 """Thousands of clients that connect with TLS, beside a running cluster: who is delayed by that.
 
+Handshakes cost several times more if `openssl.cnf` prefers P-384 to X25519.
+
 usage: handshakes.py [handshakes a second]
 Members beat every 20 ms, so that a gap between heartbeats shows what held up the leader's loop. Another client reads there, on one
 connection without TLS. Needs h2load (nghttp2-client) and openssl, and the right to set priorities.

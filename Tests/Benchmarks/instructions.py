@@ -1,5 +1,7 @@
 """Processor instructions for a read, a put and a proxied GET: counts that stay the same on a busy machine.
 
+Those of puts depend on how many share an fsync.
+
 usage: instructions.py [PROGRAM ...]
 
 Each PROGRAM is a build of ours; without one, the present build is measured. Needs valgrind, h2load (nghttp2-client) and python3-grpcio.

@@ -315,6 +315,9 @@ class Operator(Workstation):
     def members(self):
         return {member["name"]: member for member in json.loads(self.must("etcdctl member list -w json"))["members"]}
 
+    def section(self, address):
+        self.follow([address])
+
     def provide(self, name, model):
         """A further machine with the package, and with the settings of `model`."""
         new = self.machines[name] = Machine(int(name[1:]))

@@ -5,7 +5,7 @@ usage: originals.py                fetches Go etcd 3.4 and 3.5
        originals.py --variables    prints the shell variables by which the unit tests find Go etcd 3.4
 
 Debian's packages are downloaded with a private apt configuration and unpacked, not installed. This needs no root, enables no service, and does
-not conflict with an installed etcd-swift. HACKING.md lists the variables that name programs which you have already.
+not conflict with an installed etcd-swift. Tests/Conformance/README.md lists the variables that name other copies.
 """
 import fcntl, os, re, shlex, shutil, subprocess, sys, tempfile
 
@@ -62,7 +62,7 @@ def from_conda_forge(name, packages, programs):
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not has_programs(installed):
             if not shutil.which("micromamba"):
-                raise Missing("%s is missing: install micromamba, or set the variable that HACKING.md lists for it" % name)
+                raise Missing("%s is missing: install micromamba, or set the variable that Tests/Conformance/README.md lists" % name)
             for folder in (new, installed):
                 shutil.rmtree(folder, ignore_errors=True)
             done = subprocess.run(["timeout", "-k", "10", "300", "micromamba", "create", "-y", "-p", new, "-c", "conda-forge", *packages],
