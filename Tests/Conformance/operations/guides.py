@@ -56,12 +56,13 @@ class Reader:
 
 
 def part_readme():
-    """The README's members find each other, and its proxy rejects writes and serves reads, also after all members have stopped."""
-    reader = Reader("../README.md", "readme", words={"curl localhost:": 'echo "processes: $(jobs -pr | wc -l)"; curl -sS localhost:'})
+    """The README's proxy rejects writes and serves the registered service, also after all members have stopped."""
+    reader = Reader("../README.md", "readme", words={"curl -s localhost:2379/kv": 'echo "processes: $(jobs -pr | wc -l)"; curl -sS localhost:2379/kv'})
     os.symlink(reader.bin, reader.work + "/bin")
+    os.symlink(os.path.join(ROOT, "configs"), reader.work + "/configs")
     with reader:
-        reader.check("OK\n/app/mode\nblue", "etcdproxy: readonly", "processes: 1\nblue")
-        score.equal("the README's commands leave no files", sorted(os.listdir(reader.work)), ["bin", "done", "out"])
+        reader.check("etcdproxy: readonly", "processes: 2\n10.0.0.7:8080")
+        score.equal("the README's commands leave no files", sorted(os.listdir(reader.work)), ["bin", "configs", "done", "out"])
 
 
 def part_tutorial():
