@@ -6,11 +6,36 @@ from itertools import dropwhile, takewhile
 
 from source_tree import expect_more_than
 
+# Released alerts, messages and configuration files point to these addresses, so they must exist even when no source mentions them any more.
+RELEASED_PAGES = "alerts client-ports flags helm identity internals/mixed-versions join proxies quota reload security swift-client tenants tracing users"
+RELEASED_ALERTS = """
+    AlarmRaised BackupsBehind BackupsMissing CertificateEndsNow CertificateEndsSoon ClocksDiffer CommitsStalled ConfigReloadFailed
+    DatabaseHighFragmentationRatio DatabaseQuotaLowSpace DiskLowSpace DiskNearlyFull ExcessiveDatabaseGrowth GRPCRequestsSlow HighCommitDurations
+    HighFsyncDurations HighNumberOfFailedGRPCRequests HighNumberOfFailedProposals HighNumberOfLeaderChanges HistoryConflict InsufficientMembers
+    LeaderReliesOnWitness MemberCommunicationSlow MemberNotServing MemberRepairedItself MemberUnfit MembersDown NoLeader NoMemberServing
+    ProxyCertificateEndsNow ProxyCertificateEndsSoon ProxyMirrorBehind SlowApplies TargetsMissing TenantNearQuota TenantOverloaded TenantQuotaExceeded
+    TenantUsageUnknown VoterNotKeepingUp WatchersFarBehind WritesSetAside
+"""
+RELEASED_ADDRESSES = [
+    *(f"docs/{page}.md" for page in RELEASED_PAGES.split()),
+    *(f"docs/alerts.md#etcd{alert.lower()}" for alert in RELEASED_ALERTS.split()),
+    "docs/proxies.md#reject-writes", "docs/tls.md#certificate-profiles"]
+
 
 def anchors(text):
     """The headings of a page, as GitHub names them in links."""
     headings = [line.lstrip("#")[1:].lower() for line in text.split("\n") if line.startswith("#")]
     return {re.sub(r"[^\w -]", "", heading).replace(" ", "-") for heading in headings}
+
+
+def what_is_missing(tree, path, anchor):
+    """Says why an address, whose path is relative to the package root, leads nowhere. Returns None if it works."""
+    file = tree.root / path
+    if not file.exists():
+        return f"there is no file {path}"
+    if anchor and file.suffix == ".md" and anchor not in anchors(file.read_text(encoding="utf-8")):
+        return f"there is no heading {path}#{anchor}"
+    return None
 
 
 def check_links(tree):
@@ -21,11 +46,23 @@ def check_links(tree):
             target, anchor = link.groups()
             if "://" in target or target.startswith("mailto:"):
                 continue
-            file = tree.root / os.path.normpath(f"{page.path}/../{target or page.name}")
-            if not file.exists():
-                yield page.path, page.line_at(link.start()), f"broken link: there is no file {target}"
-            elif anchor is not None and file.suffix == ".md" and anchor not in anchors(file.read_text(encoding="utf-8")):
-                yield page.path, page.line_at(link.start()), f"broken link: there is no heading {target}#{anchor}"
+            if missing := what_is_missing(tree, os.path.normpath(f"{page.path}/../{target or page.name}"), anchor):
+                yield page.path, page.line_at(link.start()), f"broken link: {missing}"
+
+
+def check_addresses_in_shipped_files(tree):
+    for folder in ("Sources/", "configs/", "systemd/", "packaging/"):
+        for file in tree.below(folder):
+            for address in re.finditer(r"(docs/[\w/-]+\.md)(?:#([\w-]+))?", file.text):
+                if missing := what_is_missing(tree, *address.groups()):
+                    yield file.path, file.line_at(address.start()), f"broken address: {missing}"
+
+
+def check_released_addresses(tree):
+    for address in RELEASED_ADDRESSES:
+        path, _, anchor = address.partition("#")
+        if missing := what_is_missing(tree, path, anchor):
+            yield path, 1, f"released files point here, but {missing}"
 
 
 def check_list_of_internals(tree):
@@ -59,7 +96,6 @@ def check_pipeline_diagram(tree):
 
 def check_alert_runbooks(tree):
     file = tree.file("configs/prometheus/alerts.yml")
-    sections = anchors(tree.file("docs/alerts.md").text)
     alerts = list(re.finditer(r"- alert: ([^\n]*).*?(?=- alert: |\Z)", file.text, re.DOTALL))
     yield from expect_more_than(0, alerts, file.path, "alerts")
     for alert in alerts:
@@ -67,8 +103,6 @@ def check_alert_runbooks(tree):
         runbook = f"runbook_url: docs/alerts.md#{name.lower()}"
         if runbook + "\n" not in alert[0]:
             yield file.path, file.line_at(alert.start()), f"{name} lacks `{runbook}`"
-        if name.lower() not in sections:
-            yield file.path, file.line_at(alert.start()), f"docs/alerts.md has no section {name}"
 
 
 def check_versions(tree):
