@@ -96,6 +96,13 @@ import Testing
     #expect(output.matches(of: /"watch_id":"(-?\d)"/).map(\.1) == ["5", "-1", "7"])
   }
 
+  @Test func `a watch stream ends if the refusal of a watch cannot be confirmed`() {
+    addUsers()
+    begin("/v3/watch", #"{"create_request":{"key":"YQ=="}}"#, token: "user")
+    let output = catchUp(failure: .timeout)
+    #expect(output.contains(#""grpc_code":14"#) && !output.contains("canceled"), "\(output)")
+  }
+
   @Test func `a new watch does not release the events that follow another user's revocation`() {
     addUsers()
     permitUser()

@@ -107,6 +107,44 @@ extension ThreeReplicas {
     }
   }
 
+  @Test(arguments: [true, false])
+  func `lease time stops once a reported write has made reads time out`(isReported: Bool) throws {
+    let cluster = ThreeReplicas()
+    if isReported { cluster[0].timings.roundTrip = { _ in .milliseconds(50) } }
+    try cluster.grant(ttl: 10)
+    cluster.pass(seconds: 0.2)
+    cluster.drops = { $0.type == .app }
+    try cluster.propose(.put(PutRequest(key: [1])))
+    for step in 0..<210 {
+      if step == 200 { cluster.drops = { _ in false } }
+      _ = cluster[0].proveCurrent(now: cluster.now, wall: 0)
+      cluster.pass(seconds: 0.1)
+    }
+    #expect(cluster.hasLease == isReported)
+  }
+
+  @Test func `a renewal after the deadline succeeds if the revocation has not begun`() throws {
+    let cluster = ThreeReplicas()
+    try cluster.grant(ttl: 2)
+    cluster.pass(seconds: 1.9)
+    let answers = cluster[0].answer(
+      [LeaseQuery(LeaseID(5), renews: true)], now: cluster.now + .milliseconds(150))
+    cluster.pass(seconds: 1)
+    #expect(answers == [.alive(ttl: 2, grantedTTL: 2)] && cluster.hasLease)
+  }
+
+  @Test func `the keys of an expired lease remain until a CORRUPT alarm is cleared`() throws {
+    let cluster = ThreeReplicas()
+    try cluster.grant(ttl: 2)
+    try cluster.propose(.put(PutRequest(key: [1], lease: 5)))
+    try cluster.propose(.alarm(AlarmRequest(action: .activate, memberID: 1, alarm: .corrupt)))
+    cluster.pass(seconds: 5)
+    #expect(cluster[1].stateMachine.store.keyCount(of: LeaseID(5)) == 1)
+    try cluster.propose(.alarm(AlarmRequest(action: .deactivate, memberID: 1, alarm: .corrupt)))
+    cluster.pass(seconds: 4)
+    #expect(cluster[1].stateMachine.store.keyCount(of: LeaseID(5)) == 0)
+  }
+
   @Test func `a lease is neither alive nor gone while its revocation may still be lost`() throws {
     let cluster = ThreeReplicas()
     try cluster.grant(ttl: 2)
