@@ -76,13 +76,14 @@ CLIENT_BUILD := swift build $(STRICT) --package-path $(CLIENT) --scratch-path "$
 RUFF_RELEASE := 0.17.8
 OWN_RUFF := .build-ruff/$(RUFF_RELEASE)/bin/ruff
 RUFF := $(or $(shell command -v ruff),$(OWN_RUFF))
+MKDOCS := .build-docs/venv/bin/mkdocs
 
 # $(call beside,FIRST,SECOND) runs two commands at the same time, and fails if either fails. The output of SECOND waits until FIRST has
 # passed, so a failure is always at the end.
 beside = bash -o pipefail -c '{ $(2); } 2>&1 | { $(1) < /dev/null && cat; }'
 MAKEFLAGS += --no-print-directory
 
-.PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts
+.PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts docs
 .PHONY: install package clean libraries peers peer-packages proof-inputs chaos sanitize budgets release-check client client-build
 .PHONY: static arm64 proof-build simulators release-status demo demo-build soak test-packages go-etcd last-release earlier-releases
 
@@ -176,6 +177,17 @@ $(OWN_RUFF):
 	$(REQUIRE) ruff
 	$(PYTHON) -m venv .build-ruff/$(RUFF_RELEASE)
 	$(@D)/python -m pip install --quiet --only-binary :all: ruff==$(RUFF_RELEASE)
+
+# The manual as a static site. A broken link, or a page that docs/README.md does not list, fails the build.
+docs: $(MKDOCS)
+	NO_MKDOCS_2_WARNING=1 $(MKDOCS) build
+	@echo "Open .build-docs/site/index.html in a browser."
+
+# A virtual environment needs the same system packages as that of ruff.
+$(MKDOCS): packaging/site/requirements.txt
+	$(REQUIRE) ruff
+	$(PYTHON) -m venv --clear .build-docs/venv
+	$(@D)/python -m pip install --quiet --only-binary :all: --requirement $<
 
 debug: libraries
 	$(DEBUG_TARGETS) bash -o pipefail -c "$(SWIFT) build $(DEBUG) --build-tests 2>&1 | $(QUIET)"
@@ -275,7 +287,7 @@ arm64: libraries
 
 clean:
 	rm -rf .build .build-fuzz .build-ruff .build-mutants .build-address .build-thread .build-client .build-packages .build-static .build-arm64 \
-	  .build-optimized $(CLIENT)/.build bin dist
+	  .build-optimized .build-docs $(CLIENT)/.build bin dist
 
 libraries:
 	$(REQUIRE) build
