@@ -37,9 +37,9 @@ markdown_extensions:
 plugins:
   - offline
   - search:
-      separator: '[\s\-_,:;=/()\[\]{}"?]+|\.(?!\d)|&\w+;|(?!\b)(?=[A-Z][a-z])'
+      separator: '[\s\-_,:;=/()\[\]{}"?]+|\.(?!\d)|&\w+;'
       # With the default of 1000, one word of a query in a heading outweighs all of them in the text.
-      fields: {title: {boost: 10}}
+      fields: {title: {boost: 10}, tags: {boost: 30}}
 
 extra:
   # These load before the theme's script. Without one named iframe-worker, the offline plugin adds one from a CDN.

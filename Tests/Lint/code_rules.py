@@ -11,7 +11,8 @@ def program_sources(tree):
 
 
 def server_sources(tree):
-    return [file for file in program_sources(tree) if not file.path.startswith(("Sources/Member/Tools/", "Sources/Programs/etcdctl/", "Sources/Programs/etcdutl/"))]
+    tools = ("Sources/Member/Tools/", "Sources/Programs/etcdctl/", "Sources/Programs/etcdutl/")
+    return [file for file in program_sources(tree) if not file.path.startswith(tools)]
 
 
 def client_library(tree):

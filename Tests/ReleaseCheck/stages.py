@@ -51,7 +51,7 @@ def sanitizer(kind: str) -> dict[str, Stage]:
 
 
 # CI's tests include the linters and the commands in the manual, so they use every file.
-CI: dict[str, Stage] = {"test": Stage("make test", EVERYTHING), "proof": Stage("make proof", EVERYTHING)}
+CI: dict[str, Stage] = {"test": Stage("make docs test", EVERYTHING), "proof": Stage("make proof", EVERYTHING)}
 
 SCENARIOS: dict[str, Stage] = {
     **{folder: scenarios(folder) for folder in FOLDERS},

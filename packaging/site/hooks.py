@@ -10,11 +10,14 @@ from pathlib import Path
 from urllib.parse import quote
 
 import mmdr
+import yaml
 from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
 
 ROOT = Path(__file__).resolve().parents[2]
+KEYWORDS: dict[str, str] = yaml.safe_load(Path(__file__).with_name("keywords.yml").read_text(encoding="utf-8"))
 LINK = re.compile(r"\[([^\[\]]+)\]\(([^)#:\s]+)(?:#[^)]*)?\)")
 DIAGRAM_STYLE = """---
 config: {theme: neutral, look: classic, layout: dagre, htmlLabels: false, themeVariables: {noteBkgColor: "#eee", noteTextColor: "#333"},
@@ -34,6 +37,8 @@ def on_config(config: MkDocsConfig) -> None:
 def on_files(files: Files, config: MkDocsConfig) -> None:
     for path in sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.*")]):
         files.append(File(path.relative_to(ROOT).as_posix(), str(ROOT), config.site_dir, use_directory_urls=False))
+    if missing := KEYWORDS.keys() - files.src_uris.keys():
+        raise PluginError(f"keywords.yml names pages that do not exist: {', '.join(missing)}")
     # Alerts and messages point to addresses such as docs/alerts.md#etcdnoleader. A web server finds this index page there.
     for page in files.documentation_pages():
         files.append(File.generated(config, f"{page.src_uri}/index.html", content=REDIRECT.format("../" + posixpath.basename(page.dest_uri))))
@@ -48,6 +53,7 @@ def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Fil
         return f'<abbr title="{path} in the source tree">{link[1]}</abbr>'
 
     page.meta["search"] = {"boost": boost for pattern, boost in config.extra["search_boosts"].items() if fnmatch(page.file.src_uri, pattern)}
+    page.meta["tags"] = KEYWORDS.get(page.file.src_uri, "").split()
     config.mdx_configs["toc"]["slugify"] = partial(github_anchor, Counter())
     return re.sub(r"^```mermaid\n(.*?)^```", draw_diagram, LINK.sub(unlink_source, markdown), flags=re.MULTILINE | re.DOTALL)
 
