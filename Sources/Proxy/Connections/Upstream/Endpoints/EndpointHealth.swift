@@ -69,8 +69,9 @@ package struct EndpointHealth: Equatable, Sendable {
       }
     }
     guard let call else {
-      // All members report an alarm, even those without a leader, so it says nothing about which of them to use.
-      if let text, text.hasPrefix("ALARM ") { return (Self(.untested, "it reports \(text)"), true) }
+      // All members report this alarm, even those without a leader, so it says nothing about which of them to use. CORRUPT can hide
+      // a damaged store, which gRPC's check does not report.
+      if text == "ALARM NOSPACE" { return (Self(.untested, "it reports the NOSPACE alarm"), true) }
       if page?["health"]?.string == "false" || status == 503 {
         // A failed read does not tell a busy member from one that is cut off.
         return (Self(.unhealthy, "it says so itself"), text?.hasPrefix("RANGE ERROR") ?? true)
