@@ -29,7 +29,7 @@ docs/proxy-compatibility.md: grpc-proxy gateway legacy
 docs/monitoring.md: monitor monitoring prometheus grafana dashboard scrape metrics events
 docs/alerts.md: alert alerting rules runbook alertmanager firing
 docs/health.md: health healthy check liveness readiness probe livez readyz status restart stop safely
-docs/doctor.md: troubleshoot troubleshooting diagnose debug problem wrong unhealthy broken slow error timed out
+docs/doctor.md: troubleshoot troubleshooting diagnose debug problem wrong unhealthy broken slow error timed out mismatch
 docs/console.md: web ui gui browser console
 docs/tracing.md: tracing trace opentelemetry otel otlp jaeger span
 docs/members.md: add remove replace member node machine server scale grow shrink resize promote learner ip address failed dead
