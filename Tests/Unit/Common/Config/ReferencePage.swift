@@ -59,8 +59,11 @@ extension ProxyCommand {
   /// The command's section of `docs/flags.md`.
   var page: String {
     let described = Set(ProxyFlag.groups.flatMap { ReferencePage.table($0.1).split(separator: "\n") })
-    let isShared = { (flag: ProxyFlag.Row) in ReferencePage.table([flag]).split(separator: "\n").allSatisfy(described.contains) }
-    return "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables. Its [configuration file](proxy-compatibility.md#configuration-files) has the flag names as keys.\n\n"
+    let isShared = { (flag: ProxyFlag.Row) in
+      ReferencePage.table([flag]).split(separator: "\n").allSatisfy(described.contains)
+    }
+    return
+      "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables. Its [configuration file](proxy-compatibility.md#configuration-files) has the flag names as keys.\n\n"
       + ReferencePage.table(flags.filter { !isShared($0) })
       + "\nThese flags are the same as in [`etcd proxy`](#etcd-proxy): "
       + flags.filter(isShared).map { "`--\($0.name)`" }.joined(separator: ", ") + ".\n"
