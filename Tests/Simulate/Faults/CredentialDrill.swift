@@ -13,7 +13,7 @@ struct CredentialDrill {
 
   private let proxy: ProxyHost
   private let change: Change = chance.pick(Change.allCases) ?? .otherUser
-  private let administrator: Caller = Caller("the drill's administrator", user: "root") { $0 is MemberHost }
+  private let administrator: Caller = Caller("the drill's administrator", user: "root")
   /// Nothing changes for root, so its login shows that the proxy has noticed the outage.
   private let control: Caller = Caller("the drill's control", user: "root")
   private let user: Caller = Caller("the drill's user", user: name)
@@ -26,10 +26,11 @@ struct CredentialDrill {
         && $0.plan.upstream == nil
         && !$0.traits.isIsolated && !$0.traits.limitsResponses && $0.machine.wallError == .zero
     }
-    guard let proxy = chance.pick(candidates), truth.state.access.isEnabled,
+    guard let proxy = chance.pick(candidates), let leader = world.leader, truth.state.access.isEnabled,
       world.plan.knobs[.watchResponseBytes] == nil
     else { return nil }
     self.proxy = proxy
+    administrator.use(leader)
     control.use(proxy)
     user.use(proxy)
   }
