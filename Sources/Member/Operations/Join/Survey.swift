@@ -186,7 +186,13 @@ package struct Survey {
 
   private func relations(among others: [Sighting], _ answer: NameAnswer) -> (Presence) -> Relation {
     let byName = relationsByName(among: others, answer)
+    // The new leader may have joined the old cluster after this process was cut off. Then a former peer has to introduce it.
+    let formerPeers = isURLList ? others.map(\.presence).filter(own.isBound) : []
     return { [own, isURLList] other in
+      if other.supersedes(own), formerPeers.contains(where: { $0.ticket == other.ticket && $0.records(other) })
+      {
+        return .confirmed
+      }
       let relation = byName(other)
       // Answers that differ agree when DNS catches up, or point to a copy of the volumes. Lists that differ would stay so.
       let isOpen = relation.allowsPeer || isURLList

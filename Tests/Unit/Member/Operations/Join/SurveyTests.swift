@@ -21,4 +21,23 @@ import Testing
     }
     #expect(survey.takeDue(now: now + Limits.Join.busyInterval) == (isFast ? ["b"] : []))
   }
+
+  @Test(arguments: [true, false])
+  func `a former peer introduces a successor that no list of URLs leads to`(isRecorded: Bool) {
+    var own = Presence.member(3, at: "c", answer: ["b"])
+    var known = KnownMembership()
+    known.seats = own.seats
+    own.known = known
+    var successors = [Presence.member(2, at: "b", answer: ["a"]), Presence.member(4, at: "d", answer: ["c"])]
+    for place in successors.indices {
+      successors[place].cluster = ClusterKey(id: 8, history: "new")
+      successors[place].superseded = ["old"]
+      successors[place].ticket = 9
+      successors[place].seats.append(Seat(id: MemberID(4), name: "m4", peerURLs: [isRecorded ? "d" : "e"]))
+    }
+    successors[1].leads = true
+    let now = Instant(nanoseconds: 0)
+    let survey = Survey(of: own, seeing: successors, isURLList: true, now: now)
+    #expect(MemberView(own, survey, now: now).isSuperseded == isRecorded)
+  }
 }
