@@ -168,7 +168,7 @@ let testing: [Target] = [
   tests("Member/State/Watchers", uses: "Watchers"),
   tests("Member/Storage", uses: "StoreFiles", "MemoryStore"),
   tests("Member/Tools", uses: "V2Commands", "V3Commands", "MemoryNetwork"),
-  tests("Proxy", uses: "ProxyServer", "MemoryNetwork", exclude: ["Answers/Mirror"]),
+  tests("Proxy", uses: "ProxyServer", "MemoryNetwork", "MemoryStore", exclude: ["Answers/Mirror"]),
   tests("Proxy/Answers/Mirror", uses: "Mirror", "MemoryStore"),
   tests("Fuzz", uses: "FuzzTargets"),
 ]

@@ -118,9 +118,14 @@ extension Disk {
       return false
     }
     if parent != path { try makeDirectories(parent) }
-    try makeDirectory(path)
+    var isNew: Bool = true
+    do throws(DiskError) { try makeDirectory(path) } catch {
+      // Another process may have created it in the meantime.
+      guard error.code == EEXIST, try exists(path) else { throw error }
+      isNew = false
+    }
     try syncDirectory(parent)
-    return true
+    return isNew
   }
 
   package func contents(of path: String) throws(DiskError) -> [UInt8] {

@@ -1,7 +1,6 @@
 import EtcdBase
 import EtcdDisk
 import EtcdPlatform
-import Glibc
 
 /// `DATA/proxy/cluster` keeps the last known peer URLs for the next start: `{"PeerURLs":["http://..."]}`.
 ///
@@ -15,23 +14,19 @@ package struct ClusterFile: Sendable {
 
   /// Creates the directory and checks that it can be written.
   package func prepare() throws(ProxyFailure) {
-    try makeDirectory()
+    try makeDirectory(on: localDisk.value)
     let probe: String = temporaryPath()
     defer { try? localDisk.value.remove(probe) }
-    try write([], to: probe)
+    try write([], to: probe, on: localDisk.value)
   }
 
   /// Processes may share the directory. In containers they may even have the same process ID.
   private func temporaryPath() -> String { "\(path).\(hex16(System.random(in: 0...UInt64.max))).tmp" }
 
-  private func makeDirectory() throws(ProxyFailure) {
-    var made = directory.hasPrefix("/") ? "/" : ""
-    for part in directory.split(separator: "/") {
-      made += part
-      do throws(DiskError) { try localDisk.value.makeDirectory(made) } catch {
-        if error.code != EEXIST { throw failure("mkdir", made, error) }
-      }
-      made += "/"
+  private func makeDirectory(on disk: any Disk) throws(ProxyFailure) {
+    do throws(DiskError) { try disk.makeDirectories(directory) } catch {
+      // The fsync fails in a parent that this process can write but not read.
+      if (try? disk.status(of: directory))?.isDirectory != true { throw failure("mkdir", error.path, error) }
     }
   }
 
@@ -79,18 +74,19 @@ package struct ClusterFile: Sendable {
   }
 
   /// Blocks until the file is on the disk, so it must not be called on the event loop.
-  func replace(with content: Bytes) throws(ProxyFailure) {
-    try makeDirectory()
+  func replace(with content: Bytes, on disk: any Disk = localDisk.value) throws(ProxyFailure) {
+    try makeDirectory(on: disk)
     let beside: String = temporaryPath()
-    defer { try? localDisk.value.remove(beside) }
-    try write(content, to: beside)
-    do throws(DiskError) { try localDisk.value.rename(beside, to: path) } catch {
-      throw failure("rename", path, error)
-    }
+    defer { try? disk.remove(beside) }
+    try write(content, to: beside, on: disk)
+    do throws(DiskError) {
+      try disk.rename(beside, to: path)
+      try disk.syncDirectory(directory)
+    } catch { throw failure(error.operation.rawValue, path, error) }
   }
 
-  private func write(_ content: Bytes, to file: String) throws(ProxyFailure) {
-    do throws(DiskError) { try localDisk.value.write(content, to: file) } catch {
+  private func write(_ content: Bytes, to file: String, on disk: any Disk) throws(ProxyFailure) {
+    do throws(DiskError) { try disk.write(content, to: file) } catch {
       throw failure(error.operation == .open ? "open" : "write", file, error)
     }
   }

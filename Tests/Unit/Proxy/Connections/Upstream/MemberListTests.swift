@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdMemoryStore
 import EtcdPlatform
 import Glibc
 import Testing
@@ -82,6 +83,15 @@ import Testing
     #expect(facts.st_size == text.utf8.count)
     #expect(stat(file.directory, &facts) == 0)
     #expect(facts.st_mode & 0o777 == 0o700)
+  }
+
+  @Test(arguments: 1...20 as ClosedRange<UInt64>)
+  func `a replaced file and its new directories survive a power failure`(seed: UInt64) throws {
+    let disk = MemoryDisk()
+    let file = ClusterFile(directory: "/data/proxy/sources", name: "record")
+    for content in ["old", "new"] { try file.replace(with: content.bytes, on: disk) }
+    var random = SeededRandom(seed: seed)
+    #expect(disk.afterPowerCut(&random).bytes(of: file.path) == "new".bytes)
   }
 
   @Test func `two writers of one file do not disturb each other`() throws {
