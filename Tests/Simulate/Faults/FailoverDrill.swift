@@ -6,8 +6,10 @@ import EtcdWire
 /// Two failures in a row, in a cluster that has no other fault. After an election has delayed many reads, a proxy must still move lease
 /// renewals away from a follower that freezes or loses its peers.
 struct FailoverDrill {
-  /// A lease of three seconds is renewed with two seconds left.
-  private static let renewalTime: TimeSpan = .seconds(1)
+  /// A lease of three seconds is renewed with two seconds left. The next member may be two round trips between zones away.
+  private static var renewalTime: TimeSpan {
+    .seconds(1) + (world.plan.hasZones ? fabric.zoneDelay * 4 : .zero)
+  }
 
   private let caller: Caller = Caller("the failover drill", user: "root")
 

@@ -32,7 +32,9 @@ package struct EndpointPace {
 
   func limit(for reply: ExpectedReply) -> TimeSpan {
     let times: ResponseTimes = reply == .write ? writes : reads
-    return times.mean == nil ? challenges.limit : times.limit
+    let limit: TimeSpan = times.mean == nil ? challenges.limit : times.limit
+    // A renewal moves only when the `ReadTest` that it starts is overdue too. A short lease cannot wait for a high limit twice.
+    return reply == .renewal ? min(limit, Limits.Lateness.lastingStall) : limit
   }
 
   mutating func answered(_ reply: ExpectedReply, sentAt: Instant, at now: Instant) {

@@ -116,6 +116,14 @@ import Testing
     #expect(pace.limit(for: .renewal) < .milliseconds(60))
   }
 
+  @Test func `a renewal at a distant member does not wait for the limit of reads`() {
+    var pace = EndpointPace()
+    for _ in 0..<50 { pace.answered(.read, sentAt: at(0), at: at(220)) }
+    pace.answered(.read, sentAt: at(1_000), at: at(2_500))
+    #expect(pace.limit(for: .read) > .milliseconds(500))
+    #expect(pace.limit(for: .renewal) == .milliseconds(250))
+  }
+
   @Test func `an estimate without new responses returns to the round-trip time`() {
     var pace = EndpointPace()
     pace.challengeAnswered(sentAt: at(0), at: at(1))
