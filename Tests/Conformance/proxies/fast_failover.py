@@ -177,6 +177,11 @@ def short_pause(cluster, kind):
         score.equal(f"{kind}: a short pause breaks no watch", watcher.breaks, [])
 
 
+def start_proxy_for(cluster, kind, member):
+    """Without a weight, a few slow probes on a busy machine can make the member seem distant, and then it gets no requests."""
+    return cluster.start_proxy(kind, ["--proxy-endpoint-weights", member.advertised_url.split("://")[1] + "=1000"])
+
+
 def open_v2_watch(proxy, path, member):
     """The response, up to its headers, of a watch that this member serves."""
     others = []
@@ -213,7 +218,8 @@ def upgrading(proxy):
 
 def v2_watches(cluster, kind):
     for how in ("undisturbed", *SIGNALS, "upgraded"):
-        proxy, victim, leader, path = cluster.start_proxy(kind), follower(cluster), cluster.leader(), "/v2/keys/" + how
+        victim, leader, path = follower(cluster), cluster.leader(), "/v2/keys/" + how
+        proxy = start_proxy_for(cluster, kind, victim)
         index = json.loads(ask(leader.client, "PUT", path + "?value=old").body)["node"]["modifiedIndex"]
         cluster.catch_up()
         queries = {"long poll": "", "long poll with waitIndex": f"&waitIndex={index + 1}", "stream": "&stream=true"}
@@ -233,7 +239,8 @@ def v2_watches(cluster, kind):
 def upgrades(cluster, kind):
     """A probe that is under way changes the order in which a proxy is taken apart, so this takes many rounds."""
     for _ in range(60):
-        proxy, member = cluster.start_proxy(kind), follower(cluster)
+        member = follower(cluster)
+        proxy = start_proxy_for(cluster, kind, member)
         with ThreadPoolExecutor() as pool:
             outcomes = [pool.submit(v2_outcome, open_v2_watch(proxy, "/v2/keys/x?wait=true", member), False) for _ in range(3)]
             with upgrading(proxy):

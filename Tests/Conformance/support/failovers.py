@@ -98,9 +98,9 @@ class Deployment(Cluster):
         if self.has_users:
             self.metadata = [("token", self.members[0].call("Auth/Authenticate", name="root", password="secret").token)]
 
-    def start_proxy(self, kind):
+    def start_proxy(self, kind, flags=()):
         self.authenticate()
-        self.proxies.append(Proxy(self, kind))
+        self.proxies.append(Proxy(self, kind, flags))
         return self.proxies[-1]
 
     def assign(self, member, role):
@@ -124,7 +124,7 @@ class Deployment(Cluster):
 class Proxy(FrontProcess):
     """`kind` is "grpc", "http", or "share" for the HTTP proxy with `--proxy-share`."""
 
-    def __init__(self, cluster, kind):
+    def __init__(self, cluster, kind, flags):
         self.cluster, self.kind, self.port = cluster, kind, free_port()
         if kind == "grpc":
             words = ["grpc-proxy", "start", "--listen-addr", self.endpoint, "--advertise-client-url", self.endpoint,
@@ -133,7 +133,7 @@ class Proxy(FrontProcess):
         else:
             words = ["--proxy=on", "--initial-cluster", cluster.initial, "--listen-client-urls", f"{cluster.peer_scheme}://{self.endpoint}", *cluster.flags]
             words += ["--proxy-share"] if kind == "share" else []
-        super().__init__([*cluster.launcher, cluster.binary, *words, "--data-dir", scratch("proxy")], self.port)
+        super().__init__([*cluster.launcher, cluster.binary, *words, *flags, "--data-dir", scratch("proxy")], self.port)
         with contextlib.closing(self.client()) as client:
             assert until(lambda: client.attempt("KV/Range", key=b"k", metadata=cluster.metadata)[0] == "ok"), self.tail()
 
