@@ -56,9 +56,9 @@ struct Ending {
     for host in world.listedMembers { host.start() }
     for proxy in world.proxies { proxy.restartIfOutdated() }
     guard let leader = world.leader else { return "there is no leader" }
-    if !truth.state.fullMembers.isEmpty { MaintenanceOperator.reclaimSpace(with: caller, at: leader) }
-
     for host in voters + world.proxies {
+      // The clients may fill a small quota sooner than all endpoints can be probed.
+      if !truth.state.fullMembers.isEmpty { MaintenanceOperator.reclaimSpace(with: caller, at: leader) }
       if let problem = Probe(caller, at: host).problem() { return problem }
     }
     return nil
