@@ -69,6 +69,42 @@ import Testing
     #expect(setup.shows("watchers_coalescing_total 1"))
   }
 
+  @Test func `shared watches are confirmed in the order of their requests, and lose no event meanwhile`() throws
+  {
+    let setup = GRPCProxies()
+    defer { withExtendedLifetime(setup) {} }
+    let member = try LeasingMember(setup.loop, "http://10.0.0.1:2379")
+    setup.serve(flush: member.flush, close: member.close)
+    let client = try setup.start(["--endpoints", "10.0.0.1:2379"])
+    var replies: [WatchResponse] = []
+    let watch = client.open(
+      EtcdRPC.watch, onMessage: { if let reply = try? WatchResponse(decoding: $0) { replies.append(reply) } },
+      onEnd: { _ in })
+    func create(_ id: Int64) {
+      watch.send(
+        WatchRequest(requestUnion: .createRequest(WatchCreateRequest(key: "k\(id)".bytes, watchID: id))))
+    }
+    func expectEvent(on id: Int64) throws {
+      member.put("k\(id)", "v")
+      try #require(run(setup.loop) { replies.contains { $0.watchID == id && !$0.events.isEmpty } })
+    }
+    create(1)
+    try #require(run(setup.loop) { replies.count == 1 })
+
+    var isThirdCreated = false
+    member.heldKey = "k2".bytes
+    member.onWatch = { isThirdCreated = true }
+    create(2)
+    create(3)
+    try #require(run(setup.loop) { isThirdCreated })
+    member.put("k3", "v")
+    try expectEvent(on: 1)
+    member.createHeldWatch()
+    try #require(run(setup.loop) { replies.count == 5 })
+    #expect(replies.map(\.watchID) == [1, 1, 2, 3, 3])
+    #expect(replies.map(\.events.count) == [0, 1, 0, 0, 1])
+  }
+
   /// Replies of a proxy with these flags to `PUT` and `GET` of a v2 key, and to `GET /health`.
   private func replies(_ flags: [String]) throws -> [String] {
     let setup = GRPCProxies()

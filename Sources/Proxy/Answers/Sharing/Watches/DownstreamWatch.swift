@@ -43,8 +43,10 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   /// The memory of the watches and of the queued requests. No flow-control window bounds it, least of all with compression.
   private var heldBytes: Int = 0
   private var isPumping = false
-  /// Watches that no member has confirmed yet. Members confirm in order, so several may be under way.
-  private var unconfirmed = 0
+  /// Watches whose requests have no reply yet, oldest first.
+  private var unconfirmed: ArraySlice<WatchTable.WatcherID> = []
+  /// Replies that wait for those of older watches. Watches move between groups and streams, so the hub confirms them in any order.
+  private var early: [WatchTable.WatcherID: (created: ResponseHeader?, ended: WatchResponse?)] = [:]
   /// The memory of the request for which a member is checking the client's permission; nil while none is.
   private var checkedBytes: Int?
   private var checkTimer: Timer?
@@ -74,7 +76,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   func receive(_ message: ByteSpan, for call: ProxyCall) throws(RPCStatus) {
     let request = try message.decoded(WatchRequest.self)
     guard queue.count - queueHead < Limits.GRPCProxy.watchesPerStream else { return fail(.tooManyRequests) }
-    assert(isOver || unconfirmed >= 0 && (heldBytes == 0) == (queue.isEmpty && watches.isEmpty))
+    assert(isOver || (heldBytes == 0) == (queue.isEmpty && watches.isEmpty))
     queue.append(request)
     heldBytes += request.heldBytes
     processQueue()
@@ -108,7 +110,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
       if create.key.isEmpty { create.key = [0] }
       return begin(create)
     }
-    guard unconfirmed == 0 else { return false }
+    guard unconfirmed.isEmpty else { return false }
     switch request.requestUnion {
     case .cancelRequest(let cancel)?: self.cancel(cancel.watchID)
     case .progressRequest?:
@@ -133,11 +135,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     let isTooMany = watches.count >= Limits.GRPCProxy.watchesPerStream
     let isJoin = hub.isJoin(range, start: create.startRevision)
     // A reply of the proxy's own must not overtake one that a member still owes.
-    if unconfirmed > 0,
-      isTaken || isTooMany || isJoin || range.source != .any || hub.hasOwnStream(clientID, besides: range)
-    {
-      return false
-    }
+    if !unconfirmed.isEmpty, isTaken || isTooMany || isJoin { return false }
     if isTaken {
       refuse("mvcc: duplicate watch ID provided on the WatchStream")
     } else if isTooMany {
@@ -208,7 +206,6 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   }
 
   private func watch(_ create: WatchCreateRequest, _ range: WatchTable.Range, now: Int64 = 0) {
-    unconfirmed += 1
     let id = create.watchID == 0 ? nil : create.watchID
     let watch = Watch(
       id: id, knownRevision: create.startRevision == hub.revisionOfNow + 1 ? hub.revisionOfNow : 0,
@@ -222,6 +219,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
       watcher in
       if let id { ids[id] = watcher }
       watches[watcher] = watch
+      unconfirmed.append(watcher)
     }
   }
 
@@ -286,7 +284,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   func historyChanged() {
     reportedRevision = 0
     // Watches that are not confirmed yet have shown nothing. Their client sends them again on a new stream.
-    let hasUnconfirmed: Bool = unconfirmed > 0 || checkedBytes != nil
+    let hasUnconfirmed: Bool = !unconfirmed.isEmpty || checkedBytes != nil
     for watcher in watches.keys.sorted() where hub.table.wasCreated(watcher) {
       hub.cancel(watcher)
       let reply = WatchResponse(
@@ -310,6 +308,35 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   // MARK: Events of the hub
 
   func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
+    guard watches[id] != nil else { return }
+    early[id] = (header, nil)
+    id == unconfirmed.first ? replyInOrder() : hub.pause(id)
+  }
+
+  func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
+    // The refusal is meant for anonymous clients, and this one would never repeat a canceled watch.
+    if pass != nil, reply.compactRevision == 0 { return fail(Self.needsMember) }
+    guard watches[id] != nil else { return }
+    guard !wasCreated || early[id] != nil else { return sendEnd(of: id, reply, wasCreated: true) }
+    early[id, default: (nil, nil)].ended = reply
+    replyInOrder()
+  }
+
+  private func replyInOrder() {
+    while let id = unconfirmed.first, let reply = early.removeValue(forKey: id) {
+      if let header = reply.created { sendCreation(of: id, header) }
+      if let end = reply.ended {
+        sendEnd(of: id, end, wasCreated: reply.created != nil)
+      } else {
+        hub.resume(id)
+      }
+      unconfirmed.removeFirst()
+    }
+    if unconfirmed.isEmpty { unconfirmed = [] }
+    processQueue()
+  }
+
+  private func sendCreation(of id: WatchTable.WatcherID, _ header: ResponseHeader) {
     guard let watch = watches[id] else { return }
     let watchID = watch.id ?? nextFreeID()
     watches[id]?.id = watchID
@@ -317,25 +344,14 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     var reply: WatchResponse = WatchResponse(header: header, watchID: watchID, created: true)
     reply.header?.revision = watch.chosenRevision ?? max(header.revision, watch.knownRevision)
     send(reply)
-    confirmed()
   }
 
-  private func confirmed() {
-    unconfirmed -= 1
-    processQueue()
-  }
-
-  func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
-    // The refusal is meant for anonymous clients, and this one would never repeat a canceled watch.
-    if pass != nil, reply.compactRevision == 0 { return fail(Self.needsMember) }
+  private func sendEnd(of id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
     guard let watch = watches.removeValue(forKey: id) else { return }
     heldBytes -= watch.bytes
     defer { noteHeldBytes() }
     if let watchID = watch.id { ids[watchID] = nil }
-    guard wasCreated, let watchID = watch.id else {
-      refuse(reply.cancelReason)
-      return confirmed()
-    }
+    guard wasCreated, let watchID = watch.id else { return refuse(reply.cancelReason) }
     send(
       WatchResponse(
         header: reply.header ?? hub.header, watchID: watchID, canceled: true,

@@ -76,13 +76,6 @@ package final class SharedWatches: AnswerSource {
     return stream
   }
 
-  /// Replies on different streams come in any order.
-  func hasOwnStream(_ client: WatchTable.ClientID, besides range: WatchTable.Range) -> Bool {
-    var range = range
-    range.source = .own(client)
-    return streams[SharedWatchStream.Key(range)] != nil
-  }
-
   // MARK: Clients
 
   package var traceName: String? { "shared_watch" }

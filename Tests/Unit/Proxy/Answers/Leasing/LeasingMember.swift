@@ -20,6 +20,9 @@ final class LeasingMember: ExchangeHandler {
   var txnOperations = Limits.Leasing.txnOperations
   /// Called once, before the next watch is confirmed.
   var onWatch: (() -> Void)?
+  /// A watch of this key is created only by `createHeldWatch`.
+  var heldKey: Bytes?
+  private var held: (exchange: Exchange, request: WatchRequest)?
   /// Answers a call with this status instead of serving it; nil for calls that it serves.
   var refusal: (_ path: String, _ message: Bytes) -> RPCStatus? = { _, _ in nil }
   private let server: HTTPServer
@@ -49,6 +52,11 @@ final class LeasingMember: ExchangeHandler {
   func expire(_ lease: Int64) {
     leases.removeAll { $0 == lease }
     store.expire(lease)
+  }
+
+  func createHeldWatch() {
+    heldKey = nil
+    if let (exchange, request) = held.take() { watch(exchange, request) }
   }
 
   func cancelWatches() {
@@ -123,6 +131,10 @@ final class LeasingMember: ExchangeHandler {
       watches.removeAll { $0.exchange === exchange && $0.request.watchID == cancel.watchID }
     }
     guard case .createRequest(var create)? = request.requestUnion else { return }
+    guard create.key != heldKey else {
+      held = (exchange, request)
+      return
+    }
     if create.startRevision == 0 { create.startRevision = store.revision + 1 }
     watches.append((exchange, create))
     onWatch.take()?()
