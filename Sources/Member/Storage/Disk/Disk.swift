@@ -124,8 +124,12 @@ extension Disk {
       guard error.code == EEXIST, try exists(path) else { throw error }
       isNew = false
     }
-    try syncDirectory(parent)
+    try syncDirectoryIfPossible(parent)
     return isNew
+  }
+
+  package func syncDirectoryIfPossible(_ path: String) throws(DiskError) {
+    do throws(DiskError) { try syncDirectory(path) } catch { if !error.preventsSync { throw error } }
   }
 
   package func contents(of path: String) throws(DiskError) -> [UInt8] {

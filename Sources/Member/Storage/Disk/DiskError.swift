@@ -21,6 +21,8 @@ package struct DiskError: Error, Equatable, Sendable, CustomStringConvertible {
 
   /// Another process holds the lock.
   package var isLocked: Bool { operation == .lock && (code == EWOULDBLOCK || code == EACCES) }
+  /// A directory may be writable but not readable, and some network file systems cannot fsync directories.
+  package var preventsSync: Bool { [EACCES, EINVAL, ENOTSUP].contains(code) }
   package var isMissing: Bool { code == ENOENT }
   package var isDeviceFault: Bool { code == EIO || code == EROFS }
   package var isNoSpace: Bool { code == ENOSPC || code == EDQUOT }

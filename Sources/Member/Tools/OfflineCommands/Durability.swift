@@ -1,7 +1,6 @@
 import EtcdCLI
 import EtcdDisk
 import EtcdPlatform
-import Glibc
 
 /// Fsyncs a file, or a directory with the files in it, and then its parent directory. Every tool calls this before it reports that it has
 /// written something, because the operator may then destroy the only other copy.
@@ -18,8 +17,7 @@ package func makeDurable(_ path: String) throws(Failure) {
         defer { file.close() }
         try file.sync()
       } catch {
-        // A directory may be writable but not readable, and some network file systems cannot fsync directories.
-        guard [EACCES, EINVAL, ENOTSUP].contains(error.code) else { throw error }
+        guard error.preventsSync else { throw error }
         Output.errorLine("Warning: \(path) may not survive a power failure until you run `sync`: \(error)")
       }
     }

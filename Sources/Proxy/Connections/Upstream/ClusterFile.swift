@@ -25,8 +25,7 @@ package struct ClusterFile: Sendable {
 
   private func makeDirectory(on disk: any Disk) throws(ProxyFailure) {
     do throws(DiskError) { try disk.makeDirectories(directory) } catch {
-      // The fsync fails in a parent that this process can write but not read.
-      if (try? disk.status(of: directory))?.isDirectory != true { throw failure("mkdir", error.path, error) }
+      throw failure(error.operation == .fsync ? "fsync" : "mkdir", error.path, error)
     }
   }
 
@@ -81,7 +80,7 @@ package struct ClusterFile: Sendable {
     try write(content, to: beside, on: disk)
     do throws(DiskError) {
       try disk.rename(beside, to: path)
-      try disk.syncDirectory(directory)
+      try disk.syncDirectoryIfPossible(directory)
     } catch { throw failure(error.operation.rawValue, path, error) }
   }
 
