@@ -33,8 +33,10 @@ package struct EndpointPace {
   func limit(for reply: ExpectedReply) -> TimeSpan {
     let times: ResponseTimes = reply == .write ? writes : reads
     let limit: TimeSpan = times.mean == nil ? challenges.limit : times.limit
+    guard reply == .renewal else { return limit }
     // A renewal moves only when the `ReadTest` that it starts is overdue too. A short lease cannot wait for a high limit twice.
-    return reply == .renewal ? min(limit, Limits.Lateness.lastingStall) : limit
+    let distance: TimeSpan = (fastestChallenge ?? .zero) * 2 + Limits.Lateness.margin
+    return min(limit, max(distance, Limits.Lateness.lastingStall))
   }
 
   mutating func answered(_ reply: ExpectedReply, sentAt: Instant, at now: Instant) {

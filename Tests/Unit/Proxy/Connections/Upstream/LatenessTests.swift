@@ -124,6 +124,13 @@ import Testing
     #expect(pace.limit(for: .renewal) == .milliseconds(250))
   }
 
+  @Test func `a renewal is not overdue because of the distance alone`() {
+    var pace = EndpointPace()
+    pace.challengeAnswered(sentAt: at(0), at: at(320))
+    for _ in 0..<50 { pace.answered(.renewal, sentAt: at(0), at: at(640)) }
+    #expect(pace.limit(for: .renewal) > .milliseconds(640))
+  }
+
   @Test func `an estimate without new responses returns to the round-trip time`() {
     var pace = EndpointPace()
     pace.challengeAnswered(sentAt: at(0), at: at(1))
