@@ -69,8 +69,7 @@ import Testing
     #expect(setup.shows("watchers_coalescing_total 1"))
   }
 
-  @Test func `shared watches are confirmed in the order of their requests, and lose no event meanwhile`() throws
-  {
+  @Test func `shared watches are confirmed in the order of their requests`() throws {
     let setup = GRPCProxies()
     defer { withExtendedLifetime(setup) {} }
     let member = try LeasingMember(setup.loop, "http://10.0.0.1:2379")
@@ -97,10 +96,12 @@ import Testing
     create(2)
     create(3)
     try #require(run(setup.loop) { isThirdCreated })
+    // The third watch starts when it is confirmed, so this write precedes it.
     member.put("k3", "v")
     try expectEvent(on: 1)
     member.createHeldWatch()
-    try #require(run(setup.loop) { replies.count == 5 })
+    try #require(run(setup.loop) { replies.count == 4 })
+    try expectEvent(on: 3)
     #expect(replies.map(\.watchID) == [1, 1, 2, 3, 3])
     #expect(replies.map(\.events.count) == [0, 1, 0, 0, 1])
   }

@@ -27,6 +27,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     let wantsFragments: Bool
     /// What the watch adds to `heldBytes`.
     let bytes: Int
+    /// The reason of a refusal that waits for the replies to older watches.
+    var refusal: String?
   }
 
   let clientID: Int
@@ -43,10 +45,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   /// The memory of the watches and of the queued requests. No flow-control window bounds it, least of all with compression.
   private var heldBytes: Int = 0
   private var isPumping = false
-  /// Watches whose requests have no reply yet, oldest first.
+  /// Watches whose requests have no reply yet, oldest first. Members confirm in order, so several may be under way.
   private var unconfirmed: ArraySlice<WatchTable.WatcherID> = []
-  /// Replies that wait for those of older watches. Watches move between groups and streams, so the hub confirms them in any order.
-  private var early: [WatchTable.WatcherID: (created: ResponseHeader?, ended: WatchResponse?)] = [:]
   /// The memory of the request for which a member is checking the client's permission; nil while none is.
   private var checkedBytes: Int?
   private var checkTimer: Timer?
@@ -135,7 +135,11 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     let isTooMany = watches.count >= Limits.GRPCProxy.watchesPerStream
     let isJoin = hub.isJoin(range, start: create.startRevision)
     // A reply of the proxy's own must not overtake one that a member still owes.
-    if !unconfirmed.isEmpty, isTaken || isTooMany || isJoin { return false }
+    if !unconfirmed.isEmpty,
+      isTaken || isTooMany || isJoin || range.source != .any || hub.hasOwnStream(clientID, besides: range)
+    {
+      return false
+    }
     if isTaken {
       refuse("mvcc: duplicate watch ID provided on the WatchStream")
     } else if isTooMany {
@@ -308,50 +312,50 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   // MARK: Events of the hub
 
   func watchCreated(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
-    guard watches[id] != nil else { return }
-    early[id] = (header, nil)
-    id == unconfirmed.first ? replyInOrder() : hub.pause(id)
-  }
-
-  func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
-    // The refusal is meant for anonymous clients, and this one would never repeat a canceled watch.
-    if pass != nil, reply.compactRevision == 0 { return fail(Self.needsMember) }
-    guard watches[id] != nil else { return }
-    guard !wasCreated || early[id] != nil else { return sendEnd(of: id, reply, wasCreated: true) }
-    early[id, default: (nil, nil)].ended = reply
-    replyInOrder()
-  }
-
-  private func replyInOrder() {
-    while let id = unconfirmed.first, let reply = early.removeValue(forKey: id) {
-      if let header = reply.created { sendCreation(of: id, header) }
-      if let end = reply.ended {
-        sendEnd(of: id, end, wasCreated: reply.created != nil)
-      } else {
-        hub.resume(id)
-      }
-      unconfirmed.removeFirst()
-    }
-    if unconfirmed.isEmpty { unconfirmed = [] }
-    processQueue()
-  }
-
-  private func sendCreation(of id: WatchTable.WatcherID, _ header: ResponseHeader) {
     guard let watch = watches[id] else { return }
+    // An older watch has moved to another group or stream before it was confirmed.
+    guard id == unconfirmed.first else { return hub.withdraw(id) }
     let watchID = watch.id ?? nextFreeID()
     watches[id]?.id = watchID
     ids[watchID] = id
     var reply: WatchResponse = WatchResponse(header: header, watchID: watchID, created: true)
     reply.header?.revision = watch.chosenRevision ?? max(header.revision, watch.knownRevision)
     send(reply)
+    confirmed()
   }
 
-  private func sendEnd(of id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
+  /// The oldest request has its reply, so it is the turn of the next one.
+  private func confirmed() {
+    unconfirmed.removeFirst()
+    while let id = unconfirmed.first, let reason = watches[id]?.refusal {
+      remove(id)
+      refuse(reason)
+      unconfirmed.removeFirst()
+    }
+    if let id = unconfirmed.first { hub.resume(id) } else { unconfirmed = [] }
+    processQueue()
+  }
+
+  private func remove(_ id: WatchTable.WatcherID) {
     guard let watch = watches.removeValue(forKey: id) else { return }
     heldBytes -= watch.bytes
-    defer { noteHeldBytes() }
     if let watchID = watch.id { ids[watchID] = nil }
-    guard wasCreated, let watchID = watch.id else { return refuse(reply.cancelReason) }
+  }
+
+  func watchEnded(_ id: WatchTable.WatcherID, _ reply: WatchResponse, wasCreated: Bool) {
+    // The refusal is meant for anonymous clients, and this one would never repeat a canceled watch.
+    if pass != nil, reply.compactRevision == 0 { return fail(Self.needsMember) }
+    guard let watch = watches[id] else { return }
+    guard wasCreated || id == unconfirmed.first else {
+      watches[id]?.refusal = reply.cancelReason
+      return
+    }
+    remove(id)
+    defer { noteHeldBytes() }
+    guard wasCreated, let watchID = watch.id else {
+      refuse(reply.cancelReason)
+      return confirmed()
+    }
     send(
       WatchResponse(
         header: reply.header ?? hub.header, watchID: watchID, canceled: true,

@@ -76,6 +76,13 @@ package final class SharedWatches: AnswerSource {
     return stream
   }
 
+  /// Replies on different streams come in any order.
+  func hasOwnStream(_ client: WatchTable.ClientID, besides range: WatchTable.Range) -> Bool {
+    var range = range
+    range.source = .own(client)
+    return streams[SharedWatchStream.Key(range)] != nil
+  }
+
   // MARK: Clients
 
   package var traceName: String? { "shared_watch" }
@@ -174,6 +181,7 @@ package final class SharedWatches: AnswerSource {
   }
 
   func pause(_ id: WatchTable.WatcherID) { perform(table.pause(id)) }
+  func withdraw(_ id: WatchTable.WatcherID) { perform(table.withdraw(id)) }
   func resume(_ id: WatchTable.WatcherID) { perform(table.resume(id)) }
 
   // MARK: The history

@@ -56,6 +56,7 @@ package struct WatchTable {
     var selection: SharedEvents.Selection
     /// If it starts now, it gets no event up to this revision.
     var now: Int64
+    let startsNow: Bool
   }
   private struct Group {
     var range: Range
@@ -120,7 +121,8 @@ package struct WatchTable {
   ) -> (WatcherID, [Effect]) {
     lastWatcher += 1
     watchers[lastWatcher] = Watcher(
-      range: range, next: start, wantsProgress: wantsProgress, selection: selection, now: now)
+      range: range, next: start, wantsProgress: wantsProgress, selection: selection, now: now,
+      startsNow: start == 0)
     return (lastWatcher, place(lastWatcher))
   }
 
@@ -188,6 +190,14 @@ package struct WatchTable {
   mutating func pause(_ id: WatcherID) -> [Effect] {
     guard watchers[id]?.wasCreated == true else { return [] }
     return leave(id)
+  }
+
+  /// The client cannot be told yet that the watcher is created. It is created and confirmed again when it resumes.
+  mutating func withdraw(_ id: WatcherID) -> [Effect] {
+    let effects: [Effect] = leave(id)
+    watchers[id]?.wasCreated = false
+    if watchers[id]?.startsNow == true { watchers[id]?.next = 0 }
+    return effects
   }
 
   /// The client reads again.
