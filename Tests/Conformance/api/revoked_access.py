@@ -271,14 +271,14 @@ def lagging_follower(score: Score) -> None:
     def ask(client: Client, token: str) -> grpc.Future:
         return client.channel.unary_unary("/etcdserverpb.KV/Range").future(b"\x0a\x01a", timeout=60, metadata=[("token", token)])
 
-    # A token that names a future entry stands for one from a member that is ahead.
     flood, honest = Client(follower.endpoint), Client(follower.endpoint)
+    os.kill(follower.process.pid, signal.SIGSTOP)
+    token: str = admin.add("v")[0][1]
     forged: list[grpc.Future] = [ask(flood, "forged.99999999") for _ in range(1001)]
-    assert until(lambda: any(call.done() for call in forged))
-    early: grpc.Future = ask(honest, "early.1000")
-    # Calls of one connection arrive in order, so the reply to this one shows that the member has seen the other.
-    honest.attempt("KV/Range", key=b"a")
-    score.check("a request with a new token waits, although another client has filled the queue", not early.done())
+    early: grpc.Future = ask(honest, token)
+    os.kill(follower.process.pid, signal.SIGCONT)
+    score.equal("a new token is accepted, although another client floods the member with forged ones", early.code(), grpc.StatusCode.OK)
+    score.equal("tokens that name a future entry are refused", {call.code() for call in forged}, {grpc.StatusCode.UNAUTHENTICATED})
     flood.close()
     honest.close()
 

@@ -102,7 +102,7 @@ def compose(score):
             host.start()
         for host in await_voters(fleet.hosts):
             score.check("the health check passes", until(lambda: is_healthy(host)))
-        assert until(lambda: proxy.get("/health")[0] == 200, PATIENCE_SECONDS)
+        assert until(lambda: proxy.get("/health", headers={"Host": "proxy:2379"})[0] == 200, PATIENCE_SECONDS)
         proxy.must("put", fleet.hosts[0].name, "")
     score.equal("one cluster has both writes", len(proxy.must("get", "", "--prefix").split()), 2)
     enable_authentication(proxy)

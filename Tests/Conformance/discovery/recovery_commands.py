@@ -289,6 +289,7 @@ def snapshot(score):
     for name in ("upload.part", "member.part"):
         (b.volume / name).mkdir()
     b.start()
+    b.await_text("restore")
     a.must("cluster", "restore", str(file), "--confirm", KEY)
     score.equal("a member whose own restore was interrupted joins the restored one", value(await_voters(hosts)[1]), "saved")
     score.check("the revision is bumped", revision(b) > 10 ** 9)

@@ -92,11 +92,11 @@ class Host:
         shutil.rmtree(self.volume)
         self.volume.mkdir(0o700)
 
-    def get(self, path, port=2379):
+    def get(self, path, port=2379, headers=None):
         """The status and the body. The status is 0 if the connection failed."""
         try:
             with contextlib.closing(http.client.HTTPConnection(self.address, port, timeout=10)) as connection:
-                connection.request("GET", path)
+                connection.request("GET", path, headers=headers or {})
                 reply = connection.getresponse()
                 return reply.status, reply.read().decode()
         except (OSError, http.client.HTTPException) as error:

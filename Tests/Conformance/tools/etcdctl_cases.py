@@ -224,7 +224,7 @@ PAGES = [
 SINCE_35 = ["member list --hex -w json"]
 
 EXTRA_HELP = [
-    r"^\t(auth )?apply\b", r"^\ttenant list\b",
+    r"^\t(auth )?apply\b", r"^\t(tenant list|register|follow)\b",
     r"--(max-(request|recv)-bytes|auth-jwt-token|encryption-key-file|initial-memory-map-size)=", r"--(allow-unencrypted|salvage|stream|witness|yes)\[", r"^\s+--consistency=",
     r"--(count-only|(min|max)-(create|mod)-rev|progress-notify|range|bump-revision|mark-compacted|dest-user|dest-password|max-txn-ops|from|at|revision|s3-[a-z-]+)\b",
     r"--rev=0\s+Specify the kv revision to start to mirror", r"^\t(backup (list|verify)|cluster (init|resize|status|recover|restore|rejoin|set-aside)|member replace|doctor|undelete|events|space|downgrade|replace|(member )?can-stop)\b", r"^\t(auth )?status\s+Returns authentication status", r"^\tcompletion ",
