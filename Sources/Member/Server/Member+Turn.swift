@@ -142,7 +142,8 @@ extension Member {
     changeLog.changed(change, record)
     if id != driver.id { return peers.changed(id, record) }
     // Waits an election timeout before the end: the others must learn of the removal, from this member if it leads.
-    if change.type == .removeNode {
+    // A single remaining voter needs this member's vote until it has applied the removal too, which it then reports.
+    if change.type == .removeNode, driver.replica.confState.voters.count > 1 {
       housekeeping.once(after: settings.electionTimeout) { [unowned self] in stop(.removed) }
     }
   }

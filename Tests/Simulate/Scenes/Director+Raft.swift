@@ -84,10 +84,17 @@ extension Director {
       added.start()
       return sleep(.seconds(5))
     }
+    let before = other.replica?.node.log.committed ?? .max
+    let isEarly = chance.oneIn(2)
+    first.machine.drive.slowness = chance.among(1, 20)
+    defer { first.machine.drive.slowness = 1 }
     client(at: first) {
       _ = $0.insist("Cluster/MemberRemove", MemberRemoveRequest(id: id), attempts: 1) as MemberRemoveResponse?
     }
-    try until { other.isRetired }
-    first.kill(losesPower: true, downFor: .milliseconds(300))
+    try until {
+      other.lines.contains { $0.contains("permanently removed") }
+        || isEarly && other.replica?.node.log.committed ?? 0 > before
+    }
+    first.kill(losesPower: true, downFor: isEarly ? .seconds(3) : .milliseconds(300))
   }
 }

@@ -13,7 +13,7 @@ enum Scene: CaseIterable {
   case frozenLeader
   /// The leader is cut off while a follower waits for its read index. The next leader must be asked at once.
   case lostReadIndex
-  /// One of two members is removed. The other one loses power before its next write to the WAL.
+  /// One of two members is removed. The other one loses power as soon as that member knows it.
   case lastVoter
   /// A member loses power when it has saved a snapshot and deleted the WAL before it.
   case savedSnapshot

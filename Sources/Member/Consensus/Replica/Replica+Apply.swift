@@ -25,6 +25,7 @@ extension Replica {
   /// Applies the next committed entry; nil when all are applied, or the next one waits for the disk. The owner replies to `caller`.
   package func applyNext(now: Instant) -> AppliedEntry? {
     if stateMachine.store.isCold, waitsForDisk(now: now) { return nil }
+    if applying.entries.first?.type == .confChange, waitsForSync(now: now) { return nil }
     guard let entry = applying.entries.popFirst() else { return nil }
     history.committed(entry)
     let formerVersion = stateMachine.membership.version
@@ -73,6 +74,20 @@ extension Replica {
     if stateMachine.store.isDeleting { return !stateMachine.store.isDeletionWaitingForDisk }
     for work in exchange(&waiters.nextCommit, with: []) { whenDurable(work) }
     return false
+  }
+
+  /// When one of two voters is removed, it stops as soon as the other has applied that. The other cannot form the old quorum alone, so
+  /// it must not forget the commit in a power cut.
+  private func waitsForSync(now: Instant) -> Bool {
+    guard let entry = applying.entries.first, entry.index > writes.awaitedCommit, confState.voters.count == 2,
+      let change = MemberChange(entry), confState.voters.contains(where: change.removes)
+    else { return false }
+    syncState()
+    writes.awaitedCommit = node.log.committed
+    writes.awaitedTasks = writes.underWay
+    pauseApplying(now: now)
+    node.holdsCommitted = true
+    return true
   }
 
   private func changeMembers(_ verdict: CheckedConfigChange) {

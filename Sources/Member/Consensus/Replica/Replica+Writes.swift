@@ -18,6 +18,9 @@ struct PendingWrites {
   var deferredBatch: UInt64?
   /// The newest batch that Raft gave out.
   var lastBatch: UInt64 = 0
+  /// A commit index that must be durable before more entries are applied, and the write tasks that are left until it is.
+  var awaitedCommit: UInt64 = 0
+  var awaitedTasks: Int?
   /// A received snapshot that is being written, with its batch.
   var arriving: (snapshot: RaftSnapshot, batch: UInt64)?
 }
@@ -71,6 +74,10 @@ extension Replica {
   package func written(through batch: UInt64, taskCount: Int, byteCount: Int) {
     snapshots.logBytes += byteCount
     writes.underWay -= taskCount
+    if let left = writes.awaitedTasks {
+      writes.awaitedTasks = left > taskCount ? left - taskCount : nil
+      node.holdsCommitted = left > taskCount
+    }
     diskProgressed()
     fitness.walTerm = node.term
     node.stable(through: batch)
