@@ -178,8 +178,11 @@ extension Mirror {
     if status == .compacted {
       reads.failedAsCompacted()
     } else {
-      // A refusal comes from a cluster that is there.
-      isClusterAway = ![.permissionDenied, .unauthenticated, .invalidArgument].contains(status.code)
+      // A refusal comes from a cluster that is there, and so does a reply that is too large for a proxy in between.
+      let isTooLarge: Bool =
+        status.code == .resourceExhausted && status.message.hasPrefix("grpc: received message")
+      isClusterAway =
+        !isTooLarge && ![.permissionDenied, .unauthenticated, .invalidArgument].contains(status.code)
       failConfirmation(now: now)
     }
   }

@@ -47,6 +47,15 @@ import Testing
     #expect(!cluster.mirror.isFollowing(now: cluster.now))
   }
 
+  @Test(arguments: [(RPCStatus.noLeader, true), (.messageTooLarge(3_000, limit: 2_000), false)])
+  func `a reply that is too large is no outage`(status: RPCStatus, isOutage: Bool) {
+    let cluster = MirroredStore()
+    pass(1, in: cluster)
+    cluster.refusal = status
+    pass(6, in: cluster)
+    #expect(cluster.mirror.isClusterAway == isOutage)
+  }
+
   @Test func `a serializable read waits for a revision that the proxy has already served`() {
     let cluster = MirroredStore()
     pass(1, in: cluster)
