@@ -114,7 +114,9 @@ extension Member {
     }
     backups?.applied(entry.entry)
     if entry.entry.isCompaction { checks.applied(compaction: entry) }
-    if let verdict = entry.applied.change, verdict.isAccepted { changed(verdict.change) }
+    if let verdict = entry.applied.change, verdict.isAccepted {
+      changed(verdict.change, leavesOneVoter: entry.leavesOneVoter)
+    }
     changeLog.applied(entry.applied, entry.entry)
     recorder?.applied(entry)
     if case .failed(let status) = entry.applied.result {
@@ -136,14 +138,14 @@ extension Member {
   }
 
   /// Follows an applied change of members: updates the links, and ends this member if it was removed.
-  private func changed(_ change: ConfChange) {
+  private func changed(_ change: ConfChange, leavesOneVoter: Bool) {
     let id = MemberID(change.nodeID)
     let record = stateMachine.membership[id]
     changeLog.changed(change, record)
     if id != driver.id { return peers.changed(id, record) }
     // Waits an election timeout before the end: the others must learn of the removal, from this member if it leads.
     // A single remaining voter needs this member's vote until it has applied the removal too, which it then reports.
-    if change.type == .removeNode, driver.replica.confState.voters.count > 1 {
+    if change.type == .removeNode, !leavesOneVoter {
       housekeeping.once(after: settings.electionTimeout) { [unowned self] in stop(.removed) }
     }
   }

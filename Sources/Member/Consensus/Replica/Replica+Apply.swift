@@ -34,8 +34,11 @@ extension Replica {
     if let formerVersion, let version = stateMachine.membership.version, version < formerVersion {
       snapshots.replacesLog = true
     }
+    var leavesOneVoter: Bool = false
     if let verdict = applied.change {
+      let hadTwoVoters: Bool = confState.voters.count == 2
       changeMembers(verdict)
+      leavesOneVoter = hadTwoVoters && confState.voters.count == 1
       stateMachine.store(confState, at: entry.index)
     }
     let isFirstOfTerm = entry.term == node.term && (entry.data?.isEmpty ?? true)
@@ -47,7 +50,9 @@ extension Replica {
     if stateMachine.store.isSliceFull { pauseApplying(now: now) }
     let caller = applied.requestID == 0 ? nil : proposals.remove(applied.requestID)?.caller
     if caller != nil { probes.noteProof() }
-    return AppliedEntry(entry: entry, applied: applied, caller: caller, isFirstOfTerm: isFirstOfTerm)
+    return AppliedEntry(
+      entry: entry, applied: applied, caller: caller, isFirstOfTerm: isFirstOfTerm,
+      leavesOneVoter: leavesOneVoter)
   }
 
   /// Leaves the other committed entries to the next turn, so that messages and reads are served in between.

@@ -61,4 +61,6 @@ package struct AppliedEntry {
   package var caller: (any ReplicaCaller)?
   /// The first entry of the present leader: everything that earlier leaders committed is applied.
   package var isFirstOfTerm: Bool
+  /// The entry has removed one of two voters.
+  package var leavesOneVoter: Bool
 }
