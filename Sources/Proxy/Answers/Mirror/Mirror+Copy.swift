@@ -122,6 +122,7 @@ extension Mirror {
     (lineage.verification, lineage.mayBeMixed) = (nil, lineage.isDoubted)
     lineage.lastMatch = lineage.isDoubted ? nil : (now, lastHeader.raftTerm)
     if !lineage.isDoubted { freshSince = copy?.began }
+    lineage.assumed = nil
     copy = nil
     replaceContent(with: new)
     hub.restored(revision: store.currentRevision, compactedRevision: store.currentRevision + 1)

@@ -22,7 +22,7 @@ struct Lineage {
   /// When the copy was last loaded or verified without a shortcut. A process that has led in this term ever since still has that history.
   var lastMatch: (at: Instant, term: UInt64)?
   /// The newest confirmed revision that the copy is assumed to reflect, where progress replies cannot prove it.
-  var assumedRevision: Int64 = 0
+  var assumed: (revision: Int64, at: Instant)?
   /// See `Mirror.trustStoredCopy`.
   var trustedRevision: Int64?
 }

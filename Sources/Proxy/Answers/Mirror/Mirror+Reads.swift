@@ -61,8 +61,7 @@ extension Mirror {
     let age = age(now: now)
     let isRecent: Bool = age <= options.maxStaleness
     // A client must not see its own write disappear, unless the reply is marked.
-    if isSerializable, isRecent, isClusterAway || max(store.currentRevision, lineage.assumedRevision) >= served
-    {
+    if isSerializable, isRecent, isClusterAway || max(store.currentRevision, assumed?.revision ?? 0) >= served {
       return .now(isOld: isClusterAway)
     }
     if isClusterAway { return options.allowsDuringOutage(age: age) ? .now(isOld: true) : .passOn }
@@ -90,9 +89,10 @@ extension Mirror {
   /// Without progress replies, a watch that is open has to stand in for the proof that no change is missing.
   private var assumesDelivery: Bool {
     !knowsProgress && !missesChanges && progressReplies == .useless && !isWaitingForDisk
-      && upstream?.fetch == nil
-      && upstream?.isCreated == true
+      && options.coverage.ranges.count == 1 && upstream?.fetch == nil && upstream?.isCreated == true
   }
+  /// The assumption no longer counts once the upstream turns out to give proof.
+  var assumed: (revision: Int64, at: Instant)? { knowsProgress ? nil : lineage.assumed }
   /// The cluster has confirmed a revision that has not arrived.
   package var isBehind: Bool { reads.target.map { $0 > store.currentRevision } ?? false }
 
@@ -217,10 +217,12 @@ extension Mirror {
       reads.failed(.passOn)
     } else if let target = reads.target {
       let isReached = target <= store.currentRevision
-      if isReached || assumesDelivery {
+      if isReached || assumesDelivery { stall.caughtUp() }
+      if isReached {
         freshSince = reads.requestedAt
-        lineage.assumedRevision = target
-        stall.caughtUp()
+        lineage.assumed = nil
+      } else if assumesDelivery {
+        lineage.assumed = reads.requestedAt.map { (target, $0) }
       }
       if isReached { reads.passOn(below: store.compactRevision) }
       if isReached { reads.reached() } else if !knowsProgress, !missesChanges { reads.failed(.passOn) }

@@ -132,7 +132,7 @@ package final class Mirror {
   }
 
   /// The state is not older than this. `TimeSpan.always` if nobody knows.
-  package func age(now: Instant) -> TimeSpan { freshSince.map { now - $0 } ?? .always }
+  package func age(now: Instant) -> TimeSpan { (assumed?.at ?? freshSince).map { now - $0 } ?? .always }
 
   /// The cluster has recently confirmed that the copy is current.
   package func isFollowing(now: Instant) -> Bool {
@@ -212,6 +212,7 @@ package final class Mirror {
     effects.append(.endWatchers(because: reason))
     isContradicted = true
     freshSince = nil
+    lineage.assumed = nil
     MirrorRecord.remove(from: store.backend)
     beginCopy(now: now)
   }

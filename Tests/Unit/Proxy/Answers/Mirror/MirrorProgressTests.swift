@@ -78,4 +78,18 @@ import Testing
     pass(20, in: cluster)
     #expect(cluster.mirror.isFollowing(now: cluster.now) == (replies == .useless))
   }
+
+  @Test func `an assumption ends when the upstream turns out to give proof`() {
+    let cluster = MirroredStore([KeyRange("a".bytes, "b".bytes)])
+    cluster.mirror.progressReplies = .useless
+    cluster.run()
+    let revision = cluster.put("other")
+    pass(20, in: cluster)
+    #expect(cluster.mirror.access(to: serializable, served: revision, now: cluster.now) == .now(isOld: false))
+    cluster.mirror.progressReplies = .reliable
+    #expect(cluster.mirror.access(to: serializable, served: revision, now: cluster.now) == .passOn)
+    #expect(cluster.mirror.age(now: cluster.now) >= .seconds(20))
+    pass(2, in: cluster)
+    #expect(cluster.mirror.access(to: serializable, served: revision, now: cluster.now) == .now(isOld: false))
+  }
 }
