@@ -234,8 +234,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   }
 
   private func cancel(_ id: Int64) {
-    guard let watcher = ids.removeValue(forKey: id) else { return }
-    heldBytes -= watches.removeValue(forKey: watcher)?.bytes ?? 0
+    guard let watcher = ids[id] else { return }
+    remove(watcher)
     paused.removeAll { $0 == watcher }
     hub.cancel(watcher)
     send(WatchResponse(header: hub.header, watchID: id, canceled: true))
