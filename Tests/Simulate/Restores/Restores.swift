@@ -58,7 +58,13 @@ final class Restores {
   private func saveSnapshot() {
     let caller = Caller("the operator")
     caller.use(hosts[0])
-    guard let file = caller.saveSnapshot() else { finding("no snapshot can be saved") }
+    var file: Bytes?
+    // The member may be restarting.
+    poll(atMost: .seconds(30), every: .seconds(1)) {
+      file = caller.saveSnapshot()
+      return file != nil
+    }
+    guard let file else { finding("no snapshot can be saved") }
     MemoryDisk(world.operatorProcess.machine.drive.content).put(Self.snapshotPath, file)
   }
 
