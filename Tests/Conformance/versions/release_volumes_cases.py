@@ -82,7 +82,9 @@ def proxy_sources(score):
         front = http_proxy(OURS, place, SOURCES[1])
         score.check(name + ": another cluster at the saved address is refused",
                     until(lambda: "does not name" in fetch("http://%s/health" % front.endpoint)[1]), front.tail())
-        front.kill()
+        # A proxy that is killed while it saves a record leaves a temporary file.
+        front.process.terminate()
+        front.process.wait(60)
         stranger.kill()
         production = FixedMember(OURS, place, "production")
         for source, cluster in clusters.items():
