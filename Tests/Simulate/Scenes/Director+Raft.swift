@@ -91,6 +91,11 @@ extension Director {
     client(at: first) {
       _ = $0.insist("Cluster/MemberRemove", MemberRemoveRequest(id: id), attempts: 1) as MemberRemoveResponse?
     }
+    if chance.oneIn(2) {
+      // The removed member may get a write that the other one loses.
+      try until { other.lastIndex > before }
+      put(1, at: first)
+    }
     try until {
       other.lines.contains { $0.contains("permanently removed") }
         || isEarly && other.replica?.node.log.committed ?? 0 > before

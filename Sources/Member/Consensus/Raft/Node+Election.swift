@@ -271,7 +271,7 @@ extension Node {
   mutating func handleVoteRequest(_ m: RaftMessage) {
     let mayVote =
       vote == m.from || (vote == 0 && lead == 0) || (m.type == .preVote && m.term > term)
-    if mayVote && log.isUpToDate(index: m.index, term: m.logTerm) {
+    if mayVote && (log.isUpToDate(index: m.index, term: m.logTerm) || isFromLastVoter(m)) {
       logVote(m, "cast", to: "for")
       // Use the term of the request. A pre-vote does not raise our term, and a response with an old term would be
       // ignored.
@@ -286,6 +286,13 @@ extension Node {
       send(RaftMessage(type: m.type.voteResponse, to: m.from, term: term, reject: true))
       noteRival(m, isGranted: false)
     }
+  }
+
+  /// A removed member cannot campaign, so its uncommitted entries must not keep the only remaining voter from winning.
+  /// Every later commit has needed that voter, which therefore only has to cover this member's commit index.
+  private func isFromLastVoter(_ m: RaftMessage) -> Bool {
+    isRemoved && tracker.membership.confState.voters == [m.from]
+      && (m.logTerm, m.index) >= (log.term(at: log.committed), log.committed)
   }
 
   func logVote(

@@ -83,6 +83,8 @@ package struct Node {
   var owesAppend: Bool = false
   /// While it is set, `ready()` returns no committed entries, because the owner cannot apply them yet.
   package var holdsCommitted: Bool = false
+  /// The owner has applied this member's removal. The membership cannot tell, because it also lacks a new member that is catching up.
+  package var isRemoved: Bool = false
   var readStates: [ReadState] = []
   var writes = Writes()
 

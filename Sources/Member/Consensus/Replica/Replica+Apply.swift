@@ -98,6 +98,7 @@ extension Replica {
   private func changeMembers(_ verdict: CheckedConfigChange) {
     confState = node.applyConfigChange(.single(verdict.change))
     if verdict.isAccepted { syncState() }
+    node.isRemoved = stateMachine.membership.isRemoved(id)
     findWitness()
   }
 }
