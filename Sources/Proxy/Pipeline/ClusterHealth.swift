@@ -29,10 +29,10 @@ package struct ClusterHealth {
       guard failure.code == .deadlineExceeded, !servesDuringOutage, !link.members.servesOnlyGRPC else {
         return done(failure.message)
       }
-      // A member can tell whether reads are late only because its disk is slow.
-      link.members.page("/readyz/linearizable_read").start(timeout: Limits.HTTPProxy.probeTimeout) {
-        done($0.status == 200 ? nil : failure.message)
-      }
+      // A member can tell whether reads are late only because its disk is slow. A learner would pass, but refuses clients' reads.
+      let page: MemberFetch = link.members.page("/readyz/linearizable_read")
+      page.needsVoter = true
+      page.start(timeout: Limits.HTTPProxy.probeTimeout) { done($0.status == 200 ? nil : failure.message) }
     }
   }
 

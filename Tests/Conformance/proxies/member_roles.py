@@ -74,6 +74,16 @@ def learner_and_witness():
         score.equal("%s: a learner serves if no endpoint is a voter" % name, [read(front, serializable=True)[0] for _ in range(4)], ["ok"] * 4)
 
 
+def only_a_learner():
+    """The learner reaches the leader, and the proxy does not."""
+    cluster = mixed_cluster(STEADY)
+    _, learner = cluster.members
+    front = proxy(OURS, [learner.endpoint, "127.0.0.1:%d" % free_port()])
+    score.check("the learner answers serializable reads", until(lambda: read(front, serializable=True)[0] == "ok"))
+    score.check("but no others", read(front)[0] != "ok")
+    score.equal("so the proxy is not ready", ask(front.port, "GET", "/readyz").status, 503)
+
+
 def promotion():
     """Of a Go learner. Each proxy uses it afterwards."""
     cluster = Cluster([GO])
@@ -126,4 +136,4 @@ def gateway_with_tls():
     score.equal("and clients are still served", status(front, "/health"), "200")
 
 
-score.run([learner_and_witness, promotion, outdated_list, gateway_with_tls])
+score.run([learner_and_witness, only_a_learner, promotion, outdated_list, gateway_with_tls])

@@ -23,6 +23,8 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   /// Called with each complete reply on a route. If it returns true, another member gets the request.
   var passesOver: ((MemberFetch) -> Bool)?
   var onlyReads: Bool = true
+  /// A learner has the page too, but its reply would not count.
+  package var needsVoter: Bool = false
   /// The request has `Via`, so that it cannot go round in a loop.
   var isMarked: Bool = true
   /// The request needs no disk or quorum, so it fails if its connection stays silent.
@@ -108,7 +110,7 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   // MARK: The request
 
   package var lane: Lane { request.message == nil ? .pages : .calls }
-  package var isServedByLearner: Bool { request.message == nil }
+  package var isServedByLearner: Bool { request.message == nil && !needsVoter }
   package var expectedReply: ExpectedReply? { .other }
   package var mitigation: Mitigation? {
     onlyReads ? .move(bodyLimit > Limits.Page.bodyBytes ? .lastingStall : .stall) : nil
