@@ -14,6 +14,8 @@ extension Limits.Mirror {
   static var versionInterval: TimeSpan { .seconds(60) }
   /// The same while a member has not answered yet.
   static var versionRetryInterval: TimeSpan { .seconds(2) }
+  /// The recovery of a watch is logged this long after its last failure.
+  static var recoveryTime: TimeSpan { .seconds(1) }
   /// A larger v2 tree is not mirrored: reading the reply would hold the event loop for too long.
   static var treeBytes: Int { 4 * 1024 * 1024 }
 }

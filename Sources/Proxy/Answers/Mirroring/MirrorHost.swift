@@ -36,6 +36,8 @@ package final class MirrorHost {
   /// Lasting problems that the log has named: the watch stream broke and no other one is open, and why members refuse the mirror's reads.
   /// It has also named the contents of the present copy.
   private var logged: (isInterrupted: Bool, refusal: RPCStatus?, contents: Bool) = (false, nil, false)
+  /// When the watch last failed; nil once its recovery has been logged.
+  private var interruptedAt: Instant?
   /// Why the last read or watch of the mirror failed; nil once the cluster has confirmed the copy again.
   package private(set) var lastError: String?
   private(set) var isClosed = false
@@ -196,6 +198,7 @@ package final class MirrorHost {
   private func tick() {
     // A running cluster may acquire its identity at any time.
     reportHistory()
+    logRecovery()
     if !exchange(&logged.contents, with: hasCopy), hasCopy { log(.info, "the mirror has \(contents)") }
     mirror.tick(now: loop.now)
     rights.isOutage = mirror.isClusterAway
@@ -377,8 +380,8 @@ package final class MirrorHost {
     if reply.canceled, reply.compactRevision == 0 {
       if reply.cancelReason == RPCStatus.userEmpty.description { rights.noteAuthenticationEnabled() }
       noteInterruption("a member cancelled its watch: \(reply.cancelReason)")
-    } else if reply.created, exchange(&logged.isInterrupted, with: false) {
-      log(.info, "the mirror gets changes again")
+    } else if reply.created {
+      logged.isInterrupted = false
     }
     if reply.created, !reply.canceled { members.honorsWatchIDs = reply.watchID >= Self.firstWatchID }
     if !reply.events.isEmpty { stream?.route?.connection?.expectEvents() }
@@ -395,8 +398,17 @@ package final class MirrorHost {
   /// Logs each outage once, not each attempt.
   private func noteInterruption(_ reason: String?) {
     lastError = reason ?? lastError
-    if let reason, !logged.isInterrupted { log(.warning, "the mirror gets no changes: \(reason)") }
+    if let reason, interruptedAt == nil { log(.warning, "the mirror gets no changes: \(reason)") }
     logged.isInterrupted = true
+    interruptedAt = loop.now
+  }
+
+  /// A watch can fail again right after it was created, for example at an event that is too large.
+  private func logRecovery() {
+    guard let since = interruptedAt, !logged.isInterrupted, loop.now - since >= Limits.Mirror.recoveryTime
+    else { return }
+    interruptedAt = nil
+    log(.info, "the mirror gets changes again")
   }
 
   // MARK: Rights
