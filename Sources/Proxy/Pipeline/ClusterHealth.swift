@@ -30,8 +30,7 @@ package struct ClusterHealth {
         return done(failure.message)
       }
       // A member can tell whether reads are late only because its disk is slow. A learner would pass, but refuses clients' reads.
-      let page: MemberFetch = link.members.page("/readyz/linearizable_read")
-      page.needsVoter = true
+      let page: MemberFetch = link.members.page("/readyz/linearizable_read", needsVoter: true)
       page.start(timeout: Limits.HTTPProxy.probeTimeout) { done($0.status == 200 ? nil : failure.message) }
     }
   }

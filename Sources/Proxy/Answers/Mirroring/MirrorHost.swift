@@ -34,10 +34,10 @@ package final class MirrorHost {
   /// The mirror's state at the previous tick. Watches move when it changes.
   private var previous: (isClusterAway: Bool, isFollowing: Bool, isStalled: Bool) = (false, false, false)
   /// Lasting problems that the log has named: the watch stream broke and no other one is open, and why members refuse the mirror's reads.
-  /// It has also named the contents of the present copy.
-  private var logged: (isInterrupted: Bool, refusal: RPCStatus?, contents: Bool) = (false, nil, false)
-  /// When the watch last failed; nil once its recovery has been logged.
-  private var interruptedAt: Instant?
+  /// It has also named the contents of the present copy. `interruptedAt` is the watch's last failure, until its recovery is logged.
+  private var logged: (isInterrupted: Bool, interruptedAt: Instant?, refusal: RPCStatus?, contents: Bool) = (
+    false, nil, nil, false
+  )
   /// Why the last read or watch of the mirror failed; nil once the cluster has confirmed the copy again.
   package private(set) var lastError: String?
   private(set) var isClosed = false
@@ -398,16 +398,17 @@ package final class MirrorHost {
   /// Logs each outage once, not each attempt.
   private func noteInterruption(_ reason: String?) {
     lastError = reason ?? lastError
-    if let reason, interruptedAt == nil { log(.warning, "the mirror gets no changes: \(reason)") }
+    if let reason, logged.interruptedAt == nil { log(.warning, "the mirror gets no changes: \(reason)") }
     logged.isInterrupted = true
-    interruptedAt = loop.now
+    logged.interruptedAt = loop.now
   }
 
   /// A watch can fail again right after it was created, for example at an event that is too large.
   private func logRecovery() {
-    guard let since = interruptedAt, !logged.isInterrupted, loop.now - since >= Limits.Mirror.recoveryTime
+    guard let since = logged.interruptedAt, !logged.isInterrupted,
+      loop.now - since >= Limits.Mirror.recoveryTime
     else { return }
-    interruptedAt = nil
+    logged.interruptedAt = nil
     log(.info, "the mirror gets changes again")
   }
 

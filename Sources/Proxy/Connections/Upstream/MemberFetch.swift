@@ -23,8 +23,6 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   /// Called with each complete reply on a route. If it returns true, another member gets the request.
   var passesOver: ((MemberFetch) -> Bool)?
   var onlyReads: Bool = true
-  /// A learner has the page too, but its reply would not count.
-  package var needsVoter: Bool = false
   /// The request has `Via`, so that it cannot go round in a loop.
   var isMarked: Bool = true
   /// The request needs no disk or quorum, so it fails if its connection stays silent.
@@ -42,16 +40,22 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   /// From the request until the head of the reply.
   private(set) var responseTime: TimeSpan = .zero
 
-  private let request: (path: String, fields: HeaderList, message: Bytes?)
+  private let request: (path: String, fields: HeaderList, message: Bytes?, needsVoter: Bool)
   private let target: Target
   private var call: Call?
   private var sentAt: Instant = Instant(nanoseconds: 0)
   private var timer: Timer?
   private var done: (() -> Void)?
 
-  /// - Parameter message: of a gRPC call; nil for a GET.
-  package init(_ path: String, _ fields: HeaderList = HeaderList(), message: Bytes? = nil, to target: Target) {
-    (request, self.target) = ((path, fields, message), target)
+  /// - Parameters:
+  ///   - message: of a gRPC call; nil for a GET.
+  ///   - needsVoter: a learner has the page too, but its reply would not count.
+  package init(
+    _ path: String, _ fields: HeaderList = HeaderList(), message: Bytes? = nil, needsVoter: Bool = false,
+    to target: Target
+  ) {
+    request = (path, fields, message, needsVoter)
+    self.target = target
   }
 
   /// Calls `done` once, after this method has returned and outside the work of any connection.
@@ -110,7 +114,7 @@ package final class MemberFetch: RoutedRequest, UpstreamWaiter, CallHandler {
   // MARK: The request
 
   package var lane: Lane { request.message == nil ? .pages : .calls }
-  package var isServedByLearner: Bool { request.message == nil && !needsVoter }
+  package var isServedByLearner: Bool { request.message == nil && !request.needsVoter }
   package var expectedReply: ExpectedReply? { .other }
   package var mitigation: Mitigation? {
     onlyReads ? .move(bodyLimit > Limits.Page.bodyBytes ? .lastingStall : .stall) : nil

@@ -3,8 +3,10 @@ import EtcdHTTP
 
 extension UpstreamMembers {
   /// A GET to any member, which has yet to be started.
-  package func page(_ path: String, _ fields: HeaderList = HeaderList()) -> MemberFetch {
-    MemberFetch(path, fields, to: .route(MemberRoute(self)))
+  package func page(_ path: String, _ fields: HeaderList = HeaderList(), needsVoter: Bool = false)
+    -> MemberFetch
+  {
+    MemberFetch(path, fields, needsVoter: needsVoter, to: .route(MemberRoute(self)))
   }
 
   /// Fetches a member's `/health`. Calls back once, with nil if the member is healthy, otherwise with the reason.
