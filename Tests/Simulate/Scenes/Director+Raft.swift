@@ -70,6 +70,17 @@ extension Director {
       "a read still waits at \(reader.name), which has known its new leader for 250 ms")
   }
 
+  func deadStreams(_ first: MemberHost, _ others: [MemberHost]) {
+    fabric.impair([Impairment(.refusal, from: others.map(\.machine), to: [first.machine], port: 2380)])
+    for socket in fabric.sockets where socket.carriesEntries && socket.route.to === first.machine {
+      socket.silence()
+    }
+    let before = first.lastIndex
+    expect(
+      keepWriting(at: [first], atMost: .seconds(12)) { truth.index > before },
+      "nothing commits, although \(first.name) can connect to its followers")
+  }
+
   /// A member that forgets the removal waits for a vote that never comes.
   func lastVoter(_ first: MemberHost, _ others: [MemberHost]) throws {
     world.noteOperatorAction()

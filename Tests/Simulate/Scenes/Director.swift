@@ -39,6 +39,7 @@ final class Director {
     case .tornWrite: try tornWrite(leader)
     case .frozenLeader: try frozenLeader(leader)
     case .lostReadIndex: try lostReadIndex(leader, others[0])
+    case .deadStreams: deadStreams(leader, others)
     case .savedSnapshot: try savedSnapshot()
     case .slowLeaderDisk: try slowLeaderDisk(leader, others[0], others[1])
     case .lostMachine, .returningMember: try lostMachine(leader, others[0])

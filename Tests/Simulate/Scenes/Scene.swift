@@ -38,6 +38,8 @@ enum Scene: CaseIterable {
 
   /// A mirror misses a compaction and must load a new copy, while one member is seconds behind the others.
   case outdatedMirror
+  /// The leader's streams for entries are half-open, and its followers cannot connect to it to replace them.
+  case deadStreams
 
   /// The scene is the only fault.
   func arrange(_ plan: inout Plan) {
@@ -72,7 +74,8 @@ enum Scene: CaseIterable {
     case .outdatedMirror:
       plan.proxyCount = 1
       plan.mirrorsAll = true
-    case .lostReadIndex, .slowLeaderDisk, .oddMember, .lostLog, .hangingDisk, .hangingDiskWithoutSuccessor:
+    case .lostReadIndex, .slowLeaderDisk, .oddMember, .lostLog, .hangingDisk, .hangingDiskWithoutSuccessor,
+      .deadStreams:
       break
     }
   }

@@ -215,9 +215,11 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
 
   /// True if the client has not accepted any output for too long. The limit is shorter when the connection is closing.
   private func isStuck(at now: Instant) -> Bool {
-    let waits = !server.output.isEmpty || tls?.output.isEmpty == false
+    // A half-open link between members would take minutes to fill the kernel's buffer, and swallow their messages until then.
+    let accepted: UInt64 = server.isLink ? socket.deliveredBytes : socket.sentBytes
+    let waits = !server.output.isEmpty || tls?.output.isEmpty == false || accepted < socket.sentBytes
     let time: TimeSpan = server.wantsClose ? Limits.Connection.closingOutputTime : port.stalledOutputTime
-    return sending.isStalled(socket.sentBytes, isExpected: waits, for: time, at: now)
+    return sending.isStalled(accepted, isExpected: waits, for: time, at: now)
   }
 
   /// Accepts no further request. Closes the connection after the replies to open ones.
