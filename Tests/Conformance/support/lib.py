@@ -385,8 +385,15 @@ class Client:
                 "/etcdserverpb." + method, request_serializer=lambda m: m.SerializeToString(),
                 response_deserializer=reply.FromString)
         kind, stub = self.stubs[method]
-        return stub(request if request is not None else kind(**fields), timeout=timeout, metadata=metadata,
-                    wait_for_ready=wait)
+        request = request if request is not None else kind(**fields)
+        try:
+            return stub(request, timeout=timeout, metadata=metadata, wait_for_ready=wait)
+        except self.grpc.RpcError as error:
+            # A TCP connect cannot fail with ENOENT. gRPC 1.51 reads errno after other calls may have changed it (grpc/grpc#35064).
+            if not re.fullmatch(r"failed to connect to all addresses.* ipv4:\S+ No such file or directory", error.details() or ""):
+                raise
+        print("REPEATED: %s, which gRPC had not sent because it misread errno" % method, flush=True)
+        return stub(request, timeout=timeout, metadata=metadata, wait_for_ready=True)
 
     def attempt(self, method, request=None, **fields):
         """("ok", reply) or ("error", code number, text): what a comparison needs."""
