@@ -98,7 +98,6 @@ extension Replica {
   private func changeMembers(_ verdict: CheckedConfigChange) {
     confState = node.applyConfigChange(.single(verdict.change))
     if verdict.isAccepted { syncState() }
-    node.isRemoved = stateMachine.membership.isRemoved(id)
-    findWitness()
+    noteRoles()
   }
 }

@@ -293,7 +293,7 @@ extension Replica {
     stateMachine.store(snapshot.metadata)
     confState = snapshot.metadata.confState
     history.installed(snapshot.metadata)
-    findWitness()
+    noteRoles()
     snapshots.index = index
     snapshots.isInstalling = snapshots.durable != nil || writes.arriving != nil
     snapshots.isOpening = false

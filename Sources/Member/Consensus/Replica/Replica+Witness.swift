@@ -14,11 +14,15 @@ extension Replica {
   /// Notes the release and role that a member tells. Returns true if that is news.
   package func note(_ release: MemberRelease, of member: MemberID) -> Bool {
     guard releases.note(release, of: member) else { return false }
-    findWitness()
+    noteRoles()
     return true
   }
 
-  func findWitness() { node.witness = releases.witness?.rawValue ?? 0 }
+  /// Tells Raft what its own configuration does not say: which member is the witness, and whether this one was removed.
+  func noteRoles() {
+    node.witness = releases.witness?.rawValue ?? 0
+    node.isRemoved = stateMachine.membership.isRemoved(id)
+  }
 
   /// Passes Raft's messages to the owner. Keys never reach the witness from here.
   func send(_ messages: [RaftMessage]) {

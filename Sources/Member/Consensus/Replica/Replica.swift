@@ -78,8 +78,7 @@ package final class Replica {
     self.log = log
     stateMachine.store.deletionSlice = options.deletionSlice
     if isWitness { waiters.appends = DelayedAppends(electionTicks: options.electionTicks) }
-    node.isRemoved = stateMachine.membership.isRemoved(id)
-    findWitness()
+    noteRoles()
     noteCommittedEntries()
   }
 
