@@ -215,17 +215,18 @@ extension Mirror {
     if reads.target != nil, state != .following {
       // No read waits. The next confirmation tells whether the cluster can still be reached.
       reads.failed(.passOn)
+    } else if let target = reads.target, target <= store.currentRevision {
+      stall.caughtUp()
+      freshSince = reads.requestedAt
+      lineage.assumed = nil
+      reads.passOn(below: store.compactRevision)
+      reads.reached()
     } else if let target = reads.target {
-      let isReached = target <= store.currentRevision
-      if isReached || assumesDelivery { stall.caughtUp() }
-      if isReached {
-        freshSince = reads.requestedAt
-        lineage.assumed = nil
-      } else if assumesDelivery {
+      if assumesDelivery {
+        stall.caughtUp()
         lineage.assumed = reads.requestedAt.map { (target, $0) }
       }
-      if isReached { reads.passOn(below: store.compactRevision) }
-      if isReached { reads.reached() } else if !knowsProgress, !missesChanges { reads.failed(.passOn) }
+      if !knowsProgress, !missesChanges { reads.failed(.passOn) }
     }
     var settled: [WaitingReads.Settled] = []
     swap(&settled, &spareSettled)

@@ -107,8 +107,8 @@ package final class MemberStates {
 
   private func failed(_ status: RPCStatus, at id: EndpointTable.ID) {
     guard let state = states[id], state.ordersProgress == nil else { return }
-    // A learner refuses every login, whatever its version.
-    if status.message == RPCStatus.notSupportedForLearner.message { return }
+    // A learner or a witness refuses every login, whatever its version.
+    guard EndpointRole(refusal: status.message) == nil else { return }
     guard status.isOutage else { return reportStatus() }
     retryTimer = Timer(members.loop, after: Limits.Mirror.versionRetryInterval) { [unowned self] in check() }
   }
