@@ -104,9 +104,7 @@ extension Nemesis {
 
   /// The leader's other messages still arrive, so its followers hear of entries that the next leader replaces.
   private func loseEntries(of leader: MemberHost) {
-    for socket in fabric.sockets where socket.carriesEntries && socket.route.to === leader.machine {
-      socket.silence()
-    }
+    fabric.silenceEntries(from: leader.machine)
     later(within: .seconds(1)) { [self] in
       leader.kill(losesPower: false, downFor: world.plan.electionTimeout * 3)
       if let successor = chance.pick(world.members.filter(\.isRunning)) { slow(successor.machine.drive) }

@@ -72,9 +72,7 @@ extension Director {
 
   func deadStreams(_ first: MemberHost, _ others: [MemberHost]) {
     fabric.impair([Impairment(.refusal, from: others.map(\.machine), to: [first.machine], port: 2380)])
-    for socket in fabric.sockets where socket.carriesEntries && socket.route.to === first.machine {
-      socket.silence()
-    }
+    fabric.silenceEntries(from: first.machine)
     let before = first.lastIndex
     expect(
       keepWriting(at: [first], atMost: .seconds(12)) { truth.index > before },

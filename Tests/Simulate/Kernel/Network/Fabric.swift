@@ -87,6 +87,11 @@ final class Fabric {
     return { self.impairments.removeAll { impairment in added.contains { $0 === impairment } } }
   }
 
+  /// Drops everything on the streams through which followers receive the entries of `leader`, and tells neither end.
+  func silenceEntries(from leader: Machine) {
+    for socket in sockets where socket.carriesEntries && socket.route.to === leader { socket.silence() }
+  }
+
   func heal() {
     impairments = []
     nameFault = nil
