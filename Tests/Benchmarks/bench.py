@@ -212,7 +212,7 @@ def http_proxy():
 
 def idle():
     def measure(server):
-        time.sleep(1)
+        time.sleep(SETTLING_SECONDS)
         return memory(server.process.pid)
     go, ours = both(measure)
     row("idle RSS", "MiB", go[1], ours[1], 16)

@@ -175,7 +175,7 @@ def allocations(score):
 
 
 def idle(score):
-    """What is resident once a process has given back what only its start needed."""
+    """What is resident once a process has given back what only its start needed, and its periodic work has run."""
     # A page fault maps a whole folio of the page cache, and the size of the folios depends on how the file was written or read. That
     # changes the result by megabytes, so the processes run a copy that was written one page at a time.
     program = scratch("etcd")
@@ -186,12 +186,12 @@ def idle(score):
     fronts = [(kind, free_port()) for kind in ("gateway", "grpc-proxy")]
     fronts = [(kind, FrontProcess([program, kind, "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint], port))
               for kind, port in fronts]
-    time.sleep(1)
-    for name, made, ceiling in [("member", member, 16), ("HTTP proxy", proxy, 10)] + [(kind, front, 10) for kind, front in fronts]:
-        until(lambda: resident(made.process.pid) <= ceiling)
-        count = resident(made.process.pid)
-        print("costs: %-36s %6.1f MiB resident" % ("idle " + name, count))
-        score.check("idle %s: resident <= %g MiB" % (name, ceiling), count <= ceiling, "%.1f" % count)
+    time.sleep(SETTLING_SECONDS)
+    for name, made, ceilings in [("member", member, (20, 6)), ("HTTP proxy", proxy, (13, 3.5))] + [(kind, front, (13, 3.5)) for kind, front in fronts]:
+        for label, kind, ceiling in zip(("resident", "anonymous"), ("VmRSS", "RssAnon"), ceilings):
+            count = resident(made.process.pid, kind)
+            print("costs: %-36s %6.1f MiB %s" % ("idle " + name, count, label))
+            score.check("idle %s: %s <= %g MiB" % (name, label, ceiling), count <= ceiling, "%.1f" % count)
     for made in [proxy, member] + [front for _, front in fronts]:
         made.kill()
 

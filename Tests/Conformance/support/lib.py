@@ -24,6 +24,8 @@ NEWER, NEWERCTL, NEWERUTL = originals.ETCD, originals.ETCDCTL, originals.ETCDUTL
 IS_BENCHMARK = bool(os.environ.get("CONFORMANCE_BUDGETS"))
 # Set by `run.py --sanitized`. A sanitizer replaces the allocator, ignores mlock, and needs several times the memory.
 IS_SANITIZED = bool(os.environ.get("CONFORMANCE_SANITIZED"))
+# After this time, the timers of an idle process have fired, and have made their code resident again.
+SETTLING_SECONDS = 12
 
 _scratch = tempfile.mkdtemp(prefix="etcd-conformance-")
 _running = []
@@ -161,10 +163,10 @@ def gateway_status(server, status):
     return 400 if status == 412 and server.binary != OURS else status
 
 
-def resident(pid):
-    """Resident memory in MiB."""
+def resident(pid, kind="VmRSS"):
+    """Resident memory in MiB. The kind "RssAnon" leaves out the pages of files, such as the program's code."""
     with open("/proc/%d/status" % pid) as f:
-        return int([line for line in f if line.startswith("VmRSS")][0].split()[1]) / 1024
+        return int([line for line in f if line.startswith(kind)][0].split()[1]) / 1024
 
 
 def thread_times(pid):
