@@ -242,6 +242,8 @@ def backups(score):
     assert until((a.volume / "member/join").exists, PATIENCE_SECONDS)
     b.wipe()
     b.start()
+    # The command refuses if it cannot reach m1, because it could not stop it.
+    b.await_text("holds backups")
     command = a.run_printed_command("cluster restore")
     proves(score, "restoreCluster", command, lambda: value(await_voters(hosts)[1]) == "second")
     seen = revision(a)
