@@ -98,8 +98,9 @@ class Writer(KeyClient):
         elif self.random.random() < 0.3:
             found = self.send(Get(key)).results[0]
             self.send(put(key), put(second), condition=Unchanged(key, found[0].mod_revision if found else 0))
-        elif self.random.random() < 0.25 and not self.cluster.has_earlier_release:
-            # Earlier releases can refuse this as a read of a future revision.
+        elif self.random.random() < 0.25 and not (self.cluster.has_earlier_release or self.endpoint.may_reach_go):
+            # Earlier releases can refuse this as a read of a future revision. If the revision is compacted, a Go member that proposes it
+            # skips the put, and all other members apply it (etcd issue 18667).
             self.send(Get(folder, self.acknowledged_revision()), put(key))
         else:
             self.send(*self.random.choice([[put(key)], [put(key)], [Delete(key)], [Get(folder), put(key), put(second), Delete(third)]]))

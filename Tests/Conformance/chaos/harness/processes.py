@@ -60,6 +60,11 @@ class Process:
         return self.binary == NEWER
 
     @property
+    def may_reach_go(self):
+        """A Go member may be the one that serves a request to this process."""
+        return self.is_go or (self.cluster.plan.go_member and self in self.cluster.fronts)
+
+    @property
     def address(self):
         """Go programs bypass libc, so the preloaded library has no effect on them."""
         return "127.0.0.1" if self.is_go else self.machine.address
