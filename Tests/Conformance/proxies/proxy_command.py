@@ -1,7 +1,7 @@
 """`etcd proxy` as a process: how it finds and follows the members, and how it explains a wrong port."""
-from support.clusters import Cluster
+from support.clusters import Cluster, ClusterMember
 from support.fronts import FrontProcess
-from support.lib import OURS, Client, Score, Server, free_port, scratch, until
+from support.lib import OURS, Client, Score, Server, free_port, message, scratch, until
 
 score = Score("proxy_command")
 
@@ -40,6 +40,21 @@ def follows(has_users):
         score.check(f"{mode}: the proxy outlives that endpoint", until(lambda front=front: answering(front, token) == set(ids[1:]), 60), front.tail())
 
 
+def late_member():
+    cluster = Cluster([OURS] * 3)
+    seed, ids = cluster.members[0], {member.member_id for member in cluster.members}
+    late = ClusterMember(cluster, "late", OURS, state="existing")
+    late_id = cluster.added_id(message("MemberAddRequest")(peerURLs=[late.peer_url]))
+    cluster.members.append(late)
+    sources = {"--endpoints": seed.endpoint, "--initial-cluster": f"m0={seed.peer_url}"}
+    fronts = {flag: start(flag, source, "--refresh-interval", "1h", "--nearest-first=false") for flag, source in sources.items()}
+    for flag, front in fronts.items():
+        score.check(f"{flag}: the proxy finds the running members", until(lambda front=front: answering(front) == ids, 60), front.tail())
+    late.start()
+    for flag, front in fronts.items():
+        score.check(f"{flag}: it finds the last one before the next refresh", until(lambda front=front: late_id in answering(front), 60), front.tail())
+
+
 def behind_a_proxy():
     inner = start("--endpoints", Server(OURS).endpoint, "--readonly", "--access-log", "stderr")
     client = Client(start("--endpoints", inner.endpoint).endpoint)
@@ -56,4 +71,5 @@ def wrong_ports():
     score.check("so is a client port", until(lambda: "looks like a client port" in front.tail()), front.tail())
 
 
-score.run({"follows": lambda: follows(False), "follows_with_users": lambda: follows(True), "behind_a_proxy": behind_a_proxy, "wrong_ports": wrong_ports})
+score.run({"follows": lambda: follows(False), "follows_with_users": lambda: follows(True), "late_member": late_member,
+           "behind_a_proxy": behind_a_proxy, "wrong_ports": wrong_ports})

@@ -41,6 +41,8 @@ package struct MemberList: Equatable, Sendable {
   package var nonVoterPeers: Set<EndpointURL> = []
   /// The peer URLs of the members that advertise each client URL.
   var peersByClient: [EndpointURL: Set<EndpointURL>] = [:]
+  /// The members that will advertise a client URL once they have started.
+  var unpublishedCount: Int = 0
 
   /// - Parameter clusterHeader: the value of `X-Etcd-Cluster-ID`.
   package init(body: Bytes, clusterHeader: String?) throws(ProxyFailure) {
@@ -60,6 +62,7 @@ package struct MemberList: Equatable, Sendable {
       let role: EndpointRole =
         member["isWitness"]?.bool == true ? .witness : member["isLearner"]?.bool == true ? .learner : .voter
       if role != .voter { nonVoterPeers.formUnion(Self.urls([member], "peerURLs")) }
+      if role != .witness, member["clientURLs"]?.strings?.isEmpty != false { unpublishedCount += 1 }
       for url in Self.urls([member], "clientURLs") {
         names[url] = member["name"]?.string
         peersByClient[url, default: []].formUnion(Self.urls([member], "peerURLs"))

@@ -14,6 +14,7 @@ struct MemberListSchedule {
   private var lastRead: Instant = Instant(nanoseconds: 0)
   /// The pause is short after an endpoint has failed, and doubles up to the interval.
   private var backoff: Backoff?
+  private var unpublishedCount: Int = 0
 
   init(peers: [EndpointURL], interval: TimeSpan) { (self.peers, self.interval) = (peers, interval) }
 
@@ -24,7 +25,9 @@ struct MemberListSchedule {
 
   mutating func began() { due = nil }
 
-  mutating func succeeded(peers: [EndpointURL], at now: Instant) {
+  /// - Parameter unpublished: the number of members that have no client URL yet. They are usually about to start.
+  mutating func succeeded(peers: [EndpointURL], unpublished: Int = 0, at now: Instant) {
+    if exchange(&unpublishedCount, with: unpublished) < unpublished { readSoon(at: now) }
     (self.peers, lastRead, due) = (peers, now, now + (backoff?.next() ?? interval))
   }
 

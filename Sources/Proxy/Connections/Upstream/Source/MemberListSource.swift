@@ -205,7 +205,7 @@ final class MemberListSource {
     }
     save(list.peerURLs)
     rejections.backoff.reset()
-    schedule.succeeded(peers: list.peerURLs, at: members.now)
+    schedule.succeeded(peers: list.peerURLs, unpublished: list.unpublishedCount, at: members.now)
     history.choice.vacancy = nil
     history.choice.replace(.peers, by: list.peerURLs)
     // Until the other peers answer, the proxy may be serving the wrong cluster.

@@ -18,6 +18,9 @@ final class MemberSync {
   private lazy var timer: Timer = Timer(members.loop) { [unowned self] in read() }
   private var due: Instant = Instant(nanoseconds: .max)
   private var failures: Int = 0
+  /// The pause while a member has no client URL yet. It is usually about to start.
+  private lazy var unpublishedPause: Backoff = Backoff(
+    from: Limits.HTTPProxy.memberListRetryInterval, upTo: source.refreshInterval)
 
   init(
     _ members: UpstreamMembers, _ source: ClusterSource, _ client: Client,
@@ -78,6 +81,11 @@ final class MemberSync {
 
   private func received(_ list: [ClusterMember]) {
     failures = 0
+    if list.contains(where: \.clientURLs.isEmpty) {
+      schedule(unpublishedPause.next())
+    } else {
+      unpublishedPause.reset()
+    }
     // Learners serve hardly any call. A member that has not started yet has no name.
     let voters: [ClusterMember] = list.filter { !$0.isLearner && !$0.name.isEmpty }
     let found: [MemberEndpoint] = source.extendsSeeds ? extendSeeds(by: voters) : voters.flatMap(endpoints)

@@ -19,6 +19,14 @@ import Testing
     }
   }
 
+  @Test mutating func `a member without a client URL makes the list be read at growing intervals`() throws {
+    for seconds: Int64 in [1, 2, 4, 8, 16, 30, 30] {
+      let now = try #require(schedule.due)
+      schedule.succeeded(peers: peers, unpublished: 1, at: now)
+      #expect(schedule.due == now + .seconds(seconds))
+    }
+  }
+
   @Test mutating func `during constant failures the list is read once a second, and once at a time`() {
     schedule.failed(at: at(10_000))
     schedule.readSoon(at: at(10_010))

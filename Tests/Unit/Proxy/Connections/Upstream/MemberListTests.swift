@@ -19,6 +19,7 @@ import Testing
     #expect(
       list.peerURLs.map(\.text) == ["http://10.0.0.1:2380", "http://10.0.0.2:2380", "http://10.0.0.3:2380"])
     #expect(list.clusterID == 0xcdf8_1819_4e3a_8c32)
+    #expect(list.unpublishedCount == 1)
   }
 
   @Test func `the proxy's own address is left out in any form, unless there is no other`() throws {
