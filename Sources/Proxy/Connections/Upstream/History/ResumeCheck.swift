@@ -55,6 +55,8 @@ package final class ResumeCheck {
   private var attempt: Int = 0
   /// Attempts in a row in which the cluster has answered the first read, but not a later one.
   private var partialFailures: Int = 0
+  /// Grows after each read that has timed out, because a chain of proxies on a slow network needs several round trips for one.
+  private var timeout: Backoff = Backoff(from: Limits.Mirror.confirmationTimeout, doublings: 3)
 
   package init(_ client: Client, facts: @escaping () -> [Fact], onOutcome: @escaping (Outcome) -> Void) {
     (self.client, self.facts, self.onOutcome) = (client, facts, onOutcome)
@@ -72,11 +74,13 @@ package final class ResumeCheck {
     guard let fact = facts.first else {
       isPending = false
       partialFailures = 0
+      timeout.reset()
       return onOutcome(soFar)
     }
-    let deadline: Instant = client.now + Limits.Mirror.confirmationTimeout
+    let deadline: Instant = client.now + timeout.delay(after: timeout.attempts)
     client.call(EtcdRPC.rangeOnce, fact.request, deadline: deadline) { [weak self, attempt] result in
       guard let self, self.attempt == attempt else { return }
+      if case .failure(let failure) = result, failure.status.code == .deadlineExceeded { _ = timeout.next() }
       let outcome: Outcome? = fact.outcome(of: result.mapError(\.status))
       if outcome == nil { partialFailures = facts.startIndex > 0 ? partialFailures + 1 : 0 }
       switch outcome {

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdInternalClient
 import EtcdWire
 import Testing
 
@@ -25,6 +26,19 @@ import Testing
     let fact = ResumeCheck.Fact.change(pair, isDeletion: true)
     #expect(fact.outcome(of: .success(RangeResponse())) == .verified)
     #expect(isContradiction(fact.outcome(of: .success(RangeResponse(kvs: [pair])))))
+  }
+
+  @Test func `a read that has timed out gets more time in the next attempt`() throws {
+    let proxies = GRPCProxies()
+    let member = try proxies.members(1)[0]
+    member.holdsCalls = true
+    let client = try Client(proxies.loop, ClientSettings(endpoints: [member.url.text]))
+    defer { client.close() }
+    let check = ResumeCheck(client, facts: { [.revision(9)] }, onOutcome: { _ in })
+    let start = client.now
+    check.start()
+    for count in 2...3 { #expect(run(proxies.loop) { member.held.count == count }) }
+    #expect(check.isPending && client.now - start >= Limits.Mirror.confirmationTimeout * 3)
   }
 
   @Test func `only a future revision is evidence among the errors`() {
