@@ -34,7 +34,7 @@ package struct EndpointPace {
     let times: ResponseTimes = reply == .write ? writes : reads
     let limit: TimeSpan = times.mean == nil ? challenges.limit : times.limit
     guard reply == .renewal else { return limit }
-    // A renewal moves only when the `ReadTest` that it starts is overdue too. A short lease cannot wait for a high limit twice.
+    // An election can raise the limit of reads to seconds, which a short lease does not have.
     let distance: TimeSpan = (fastestChallenge ?? .zero) * 2 + Limits.Lateness.margin
     return min(limit, max(distance, Limits.Lateness.lastingStall))
   }

@@ -115,7 +115,7 @@ final class LatenessMonitor {
 
   private func isSlow(_ pool: ConnectionPool, at now: Instant) -> Bool {
     guard let test = tests.first(where: { $0.pool === pool }) else { return false }
-    let due: Instant = test.since + pool.pace.limit(for: .read)
+    let due: Instant = test.since + pool.pace.limit(for: test.awaited)
     if now < due { review(by: due) }
     return test.isOvertaken || now >= due
   }
@@ -183,6 +183,7 @@ final class LatenessMonitor {
       {
         test(pool)
       }
+      if reply == .renewal { tests.first { $0.pool === pool }?.awaited = reply }
       // An HTTP/1.1 connection cannot be challenged.
       let tested: UpstreamConnection? =
         route.connection?.canBeChallenged == true

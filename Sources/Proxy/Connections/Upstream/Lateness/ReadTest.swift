@@ -11,6 +11,8 @@ final class ReadTest {
   let since: Instant
   /// Another member has answered a read that this one has not.
   var isOvertaken: Bool = false
+  /// Decides when the test is overdue. A renewal cannot wait as long as a read.
+  var awaited: ExpectedReply = .read
   private let onAnswer: () -> Void
   private var fetch: MemberFetch?
   private var pause: Timer?

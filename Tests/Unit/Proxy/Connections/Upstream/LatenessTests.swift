@@ -54,6 +54,19 @@ import Testing
     #expect(run(proxies.loop) { members.table.records[0].state == .healthy })
   }
 
+  @Test func `a member that keeps a renewal waiting is slow before a high limit of reads has passed`() {
+    for (fake, pool) in zip(fakes, members.pools) {
+      fake.holdsCalls = true
+      while pool.pace.limit(for: .read) < .seconds(600) {
+        pool.pace.answered(.read, sentAt: members.now - pool.pace.limit(for: .read) * 2, at: members.now)
+      }
+    }
+    client.callOnce("/etcdserverpb.Lease/LeaseKeepAlive", LeaseKeepAliveRequest(id: 1), timeout: .seconds(9)) {
+      _ in
+    }
+    #expect(run(proxies.loop) { members.pools.contains { members.table.lateness(of: $0.id) == .slow } })
+  }
+
   @Test func `a list is not hedged while its member passes challenges`() throws {
     try read(210)
     let before = members.hedgeCount
