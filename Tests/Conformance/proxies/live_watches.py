@@ -102,6 +102,25 @@ def as_at_a_member():
         score.check(f"{name}: history comes in bounded responses", len(watch.next().events) <= 2)
 
 
+def old_events():
+    """A progress reply keeps an old compaction from ending the watch in a failover. The periodic request comes only once a second."""
+    member = Server(OURS)
+    client, front = Client(member.endpoint), proxy(OURS, member.endpoint)
+    names = [b"%d" % number for number in range(20)]
+    for name in [*names, b"last"]:
+        client.call("KV/Put", key=name)
+
+    def requests():
+        return total(member.get("/metrics"), "grpc_server_msg_received_total", 'grpc_method="Watch"')
+    watches, began = [watching(front, b"quiet")], time.monotonic()
+    for name in names:
+        before = requests()
+        watches.append(watching(front, name, start_revision=2))
+        assert keys(watches[-1], 1) == [name]
+        assert until(lambda before=before: requests() >= before + 2)
+    score.check("the proxy requests progress right after the events", time.monotonic() - began < len(names) * 0.75)
+
+
 def read_your_writes():
     member = Server(OURS)
     front = mirror(member, "a/", "--max-staleness", "1m")
@@ -201,4 +220,5 @@ def cut_off_follower():
 
 
 score.run({case.__name__: case for case in (
-    oversized, as_at_a_member, read_your_writes, behind_go_proxy, compacted_at_go_member, mirror_without_access, wrong_password, cut_off_follower)})
+    oversized, as_at_a_member, old_events, read_your_writes, behind_go_proxy, compacted_at_go_member, mirror_without_access,
+    wrong_password, cut_off_follower)})

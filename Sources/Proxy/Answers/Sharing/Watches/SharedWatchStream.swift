@@ -242,6 +242,10 @@ final class SharedWatchStream: SharedStream {
     } else {
       if !reply.events.isEmpty { route?.connection?.expectEvents() }
       hub.delivered(group, reply)
+      // After old events a watch stands at the last of them, so even an old compaction would end it in a failover.
+      if groups[group] != nil, !hub.table.hasCaughtUp(group), trustsProgress, waitingForNextProgress.isEmpty {
+        requestProgress { _ in }
+      }
     }
   }
 
