@@ -54,9 +54,15 @@ final class ProxyHost: ServerHost {
     if configuredMembers.map(\.name) != world.listedMembers.filter({ !$0.isWitness }).map(\.name) { stop() }
   }
 
+  /// A proxy gives up its cluster if a reload replaces all its endpoints, and none of the new ones responds.
+  private var reachesKnownCluster: Bool {
+    configuredMembers.contains { old in world.listedMembers.contains { $0 === old } }
+      || fabric.nameFault == nil && fabric.impairments.isEmpty && world.listedMembers.allSatisfy(\.keepsRunning)
+  }
+
   /// Changes settings in the file and sends SIGHUP.
   func reload() {
-    guard plan.command == .unified else { return }
+    guard plan.command == .unified, reachesKnownCluster else { return }
     plan.options.drawReloadable()
     plan.drawTenants()
     configure()
