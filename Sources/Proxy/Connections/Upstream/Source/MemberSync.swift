@@ -18,7 +18,8 @@ final class MemberSync {
   private lazy var timer: Timer = Timer(members.loop) { [unowned self] in read() }
   private var due: Instant = Instant(nanoseconds: .max)
   private var failures: Int = 0
-  /// The pause while a member has no client URL yet. It is usually about to start.
+  /// The members without a client URL. A new one is usually about to start, but a witness stays so.
+  private var unpublishedCount: Int = 0
   private lazy var unpublishedPause: Backoff = Backoff(
     from: Limits.HTTPProxy.memberListRetryInterval, upTo: source.refreshInterval)
 
@@ -81,11 +82,9 @@ final class MemberSync {
 
   private func received(_ list: [ClusterMember]) {
     failures = 0
-    if list.contains(where: \.clientURLs.isEmpty) {
-      schedule(unpublishedPause.next())
-    } else {
-      unpublishedPause.reset()
-    }
+    let count: Int = list.count(where: \.clientURLs.isEmpty)
+    if exchange(&unpublishedCount, with: count) < count { unpublishedPause.reset() }
+    if count > 0 { schedule(unpublishedPause.next()) }
     // Learners serve hardly any call. A member that has not started yet has no name.
     let voters: [ClusterMember] = list.filter { !$0.isLearner && !$0.name.isEmpty }
     let found: [MemberEndpoint] = source.extendsSeeds ? extendSeeds(by: voters) : voters.flatMap(endpoints)
