@@ -9,12 +9,23 @@ struct SteadyFaults {
 
   /// A slow link or disk may delay requests for any time, and a membership change may need a member that is down.
   static var isDecidable: Bool {
-    fabric.nameFault == nil && delay <= .milliseconds(600)
+    fabric.nameFault == nil && delay <= (isPostingMessages ? .milliseconds(100) : .milliseconds(600))
       && world.members.allSatisfy {
         $0.machine.drive.slowness == 1 && $0.machine.drive.failure == nil && !$0.isDamaged
       }
       && !world.plan.changesMembers && !world.plan.usesLeasing
       && world.plan.memberOptions["quota-backend-bytes"] == nil
+  }
+
+  /// A member posts its messages to a peer that cannot connect to it, four per round trip. On a slow link they then queue for seconds.
+  private static var isPostingMessages: Bool {
+    world.members.contains { member in
+      world.members.contains { peer in
+        let route = Route(from: peer.machine, to: member.machine, port: 2380)
+        let back = Route(from: member.machine, to: peer.machine, port: 2380)
+        return fabric.has(.refusal, on: route) && !fabric.has(.refusal, on: back)
+      }
+    }
   }
 
   /// The most that the faults can delay a packet which arrives.
