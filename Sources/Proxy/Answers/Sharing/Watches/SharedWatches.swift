@@ -297,7 +297,9 @@ package final class SharedWatches: AnswerSource {
     let revisions = reply.events.map { $0.kv?.modRevision ?? 0 }
     // The mirror must not show an older state to a client that has seen this event.
     if mirrored != nil { link.order.saw(revisions.last ?? 0) }
-    let effects = table.events(group, at: revisions)
+    // A Go member names its current revision even if more events are to follow. The mirror does not.
+    let complete: Int64 = mirrored?.serves(group) == true ? reply.header?.revision ?? 0 : 0
+    let effects = table.events(group, at: revisions, complete: complete)
     let shared = effects.count { if case .deliver = $0 { true } else { false } }
     if shared > 1 { coalescedEvents += UInt64(shared - 1) }
     perform(effects, delivery: SharedEvents(reply))

@@ -297,10 +297,12 @@ package struct WatchTable {
   }
 
   /// The member sent events of these revisions, in rising order.
-  mutating func events(_ id: GroupID, at revisions: [Int64]) -> [Effect] {
+  ///
+  /// - Parameter complete: the source has proven that no other event up to this revision is missing.
+  mutating func events(_ id: GroupID, at revisions: [Int64], complete: Int64 = 0) -> [Effect] {
     guard let group = groups[id], let last = revisions.last else { return [] }
-    groups[id]?.next = last + 1
-    groups[id]?.shown = max(group.shown, last)
+    groups[id]?.next = max(last, complete) + 1
+    groups[id]?.shown = max(group.shown, last, complete)
     if last > group.createdAt { caughtUp(id) }
     var effects: [Effect] = []
     for watcher in group.watchers.sorted() {

@@ -154,6 +154,15 @@ import Testing
     #expect(table.events(1, at: [31]) == [.deliver(first, first: 0), .deliver(second, first: 0)])
   }
 
+  @Test
+  func `a watcher that has received old events continues after the revision up to which they are complete`() {
+    var table = WatchTable()
+    let (watcher, _) = table.add(key, start: 3, wantsProgress: false)
+    _ = table.created(1, at: 50)
+    #expect(table.events(1, at: [5], complete: 40) == [.deliver(watcher, first: 0)])
+    #expect(table.move(watcher, to: .member) == [.close(1), .open(2, start: 41)])
+  }
+
   @Test func `when a watch ends its watchers end too, except those that miss no event`() {
     var table = WatchTable()
     let (first, _) = table.add(key, start: 3, wantsProgress: false)
