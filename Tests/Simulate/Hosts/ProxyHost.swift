@@ -27,6 +27,10 @@ final class ProxyHost: ServerHost {
     return needsOthers && now - startedAt < .seconds(60) && !world.isCalm(since: startedAt)
   }
 
+  /// `etcd --proxy` learns its endpoints from the peer ports, and does not save them.
+  var neededPorts: [UInt16] { plan.command == .http && endpointsFoundAt < startedAt ? [2379, 2380] : [2379] }
+  private var endpointsFoundAt: Instant = Instant(nanoseconds: .min)
+
   /// It chooses the member for each stream of lease renewals, and can move the stream.
   var movesRenewals: Bool {
     plan.upstream == nil && plan.command != .gateway && plan.options["tcp"] == nil && !traits.isReadOnly
@@ -45,6 +49,7 @@ final class ProxyHost: ServerHost {
 
   override func log(_ line: String) {
     super.log(line)
+    if line.contains("endpoints found") { endpointsFoundAt = now }
     expect(
       world.hasManyHistories || !line.contains("the history has changed"), "\(name) wrongly concludes: \(line)")
   }

@@ -86,9 +86,11 @@ struct SteadyFaults {
     }
     // It reaches every member, so it must find those that can serve.
     let isConnected = world.members.allSatisfy { member in
-      let route = Route(from: proxy.machine, to: member.machine, port: 2379)
-      return member.keepsRunning
-        && !fabric.impairments.contains { $0.covers(route) || $0.covers(route.reversed) }
+      member.keepsRunning
+        && proxy.neededPorts.allSatisfy { port in
+          let route = Route(from: proxy.machine, to: member.machine, port: port)
+          return !fabric.impairments.contains { $0.covers(route) || $0.covers(route.reversed) }
+        }
     }
     guard isConnected, hasConnectedQuorum, Self.delay == .zero, proxy.plan.upstream == nil,
       !proxy.traits.isReadOnly,
