@@ -129,10 +129,26 @@ final class RaftChecker {
         expect(
           entry.index == committed.count + 1 && (entry.term == 1 || !host.isWitness),
           "only \(host.name) has committed \(entry.index)")
-        checkOwnCommit(of: entry.index, host, replica)
+        let formerTerm = views[replica.id.rawValue]?.state.term ?? 0
+        if !replica.isLeader, leaders[formerTerm] == replica.id.rawValue, entry.term <= formerTerm {
+          checkLastCommit(of: entry, host, replica)
+        } else {
+          checkOwnCommit(of: entry.index, host, replica)
+        }
         commit(entry)
       }
     }
+  }
+
+  /// A leader can commit an entry and step down in one turn. No majority of the voters may lack that entry.
+  private func checkLastCommit(of entry: Entry, _ host: MemberHost, _ replica: Replica) {
+    let voters = replica.confState.voters
+    let lacking = voters.compactMap { world.member(withID: $0)?.replica?.node }.count { node in
+      node.log.firstIndex <= entry.index && node.log.term(at: entry.index) != entry.term
+    }
+    expect(
+      voters.count - lacking > voters.count / 2,
+      "\(host.name) commits entry \(entry.index) as it steps down, although \(lacking) voters lack it")
   }
 
   /// A follower that commits an entry before its leader must form a quorum with it, and both must have the entry on disk.
