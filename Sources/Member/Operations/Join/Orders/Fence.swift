@@ -47,9 +47,18 @@ package struct Fence: Equatable, Sendable, JSONRecord {
       isExact = isExact && others.count * 2 < voters.count
     }
     // A lost volume may have been the only one here that knew of later members, or of a witness.
-    if missing.isEmpty, !isExact, Int64(silent.count) * 2 >= size { missing = silent }
+    if missing.isEmpty, !isExact { missing = absentMachines(replying: stopped.count + running.count) }
     if missing.isEmpty, memberships.isEmpty, isIncomplete { missing = ["the machines under the --join name"] }
     return Set(missing).sorted()
+  }
+
+  /// The machines that do not reply, if they are at least half of the cluster size. The name may list only some of them.
+  private func absentMachines(replying: Int) -> [String] {
+    let known = Int64(replying + silent.count)
+    // A machine that knows of no other cannot be told from the first one of a new cluster.
+    let unlisted = known > 1 ? max(0, size - known) : 0
+    guard (Int64(silent.count) + unlisted) * 2 >= size else { return [] }
+    return silent + (unlisted > 0 ? ["the machines that --join does not list"] : [])
   }
 
   /// A coordinator may have switched already, and is then a quorum by itself.

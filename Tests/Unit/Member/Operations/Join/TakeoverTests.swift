@@ -64,6 +64,24 @@ import Testing
     #expect(roll(own).unstoppable(isRestore: true) == ["b"])
   }
 
+  @Test func `machines that the name does not list count as silent`() {
+    func missing(size: Int, listing answer: [String], running: [String]) -> [String] {
+      let processes = running.map { address in
+        var process = Presence.empty(at: address, answer: answer)
+        process.size = ClusterSize(size)
+        process.canPledge = true
+        return process
+      }
+      let survey = Survey(of: processes[0], seeing: Array(processes.dropFirst()), now: start)
+      return RollCall(processes[0], survey, now: start).unstoppable(isRestore: true)
+    }
+    let unlisted = "the machines that --join does not list"
+    #expect(missing(size: 3, listing: ["a", "b"], running: ["a"]) == ["b", unlisted])
+    #expect(missing(size: 5, listing: ["a", "b"], running: ["a", "b"]) == [unlisted])
+    #expect(missing(size: 3, listing: ["a", "b"], running: ["a", "b"]) == [])
+    #expect(missing(size: 3, listing: ["a"], running: ["a"]) == [])
+  }
+
   @Test func `a coordinator is recognized under another name`() {
     var renamed = member(1)
     renamed.name = "other"
