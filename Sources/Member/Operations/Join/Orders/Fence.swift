@@ -12,6 +12,8 @@ package struct Fence: Equatable, Sendable, JSONRecord {
   var silent: [String] = []
   /// The name does not resolve, so there may be further addresses.
   var isIncomplete: Bool = false
+  /// False for a machine that cannot be told from the first one of a new cluster.
+  var knowsOthers: Bool = false
   var size: Int64 = 0
 
   package init() {}
@@ -26,7 +28,7 @@ package struct Fence: Equatable, Sendable, JSONRecord {
       if !memberships.contains(where: { $0.history == known.history }) { memberships.append(known) }
     }
     update(from: processes)
-    size = max(size, processes.compactMap(\.size?.voters).max() ?? 0)
+    size = max(size, processes.compactMap(\.size).max()?.voters ?? 0)
   }
 
   /// The members may have applied further changes before they stopped.
@@ -47,18 +49,18 @@ package struct Fence: Equatable, Sendable, JSONRecord {
       isExact = isExact && others.count * 2 < voters.count
     }
     // A lost volume may have been the only one here that knew of later members, or of a witness.
-    if missing.isEmpty, !isExact { missing = absentMachines(replying: stopped.count + running.count) }
+    if missing.isEmpty, !isExact {
+      missing = absentMachines(present: stopped.count + running.count { !$0.canPledge })
+    }
     if missing.isEmpty, memberships.isEmpty, isIncomplete { missing = ["the machines under the --join name"] }
     return Set(missing).sorted()
   }
 
-  /// The machines that do not reply, if they are at least half of the cluster size. The name may list only some of them.
-  private func absentMachines(replying: Int) -> [String] {
-    let known = Int64(replying + silent.count)
-    // A machine that knows of no other cannot be told from the first one of a new cluster.
-    let unlisted = known > 1 ? max(0, size - known) : 0
-    guard (Int64(silent.count) + unlisted) * 2 >= size else { return [] }
-    return silent + (unlisted > 0 ? ["the machines that --join does not list"] : [])
+  /// The other machines, if they are at least half of the cluster size. The name may list only some of them.
+  private func absentMachines(present: Int) -> [String] {
+    let unnamed = knowsOthers ? max(0, size - Int64(present + silent.count)) : 0
+    guard (Int64(silent.count) + unnamed) * 2 >= size else { return [] }
+    return silent + (unnamed > 0 ? ["the cluster's other machines"] : [])
   }
 
   /// A coordinator may have switched already, and is then a quorum by itself.
@@ -76,7 +78,8 @@ package struct Fence: Equatable, Sendable, JSONRecord {
   package static var fields: [JSONField<Self>] {
     [
       JSONField("memberships", \.memberships), JSONField("silent", \.silent),
-      JSONField("isIncomplete", \.isIncomplete), JSONField("size", \.size),
+      JSONField("isIncomplete", \.isIncomplete), JSONField("knowsOthers", \.knowsOthers),
+      JSONField("size", \.size),
     ]
   }
 }

@@ -33,6 +33,7 @@ package struct RollCall: Sendable, JSONRecord {
     canTakeOver = true
     fence.learn(from: all)
     fence.silent = survey.silentAddresses(now: now)
+    fence.knowsOthers = !others.isEmpty || !fence.silent.isEmpty
     fence.isIncomplete = survey.lookupFailure != nil
     frozen = survey.frozenAddresses
     if !survey.isComplete { doubt = "\(own.name) is still asking the other members" }

@@ -75,11 +75,33 @@ import Testing
       let survey = Survey(of: processes[0], seeing: Array(processes.dropFirst()), now: start)
       return RollCall(processes[0], survey, now: start).unstoppable(isRestore: true)
     }
-    let unlisted = "the machines that --join does not list"
+    let unlisted = "the cluster's other machines"
     #expect(missing(size: 3, listing: ["a", "b"], running: ["a"]) == ["b", unlisted])
     #expect(missing(size: 5, listing: ["a", "b"], running: ["a", "b"]) == [unlisted])
     #expect(missing(size: 3, listing: ["a", "b"], running: ["a", "b"]) == [])
     #expect(missing(size: 3, listing: ["a"], running: ["a"]) == [])
+  }
+
+  @Test func `a resize outranks the flag of an empty machine`() {
+    var survivor = member(1)
+    survivor.size = ClusterSize(3, edition: 9)
+    var replaced = empty(2)
+    replaced.size = ClusterSize(5)
+    #expect(roll(survivor, replaced).unstoppable(isRestore: true) == [])
+  }
+
+  @Test func `an empty coordinator needs pledges too`() {
+    var own = empty(1)
+    own.size = ClusterSize(3)
+    let roll = roll(own, empty(2), empty(3))
+    let takeover = Takeover(roll, ticket: 5, isRestore: true)
+    func commits(_ others: Presence...) -> Bool {
+      var check = TakeoverCheck(own, takeover, roll.fence, isForced: false, now: start)
+      let later = start + Limits.Join.pledgeTime
+      return check.step(Survey(of: check.presence, seeing: others, now: later), now: later) == .commit
+    }
+    #expect(!commits() && !commits(empty(2), empty(3)))
+    #expect(commits(stopped(empty(2), for: takeover)))
   }
 
   @Test func `a coordinator is recognized under another name`() {
