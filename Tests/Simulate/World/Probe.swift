@@ -66,9 +66,13 @@ struct Probe {
   }
 
   private func run(_ request: () -> RequestOp.Request) -> Reply<TxnResponse> {
-    let reply = caller.run(TxnRequest(only: request()), timeout: .seconds(8))
-    if reply.failure?.needsToken == true, caller.authenticate() {
-      return caller.run(TxnRequest(only: request()), timeout: .seconds(8))
+    var reply = caller.run(TxnRequest(only: request()), timeout: .seconds(8))
+    for _ in 0..<5 where reply.failure?.needsToken == true {
+      let revision = truth.state.access.revision
+      guard caller.authenticate() else { break }
+      reply = caller.run(TxnRequest(only: request()), timeout: .seconds(8))
+      // See docs/differences.md: a change of users or roles outdates even a new JWT.
+      if reply.failure?.message != Failure.oldToken || truth.state.access.revision == revision { return reply }
     }
     if reply.failure?.blamesEndpoint == true { caller.disconnect() }
     return reply
