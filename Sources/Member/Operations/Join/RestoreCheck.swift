@@ -5,15 +5,12 @@ import EtcdDiagnosis
 /// under the same name. Two such processes both listen before they ask, so at least one of them sees the other.
 package struct RestoreCheck {
   package private(set) var presence: Presence
-  private let record: JoinRecord
   /// Remembered, so that a restart of the other cluster does not let this one begin.
   private var rivalTitle: String?
   /// Only silence from this time on counts. A process that has just passed this check drops its connections as it becomes a member.
   private var silenceCountsFrom: Instant?
 
-  /// - Parameter record: what `etcdctl cluster restore` has stored with the data. An offline restore leaves none.
-  package init(_ base: Presence, _ record: JoinRecord = JoinRecord()) {
-    self.record = record
+  package init(_ base: Presence) {
     presence = base
     presence.stage = .starting
   }
@@ -27,7 +24,7 @@ package struct RestoreCheck {
       ($0.mayShareName
         || hasStopped != nil && $0.presence.superseded.contains { hasStopped?.contains($0) == true })
         && [.starting, .member].contains($0.presence.stage)
-        && hasStopped?.contains($0.presence.historyLabel) != true && !hasJoined($0.presence)
+        && hasStopped?.contains($0.presence.historyLabel) != true
     }
     if rival?.relation == .confirmed {
       (rivalTitle, presence.stage) = (rivalTitle ?? rival?.presence.title, .sidelined)
@@ -49,13 +46,5 @@ package struct RestoreCheck {
     let time = silenceCountsFrom ?? now + Limits.Join.startCheckTime
     silenceCountsFrom = time
     return survey.hasSilence(before: time) ? reason : nil
-  }
-
-  /// Whether the other process belongs to the timeline that this member began before a crash. The identity of that timeline is saved in the
-  /// background, so it may be lost. The member ID is unique to the restore, and is saved before the first start.
-  private func hasJoined(_ other: Presence) -> Bool {
-    let seats = other.seats.isEmpty ? other.known?.seats ?? [] : other.seats
-    // A recovery on the other process would have superseded one more history.
-    return seats.contains { $0.id == record.id } && other.superseded.allSatisfy(record.superseded.contains)
   }
 }

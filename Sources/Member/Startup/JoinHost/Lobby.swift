@@ -148,7 +148,7 @@ final class Lobby {
     }
     guard files.hasData else { return newCandidate() }
     let failure = Handover.received.failure
-    if files.needsRestoreCheck, failure == nil { return .restored(RestoreCheck(surveyor.base, record)) }
+    if files.needsRestoreCheck, failure == nil { return .restored(RestoreCheck(surveyor.base)) }
     if settings.mayForce, failure == nil {
       let end = files.readEndOfLog()
       var base = surveyor.base

@@ -121,36 +121,6 @@ import Testing
     #expect(!waits(hasStopped: [member(2).historyLabel]) && waits(hasStopped: ["an earlier history"]))
   }
 
-  @Test(arguments: [true, false])
-  func `a restored member that has crashed does not wait for the members that joined it`(isForced: Bool) {
-    var record = JoinRecord()
-    record.id = MemberID(9)
-    record.superseded = ["old"]
-    func isSidelined(by other: Presence) -> Bool {
-      var check = RestoreCheck(empty(1), record)
-      let survey = Survey(of: check.presence, seeing: [other, empty(3)], now: start)
-      _ = check.step(survey, hasStopped: isForced ? nil : record.superseded, now: start)
-      return check.presence.stage == .sidelined
-    }
-    var learner = member(2)
-    learner.cluster = ClusterKey(id: 8, history: "new")
-    learner.superseded = ["old"]
-    #expect(isSidelined(by: learner))
-    learner.seats[0].id = record.id
-    #expect(!isSidelined(by: learner))
-
-    var restarting = learner
-    restarting.known = KnownMembership(of: learner)
-    restarting.stage = .starting
-    restarting.seats = []
-    #expect(!isSidelined(by: restarting))
-
-    var recovered = learner
-    recovered.cluster = ClusterKey(id: 8, history: "later")
-    recovered.superseded = ["old", "new"]
-    #expect(isSidelined(by: recovered))
-  }
-
   @Test func `the coordinator switches only on pledges, and otherwise withdraws`() {
     let own = takeover(by: 1, ticket: 5)
     let fresh = TakeoverCheck(
