@@ -30,6 +30,7 @@ final class Restores {
     sleep(.seconds(1))
     saveSnapshot()
     if hosts.count > 2, chance.oneIn(2) { chance.oneIn(2) ? restoreWithoutOneMember() : restoreAtPartition() }
+    if hosts.count > 1, timelines.all.count == 1, chance.oneIn(3) { restoreOnSlowDisk() }
     let end = max(end, now + .seconds(30))
     world.operatorProcess.spawn { world.nemesis.strike(until: end) }
     let second = chance.oneIn(4) ? world.operatorProcess.spawn { self.operate(until: end) } : nil
@@ -236,6 +237,29 @@ final class Restores {
     }
     run(["restore", Self.snapshotPath], at: coordinator, isDisturbed: false)
     partition.join()
+  }
+
+  /// The coordinator crashes as soon as another member has joined it, while its disk is behind with the files that it saves in the background.
+  private func restoreOnSlowDisk() {
+    let coordinator = hosts[0]
+    let former = hosts.compactMap(\.id)
+    func isRenewed(_ host: MemberHost) -> Bool {
+      host.replica.map { !former.contains($0.id.rawValue) } ?? false
+    }
+    let crash = world.operatorProcess.spawn { [self] in
+      guard poll(atMost: .seconds(30), every: .milliseconds(1), until: { isRenewed(coordinator) }) else {
+        return
+      }
+      coordinator.machine.drive.slowness = Int64(20 + chance.below(300))
+      poll(atMost: .seconds(60), every: .milliseconds(5)) { hosts.dropFirst().contains(where: isRenewed) }
+      coordinator.kill(losesPower: chance.oneIn(2), downFor: .seconds(1))
+      coordinator.machine.drive.slowness = 1
+    }
+    run(["restore", Self.snapshotPath], at: coordinator, isDisturbed: false)
+    crash.join()
+    expect(
+      poll(atMost: .seconds(90)) { commonHistory != nil },
+      "the restored cluster does not form after a crash:\n\(world.summary)")
   }
 
   private func expectProxiesToFollow(_ history: History?) {

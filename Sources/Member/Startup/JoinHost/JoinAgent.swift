@@ -164,7 +164,8 @@ package final class JoinAgent {
     }
     remember(view)
     settleResizes(view, now: now)
-    pilot.step(view, now: now)
+    // After a crash, a `RestoreCheck` would take this member's own learners for another cluster.
+    if !keeper.needsRestoreCheck { pilot.step(view, now: now) }
     lostQuorum = outage.step([view.own] + view.peers, for: view.own, now: now).map { view.rivalry ?? $0 }
     if let problem = plan.first(where: { $0.severity != .note }) {
       waiting.note(problem.sentence, now: now, .warning, log)

@@ -13,17 +13,21 @@ final class RecordKeeper {
   var record: JoinRecord
   /// What is durable.
   private(set) var stored: JoinRecord
+  /// The identity of a restored timeline is not durable yet, so a restart would begin with a `RestoreCheck`.
+  private(set) var needsRestoreCheck: Bool
   private let journal: Journal
   private let directory: DataDirectory
-  private let saved: Mailbox<JoinRecord> = Mailbox()
+  private let saved: Mailbox<(record: JoinRecord, needsRestoreCheck: Bool)> = Mailbox()
   private let failures: AtomicCount = AtomicCount()
   private var isSaving: Bool = false
 
   init(_ member: MemberContext, _ journal: Journal) {
     self.journal = journal
     directory = member.settings.directory
+    let files = JoinFiles(localDisk.value, directory)
+    needsRestoreCheck = files.needsRestoreCheck
     // A forced cluster keeps its IDs, and with them its size.
-    let found = try? JoinFiles(localDisk.value, directory).read()
+    let found = try? files.read()
     stored = found.flatMap { $0.id == member.status.id ? $0 : nil } ?? JoinRecord()
     record = stored
     record.id = member.status.id
@@ -31,16 +35,22 @@ final class RecordKeeper {
 
   /// Starts a write if the record has changed. Call it regularly.
   func save(isLast: Bool = false) {
-    for written in saved.takeAll() { (stored, isSaving) = (written, false) }
+    for written in saved.takeAll() {
+      (stored, needsRestoreCheck) = written
+      isSaving = false
+    }
     if failures.value > 0 {
       failures.add(-1)
       isSaving = false
     }
-    guard record != stored, !isSaving || isLast else { return }
+    let hasChanged = record != stored
+    guard hasChanged || needsRestoreCheck, !isSaving || isLast else { return }
     isSaving = true
-    journal.post(failures: failures) { [record, directory, saved] disk in
-      try JoinFiles(disk, directory).write(record)
-      saved.post(record)
+    journal.post(failures: failures) { [record, directory, saved, needsRestoreCheck] disk in
+      let files = JoinFiles(disk, directory)
+      if hasChanged { try files.write(record) }
+      // This also depends on the history file, which the same thread saves.
+      saved.post((record, needsRestoreCheck && files.needsRestoreCheck))
     }
   }
 }
