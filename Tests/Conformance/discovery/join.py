@@ -309,7 +309,12 @@ def restores(score):
     score.check("the doctor says why a restored member waits", "would form a second cluster" in a.ctl("doctor")[1])
     for host in (a, b, c):
         host.kill()
+    obstacle = a.volume / "member/snap/history.part"
+    obstacle.mkdir()
     a.start()
+    a.await_text("has not saved the identity")
+    score.check("the doctor says why a restored member adds nobody", "has not saved the identity" in a.ctl("doctor")[1])
+    obstacle.rmdir()
     await_voters([a])
     for host in (b, c):
         host.start()

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
+import EtcdDisk
 import EtcdEvent
 import EtcdInterfaces
 import EtcdJoin
@@ -84,17 +85,24 @@ package final class JoinAgent {
         var own = presence
         own.removed = member.stateMachine.membership.isRemoved(asker) ? asker : nil
         own.lineage = replica.history.record.lineage.text
-        own.plan = own.leads ? view.map(pilot.plan) ?? [] : []
+        own.plan = own.leads ? view.map(leaderPlan) ?? [] : []
         return own
       }
     ]
+  }
+
+  private func leaderPlan(_ view: MemberView) -> [Finding] {
+    guard keeper.needsRestoreCheck else { return pilot.plan(view) }
+    let reason =
+      "\(view.own.name) has not saved the identity of its restored data in \(member.settings.directory.member) yet"
+    return [Finding(join: .paused(reason: reason))]
   }
 
   /// The leader's plan, as far as this member knows it.
   var plan: [Finding] {
     guard let view else { return [] }
     if let problem = view.rivalry ?? lostQuorum { return [problem] }
-    if view.own.leads { return waitingFormerMembers(view) + pilot.plan(view) }
+    if view.own.leads { return waitingFormerMembers(view) + leaderPlan(view) }
     if let leader = view.leader { return leader.plan }
     guard let seat = view.own.seat(MemberID(replica.node.lead)) else {
       return [Finding(join: .paused(reason: "there is no leader"))]

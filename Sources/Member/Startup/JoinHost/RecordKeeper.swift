@@ -13,7 +13,7 @@ final class RecordKeeper {
   var record: JoinRecord
   /// What is durable.
   private(set) var stored: JoinRecord
-  /// The identity of a restored timeline is not durable yet, so a restart would begin with a `RestoreCheck`.
+  /// The files still describe freshly restored data, so a restart would begin with a `RestoreCheck`.
   private(set) var needsRestoreCheck: Bool
   private let journal: Journal
   private let directory: DataDirectory
@@ -49,7 +49,8 @@ final class RecordKeeper {
     journal.post(failures: failures) { [record, directory, saved, needsRestoreCheck] disk in
       let files = JoinFiles(disk, directory)
       if hasChanged { try files.write(record) }
-      // This also depends on the history file, which the same thread saves.
+      // The check also reads the history file, whose last rename may not be durable.
+      if needsRestoreCheck { try disk.syncDirectory(directory.snap) }
       saved.post((record, needsRestoreCheck && files.needsRestoreCheck))
     }
   }
