@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdPlatform
 import EtcdRaft
 import EtcdReplica
 import EtcdWire
@@ -28,7 +29,11 @@ struct Ending {
     // Watches that have only stopped during the faults must be seen to miss something.
     sleep(.seconds(2))
     world.hasTraffic = false
-    expectWithin(Self.settlingTime, "settled", unsettled)
+    // A witness gets entries once per heartbeat. Two tiny messages carry only a few entries each time.
+    let isWitnessThrottled =
+      world.plan.hasWitness && world.plan.knobs[.raftMessageBytes] == 200
+      && world.plan.knobs[.inflightMessages] == 2
+    expectWithin(Self.settlingTime * (isWitnessThrottled ? 3 : 1), "settled", unsettled)
     world.raft.compareLogs(of: world.members)
     world.isOver = true
     caller.disconnect()
