@@ -181,4 +181,13 @@ def names():
         proxy.expect_move("the name introduces the new cluster", "stranger")
 
 
-score.run([shared_directory, earlier_directories, tokens, mirrors, auto_sync, names])
+def failed_write():
+    member, data = cluster("production"), scratch("proxy")
+    history = pathlib.Path(data, "proxy", "history")
+    history.mkdir(parents=True)
+    Proxy("http", data, peers(member)).expect_first("the first start", "production").expect_log("could not keep")
+    history.rmdir()
+    score.check("a failed write is repeated", until(history.is_file, PATIENCE_SECONDS))
+
+
+score.run([shared_directory, earlier_directories, failed_write, tokens, mirrors, auto_sync, names])

@@ -116,6 +116,8 @@ extension Limits.ProxyHistory {
   static var idleRecheckInterval: TimeSpan { .seconds(4) }
   /// Wait before a verification that got no answer is repeated.
   static var retryInterval: TimeSpan { .milliseconds(100) }
+  /// Interval between attempts to save the cluster's identity and members after a write has failed.
+  static var saveRetryInterval: TimeSpan { .seconds(5) }
   /// A read of a verification is skipped when it has failed this often although the read before it succeeded.
   static var partialFailures: Int { 3 }
 }

@@ -29,7 +29,8 @@ package final class SavedState {
   private let log: Log
   /// A slow disk must not hold up the loop. Nil until there is something to write.
   private var writer: Thread?
-  private let unwritten: Mailbox<(file: ClusterFile, content: Bytes)> = Mailbox()
+  private let unwritten: Mailbox<(file: ClusterFile, content: Bytes, isRetry: Bool)> = Mailbox()
+  private let failed: Mailbox<ClusterFile> = Mailbox()
   /// The last content for each path.
   private var written: [String: Bytes] = [:]
   /// What this process has written to `history`.
@@ -108,12 +109,14 @@ package final class SavedState {
 
   private func post(_ content: Bytes, to file: ClusterFile) {
     guard written.updateValue(content, forKey: file.path) != content else { return }
-    unwritten.post((file, content))
+    unwritten.post((file, content, false))
     guard writer == nil else { return }
-    writer = Thread(name: "cluster-file") { [unwritten, log] in
+    writer = Thread(name: "cluster-file") { [unwritten, failed, log] in
       while let waiting = unwritten.waitForAll() {
-        for (file, content) in waiting {
+        for (file, content, isRetry) in waiting {
           do throws(ProxyFailure) { try file.replace(with: content) } catch {
+            failed.post(file)
+            guard !isRetry else { continue }
             log(
               .warning, "proxy: could not keep the cluster's members and identity for the next start: \(error)")
           }
@@ -122,8 +125,17 @@ package final class SavedState {
     }
   }
 
+  /// Call it regularly. The content may never change again, so no later write would repair the file.
+  func retryFailedWrites() {
+    var paths: Set<String> = []
+    for file in failed.takeAll() where paths.insert(file.path).inserted {
+      if let content = written[file.path] { unwritten.post((file, content, true)) }
+    }
+  }
+
   /// Waits until everything is written.
   func close() {
+    retryFailedWrites()
     unwritten.close()
     writer.take()?.join()
   }

@@ -38,6 +38,7 @@ package final class UpstreamHistory {
   /// A further thread holds connections until then, because the main thread may be unable to reach the same endpoints.
   private var followerDeadline: Instant = Instant(nanoseconds: 0)
   private var timer: Timer?
+  private var saveTimer: Timer?
   /// Connections of other proxies, which have checked this one and rely on the result.
   private var downstream: ObjectTable<WeakConnection> = ObjectTable()
   private struct WeakConnection { weak var connection: ServerConnection? }
@@ -50,6 +51,9 @@ package final class UpstreamHistory {
   /// Begins with what an earlier process has saved.
   func resume(from saved: SavedState?, doubt: HistoryChoice<EndpointURL>.Doubt?) {
     self.saved = saved
+    saveTimer = saved.map { saved in
+      Timer(loop, every: Limits.ProxyHistory.saveRetryInterval) { saved.retryFailedWrites() }
+    }
     choice = HistoryChoice(remembered: saved?.record.identity, doubt: doubt)
     decision = Decision(followed: saved?.record.identity)
   }
@@ -65,6 +69,7 @@ package final class UpstreamHistory {
 
   func close() {
     (timer, held) = (nil, [])
+    saveTimer = nil
     saved?.close()
   }
 
