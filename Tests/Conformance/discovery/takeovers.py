@@ -2,8 +2,10 @@
 
 usage: takeovers.py [CASE ...]
 """
+import concurrent.futures
 import json
 import os
+import pathlib
 import re
 import shlex
 import signal
@@ -86,6 +88,53 @@ def missing_majority(score):
     for host in (b, c):
         host.start()
     score.equal("the former members join when they return", {value(host) for host in await_voters(hosts)}, {"saved"})
+
+
+def empty_fleet():
+    """Three hosts that have not started, and a snapshot of another cluster."""
+    source = Host("source", [])
+    source.command = source.static_command()
+    source.start()
+    source.await_ready()
+    file = save(source)
+    source.kill()
+    return Fleet("--join-bootstrap", "manual").add("m0", "m1", "m2", starts=False), file
+
+
+def rival_restores(score):
+    """m0 and m1 each see only m2 when they take their order. m2 replies to both, but cannot fetch an order, so it never stops."""
+    (a, b, c), file = empty_fleet()
+
+    def block(action, *pairs):
+        for source, target in pairs:
+            machines.command(["ip", "-n", "h%d" % source.number, "rule", action, "to", target.address, "ipproto", "tcp", "dport", "2380", "prohibit"])
+
+    block("add", (a, b), (b, a), (c, a), (c, b))
+    for host in (a, b, c):
+        host.start()
+    plans = {host: plan(host, "restore", file) for host in (a, b)}
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        results = [pool.submit(host.ctl, *shlex.split(text.splitlines()[-1])[1:]) for host, text in plans.items()]
+        assert until(lambda: all("command to restore the cluster" in pathlib.Path(host.log).read_text() for host in (a, b)), PATIENCE_SECONDS)
+        block("del", (a, b), (b, a))
+    for result in results:
+        code, text = result.result()
+        score.check("a restore that has stopped nobody is canceled", code != 0 and "canceled" in text, text)
+    score.equal("and no timeline has begun", [host for host in (a, b, c) if host.has_data()], [])
+    block("del", (c, a), (c, b))
+    assert until(lambda: "Members:  m0, joined by m1 and m2" in plan(a, "restore", file), PATIENCE_SECONDS)
+    confirm(a, plan(a, "restore", file))
+    score.equal("a single restore then succeeds", {value(host) for host in await_voters([a, b, c])}, {"saved"})
+
+
+def empty_majority(score):
+    (a, b, c), file = empty_fleet()
+    for host in (a, b):
+        host.start()
+    text = plan(a, "restore", file)
+    score.check("empty members warn of a listed machine that they cannot reach", "(http://%s:2380) may be alive" % c.address in text, text)
+    confirm(a, text)
+    score.equal("and restore without it", {value(host) for host in await_voters([a, b])}, {"saved"})
 
 
 def damaged_record(score):
@@ -218,4 +267,5 @@ def twenty_under_load(score):
 
 if __name__ == "__main__":
     enter()
-    Score("takeovers").run([without_the_name, missing_majority, damaged_record, earlier_release, witness, going_back, under_load, twenty_under_load])
+    Score("takeovers").run([without_the_name, missing_majority, rival_restores, empty_majority, damaged_record, earlier_release, witness, going_back,
+                            under_load, twenty_under_load])

@@ -49,19 +49,23 @@ package struct Fence: Equatable, Sendable, JSONRecord {
       isExact = isExact && others.count * 2 < voters.count
     }
     // A lost volume may have been the only one here that knew of later members, or of a witness.
-    if missing.isEmpty, !isExact {
-      missing = absentMachines(present: stopped.count + running.count { !$0.canPledge })
-    }
+    if missing.isEmpty, !isExact { missing = otherMachines(stopped: stopped, running: running) }
     if missing.isEmpty, memberships.isEmpty, isIncomplete { missing = ["the machines under the --join name"] }
     return Set(missing).sorted()
   }
 
-  /// The other machines, if they are at least half of the cluster size. The name may list only some of them.
-  private func absentMachines(present: Int) -> [String] {
-    let unnamed = knowsOthers ? max(0, size - Int64(present + silent.count)) : 0
-    guard (Int64(silent.count) + unnamed) * 2 >= size else { return [] }
-    return silent + (unnamed > 0 ? ["the cluster's other machines"] : [])
+  /// The machines that do not stop, if they are at least half of the cluster size. The name may list only some of them.
+  ///
+  /// A process that replies without pledging is one of them, even if it has no data. It may be the coordinator of another takeover.
+  private func otherMachines(stopped: [Presence], running: [Presence]) -> [String] {
+    let rest = knowsOthers ? max(0, size - Int64(stopped.count + silent.count)) : 0
+    guard (Int64(silent.count) + rest) * 2 >= size else { return [] }
+    guard rest > 0 else { return silent }
+    return silent + running.map(\.name) + (rest > running.count ? ["the cluster's other machines"] : [])
   }
+
+  /// The unresponsive addresses, if no membership is known. The machines that reply may then be new ones, and these may run the old cluster.
+  package var unidentified: [String] { memberships.isEmpty ? silent : [] }
 
   /// A coordinator may have switched already, and is then a quorum by itself.
   static func absentCoordinators(of stopped: [Presence]) -> [String] {

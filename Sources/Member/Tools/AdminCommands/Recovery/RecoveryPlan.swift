@@ -254,7 +254,8 @@ struct RecoveryPlan {
   }
 
   private func warnOfRisks(from revision: Int64?, isRestore: Bool) {
-    if case let missing = roll.unstoppable(isRestore: isRestore), !missing.isEmpty {
+    let missing = (roll.unstoppable(isRestore: isRestore) + roll.fence.unidentified).withoutDuplicates
+    if !missing.isEmpty {
       warn(
         "members that cannot be reached (\(ClusterFacts.list(missing))) may be alive and accept writes. Make sure that they are stopped"
       )

@@ -104,6 +104,45 @@ import Testing
     #expect(commits(stopped(empty(2), for: takeover)))
   }
 
+  @Test func `a rival that replies after the roll call does not count as stopped`() {
+    var own = empty(1)
+    own.size = ClusterSize(3)
+    let roll = roll(own, empty(3))
+    let later = start + Limits.Join.pledgeTime
+    var announcing = empty(2)
+    announcing.takeover = takeover(by: 2, ticket: 6)
+    // A rival that has just switched does not know its history yet.
+    var switched = empty(2)
+    switched.stage = .member
+    for var rival in [announcing, switched] {
+      rival.canPledge = false
+      var check = TakeoverCheck(
+        own, Takeover(roll, ticket: 5, isRestore: true), roll.fence, isForced: false, now: start)
+      let survey = Survey(of: check.presence, seeing: [rival, empty(3)], now: later)
+      #expect(check.step(survey, now: later) != .commit)
+    }
+  }
+
+  @Test func `empty machines of an earlier release do not count as stopped`() {
+    var own = empty(1)
+    own.size = ClusterSize(3)
+    var earlier = [empty(2), empty(3)]
+    for index in earlier.indices { earlier[index].canPledge = false }
+    let refusal = roll(own, earlier[0], earlier[1]).refusalToTakeOver(isRestore: true)
+    #expect(refusal?.contains("Upgrade m2 and m3") == true)
+
+    // The roll call of a coordinator without `--join`, or of an earlier release, has no fence.
+    var unfenced = RollCall()
+    unfenced.own = empty(1)
+    unfenced.others = earlier
+    #expect(unfenced.unstoppable(isRestore: true) == [])
+  }
+
+  @Test func `a silent address is unidentified only if no membership is known`() {
+    #expect(roll(empty(1), empty(2)).fence.unidentified == ["c"])
+    #expect(roll(member(1), empty(2)).fence.unidentified == [])
+  }
+
   @Test func `a coordinator is recognized under another name`() {
     var renamed = member(1)
     renamed.name = "other"
