@@ -9,7 +9,7 @@ from support import damage, remedies
 from support.pki import make, root
 from support.clusters import *
 from support.faults import Faults
-from support.fronts import proxy
+from support.fronts import FrontProcess, proxy
 from support.mounts import may_mount
 from member_replace import Replacement
 
@@ -436,6 +436,48 @@ def users_without_quorum(score):
     score.check("root learns that the quorum is lost", "no quorum: 1 of 3 members reply" in out and "m1 and m2 do not reply" in out, (out, err))
 
 
+def certificate_without_quorum(score):
+    """The member accepts the certificate for calls, but its diagnosis needs root's password."""
+    place = scratch("pki")
+    os.makedirs(place)
+    authority = root()
+    write(place, "ca", authority)
+    write(place, "shared", make("/CN=shared", authority))
+    ca, *pair = (os.path.join(place, name) for name in ("ca.crt", "shared.crt", "shared.key"))
+    cluster = Cluster([OURS] * 3, pair=pair, flags=[*WITH_USERS, "--client-cert-auth", "--trusted-ca-file", ca])
+    survivor = cluster.members[0]
+    survivor.call("Auth/UserAdd", name="root", password="secret")
+    survivor.call("Auth/UserGrantRole", user="root", role="root")
+    survivor.call("Auth/AuthEnable")
+    for member in cluster.members[1:]:
+        member.kill()
+    assert until(lambda: survivor.metric("etcd_server_has_leader") == 0, 60)
+    _, out, err = run([OURCTL, "--endpoints", "https://" + survivor.endpoint, "--cacert", ca, "--cert", pair[0], "--key", pair[1],
+                       "--user", "root:secret", "doctor", "-w", "json"], timeout=90)
+    score.check("root learns the details of the survivor", "heartbeat-interval" in json.loads(out)["members"][0]["facts"]["settings"], (out, err))
+
+
+def stale_mirror(score):
+    """During an outage, a mirror answers with the status and the member list that it has saved."""
+    cluster = Cluster([OURS] * 3, flags=CALM)
+    port = free_port()
+    front = FrontProcess([OURS, "proxy", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", cluster.endpoints, "--mirror", "all",
+                          "--stale", "always", "--data-dir", scratch("proxy")], port)
+    assert until(lambda: "etcd_proxy_mirror_following 1" in run(["curl", "-s", front.endpoint + "/metrics"])[1], 60)
+    # No metric shows that the answers are saved. They are requested as soon as the mirror follows.
+    time.sleep(3)
+    for member in cluster.members:
+        member.kill()
+    client = Client(front.endpoint)
+    for method in ("Maintenance/Status", "Cluster/MemberList"):
+        assert until(lambda method=method: (outcome := client.attempt(method, timeout=5))[0] == "ok" and outcome[1].header.stale_seconds, 60)
+    code, out, err = run([OURCTL, "--endpoints", front.endpoint, "doctor"], timeout=90)
+    score.check("no member counts as running", code == 1 and "the members cannot be checked" in out and "--force" not in out, (out, err))
+    score.check("the reason says what to do", "Name the members with --endpoints" in err, err)
+    out = run([OURCTL, "--endpoints", ",".join(each.endpoint for each in [front, *cluster.members]), "doctor"], timeout=90)[1]
+    score.check("nor if the members are named too", "the members cannot be checked" in out, out)
+
+
 def originals_members(score):
     """Members of Go etcd say less; what they say is used."""
     need(GO, "Debian's etcd-server")
@@ -587,4 +629,4 @@ def alerts(score):
 
 
 Score("doctor").run([watching, screen, alerts, proxies, tokens, members, stores, differing, changes, machines, certificates_end, cut_off, users,
-                     users_without_quorum, originals_members, services, compacted_deletion, coverage])
+                     users_without_quorum, certificate_without_quorum, stale_mirror, originals_members, services, compacted_deletion, coverage])

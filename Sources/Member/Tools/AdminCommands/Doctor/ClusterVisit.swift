@@ -33,12 +33,17 @@ package final class ClusterVisit {
     session = try VisitSession(invocation)
   }
 
-  /// A member without a leader cannot judge a user that it does not know, so it leaves calls unanswered. But it can check root's
-  /// password for its pages. Nil if the endpoint is not in that state.
+  /// A member without a leader issues no tokens, but it can check root's password for its pages. Nil if the endpoint is not in that state.
   private func passwordField(for endpoint: String) -> String? {
-    guard case .failure(let failure) = statuses[endpoint], failure.isPastDeadline, failure.unusable.isEmpty
-    else { return nil }
-    return session.passwordField(for: endpoint)
+    let isLeaderless: Bool =
+      switch statuses[endpoint] {
+      // It cannot judge a user that it does not know, so it leaves the call unanswered.
+      case .failure(let failure): failure.isPastDeadline && failure.unusable.isEmpty
+      // It has accepted the client certificate for the call.
+      case .success(let status): status.leader == 0 && session.failure != nil
+      case nil: false
+      }
+    return isLeaderless ? session.passwordField(for: endpoint) : nil
   }
 
   /// Why the members say less than they could.
@@ -186,7 +191,9 @@ package final class ClusterVisit {
   /// Any member knows the list, also without a quorum.
   private func memberList(_ given: [String]) throws(Failure) -> [ClusterMember] {
     let endpoints: [String] = given + known.flatMap(\.clientURLs).filter { !given.contains($0) }
-    let replies = try call(EtcdRPC.memberList, MemberListRequest(), endpoints)
+    let replies = try call(EtcdRPC.memberList, MemberListRequest(), endpoints).map {
+      $0.rejectingStale(\.header)
+    }
     // An endpoint that is silent costs its timeout only once.
     for case (let endpoint, .failure(let failure)) in zip(endpoints, replies)
     where failure.isPastDeadline || !failure.unusable.isEmpty { statuses[endpoint] = .failure(failure) }
@@ -237,7 +244,7 @@ package final class ClusterVisit {
       }
     }
     let endpoints: [String] = Array(Set(endpoints).subtracting(statuses.keys))
-    let replies = try call(EtcdRPC.status, StatusRequest(), endpoints)
+    let replies = try call(EtcdRPC.status, StatusRequest(), endpoints).map { $0.rejectingStale(\.header) }
     statuses.merge(zip(endpoints, replies)) { $1 }
   }
 

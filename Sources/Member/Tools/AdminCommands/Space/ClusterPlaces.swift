@@ -92,6 +92,7 @@ package enum ClusterPlaces {
   ) throws(Failure) -> Result<StatusResponse, RPCFailure> {
     let client = try invocation.client(for: [endpoint], connectWait: connectWait)
     return try invocation.call(EtcdRPC.status, StatusRequest(), on: client, deadline: invocation.deadline)
+      .rejectingStale(\.header)
   }
 
   static let quotaMetric: String = "etcd_server_quota_backend_bytes"
