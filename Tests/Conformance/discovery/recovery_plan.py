@@ -192,9 +192,9 @@ def partition(score):
 
 
 def release_040(score):
-    """That release restores in one step, and only while all members are empty."""
+    """That release restores in one step, and only while all members are empty. A restore cannot stop its member, which must be a minority."""
     need(ETCDCTL_040, "etcdctl of release 0.4.0")
-    new, old = hosts = Fleet("--cluster-size", "2").add("m0", "m1", starts=False)
+    new, old, _ = hosts = Fleet().add("m0", "m1", "m2", starts=False)
     old.command[0] = ETCD_040
     for host in hosts:
         host.start()
@@ -205,7 +205,7 @@ def release_040(score):
     new.must(*confirmed)
     score.equal("but it joins a restored one", value(await_voters(hosts)[1]), "saved")
     for host, program in ((new, ETCDCTL_040), (old, "etcdctl")):
-        host.must("cluster", "rejoin", "m0", "m1", "--force", "--confirm", KEY)
+        host.must("cluster", "rejoin", "m0", "m1", "m2", "--force", "--confirm", KEY)
         code, _, err = run(host.inside([program, *released]))
         score.check("%s is restored by the other release" % host, code == 0 and {value(host) for host in await_voters(hosts)} == {"saved"}, err)
 
