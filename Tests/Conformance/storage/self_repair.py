@@ -21,6 +21,7 @@ import urllib.request
 from support import bulk, damage, logfiles
 from support.clusters import SLOWNESS, STEADY, Cluster, certificates, put_many
 from support.damage import PAGE, Store, flip, flip_text, snap_directory, store_path, wal_directory
+from support.faults import Faults
 from support.lib import IS_SANITIZED, NEWER, OURS, Score, Server, grpc_options, message, need, need_newer, run, scratch, thread_times, until
 from support.repairs import FOUND, LEASE, SUSPICION, TARGET, Trials, by_vote, fill, is_healthy, is_stored, key, prepare, repair_of, v2_put, value
 from support.witnesses import WitnessCluster, facts, log_of, post
@@ -369,6 +370,34 @@ def check_flags(score):
     with Trials(score, three(SNAPSHOTS + ["--experimental-compact-hash-check-enabled", "--experimental-compact-hash-check-time", "100ms"])) as trials:
         trials.trial("the check of compactions", trials.follower(), other_value, STOPPED, "differs")
         trials.trial("the leader's check of compactions", trials.cluster.leader(), other_value, STOPPED, "differs")
+
+
+def lagging_voter(score):
+    """The member whose hash decides has not applied the revision yet when the leader finds the difference."""
+    cluster = three(SNAPSHOTS + ["--experimental-corrupt-check-time", "1s"])
+    prepare(cluster)
+    leader = cluster.leader()
+    damaged, lagging = (member for member in cluster.members if member is not leader)
+    faults = Faults()
+    lagging.stop()
+    lagging.env = faults.env
+    lagging.start()
+    cluster.catch_up()
+    faults.set("hang", 1)
+    # The first write blocks its disk, so it cannot apply the second.
+    for name in (b"first", b"second"):
+        leader.call("KV/Put", key=name)
+    damaged.stop()
+    # Each round compares the revision that was the newest at the round before.
+    start = len(log_of(leader))
+    assert until(lambda: log_of(leader)[start:].count("cannot check the hash of member " + damaged.name) >= 2, 60), leader.tail()
+    other_value(damaged)
+    damaged.start(wait=False)
+    assert until(lambda: "do not hold the same data" in log_of(leader), 60), leader.tail()
+    faults.end("hang")
+    is_repaired = until(lambda: not damaged.is_up() or (repair_of(damaged) or {}).get("count") and is_healthy(damaged), 90) and damaged.is_up()
+    score.check("the member that differs is repaired", is_repaired, cluster.tails())
+    score.check("without the alarm", "alarm CORRUPT" not in log_of(leader), leader.tail())
 
 
 def secure(score):
@@ -745,4 +774,4 @@ def long(score):
 Score("self_repair").run(
     [values, rows, tables, pages, meta_pages, files, logs, superseded, snapshots, old_copy, five, learner, two_against_two, doubtful, together, witness,
      alone, go_leader,
-     check_flags, secure, large, kills, no_source, requests, descriptors, quiet], also={"releases": releases, "cost": cost, "long": long})
+     check_flags, lagging_voter, secure, large, kills, no_source, requests, descriptors, quiet], also={"releases": releases, "cost": cost, "long": long})

@@ -14,6 +14,9 @@ extension Limits.History {
 extension Limits.Repair {
   /// Rounds in which a member asks for the others' digests, a second apart. A larger store takes longer to hash than that, but on all members.
   package static var rounds: Int { 30 }
+  /// Retries of a comparison of hashes that a lagging member has left undecided, a second apart. Each can hash all keys at the other members,
+  /// and delays the CORRUPT alarm.
+  package static var hashRetries: Int { 10 }
   /// A damaged member looks for a healthy one for this long: enough for an election. Then it ends with advice, and its next start tries again.
   package static var patience: TimeSpan { .seconds(10) }
   /// Pause between two such attempts.

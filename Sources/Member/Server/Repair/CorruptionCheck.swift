@@ -28,6 +28,13 @@ final class CorruptionCheck {
     }
   }
 
+  /// The hashes that the members have reported for the revision of `own`.
+  private struct Comparison {
+    let own: KVHash
+    var told: [MemberID: UInt64] = [:]
+    var retries: Int = 0
+  }
+
   private unowned let proposer: any Proposer
   private unowned let status: any ReplicaStatus
   private let stateMachine: StateMachine
@@ -46,6 +53,8 @@ final class CorruptionCheck {
   private var formerRevision: Int64 = 0
   /// Compactions up to this revision are compared.
   private var checkedRevision: Int64 = 0
+  /// Hashes differ, and a member that could decide has not reached their revision yet. Under load, one follower usually lags a little.
+  private var undecided: Comparison?
 
   init(_ member: MemberContext, _ hashes: HashQueue, _ transport: PeerTransport, _ repair: SelfRepair) {
     proposer = member.proposer
@@ -64,6 +73,11 @@ final class CorruptionCheck {
 
   /// Call about once a second.
   func step(now: Instant) {
+    if var comparison = undecided.take() {
+      comparison.retries += 1
+      fullRounds.isUnderWay = true
+      compare(comparison, differs: { _, _ in }, done: { [unowned self] _ in fullRounds.isUnderWay = false })
+    }
     if fullRounds.isDue(now: now), status.isLeader { compareAllKeys() }
     if compactionRounds.isDue(now: now), status.isLeader {
       compareCompactions(
@@ -71,25 +85,32 @@ final class CorruptionCheck {
     }
   }
 
-  /// Asks each member for its hash at the revision of `own`. `differs` logs each that differs.
+  /// Asks each member for its hash at the revision of the comparison. `differs` logs each that differs.
   /// `done` gets the number of members that agree.
   private func compare(
-    _ own: KVHash, differs: @escaping (PeerHash, MemberID) -> Void,
+    _ earlier: Comparison, differs: @escaping (PeerHash, MemberID) -> Void,
     isSilent: @escaping (MemberRecord, _ reason: String) -> Void = { _, _ in }, done: @escaping (Int) -> Void
   ) {
-    var told: [MemberID: UInt64] = [status.id: UInt64(own.hash)]
+    let own: KVHash = earlier.own
+    var told: [MemberID: UInt64] = earlier.told
+    told[status.id] = UInt64(own.hash)
+    var isRefused: Bool = false
     transport.fetchFromOthers(PeerHash.page(revision: own.hashRevision, timeout: proposer.requestTimeout)) {
       other, reply in
       switch reply.outcome.read(PeerHash.init) {
       case .answered(let found):
         if found.differs(from: own) { differs(found, other.id) }
         if found.compactRevision == own.compactRevision { told[other.id] = UInt64(found.hash) }
-      // The revision is compacted or in the future there. The next round compares another one.
-      case .refused: break
+      // The revision is compacted or in the future there.
+      case .refused: isRefused = true
       case .noAnswer(let reason), .notUnderstood(let reason): isSilent(other, reason)
       }
     } done: { [unowned self] in
-      judge(told, at: own.hashRevision)
+      if isRefused, earlier.retries < Limits.Repair.hashRetries, verdict(on: told) == .keepAll(.missingHashes) {
+        undecided = Comparison(own: own, told: told, retries: earlier.retries)
+      } else {
+        judge(told, at: own.hashRevision)
+      }
       done(told.values.count { $0 == UInt64(own.hash) } - 1)
     }
   }
@@ -146,7 +167,7 @@ final class CorruptionCheck {
     fullRounds.isUnderWay = true
     hashes.add(at: revision) { [unowned self] result in
       guard case .success(let own) = result else { return fullRounds.isUnderWay = false }
-      compare(own) { [unowned self] in
+      compare(Comparison(own: own)) { [unowned self] in
         log(
           .error,
           "\(difference(own, $0, $1)), compacted at \(own.compactRevision): the members do not hold the same data"
@@ -203,7 +224,7 @@ final class CorruptionCheck {
     guard let own = rest.last, stateMachine.membership.count > 1 else { return }
     let others: Int = proposer.releases.members.count { !$0.isWitness } - 1
     compactionRounds.isUnderWay = true
-    compare(own) { [unowned self] found, other in
+    compare(Comparison(own: own)) { [unowned self] found, other in
       log(
         .error,
         "failed compaction hash check: \(difference(own, found, other)), compacted at \(own.compactRevision)",
