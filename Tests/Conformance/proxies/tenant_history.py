@@ -98,6 +98,13 @@ def bursts_after_restarts():
                 # A slow machine may need longer than the request timeout for a burst.
                 assert "timed out" in error.details() or "too many requests" in error.details(), error
 
+    def have_shrunk():
+        if all(member.status().dbSizeInUse < 0.85 * QUOTA for member in site.members):
+            return True
+        # A burst can end at any size below 95% of the quota, and only a further write starts the next compaction.
+        write(site.leader())
+        return False
+
     site, front = hosting(3)
     overwrite(site.leader(), 60)
     front.kill()
@@ -106,8 +113,8 @@ def bursts_after_restarts():
     for leader in site.members[:2]:
         site.lead(leader)
         concurrently([lambda member=member: write(member) for member in site.members] * 40)
+    score.check("each store shrinks", until(have_shrunk))
     score.equal("no alarm was raised", events(site, "alarm"), [])
-    score.check("each store shrinks", until(lambda: all(member.status().dbSizeInUse < 0.85 * QUOTA for member in site.members)))
 
 
 def no_more_than_needed():
