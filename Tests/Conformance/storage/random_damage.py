@@ -82,8 +82,13 @@ def misplaced_page(member, choice):
 def recent_entry(member, choice):
     """(file, place, length) of one of the entries that `Rounds.write` has added, but none of the last ones."""
     path = damage.newest(wal_directory(member), ".wal")
-    entries = [record for record in damage.log_records(path) if record[0] == logfiles.ENTRY and record[2] > 500]
-    return path, *choice.choice(entries[-12:-3])[1:]
+    records = damage.log_records(path)
+    entries = [record[1:] for record in records if record[0] == logfiles.ENTRY and record[2] > 500][-12:-3]
+    if member.process.poll() is None:
+        # The next write repeats the last, partly filled page from memory, which would undo the damage.
+        last_page = sum(records[-1][1:]) // PAGE * PAGE
+        entries = [(place, length) for place, length in entries if place + length <= last_page]
+    return path, *choice.choice(entries)
 
 
 def log_byte(member, choice):
