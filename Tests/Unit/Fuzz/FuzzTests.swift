@@ -3,9 +3,9 @@ import EtcdFuzzTargets
 import Foundation
 import Testing
 
-/// A trap ends the test process: the last line printed names the target, and `fuzz run` with the same seed finds the
-/// input again and keeps it.
-@Suite(.serialized) struct FuzzTests {
+/// A trap ends the test process. The stack of the crashed thread names the target, and `fuzz run` with seed 1 finds the input again
+/// and keeps it.
+@Suite struct FuzzTests {
   private static let corpus = URL(filePath: #filePath).appending(path: "../../../Fuzz/corpus").standardized
 
   @Test(arguments: FuzzTarget.all.map(\.name))
@@ -24,7 +24,6 @@ import Testing
   @Test(arguments: FuzzTarget.all.map(\.name))
   func `a few hundred seeded changes of the seeds go through each target`(name: String) throws {
     let target = try #require(FuzzTarget.named(name))
-    print("fuzz: \(name), seed 1")
     var mutator = Mutator(seed: 1, longest: target.longest)
     let seeds = target.seeds().map(\.bytes)
     for _ in 0..<300 { mutator.next(from: seeds).withUnsafeBytes(target.run) }
