@@ -7,7 +7,7 @@ import Testing
 @testable import EtcdProxyServer
 
 /// Two proxies with the same leasing prefix, and one member.
-@Suite final class LeasingHubTests {
+@Suite(.ownThread) final class LeasingHubTests {
   private let setup = GRPCProxies()
   private let member: LeasingMember
   /// Clients of the proxy at 10.0.0.9, whose lease is 1, and of the one at 10.0.0.8.

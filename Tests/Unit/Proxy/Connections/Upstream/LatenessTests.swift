@@ -10,7 +10,7 @@ import Testing
 @testable import EtcdUpstream
 
 /// A gRPC proxy in front of two members, of which the first one becomes late.
-@Suite struct LatenessTests {
+@Suite(.ownThread) struct LatenessTests {
   private let proxies = GRPCProxies()
   private let fakes: [FakeMember]
   private let client: Client

@@ -5,7 +5,7 @@ import Testing
 
 @testable import EtcdUpstream
 
-@Suite struct ResumeCheckTests {
+@Suite(.ownThread) struct ResumeCheckTests {
   private let pair = KeyValue(key: "k".bytes, createRevision: 4, modRevision: 9, version: 2, value: "v".bytes)
 
   private func isContradiction(_ outcome: ResumeCheck.Outcome?) -> Bool {

@@ -12,7 +12,7 @@ import Testing
 @testable import EtcdUpstream
 
 /// A proxy's connections to two members, and its own calls on them.
-@Suite final class UpstreamMembersTests {
+@Suite(.ownThread) final class UpstreamMembersTests {
   private let loop = EventLoop()
   private let fakes: [FakeMember]
   private let members: UpstreamMembers

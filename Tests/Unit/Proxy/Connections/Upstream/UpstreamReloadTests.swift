@@ -11,7 +11,7 @@ import Testing
 @testable import EtcdUpstream
 
 /// Reloads of the flags that concern members. Hosts 1 and 2 belong to cluster 7, host 3 to cluster 8, and host 4 is down.
-@Suite final class UpstreamReloadTests {
+@Suite(.ownThread) final class UpstreamReloadTests {
   private let loop: EventLoop = EventLoop()
   private let directory: TemporaryDirectory = TemporaryDirectory()
   private var fakes: [FakeMember] = []
