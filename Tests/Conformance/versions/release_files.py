@@ -16,10 +16,11 @@ from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, free_port, 
 from support.mounts import may_mount, mounted
 from support.own_releases import EARLIER, EARLIER_CTL
 from support.proxies import ask
-from support.release_data import StoredCluster, add_root, describe, history_of, pack, signed_in, succeed, unpacked
+from support.release_data import StoredCluster, add_root, describe, history_of, new_folder, pack, signed_in, succeed, unpacked
 from support.repairs import is_healthy, repair_of
 
 NAMESPACED_MIRROR = ["--namespace", "ns/", "--mirror", "all", "--stale", "always"]
+CACHING_MIRROR = ["--mirror", "all", "--stale", "always", "--mirror-user", "root:root", "--cache-credentials"]
 # These archives are from before 0.4.0, when a mirror stored its keys without the prefix.
 RELATIVE_COPIES = {"b87d74b5-namespace"}
 
@@ -46,10 +47,10 @@ class MirroredMember(Server):
     def arguments(self):
         return ["env", "-C", self.place, *super().arguments(), "--listen-client-urls", self.url + "," + self.SOCKET]
 
-    def start_mirror(self, folder):
+    def start_mirror(self, folder, flags=NAMESPACED_MIRROR):
         port = free_port()
         return FrontProcess(["env", "-C", self.place, self.binary, "grpc-proxy", "start", "--listen-addr", "127.0.0.1:%d" % port,
-                             "--endpoints", self.SOCKET, *NAMESPACED_MIRROR, "--data-dir", folder + "/mirror"], port)
+                             "--endpoints", self.SOCKET, *flags, "--data-dir", folder + "/mirror"], port)
 
 
 def events_of(member):
@@ -133,6 +134,31 @@ def write_namespaced_mirror():
     describe(keys, "-namespace")
 
 
+def write_mirror_users():
+    """The mirror has saved a user who may read only one of the two keys, and the members' answers."""
+    place = new_folder()
+    server = MirroredMember(EARLIER, place)
+    client = Client(server.endpoint)
+    add_root(client)
+    client.call("Auth/RoleAdd", name="reader")
+    client.call("Auth/RoleGrantPermission", name="reader", perm=dict(key=b"open"))
+    client.call("Auth/UserAdd", name="app", password="secret")
+    client.call("Auth/UserGrantRole", user="app", role="reader")
+    for key in (b"open", b"closed"):
+        client.call("KV/Put", key=key, value=key)
+    client.call("Auth/AuthEnable")
+    front = server.start_mirror(place, CACHING_MIRROR)
+    assert server.watched(1)
+    signed_in(Client(front.endpoint), "app", "secret")
+    assert until(lambda: b"etcd_proxy_mirror_saved_users 1" in ask(front.port, "GET", "/metrics").body), front.tail()
+    assert until(lambda: any(b"mirrorAnswers" in copy.read_bytes() for copy in pathlib.Path(place, "mirror").rglob("*.db")))
+    describe({"version": json.loads(server.get("/version"))}, "-mirror-users")
+    front.process.terminate()
+    front.process.wait()
+    server.stop()
+    pack(place, "-mirror-users")
+
+
 def write_encrypted():
     place = scratch("release")
     os.makedirs(place)
@@ -169,6 +195,7 @@ def write():
     write_plain()
     write_encrypted()
     write_namespaced_mirror()
+    write_mirror_users()
     write_row_index()
     release_files_cases.write()
 
@@ -265,6 +292,19 @@ def namespaced_mirror(score):
         score.check(name + ": without a reload", b"etcd_proxy_history_changes_total 0" in ask(front.port, "GET", "/metrics").body, front.tail())
 
 
+def mirror_users(score):
+    for name, place, expected in unpacked(score, "-mirror-users"):
+        server = MirroredMember(OURS, place)
+        server.stop()
+        front = server.start_mirror(place, CACHING_MIRROR)
+        client = Client(front.endpoint)
+        token = signed_in(client, "app", "secret")
+        score.equal(name + ": the saved user reads during an outage", client.call("KV/Range", key=b"open", metadata=token).kvs[0].value, b"open")
+        score.equal(name + ": only with its permissions", client.attempt("KV/Range", key=b"closed", metadata=token)[:2], ("error", 7))
+        score.equal(name + ": and its password", client.attempt("Auth/Authenticate", name="app", password="guess")[:2], ("error", 3))
+        score.equal(name + ": the saved answer", json.loads(ask(front.port, "GET", "/version").body), expected["version"])
+
+
 def conversion_on_full_disk(score):
     """The copy of a mirror with a namespace is kept until another one is durable."""
     if not may_mount():
@@ -307,5 +347,5 @@ def row_index(score):
         score.equal(name + ": the keys and values", summary(server), expected)
 
 
-Score("release_files").run([files, cluster_files, encrypted_backups, namespaced_mirror, conversion_on_full_disk, row_index, *release_files_cases.CASES],
-                           also={"write": write})
+Score("release_files").run([files, cluster_files, encrypted_backups, namespaced_mirror, mirror_users, conversion_on_full_disk, row_index,
+                            *release_files_cases.CASES], also={"write": write})

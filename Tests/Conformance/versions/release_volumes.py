@@ -4,17 +4,23 @@ usage: release_volumes.py [CASE ...]
        release_volumes.py write    adds the volumes of the last release to Tests/Releases
 """
 import functools
+import itertools
 import json
 import pathlib
+import re
+import shlex
 import signal
+import subprocess
 
 import release_volumes_cases
+from support import faults
 from support.fleet import JOIN, PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
 from support.lib import OURS, Client, Score, Server, scratch, until
 from support.own_releases import EARLIER
 from support.release_data import describe, pack, unpacked
 
 NAMES = ("m0", "m1", "m2", "standby")
+KEY = "--join-secret-file=" + SECRET
 
 
 @functools.cache
@@ -57,6 +63,28 @@ def copies_set_aside(host):
 
 def reports_lost_writes(host):
     return "\netcd_server_copies_with_lost_writes 1\n" in host.get("/metrics")[1]
+
+
+def hold(host, rename):
+    """From its next start on, the host stops before a rename that matches. The returned file then exists."""
+    pattern, reached = pathlib.Path(scratch("pattern")), pathlib.Path(scratch("reached"))
+    pattern.write_text(rename)
+    host.command[:0] = ["env", "LD_PRELOAD=" + faults.library("held_rename"), "HOLD_PATTERN=%s" % pattern, "HOLD_REACHED=%s" % reached]
+    return reached
+
+
+def confirmed_restore(host):
+    """The arguments of etcdctl that take the key k back from `later` to `saved`."""
+    file = scratch("snapshot")
+    host.must("put", "k", "saved")
+    host.must("snapshot", "save", file)
+    host.must("put", "k", "later")
+    printed = until(lambda: re.search("(?m)^ +etcdctl (.*--confirm.*)$", host.ctl("cluster", "restore", file, KEY)[1]), PATIENCE_SECONDS)
+    return shlex.split(printed[1])
+
+
+def history(host):
+    return json.loads(host.get("/history")[1])["history"]
 
 
 def write_volumes(fleet):
@@ -122,12 +150,77 @@ def write_unmanaged(fleet):
     pack(place, "-unmanaged")
 
 
+def write_restored(fleet):
+    """Two voters were restored, and their witness m2 has not been added again."""
+    place = scratch("release")
+    *voters, witness = hosts_in(place, fleet, 3)
+    fleet.publish(voters)
+    first = await_voters(start(voters, "--cluster-size", "2"))[0]
+    words = ["member", "add", witness.name, "--witness", "--peer-urls", "http://%s:2380" % witness.address]
+    added = until(lambda: re.search('ETCD_INITIAL_CLUSTER="(.*)"', first.ctl(*words)[1]), PATIENCE_SECONDS)
+    witness.command = [EARLIER, *witness.static_command()[1:]]
+    witness.start("--witness", "--initial-cluster-state=existing", "--initial-cluster", added[1])
+    assert until(lambda: "failure tolerance 1" in first.ctl("doctor")[1], PATIENCE_SECONDS)
+    first.must(*confirmed_restore(first))
+    await_voters(voters)
+    witness.wipe()
+    record = json.loads((first.volume / "member/join").read_text())["record"]
+    assert all(record[field] for field in ("ticket", "isUncontested", "known", "dropped")) and history(first)["replaced"], record
+    describe({"content": content(first), "history": history(first)}, "-restored")
+    stop(voters, signal.SIGTERM)
+    pack(place, "-restored")
+
+
+def write_pledged(fleet):
+    """m1 and m2 have stopped for a restore on m0, and all were killed before m0 had committed it."""
+    place = scratch("release")
+    coordinator, *others = hosts = hosts_in(place, fleet, 3)
+    reached = hold(coordinator, "*/committed")
+    await_voters(start(hosts))
+    with subprocess.Popen(coordinator.inside(["etcdctl", *confirmed_restore(coordinator)])) as command:
+        assert until(reached.exists, PATIENCE_SECONDS), coordinator.status()
+        assert until(lambda: all(re.search(r'"pledges":\[\{', (host.volume / "member/join").read_text()) for host in others), PATIENCE_SECONDS)
+        command.kill()
+    stop(hosts)
+    describe({"keys": "k\nlater\n"}, "-pledged")
+    pack(place, "-pledged")
+
+
+def write_uncertain(fleet):
+    """A recovery has lost a write that only the former leader's WAL has. The volumes are saved before and after that member stores its finding."""
+    place = scratch("release")
+    hosts = await_voters(start(hosts_in(place, fleet, 3)))
+    former, survivor, lost = sorted(hosts, key=lambda host: "\netcd_server_is_leader 1\n" not in host.get("/metrics")[1])
+    client = Client(former.endpoint)
+    client.call("KV/Put", key=b"k", value=b"kept")
+    survivor.must("get", "k")
+    stop([survivor, lost])
+    client.attempt("KV/Put", key=b"k", value=b"only in the WAL", timeout=3)
+    former.kill()
+    lost.wipe()
+    survivor.start()
+    survivor.run_printed_command("cluster recover")
+    reached = hold(former, "*/removed.*/member/lost-writes")
+    former.start()
+    assert until(reached.exists, PATIENCE_SECONDS), former.status()
+    for kind, field in (("-uncommitted", '"uncommitted":1'), ("-uncertain", '"isCertain":false')):
+        assert until(lambda field=field: field in (former.copies()[0] / "member/lost-writes").read_text(), PATIENCE_SECONDS)
+        stop(hosts)
+        describe({"members": [former.name, survivor.name]}, kind)
+        pack(place, kind)
+        start([former, survivor])
+    stop(hosts)
+
+
 def write():
     fleet = Fleet(command=[EARLIER, *JOIN[1:]])
     write_volumes(fleet)
     write_recovered(fleet)
     write_yielded(fleet)
     write_unmanaged(fleet)
+    write_restored(fleet)
+    write_pledged(fleet)
+    write_uncertain(fleet)
     release_volumes_cases.write()
 
 
@@ -193,5 +286,40 @@ def unmanaged(score):
         stop(hosts)
 
 
+def restored(score):
+    """Covers `replaced` in the history, and what a restore adds to `member/join`."""
+    fleet = Fleet()
+    for name, place, expected in unpacked(score, "-restored"):
+        first, _ = hosts = await_voters(start(hosts_in(place, fleet, 2)))
+        score.equal(name + ": the cluster, members and keys", content(first), expected["content"])
+        score.equal(name + ": the history, with the timeline that it has replaced", history(first), expected["history"])
+        score.check(name + ": the doctor misses the witness",
+                    until(lambda host=first: "witness m2 has not been added again" in host.ctl("doctor")[1], PATIENCE_SECONDS))
+        stop(hosts)
+
+
+def pledged(score):
+    """Without `pledges` in `member/join`, the two members would form a quorum although the restore may have taken place."""
+    fleet = Fleet()
+    for name, place, expected in unpacked(score, "-pledged"):
+        coordinator, *others = hosts = hosts_in(place, fleet, 3)
+        for host in start(others):
+            host.await_text("has stopped for")
+            score.equal("%s: %s waits for the coordinator" % (name, host), host.get("/readyz")[0], 503)
+        coordinator.start()
+        score.equal(name + ": its return withdraws the restore", content(await_voters(hosts)[1])["keys"], expected["keys"])
+        stop(hosts)
+
+
+def uncertain(score):
+    """Covers `uncommitted` and `isCertain` in `lost-writes`."""
+    fleet = Fleet()
+    for name, place, expected in itertools.chain(unpacked(score, "-uncommitted"), unpacked(score, "-uncertain")):
+        hosts = await_voters(start([host for host in hosts_in(place, fleet, 3) if host.name in expected["members"]]))
+        score.check(name + ": the doctor reports a write that may have been acknowledged",
+                    until(lambda host=hosts[0]: "possibly acknowledged writes" in host.ctl("doctor")[1], PATIENCE_SECONDS))
+        stop(hosts)
+
+
 enter()
-Score("release_volumes").run([volumes, recovered, yielded, unmanaged, *release_volumes_cases.CASES], also={"write": write})
+Score("release_volumes").run([volumes, recovered, yielded, unmanaged, restored, pledged, uncertain, *release_volumes_cases.CASES], also={"write": write})
