@@ -154,8 +154,9 @@ proof-inputs: peers last-release
 last-release: test-packages
 	$(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 
-# Some of the soak's scenarios also need 0.4.0 and 0.3.0.
+# Some of the soak's scenarios also need 0.5.0, 0.4.0 and 0.3.0.
 earlier-releases: last-release
+	EARLIER_RELEASE=fd6171af $(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 	EARLIER_RELEASE=47e15770 $(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 	EARLIER_RELEASE=b87d74b5 $(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 

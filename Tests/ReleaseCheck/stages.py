@@ -23,6 +23,7 @@ FOLDERS: list[str] = ["proxies", "discovery", "cluster", "storage", "api", "clie
 FROM_020: str = "export EARLIER_RELEASE=cb27cf38; "
 FROM_030: str = "export EARLIER_RELEASE=b87d74b5; "
 FROM_040: str = "export EARLIER_RELEASE=47e15770; "
+FROM_050: str = "export EARLIER_RELEASE=fd6171af; "
 NEEDS_LATEST_GO: str = ('test -x "$GO_ETCD_36" -a -x "$GO_ETCD_37" || '
                         '{ echo "SKIPPED: set GO_ETCD_36 and GO_ETCD_37 to the paths of Go etcd 3.6 and 3.7"; exit; }; ')
 STATIC: str = "export SWIFT_ETCD=$PWD/.build-static/amd64/etcd SWIFT_ETCDCTL=$PWD/.build-static/amd64/etcdctl; "
@@ -38,7 +39,7 @@ def conformance(*scripts: str, targets: str = "", folders: tuple[str, ...] | lis
 
 
 def scenarios(folder: str) -> Stage:
-    targets = {"clients": "client-build", "proxies": "earlier-releases", "discovery": "earlier-releases",
+    targets = {"clients": "client-build", "proxies": "earlier-releases", "discovery": "earlier-releases", "cluster": "earlier-releases",
                "operations": "earlier-releases proof-inputs static arm64", "api": "", "tools": "", "costs": ""}
     return conformance(RESUME + "--soak " + folder, targets=targets.get(folder, "last-release"), folders=[folder])
 
@@ -93,6 +94,8 @@ LONG: dict[str, Stage] = {
        for part in range(MUTANT_STAGES)},
     "mutants-none": Stage("make libraries && Tests/Simulate/mutants.sh none", SIMULATORS),
     "budgets": conformance(RESUME + "--budgets", folders=FOLDERS),
+    "upgrade-0.5.0": conformance(*UPGRADES, "versions/release_interfaces.py", "proxies/proxy_operation.py earlier_release",
+                                 "cluster/lease_timing.py beside_earlier_release", targets="last-release", first=FROM_050),
     "upgrade-0.4.0": conformance(*UPGRADES, "versions/release_interfaces.py", "proxies/proxy_operation.py earlier_release",
                                  "operations/helm_pods.py earlier_release", targets="last-release", first=FROM_040),
     "upgrade-0.3.0": conformance(*UPGRADES, "versions/release_interfaces.py", "chaos/restore_times.py earlier_release", "storage/transfers.py earlier_release",

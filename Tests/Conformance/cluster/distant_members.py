@@ -11,7 +11,7 @@ from support.failovers import total
 from support.faults import Faults
 from support.fronts import Watch
 from support.lib import GO, OURS, Client, Score, message, until
-from support.own_releases import EARLIER
+from support.own_releases import ETCD_050
 from support.zoned import ZonedCluster, renewer
 
 MODES: dict[str, list[str]] = {"plain": [], "sharing": ["--share"], "mirror": ["--mirror", "all"]}
@@ -79,7 +79,7 @@ def hanging_follower(score: Score) -> None:
 
 
 def beside_other_releases(score: Score) -> None:
-    for name, binary in ("Go etcd", GO), ("the last release", EARLIER):
+    for name, binary in ("Go etcd", GO), ("release 0.5.0", ETCD_050):
         with zones(0.1, (OURS, OURS, binary)) as cluster:
             leader, follower = (Client(member.endpoint) for member in cluster.members[:2])
             score.check(f"beside {name}, the leader commits first", not any(is_ahead(follower, leader) for _ in range(8)))

@@ -14,7 +14,7 @@ import threading
 from support import machines
 from support.fleet import JOIN, PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
 from support.lib import Client, Score, need, run, scratch, until
-from support.own_releases import EARLIER
+from support.own_releases import ETCD_050
 
 KEY = "--join-secret-file=" + SECRET
 
@@ -151,10 +151,11 @@ def damaged_record(score):
     score.equal("the advice works, and the member keeps its data", c.copies(), [])
 
 
-def earlier_release(score):
-    need(EARLIER, "the last release")
+def release_050(score):
+    """That release does not stop for a restore."""
+    need(ETCD_050, "release 0.5.0")
     a, b, c = hosts = Fleet().add("m0", "m1", "m2", starts=False)
-    b.command[0] = c.command[0] = EARLIER
+    b.command[0] = c.command[0] = ETCD_050
     for host in hosts:
         host.start()
     file = save(await_voters(hosts)[0])
@@ -267,5 +268,5 @@ def twenty_under_load(score):
 
 if __name__ == "__main__":
     enter()
-    Score("takeovers").run([without_the_name, missing_majority, rival_restores, empty_majority, damaged_record, earlier_release, witness, going_back,
+    Score("takeovers").run([without_the_name, missing_majority, rival_restores, empty_majority, damaged_record, release_050, witness, going_back,
                             under_load, twenty_under_load])

@@ -147,7 +147,7 @@ def provide(machine, commit):
     return "install ./earlier.deb"
 
 
-def release_050(commit=own_releases.LAST_RELEASE):
+def release_050(commit=own_releases.RELEASE_050):
     machine = Machine(1)
     life(machine, first=provide(machine, commit))
 
@@ -160,7 +160,7 @@ def affected_by_050():
     """Its drop-in has changed the user of an own unit, so the member has failed after a reboot."""
     machine = with_own_unit()
     before = machine.must(UNIT_SETTINGS)
-    apt(machine, provide(machine, own_releases.LAST_RELEASE))
+    apt(machine, provide(machine, own_releases.RELEASE_050))
     reboot(machine)
     score.check("0.5.0 cannot start the member", machine.run("systemctl is-active etcd")[0] != 0)
     apt(machine, INSTALL)
@@ -171,7 +171,7 @@ def affected_by_050():
 def copied_unit():
     """A copy of the unit of 0.5.0 relies on that release's drop-in for its user, its name and its directory."""
     machine = Machine(1)
-    apt(machine, provide(machine, own_releases.LAST_RELEASE))
+    apt(machine, provide(machine, own_releases.RELEASE_050))
     machine.must("sed '/ETCD_DATA_DIR/d; s,^ExecStart=.*,ExecStart=etcd --data-dir /var/lib/etcd,' /lib/systemd/system/etcd.service "
                  "> /etc/systemd/system/etcd.service; "
                  "systemctl daemon-reload; systemctl restart etcd; " + FILL)

@@ -10,7 +10,7 @@ import subprocess
 from support import originals
 from support.lib import ROOT, run, scratch
 
-LAST_RELEASE = "fd6171af"
+LAST_RELEASE = "5edeb024"
 CACHE = os.path.join(originals.CACHE, "releases")
 TOOLS = ("etcdctl", "etcdutl")
 
@@ -25,8 +25,10 @@ EARLIER_CTL = os.path.join(os.path.dirname(EARLIER), "etcdctl")
 # For the cases about a release that lacks a later feature. Only the soak builds these.
 RELEASE_030 = "b87d74b5"
 RELEASE_040 = "47e15770"
+RELEASE_050 = "fd6171af"
 ETCD_030 = program(RELEASE_030)
 ETCD_040 = program(RELEASE_040)
+ETCD_050 = program(RELEASE_050)
 ETCDCTL_040 = program(RELEASE_040, "etcdctl")
 
 

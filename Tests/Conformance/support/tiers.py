@@ -45,7 +45,7 @@ PROXIES = [
 CLUSTERS = [
     *each("membership", "changes removed"), *each("join", "bootstrap lost_volume clone"), "recovery_commands lost_majority",
     "recovery_plan running_cluster",
-    *each("takeovers", "without_the_name missing_majority rival_restores damaged_record earlier_release witness going_back under_load"),
+    *each("takeovers", "without_the_name missing_majority rival_restores damaged_record witness going_back under_load"),
     "ended_alarms", "system_trust", *each("distant_members", "follower_commits near_member returning_streams equally_near"),
     *each("witness", "clients changes"), "leader_priority highest", *each("histories", "restores second_cluster old_wal_after_a_restore"), "peer_handshakes",
     "phases no_quorum", "large_stores cold_restart"]

@@ -23,12 +23,13 @@ from support.clusters import PATIENT_ETCDCTL, STEADY
 from support.full_deployment import LAST, ORIGIN, THIS, Deployment, connect, http_connection, need_last_release
 from support.interfaces import commands_in, fields_in, flags_in
 from support.lib import GOCTL, NEWERCTL, ROOT, Score, Server, free_port, message, need_newer, run, scratch, until
-from support.own_releases import EARLIER_RELEASE, RELEASE_030, RELEASE_040
+from support.own_releases import EARLIER_RELEASE, RELEASE_030, RELEASE_040, RELEASE_050
 from support.release_data import signed_in, succeed
 from support.witnesses import WitnessCluster
 
-# These lists hold patterns for "SUBJECT: ITEM". The first three name the intended changes of a release.
+# These lists hold patterns for "SUBJECT: ITEM". The first four name the intended changes of a release.
 METHOD_REFUSAL = r"(status 405|allows GET|header (allow|x-content-type-options|content-type))"
+CHANGED_IN_070 = []
 CHANGED_IN_060 = [
     # Members told each other whose data needs no check for later writes after a restore. Now all data is checked.
     r'^field: JSONField\("givenUp"',
@@ -55,7 +56,8 @@ CHANGED_IN_040 = [
     r"^(?!member|m0|gateway).* without a user, .*((?i:lease/\w+|maintenance/status|member.?list)|endpoint status): (?!exists)",
     r"^(?!member|gateway).* without a user, (POST /v3/kv/\w+: status 403|\S+/Downgrade: code)",
 ]
-CHANGED = CHANGED_IN_060 + {RELEASE_030: CHANGED_IN_040 + CHANGED_IN_050, RELEASE_040: CHANGED_IN_050}.get(EARLIER_RELEASE, [])
+CHANGED = CHANGED_IN_070 + {RELEASE_030: CHANGED_IN_040 + CHANGED_IN_050 + CHANGED_IN_060, RELEASE_040: CHANGED_IN_050 + CHANGED_IN_060,
+                            RELEASE_050: CHANGED_IN_060}.get(EARLIER_RELEASE, [])
 # These differ between two runs of one release, and are compared elsewhere.
 VARYING = [
     # They depend on whether a proxy happens to ask the leader. The members' own ports show them all.

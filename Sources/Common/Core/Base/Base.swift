@@ -11,4 +11,4 @@ package let etcdVersion = "3.7.1"
 /// The version of the gRPC API, which clients name in each call.
 package let etcdAPIVersion = "3.7"
 /// Our own version, which `--version` prints on a separate line.
-package let projectVersion = "0.6.0"
+package let projectVersion = "0.7.0"
