@@ -44,9 +44,8 @@ def is_fresh():
 
 def package():
     shutil.rmtree(DIST, ignore_errors=True)
-    # The package needs all three programs. A sanitizer's build has only `etcd`, so the folder of `etcdctl` is used.
     command([os.path.join(ROOT, "packaging", "package.sh")],
-            env=dict(os.environ, PROGRAMS=os.path.dirname(OURCTL), DIST=DIST, DPKG_DEB_COMPRESSOR_TYPE="none"))
+            env=dict(os.environ, PROGRAMS=os.path.dirname(OURS), DIST=DIST, DPKG_DEB_COMPRESSOR_TYPE="none"))
     for old in glob.glob(base() + HOME + "/*.deb"):
         os.remove(old)
     made_package = shutil.copy(made("*.deb"), BASE + HOME)

@@ -124,6 +124,8 @@ BUDGETS += ["reloads_under_load %s_full" % kind for kind in ("http_proxy", "grpc
 UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "reference_pages", "release_stages", "system_packages"]
 # These run the static programs, which have no sanitizer.
 UNSANITIZED += ["platforms", "arm64"]
+# The package needs all three programs.
+UNSANITIZED += ["package_histories"]
 # The demo needs `etcdctl` beside `etcd`. `tokens` and `srv_records` cover the same discovery.
 UNSANITIZED += ["main_path"]
 # This one deletes the running program, without whose symbols no suppression matches. `self_repair` covers the same restarts.
