@@ -23,6 +23,8 @@ from support.witnesses import WitnessCluster, log_of
 
 need(OURS, "our etcd")
 SEED = int(os.environ.get("SEED", random.randrange(1 << 30)))
+# The unit in which `DirectAppender` writes, whatever the machine's page size is.
+WAL_BLOCK = 4096
 # `long` goes through hundreds of elections.
 FLAGS = ["--bcrypt-cost", "4"] + (["--heartbeat-interval", "30", "--election-timeout", "300"] if "long" in sys.argv else STEADY)
 EXPECTED = [(key(number), value(number) * (20 if number % 50 == 7 else 1)) for number in range(200)]
@@ -85,9 +87,9 @@ def recent_entry(member, choice):
     records = damage.log_records(path)
     entries = [record[1:] for record in records if record[0] == logfiles.ENTRY and record[2] > 500][-12:-3]
     if member.process.poll() is None:
-        # The next write repeats the last, partly filled page from memory, which would undo the damage.
-        last_page = sum(records[-1][1:]) // PAGE * PAGE
-        entries = [(place, length) for place, length in entries if place + length <= last_page]
+        # The next write repeats the last, partly filled block from memory, which would undo the damage.
+        last_block = sum(records[-1][1:]) // WAL_BLOCK * WAL_BLOCK
+        entries = [(place, length) for place, length in entries if place + length <= last_block]
     return path, *choice.choice(entries)
 
 
