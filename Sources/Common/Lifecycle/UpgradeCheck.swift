@@ -49,20 +49,25 @@ final class UpgradeCheck {
     let isEarlier = ["0.1.", "0.2.", "0.3."].contains(where: release.hasPrefix)
     InstalledProgram.noteRelease(isEarlier: isEarlier)
     guard isEarlier else {
-      return run(Self.arguments(adding: "--check-config")) { [self] _ in finish(.passed) }
+      // Within one release, an upgrade needs no comparison, and therefore no access to /proc.
+      let variables = release == projectVersion ? [UpgradeComparison.variable: ""] : [:]
+      return run(Self.arguments(adding: "--check-config"), variables: variables) { [self] _ in finish(.passed) }
     }
     if case .invalid(let reason) = ownVerdict { return finish(.refused(reason)) }
     run(Self.arguments(adding: "--help")) { [self] _ in finish(.passedForEarlierRelease) }
   }
 
-  private static func arguments(adding flag: String) -> [Bytes] {
+  static func arguments(adding flag: String) -> [Bytes] {
     ProcessArguments.words.dropFirst().prefix { $0 != "--".bytes } + [flag.bytes]
   }
 
   /// Runs the installed binary, and calls `next` with its standard output if it succeeds.
-  private func run(_ arguments: [Bytes], _ next: @escaping ([Substring]) -> Void) {
+  private func run(
+    _ arguments: [Bytes], variables: [String: String] = [:], _ next: @escaping ([Substring]) -> Void
+  ) {
     do {
-      child = try InstalledProgram.run(arguments, loop) { [self] failure, output, errors in
+      child = try InstalledProgram.run(arguments, variables: variables, loop) {
+        [self] failure, output, errors in
         guard done != nil else { return }
         guard let failure else { return next(output) }
         let command = "\(InstalledProgram.name) \(String(utf8: arguments.last ?? []))"

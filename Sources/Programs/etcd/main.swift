@@ -43,4 +43,9 @@ if ProcessArguments.texts.dropFirst().first == "can-stop" {
   exit(StopInquiryCommand.run(Array(ProcessArguments.texts.dropFirst(2))))
 }
 ProgramSignals.prepareProcess()
-end(LinuxProcess().launch())
+let result: ProgramEnd = LinuxProcess().launch()
+if result == .code(0), let refusal = UpgradeComparison.refusal() {
+  LinuxProcess().complain(refusal)
+  end(.code(1))
+}
+end(result)

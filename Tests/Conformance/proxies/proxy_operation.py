@@ -255,6 +255,25 @@ def earlier_release(score):
             score.equal("%s: serves with %s" % (kind, program), (os.path.samefile("/proc/%d/exe" % front.pid, program), front.put()), (True, 200))
 
 
+def changed_defaults(score):
+    """In release 0.6.0, a readonly proxy lists the members, and a namespace is not isolated."""
+    need(EARLIER, "the last release")
+    member = Server(OURS)
+    port = free_port()
+    namespaced = Service(["proxy"], {**naming("proxy", member), **listening("proxy", "127.0.0.1", port), "namespace": "n/", "data-dir": scratch("proxy")}, port)
+    for front, change, former in (
+            (start("http", member, readonly("http")), "advertise-self from false to true", {"proxy-advertise-self": False}),
+            (namespaced, "namespace-isolation from false to true", {"namespace-isolation": False, "advertise-self": False})):
+        front.install(EARLIER)
+        front.send(signal.SIGUSR2, awaited="upgrade complete")
+        front.install(OURS)
+        said = front.send(signal.SIGUSR2)
+        score.check("an upgrade does not change " + change, re.search("upgrade refused.*" + change, said), said)
+        score.check("the old program keeps running", os.path.samefile("/proc/%d/exe" % front.pid, EARLIER))
+        said = front.send(signal.SIGUSR2, former)
+        score.check("it succeeds with the former values in the file", "upgrade complete" in said, said)
+
+
 def release_030(score):
     need(ETCD_030, "release 0.3.0")
     member = Server(OURS)
@@ -465,5 +484,5 @@ def reload_other_processes(score):
 
 
 Score("proxy_operation").run([check_config, reload_mode, reload_limits, reload_endpoints, refused_upgrades, listen_address, during_upgrade, supervised,
-                              probes, stop_during_upgrade, hung_endpoint, reload_timeout, earlier_release, release_030, members,
+                              probes, stop_during_upgrade, hung_endpoint, reload_timeout, earlier_release, changed_defaults, release_030, members,
                               reload_command, reload_overlap, reload_other_processes])

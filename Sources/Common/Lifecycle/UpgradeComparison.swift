@@ -1,0 +1,92 @@
+import CEtcdShim
+import EtcdBase
+import EtcdConfig
+import EtcdEvent
+import EtcdPlatform
+import Glibc
+
+/// Ends the `--check-config` of an upgrade: a proxy must not get other effective settings only because its program is replaced.
+///
+/// Both programs print their settings for the same arguments, environment and file, so a setting that the operator has written never
+/// differs. The new program makes the comparison, so that it does not depend on the release that is running.
+package enum UpgradeComparison {
+  /// The path of the running program's file, or empty if it is of the same release. The Debian package sets it too.
+  static let variable: String = "UPGRADE_FROM_PROGRAM"
+
+  /// Why this program must not replace the running one. Nil also if this is not the check of a proxy's upgrade.
+  package static func refusal() -> String? {
+    let parent: String? = ProcessEnvironment[ListeningSockets.parentVariable].map { "/proc/\($0)/exe" }
+    guard let program: String = ProcessEnvironment[variable] ?? parent, !program.isEmpty,
+      ProcessArguments.texts.contains("--check-config")
+    else { return nil }
+    let arguments: [Bytes] = UpgradeCheck.arguments(adding: "--print-config")
+    var input: ConfigInput = .ofThisProcess()
+    input.arguments = arguments.map { String(utf8: $0) }
+    // A member has no such output.
+    guard case .exit(0, let new, _) = configure(input) else { return nil }
+    do {
+      // If the running program rejects the configuration, it has been rewritten for this release.
+      guard let running: String = try output(of: program, arguments) else { return nil }
+      let found: [String] = changes(from: running, to: new)
+      if found.isEmpty { return nil }
+      return "etcd-swift \(projectVersion) would change \(found.joined(separator: ", and ")). "
+        + "To accept that, restart the proxy. Otherwise, set the former values explicitly first"
+    } catch {
+      return "cannot compare the settings with those of the running proxy: \(error). "
+        + "Follow the upgrade steps in the changelog, and restart the proxy"
+    }
+  }
+
+  /// Compares two outputs of `--print-config`, which has no passwords.
+  ///
+  /// `etcd proxy` prints every setting, so one that is missing on one side belongs to only one release. An older command line leaves out
+  /// the defaults. Those that it adds as `false` keep a behavior that is no longer the default of `etcd proxy`.
+  private static func changes(from running: String, to new: String) -> [String] {
+    let before: [String: String] = settings(in: running)
+    let after: [String: String] = settings(in: new)
+    let hasDefaults: Bool = new.split(separator: "\n").contains("# Defaults:")
+    return Set(before.keys).union(after.keys).sorted().compactMap { key in
+      let isInBoth: Bool = before[key] != nil && after[key] != nil
+      guard isInBoth || !hasDefaults else { return nil }
+      let former: String = before[key] ?? (["true", "false"].contains(after[key]) ? "false" : "its default")
+      return former == after[key] ? nil : "\(key) from \(former) to \(after[key] ?? "its default")"
+    }
+  }
+
+  /// A default is printed as `#key: value`, and a remark with a blank after the `#`.
+  private static func settings(in text: String) -> [String: String] {
+    var settings: [String: String] = [:]
+    for line in text.split(separator: "\n") where !line.hasPrefix("# ") {
+      guard let (key, value) = String(line.trimmingPrefix("#")).cut(at: ":") else { continue }
+      settings[key] = String(value.dropFirst())
+    }
+    return settings
+  }
+
+  /// Nil if the program rejects its settings. Whoever has started the check limits its time.
+  private static func output(of program: String, _ arguments: [Bytes]) throws(UpgradeRefusal) -> String? {
+    let file: Int32 = cshim_memory_file("settings")
+    guard file >= 0 else { throw UpgradeRefusal("cannot create a memory file: \(systemText(errno))") }
+    defer { close(file) }
+    let piped: Int32 = PipedFiles.export() ?? -1
+    defer { close(piped) }
+    let environment: [String] = ProcessEnvironment.entries + ["\(PipedFiles.variable)=3"]
+    let lists: [ExecList] = [[program.bytes] + arguments, environment.map(\.bytes)].map(execList)
+    defer { lists.forEach(freeExecList) }
+    signal(SIGCHLD, SIG_DFL)
+    var id: pid_t = 0
+    let error: Int32 = cshim_spawn_with(lists[0], lists[1], [-1, file, -1, piped], 4, 0, 0, &id)
+    guard error == 0 else { throw UpgradeRefusal("cannot run \(program): \(systemText(error))") }
+    var status: Int32 = -1
+    while waitpid(id, &status, 0) < 0, errno == EINTR {}
+    if Self.rejections.contains(status) { return nil }
+    if let failure: String = failureText(waitStatus: status) {
+      throw UpgradeRefusal("\(program) failed with \(failure)")
+    }
+    lseek(file, 0, SEEK_SET)
+    return String(utf8: BlockingIO.read(from: file, limit: Limits.Upgrade.outputBytes).bytes)
+  }
+
+  /// The wait statuses for the exit codes 1 and 2.
+  private static let rejections: [Int32] = [1 << 8, 2 << 8]
+}
