@@ -52,7 +52,7 @@ deb() {
   for file in etcd:etcd etcd-proxy:proxy etcd-grpc-proxy:proxy; do
     cat "packaging/debian/${file#*:}.service.d.conf" >> "$root/lib/systemd/system/${file%:*}.service"
   done
-  install -D -m 0755 -t "$root/usr/share/etcd-swift" packaging/debian/member-settings
+  install -D -m 0755 -t "$root/usr/share/etcd-swift" packaging/debian/{member-settings,check-service}
   install -D -m 0644 packaging/debian/lintian-overrides "$root/usr/share/lintian/overrides/etcd-swift"
   install -D -m 0644 -t "$root/usr/share/etcd-swift/default" packaging/default/*
   install -m 0644 configs/systemd/unfiltered.conf "$root/usr/share/etcd-swift"

@@ -10,7 +10,7 @@ import re
 import shutil
 import sys
 
-from packages import EXAMPLE_CLUSTER, FILL, Operator, apt, prepare
+from packages import EXAMPLE_CLUSTER, FILL, SERVICES, Operator, apt, prepare, restart_with
 from support import own_releases
 from support.lib import ROOT, Score, need, scratch, until
 from support.machines import NETWORK, Machine, command, within
@@ -178,6 +178,43 @@ def copied_unit():
     life(machine, "systemctl show -p User etcd")
 
 
+# Only the process shows these settings: the drop-in is deleted after the start, and the file has a relative path.
+REFUSED_MEMBER = """mkdir -p /run/systemd/system/etcd.service.d; cd $_
+printf '[Service]\\nWorkingDirectory=/srv\\nEnvironment="ETCD_CONFIG_FILE=my settings"\\n' > test.conf
+printf '%s\\n' 'data-dir: /var/lib/etcd/default' 'initial-cluster-token: confidential' 'client-transport-security: {client-cert-auth: true}' > '/srv/my settings'
+systemctl daemon-reload; systemctl restart etcd; rm test.conf"""
+# Its check needs the process's mounts and supplementary group, and lacks the capability for its port.
+CONFINED_PROXY = """[Service]
+SupplementaryGroups=staff
+BindReadOnlyPaths=/etc/hidden:/mnt
+AmbientCapabilities=CAP_NET_BIND_SERVICE
+ExecStart=
+ExecStart=/usr/bin/etcd grpc-proxy start --listen-addr 127.0.0.1:379 --namespace "a b/" --advertise-self --config-file /mnt/proxy.yml
+"""
+
+
+def changed_defaults():
+    """Release 0.6.0 accepts client certificates without TLS, and its readonly proxy lists the members."""
+    machine = Machine(1)
+    apt(machine, provide(machine, own_releases.LAST_RELEASE))
+    machine.must("set -e; " + REFUSED_MEMBER)
+    machine.must("mkdir /etc/hidden; echo 'endpoints: [127.0.0.1:2379]' | install -m 040 -g staff /dev/stdin /etc/hidden/proxy.yml; " + FILL)
+    restart_with(machine, CONFINED_PROXY, ["etcd-grpc-proxy"])
+    machine.must("systemctl start etcd-proxy etcd-gateway")
+
+    def outdated():
+        return [name for name in SERVICES if machine.must(f"readlink /proc/$(systemctl show -p MainPID --value {name})/exe") != "/usr/bin/etcd\n"]
+
+    said = machine.must(f"apt-get -y {INSTALL} 2>&1")
+    score.equal("only the affected services keep the old program", outdated(), ["etcd", "etcd-proxy"])
+    score.check("the package gives the member's reason", re.search("(?s)client-cert-auth.*etcd.service still runs", said), said)
+    score.check("and names the proxy's setting", re.search("advertise-self from false to true.*\\s+etcd-proxy.service still runs", said), said)
+    score.check("it prints no other settings", "confidential" not in said, said)
+    machine.must("sed -i /client-transport/d '/srv/my settings'; systemctl restart etcd-proxy; dpkg-reconfigure etcd-swift")
+    score.equal("after the remedies, all run the new program", outdated(), [])
+    serves(machine, "the upgrade")
+
+
 def surroundings():
     """A socket unit, a restart of the journal's socket, policy-rc.d, and a purge that meets a link."""
     machine = Machine(1)
@@ -228,5 +265,5 @@ def needed_member_with_tls():
 
 if "--list" not in sys.argv:
     within(prepare)
-score.run([fresh, debian, own_unit, wrapper, linked, mounted, release_040, release_050, affected_by_050, copied_unit, surroundings,
-           needed_member, needed_member_with_tls])
+score.run([fresh, debian, own_unit, wrapper, linked, mounted, release_040, release_050, affected_by_050, copied_unit, changed_defaults,
+           surroundings, needed_member, needed_member_with_tls])

@@ -17,7 +17,7 @@ QUICK = [
 # These mostly wait, so they start first.
 SLOW = [
     "http_pages", "v2", "acceptance", "release_volumes", "upgrades rolling", "restore_times earlier_release", "packages services", "package_histories own_unit",
-    "hanging_disks single_member silent_behind_gateway full_disk_with_priority", "slow_disks", "swift_partitions short"]
+    "package_histories changed_defaults", "hanging_disks single_member silent_behind_gateway full_disk_with_priority", "slow_disks", "swift_partitions short"]
 
 # With SLOW, these cover every row of the acceptance list, which `run.py --proof` checks.
 API = [
@@ -31,7 +31,7 @@ PROXIES = [
     *each("readonly", "inspected_bodies websockets"), *each("mirror", "outage rights http_proxy"), *each("mirror_users", "keeps_following granted_permission"),
     *each("namespaces", "isolation foreign_keys"), "leasing others", *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
     *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
-    *each("proxy_operation", "probes reload_mode earlier_release"), "member_roles promotion",
+    *each("proxy_operation", "probes reload_mode earlier_release changed_defaults"), "member_roles promotion",
     *each("proxy_saved_state", "shared_directory failed_write"),
     *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"),
     *each("tenant_history", "no_more_than_needed only_for_writes"),
