@@ -450,7 +450,7 @@ proxy-namespace:
 
 # Hide the leases of other namespaces, and reject cluster-wide operations: compaction, snapshots,
 # maintenance, membership and user changes, and the v2 API. Not in Go etcd.
-proxy-namespace-isolation: false
+#proxy-namespace-isolation: false
 
 # Forward the common name of each client's certificate, so that members apply that user's
 # permissions. The members must list this proxy in --identity-proxies. Not in Go etcd.
@@ -462,7 +462,7 @@ proxy-tenants-file:
 
 # Return this proxy's advertised URLs as the member list over gRPC, JSON and the v2 API, so that
 # clients that follow the list stay behind the proxy. Not in Go etcd.
-proxy-advertise-self: false
+#proxy-advertise-self: false
 
 # Ensure that the revisions returned by serializable reads never decrease. Not in Go etcd.
 proxy-serializable-ordering: false

@@ -246,7 +246,7 @@ extension CommonFlagOwner {
       ),
       Flag(
         "namespace-isolation", .bool(\.proxyFeatures.isolatesNamespace), "false",
-        "Hide the leases of other namespaces, and reject cluster-wide operations: compaction, snapshots, maintenance, membership and user changes, and the v2 API.",
+        "Hide the leases of other namespaces, and reject compaction, maintenance and changes to users. Unless it is set, it is true with a namespace.",
         .guarded),
       Flag(
         "forward-identity", .bool(\.proxyFeatures.forwardsIdentity), "false",
@@ -258,7 +258,7 @@ extension CommonFlagOwner {
         .guarded),
       Flag(
         "advertise-self", .bool(\.proxyFeatures.advertisesSelf), "false",
-        "Return this proxy's advertised URLs as the member list over gRPC, JSON and the v2 API, so that clients that follow the list stay behind the proxy.",
+        "Return this proxy's advertised URLs as the member list over gRPC, JSON and the v2 API, so that clients that follow the list stay behind the proxy. Unless it is set, it is true if the proxy is readonly or has a namespace.",
         .restricts),
       Flag(
         "serializable-ordering", .bool(\.proxyFeatures.ordersReads), "false",

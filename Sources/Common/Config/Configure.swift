@@ -343,7 +343,7 @@ struct ConfigReader {
   private func page() -> ConfigOutcome {
     let warnings = notes.filter { ($0.level ?? .warning) >= .notice }
     return .check(
-      settings, standardOutput: Help.page(of: settings),
+      settings, standardOutput: Help.page(of: settings.withImpliedRestrictions),
       standardError: warnings.map { $0.line(.capnslog, at: input.now) }.joined())
   }
 }

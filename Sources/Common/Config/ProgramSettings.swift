@@ -28,7 +28,7 @@ extension ProgramSettings {
   package func origin(of flag: String) -> SettingOrigin { origins[flag] ?? .byDefault }
 
   /// The operator has given this flag a value.
-  func isSet(_ flag: String) -> Bool {
+  package func isSet(_ flag: String) -> Bool {
     switch origin(of: flag) {
     case .byDefault, .derived: false
     default: true

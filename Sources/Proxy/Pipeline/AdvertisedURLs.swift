@@ -22,8 +22,11 @@ package struct AdvertisedURLs: Sendable {
   }
 
   /// Without a setting, a client is told the address that it has used, which also holds behind a load balancer.
-  func urls(for exchange: Exchange) -> [String] {
-    if !configured.isEmpty { return configured }
+  ///
+  /// - Parameter members: their URLs are left out. A proxy gets those from an environment that it shares with a member.
+  func urls(for exchange: Exchange, except members: [EndpointURL]) -> [String] {
+    let own: [String] = configured.filter { text in !members.contains { $0.text == text } }
+    if !own.isEmpty { return own }
     if let url = try? EndpointURL(parsing: Self.url(String(utf8: exchange.authority), for: exchange)) {
       return [url.text]
     }

@@ -44,8 +44,8 @@ package final class AnswerSources {
         keyReads?.passwords.offline = logins
         tenants?.localUser = logins.user(ofToken:)
       }
-      // Mirrored prefixes are those of v3.
-      if features.mirror.mirrorsAll, settings.forwardsPages, !features.isolatesNamespace, tenants == nil {
+      // Mirrored prefixes and namespaces are those of v3.
+      if features.mirror.mirrorsAll, settings.forwardsPages, features.namespace.isEmpty, tenants == nil {
         v2Mirror = MirroredV2Keys(host, link, next: forwarder)
       }
     }

@@ -38,5 +38,5 @@ extension PipelineSettings {
   }
 
   /// Members decode a path before they route it, so a proxy with any rule about paths must decide on the decoded one.
-  var normalizesPaths: Bool { features.handlesCalls || features.isReadOnly || features.hidesMembers }
+  var normalizesPaths: Bool { features.handlesCalls || features.isReadOnly || features.advertisesSelf }
 }

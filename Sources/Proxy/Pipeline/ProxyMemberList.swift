@@ -12,17 +12,18 @@ import EtcdWire
 /// As etcd 3.4: proxy/grpcproxy/cluster.go, MemberList.
 final class ProxyMemberList: AnswerSource {
   private let advertised: AdvertisedURLs
-  private let hidesMembers: Bool
-  private let history: UpstreamHistory
+  /// It follows readonly mode, which a reload can change.
+  var hidesMembers: Bool
+  private let upstream: UpstreamMembers
   /// Nil without `--resolver-prefix`.
   private let registration: Registration?
   /// The next program replaces the registration. Removing it first would take the address away from clients.
   var staysRegistered: Bool = false
 
   init(_ link: ClusterLink, _ settings: PipelineSettings) {
-    (advertised, hidesMembers, history) = (
-      settings.advertised, settings.features.hidesMembers, link.members.history
-    )
+    advertised = settings.advertised
+    hidesMembers = settings.features.advertisesSelf
+    upstream = link.members
     registration = settings.registration.map {
       Registration(
         link.client, prefix: (settings.features.namespace + $0.prefix).bytes,
@@ -44,7 +45,8 @@ final class ProxyMemberList: AnswerSource {
   func serve(_ call: ProxyCall, _ message: ByteSpan) -> Bool {
     guard answers(call.head) else { return false }
     // Go's proxy sends no header, but clients of the JSON API expect one.
-    let header = hidesMembers ? ResponseHeader(clusterID: history.decision.followed?.cluster ?? 0) : nil
+    let header =
+      hidesMembers ? ResponseHeader(clusterID: upstream.history.decision.followed?.cluster ?? 0) : nil
     call.server.reply(MemberListResponse(header: header, members: members(for: call.exchange)))
     return true
   }
@@ -67,9 +69,9 @@ final class ProxyMemberList: AnswerSource {
   private func members(for exchange: Exchange) -> [ClusterMember] {
     var proxies = (registration?.proxies ?? []).map { (name: $0.name, urls: [$0.address]) }
     if proxies.isEmpty {
-      proxies = [
-        (System.current.hostName, hidesMembers ? advertised.urls(for: exchange) : [advertised.address])
-      ]
+      let urls: [String] =
+        hidesMembers ? advertised.urls(for: exchange, except: upstream.pools.map(\.url)) : [advertised.address]
+      proxies = [(System.current.hostName, urls)]
     }
     return proxies.map { name, urls in
       ClusterMember(

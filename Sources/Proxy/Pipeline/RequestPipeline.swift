@@ -68,6 +68,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     let (isReadOnly, limits) = (settings.features.isReadOnly, settings.limits)
     (decodesAllJSON, normalizesPaths) = (settings.decodesAllJSON, settings.normalizesPaths)
     (sources.link.limits, sources.forwarder.limits, pages.isReadOnly) = (limits, limits, isReadOnly)
+    sources.memberList.hidesMembers = settings.features.advertisesSelf
     decoder.setLimits(grpc: limits.grpcRequest, json: limits.jsonRequest)
     if !exchange(&admission.isReadOnly, with: isReadOnly), isReadOnly { sources.forwarder.endWritingStreams() }
   }

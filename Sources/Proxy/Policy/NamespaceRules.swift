@@ -13,7 +13,6 @@ package final class NamespaceRules {
   package let forbidsWrites: Bool
   private let hasOwnCompaction: Bool
   private let isIsolated: Bool
-  private let isReadOnly: Bool
   /// Every v3 request must pass the proxy's own gateway, which adds the prefix and respects the owners of keys.
   private let forwardsOnlyKnownPages: Bool
 
@@ -23,7 +22,6 @@ package final class NamespaceRules {
     rewritings = Self.sharedRewritings(in: namespace)
     hasNamespace = !features.namespace.isEmpty || features.hasTenants
     isIsolated = features.isolatesNamespace || features.hasTenants
-    isReadOnly = features.isReadOnly
     forwardsOnlyKnownPages = features.changesCalls
     (forbidsWrites, hasOwnCompaction) = (false, false)
   }
@@ -32,7 +30,7 @@ package final class NamespaceRules {
     namespace = Namespace(tenant: prefix)
     rewritings = Self.sharedRewritings(in: namespace)
     (hasNamespace, isIsolated, forwardsOnlyKnownPages, hasOwnCompaction) = (true, true, true, true)
-    (isReadOnly, self.forbidsWrites) = (forbidsWrites, forbidsWrites)
+    self.forbidsWrites = forbidsWrites
   }
 
   private static func sharedRewritings(in namespace: Namespace) -> [Rewriting?] {
@@ -45,10 +43,9 @@ package final class NamespaceRules {
 
   /// The error for a call that reaches beyond the namespace; nil if the call may pass.
   ///
-  /// Without isolation these calls pass, as at Go's proxy. A readonly proxy is meant for less trusted clients, so it never hands out
-  /// the keys of other namespaces.
+  /// Without isolation, clients share the cluster as at Go's proxy, but never get a key from outside.
   package func refusal(of method: EtcdWire.Method) -> RPCStatus? {
-    guard isIsolated || hasNamespace && isReadOnly else { return nil }
+    guard hasNamespace else { return nil }
     if hasOwnCompaction, method.name == "Compact" { return nil }
     let scope: RouteTable.Scope = RouteTable.calls[method.path]?.scope ?? .allKeys
     return scope == .allKeys || scope == .cluster && isIsolated ? Self.refusal(method.name) : nil
@@ -69,7 +66,9 @@ package final class NamespaceRules {
       PlainText.notFound(exchange)
       return false
     }
-    guard entry.scope == .allKeys && hasNamespace || entry.scope == .cluster && isIsolated else { return true }
+    guard hasNamespace, entry.scope != .namespace else { return true }
+    let onlyReads: Bool = exchange.method == .get || exchange.method == .head
+    if entry.scope == .cluster, onlyReads, !isIsolated { return true }
     // `etcdctl` recognizes a namespace by this text.
     PlainText.reply(exchange, 403, "this proxy shows only the keys of its name space\n")
     return false

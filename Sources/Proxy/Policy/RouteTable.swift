@@ -20,7 +20,7 @@ package enum RouteTable {
     case namespace
     /// It shows or changes state that all namespaces share.
     case cluster
-    /// Its reply contains keys or prefixes of other namespaces.
+    /// It reaches keys or prefixes of other namespaces, or the v2 keys, which no namespace contains.
     case allKeys
   }
 
@@ -43,10 +43,11 @@ package enum RouteTable {
     "/etcdserverpb.Lease/LeaseKeepAlive": (.writes, .namespace),
 
     "/etcdserverpb.Cluster/MemberList": (.reads, .namespace),
-    "/etcdserverpb.Cluster/MemberAdd": (.writes, .cluster),
-    "/etcdserverpb.Cluster/MemberRemove": (.writes, .cluster),
-    "/etcdserverpb.Cluster/MemberUpdate": (.writes, .cluster),
-    "/etcdserverpb.Cluster/MemberPromote": (.writes, .cluster),
+    // A member receives the whole store, and these replies list the members.
+    "/etcdserverpb.Cluster/MemberAdd": (.writes, .allKeys),
+    "/etcdserverpb.Cluster/MemberRemove": (.writes, .allKeys),
+    "/etcdserverpb.Cluster/MemberUpdate": (.writes, .allKeys),
+    "/etcdserverpb.Cluster/MemberPromote": (.writes, .allKeys),
 
     "/etcdserverpb.Maintenance/Status": (.reads, .namespace),
     // `etcdctl endpoint health` lists the alarms. An isolated namespace refuses the other actions.
@@ -105,8 +106,8 @@ package enum RouteTable {
     "/proxy/tenants": (.reads, .namespace),
     "/v2/config/local/proxy": (.reads, .namespace),
 
-    "/v2/keys": (.reads, .cluster),
-    "/v2/keys/*": (.reads, .cluster),
+    "/v2/keys": (.reads, .allKeys),
+    "/v2/keys/*": (.reads, .allKeys),
     "/v2/machines": (.reads, .cluster),
     "/v2/members": (.reads, .cluster),
     "/v2/members/*": (.reads, .cluster),
@@ -114,13 +115,13 @@ package enum RouteTable {
     "/v2/stats/leader": (.reads, .cluster),
     "/v2/stats/store": (.reads, .cluster),
     "/v2/auth/enable": (.reads, .cluster),
-    "/v2/auth/users": (.reads, .cluster),
-    "/v2/auth/users/*": (.reads, .cluster),
-    "/v2/auth/roles": (.reads, .cluster),
-    "/v2/auth/roles/*": (.reads, .cluster),
+    "/v2/auth/users": (.reads, .allKeys),
+    "/v2/auth/users/*": (.reads, .allKeys),
+    "/v2/auth/roles": (.reads, .allKeys),
+    "/v2/auth/roles/*": (.reads, .allKeys),
     // At a discovery service, even a GET creates a token.
-    "/new": (.writes, .cluster),
-    discoveryToken: (.reads, .cluster),
+    "/new": (.writes, .allKeys),
+    discoveryToken: (.reads, .allKeys),
 
     "/": (.reads, .namespace),
     "/console/*": (.reads, .namespace),
@@ -146,8 +147,8 @@ package enum RouteTable {
     "/debug/vars": (.debugs, .cluster),
     "/debug/pprof": (.debugs, .cluster),
     "/debug/pprof/*": (.debugs, .cluster),
-    "/debug/requests": (.debugs, .cluster),
-    "/debug/events": (.debugs, .cluster),
+    "/debug/requests": (.debugs, .allKeys),
+    "/debug/events": (.debugs, .allKeys),
     "/debug/top": (.debugs, .allKeys),
   ]
 

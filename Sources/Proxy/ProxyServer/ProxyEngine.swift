@@ -195,7 +195,8 @@ final class ProxyEngine: ReloadableProxy {
   // MARK: Reload
 
   func reload(_ new: ProxyConfiguration, _ done: @escaping () -> Void) throws {
-    // This is the only step that can fail after the check, so it comes first.
+    // Only these two steps can fail after the check, so they come first.
+    try new.source.recordMode()
     try openAccessLog(new.ports)
     apply(new, limits: nil)
     try source?.reconfigure(new.source)

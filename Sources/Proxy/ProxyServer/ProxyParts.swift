@@ -37,6 +37,7 @@ extension ClusterSource {
     prefersTLS = settings.callsWithTLS && !settings.isTCP
     ignoresPlainRecords = prefersTLS && compatibility.checksRecords == nil
     followsRecordWeights = settings.isTCP
+    modeFile = compatibility.modeFile
   }
 
   private static func seeds(_ settings: ProxySettings, usesServerRecords: Bool) throws -> Seeds {

@@ -221,7 +221,7 @@ def start():
     score.check("PX-02 the cluster file", content == json.dumps({"PeerURLs": [peer_of(m)]}, separators=(",", ":")).encode(), content)
     modes = [os.stat(data + name).st_mode & 0o777 for name in ("/proxy", "/proxy/cluster")]
     score.check("PX-02 its modes", modes == [0o700, 0o600] and
-                until(lambda: sorted(os.listdir(data + "/proxy")) == ["cluster", "history", "sources"]), modes)
+                until(lambda: sorted(os.listdir(data + "/proxy")) == ["cluster", "history", "sources", "writable"]), modes)
     log = p.text()
     score.check("PX-01 the lines of the start", "proxy: using peer urls" in log and "v2 proxy started listening on client requests on \"%s\"" % p.url in log, log)
     p.stop()

@@ -3,9 +3,11 @@
 usage: namespaces.py [part ...]
 """
 import json
+import pathlib
+import signal
 
-from support.fronts import proxy
-from support.lib import GO, OURCTL, OURS, Client, Score, Server, message, need, run, scratch, until
+from support.fronts import FrontProcess, proxy
+from support.lib import GO, OURCTL, OURS, Client, Score, Server, free_port, message, need, run, scratch, until
 from support.proxies import Proxy, ask
 from support.websockets import JSONSocket
 from support.wire import message_bytes
@@ -47,7 +49,8 @@ def foreign_keys():
         direct.call("KV/Txn", success=[{"request_put": {"key": b"secret/%d" % number}} for number in range(start, start + 100)])
     direct.call("KV/DeleteRange", key=b"secret/", range_end=b"secret0")
     score.check("the member shows the prefix", until(lambda: "secret" in member.get("/debug/top") and "secret" in member.get("/diagnosis/cluster")))
-    for front in (http_proxy(member, "--proxy-namespace", "ns/"), proxy(OURS, member.endpoint, "--namespace", "ns/", "--forward-pages")):
+    for front in (http_proxy(member, "--proxy-namespace", "ns/", "--proxy-namespace-isolation=false"),
+                  proxy(OURS, member.endpoint, "--namespace", "ns/", "--forward-pages")):
         for page in ("/debug/top", "/debug/%74op", "/diagnosis/events", "/diagnosis/cluster", "/console/load", "/console/%73pace"):
             score.check("%s names no foreign key" % page, b"secret" not in ask(front.port, "GET", page).body)
         _, out, err = run([OURCTL, "--endpoints", front.endpoint, "doctor", "-w", "json"])
@@ -58,6 +61,72 @@ def foreign_keys():
         score.check("a readonly proxy with a namespace refuses snapshots", False)
     except readonly.grpc.RpcError as error:
         score.equal("a readonly proxy with a namespace refuses snapshots", error.code().name, "PERMISSION_DENIED")
+
+
+def unified(member, *flags):
+    port = free_port()
+    front = FrontProcess([OURS, "proxy", "--endpoints", member.endpoint, "--listen-addr", "127.0.0.1:%d" % port, *flags], port)
+    until(lambda: ask(port, "GET", "/health").status == 200)
+    return front
+
+
+def listed(front):
+    """The member list in each API."""
+    lists = [[list(each.clientURLs) for each in Client(front.endpoint).call("Cluster/MemberList").members]]
+    for method, path in (("POST", "/v3/cluster/member/list"), ("GET", "/v2/members")):
+        reply = ask(front.port, method, path, b"{}" if method == "POST" else b"", host=front.endpoint)
+        lists += [[each["clientURLs"] for each in json.loads(reply.body)["members"]]] if reply.status == 200 else []
+    return {url for members in lists for urls in members for url in urls}
+
+
+def defaults():
+    """One flag is enough for a restriction, and =false undoes each of its consequences."""
+    member = Server(OURS)
+    lease = Client(member.endpoint).call("Lease/LeaseGrant", TTL=600).ID
+
+    def behavior(front):
+        return listed(front) == {"http://" + front.endpoint}, Client(front.endpoint).call("Lease/LeaseTimeToLive", ID=lease).TTL < 0
+    for name, front, hides_members, hides_leases in [
+            ("readonly", unified(member, "--readonly"), True, False), ("a namespace", unified(member, "--namespace=ns/"), True, True),
+            ("readonly with the members", unified(member, "--readonly", "--advertise-self=false"), False, False),
+            ("a namespace with the members", unified(member, "--namespace=ns/", "--advertise-self=false"), False, True),
+            ("a shared namespace", unified(member, "--namespace=ns/", "--namespace-isolation=false"), True, False),
+            ("Go's namespace", proxy(OURS, member.endpoint, "--namespace=ns/", "--advertise-client-url="), True, False),
+            ("the HTTP proxy's namespace", http_proxy(member, "--proxy-namespace=ns/"), True, True),
+            ("the environment of a member", http_proxy(member, "--advertise-client-urls", member.url, mode="readonly"), True, False),
+            ("the sample file's URL", http_proxy(member, "--advertise-client-urls=http://localhost:2379", mode="readonly"), True, False)]:
+        score.equal(name, behavior(front), (hides_members, hides_leases))
+    printed = run([OURS, "grpc-proxy", "start", "--namespace=ns/", "--print-config"])[1]
+    score.check("a converted gRPC proxy keeps sharing", "\nnamespace-isolation: false\n" in printed, printed)
+    printed = run([OURS, "proxy", "--endpoints", member.endpoint, "--namespace=ns/", "--print-config"])[1]
+    score.check("the printed defaults are those in effect", "#namespace-isolation: true\n" in printed and "#advertise-self: true\n" in printed, printed)
+
+    file = pathlib.Path(scratch("proxy.yml"))
+    file.write_text("readonly: false\n")
+    front = unified(member, "--config-file", str(file), "--threads=2")
+    for value, url in (("true", "http://" + front.endpoint), ("false", member.url)):
+        file.write_text("readonly: %s\n" % value)
+        front.process.send_signal(signal.SIGHUP)
+        score.check("the list follows a reload to readonly: " + value, until(lambda url=url: listed(front) == {url}), front.tail())
+
+
+def restart_without_the_flag():
+    """Only a directory whose proxy has always been writable starts one without --proxy."""
+    member = Server(OURS)
+
+    def refusal(data, *flags):
+        code, _, errors = run([OURS, "--data-dir", data, "--listen-client-urls=http://127.0.0.1:%d" % free_port(), "--advertise-client-urls=http://a:1",
+                               "--check-config", *flags])
+        return errors if code else ""
+    readonly, writable = http_proxy(member, mode="readonly"), http_proxy(member)
+    score.check("a readonly proxy", "was readonly" in refusal(readonly.data))
+    score.equal("with either flag", [refusal(readonly.data, "--proxy", mode) for mode in ("on", "readonly")], ["", ""])
+    score.equal("a writable proxy", refusal(writable.data), "")
+    pathlib.Path(writable.data, "proxy", "writable").unlink()
+    score.check("a directory of Go etcd", "may have been readonly" in refusal(writable.data))
+    fallback = ["--discovery=http://127.0.0.1:1/token", "--initial-advertise-peer-urls=http://127.0.0.1:2"]
+    score.equal("that of a member that found its cluster full", refusal(writable.data, *fallback), "")
+    score.check("a readonly proxy with a discovery URL", "was readonly" in refusal(readonly.data, *fallback))
 
 
 def renew(client, *leases, metadata=None):
@@ -163,4 +232,4 @@ def host_whitelist_behind_a_proxy():
     score.equal("an unknown name is not", read("new.test"), 503)
 
 
-score.run([spellings, foreign_keys, isolation, host_whitelist, host_whitelist_in_an_outage, host_whitelist_behind_a_proxy])
+score.run([spellings, foreign_keys, defaults, restart_without_the_flag, isolation, host_whitelist, host_whitelist_in_an_outage, host_whitelist_behind_a_proxy])

@@ -107,7 +107,7 @@ def member_list(score):
     for caller in callers(fronts([member], sources=("plain", "shared"))):
         is_own = caller.front.command == "gRPC" and isinstance(caller, GRPC)
         score.equal("%s: the default" % caller, urls(caller), ["127.0.0.1:23790" if is_own else member.url])
-    hiding = fronts([member], "--advertise-self", "--readonly")
+    hiding = fronts([member], "--readonly")
     for caller in callers(hiding + fronts([member], "--namespace=ns/", "--namespace-isolation", sources=["shared"])):
         score.equal("%s: only the proxy is listed" % caller, urls(caller), ["http://" + caller.front.endpoint])
     for front in hiding:

@@ -5,7 +5,7 @@ import EtcdHTTP
 final class V2Client {
   private let caller: Caller
 
-  init(_ name: String) { caller = Caller(name) { $0.traits.servesHTTP && !$0.traits.isIsolated } }
+  init(_ name: String) { caller = Caller(name) { $0.traits.servesHTTP && $0.traits.namespace.isEmpty } }
 
   func run() {
     while world.hasTraffic {

@@ -200,8 +200,9 @@ struct ProxyPlan {
     traits.namespace += added
     traits.shares = true
     if !traits.isIsolated, chance.oneIn(3) {
-      options["namespace-isolation"] = "true"
       traits.isIsolated = true
+    } else {
+      options["namespace-isolation"] = "false"
     }
   }
 

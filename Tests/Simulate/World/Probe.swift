@@ -18,6 +18,7 @@ struct Probe {
     // Behind a proxy with tenants, the health check has no certificate and belongs to no tenant.
     let reportsHealth =
       host.traits.servesHTTP && !(host.traits.hasTenants && (host as? ProxyHost)?.plan.upstream != nil)
+    checkConfinement()
     let writes = !host.traits.isReadOnly && host.traits.usesLeasing == world.plan.usesLeasing
     return (read() ?? (writes ? write() : nil) ?? (reportsHealth ? health() : nil) ?? registration()).map {
       "\(host.name) \($0)"
@@ -55,6 +56,17 @@ struct Probe {
     let (reply, _): (Reply<HealthCheckResponse>, _) = caller.call(
       "/grpc.health.v1.Health/Check", HealthCheckRequest())
     return reply.value?.status == .serving
+  }
+
+  /// A restricted proxy names no member, and a namespace has no v2 keys.
+  private func checkConfinement() {
+    let hasNamespace = !host.traits.namespace.isEmpty
+    guard host.traits.isReadOnly || hasNamespace else { return }
+    let list: MemberListResponse? = caller.call("Cluster/MemberList", MemberListRequest()).0.value
+    expect(list?.members.contains { $0.id != 0 } != true, "\(host.name) is restricted, but lists the members")
+    counts.add("member lists of restricted proxies")
+    guard hasNamespace, host.traits.servesHTTP else { return }
+    expect(caller.fetch("GET", "/v2/keys/").status != 200, "\(host.name) has a namespace, but serves v2 keys")
   }
 
   private func registration() -> String? {

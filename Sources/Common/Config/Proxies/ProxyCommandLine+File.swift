@@ -8,10 +8,12 @@ extension ProxySettings {
     if logging.debug { line.logging.levelName = "debug" }
     if compatibility.listedAddress != nil { line.proxyFeatures.advertisesSelf = true }
     if compatibility.certificateCheck == .none, !features.forwardsIdentity { line.given.memberTLS = TLSFiles() }
-    // The defaults of the timings depend on other settings.
+    // The defaults of these flags depend on other settings.
     let stated: [String?] = [
       "listen-addr", timings.hasFailureWait ? "failure-wait" : nil,
       timings.hasWriteTimeout ? "write-timeout" : nil, join.isEmpty ? nil : "refresh-interval",
+      features.namespace.isEmpty ? nil : "namespace-isolation",
+      features.namespace.isEmpty && !features.isReadOnly ? nil : "advertise-self",
     ]
     for flag in ProxyFlag.all where !flag.traits.contains(.startup) {
       if flag.text(of: line) != flag.text(of: defaults) || stated.contains(flag.name) {
@@ -31,7 +33,7 @@ extension ProxyCommandLine {
     let text: String = "# Run with: etcd proxy --config-file FILE\n" + flags.filter(isStated).map(line).joined()
     guard withDefaults else { return text }
     let rest: [Flag<Self>] = flags.filter { !isStated($0) && (!given.isTCP || $0.traits.contains(.tcp)) }
-    return text + "\n# Defaults:\n" + rest.map { "#" + line($0) }.joined()
+    return text + "\n# Defaults:\n" + rest.map { "#" + withImpliedRestrictions.line($0) }.joined()
   }
 
   private func line(_ entry: Flag<Self>) -> String {

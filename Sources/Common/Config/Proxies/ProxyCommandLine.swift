@@ -34,7 +34,7 @@ package struct ProxyCommandLine: ProgramSettings, CommonFlagOwner {
   package var flags: [Flag<Self>] { command.flags }
 
   package var proxySettings: ProxySettings {
-    var settings: ProxySettings = given
+    var settings: ProxySettings = withImpliedRestrictions.given
     settings.hasDirectory = isSet("data-dir")
     settings.timings.hasFailureWait = isSet("failure-wait")
     settings.timings.hasDialTimeout = isSet("dial-timeout")
@@ -51,10 +51,11 @@ package struct ProxyCommandLine: ProgramSettings, CommonFlagOwner {
     var line: Self = self
     line.warnings += given.features.mirror.warnings(flagPrefix: "")
     guard checksOnly else { return .proxy(line) }
+    let shown: Self = withImpliedRestrictions
     let page: [String] = flags.filter {
       !$0.traits.contains(.startup) || $0.name == "config-file" && command.name != "proxy"
     }.map {
-      Help.setting($0.name, SecretFlags.redacted($0.text(of: self), of: $0.name), origin(of: $0.name))
+      Help.setting($0.name, SecretFlags.redacted($0.text(of: shown), of: $0.name), shown.origin(of: $0.name))
     }
     return .check(line, standardOutput: page.joined(), standardError: "")
   }

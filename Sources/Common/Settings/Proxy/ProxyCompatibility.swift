@@ -4,6 +4,8 @@ import EtcdBase
 package struct ProxyCompatibility: Sendable {
   /// For which use the files of `--cert` must be valid at the start.
   package enum CertificateCheck: Sendable { case calls, metrics, none }
+  /// The names of the empty files that record in which modes an HTTP proxy has run on its directory.
+  package enum ModeFile: String, Sendable { case readonly, writable }
 
   // Finding the members
   /// No flag names the cluster, so the peers in the data directory apply, whichever flags have saved them.
@@ -37,6 +39,8 @@ package struct ProxyCompatibility: Sendable {
   package var listedAddress: String?
   /// Where the data directory keeps the key pair of `--auto-tls`.
   package var pairFolder: String?
+  /// Nil unless the directory can start the proxy without its flag.
+  package var modeFile: ModeFile?
 
   package var wording: ProxyWording = ProxyWording()
 

@@ -30,8 +30,6 @@ package struct ProxyFeatures: Sendable, Equatable {
 
   /// A call must not reach a member as it came: it would miss the namespace, or bypass the owner of a key.
   package var changesCalls: Bool { !namespace.isEmpty || !leasingPrefix.isEmpty || hasTenants }
-  /// A client that followed the real member list would leave an isolated namespace.
-  package var hidesMembers: Bool { advertisesSelf || isolatesNamespace || hasTenants }
   package var hasTenants: Bool { !tenantsFile.isEmpty }
 
   /// Why the features cannot be used; nil if they can.

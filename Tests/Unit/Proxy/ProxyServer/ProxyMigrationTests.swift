@@ -66,6 +66,7 @@ import Testing
     ("--mirror=/a/, /b/", "--proxy-mirror=/a/, /b/", "--mirror=/a/, /b/", nil),
     ("--stale=1h", "--proxy-stale=1h", "--stale=1h", nil),
     ("--namespace-isolation", "--proxy-namespace-isolation", "--namespace-isolation", nil),
+    ("--namespace-isolation=false", "--proxy-namespace-isolation=false", nil, nil),
     ("--share", "--proxy-share", nil, nil),
     ("--tenants-file=t", "--proxy-tenants-file=t", "--tenants-file=t", nil),
     ("--data-dir=/d", "--data-dir=/d", "--data-dir=/d", nil),

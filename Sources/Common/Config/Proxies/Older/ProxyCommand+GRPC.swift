@@ -17,7 +17,7 @@ extension ProxyCommand {
     "readonly", "resolver-prefix", "host-whitelist", "enable-pprof", "data-dir", "cert", "key", "cacert",
     "insecure-skip-tls-verify",
     "cert-file", "key-file", "trusted-ca-file", "auto-tls", "client-crl-file", "self-signed-cert-validity",
-    "namespace", "namespace-isolation",
+    "namespace",
     "forward-identity", "tenants-file", "advertise-self", "mirror", "mirror-max-bytes", "mirror-user", "stale",
     "cache-credentials",
     "max-staleness",
@@ -30,7 +30,8 @@ extension ProxyCommand {
     ),
     Flag(
       "advertise-client-url", .text(\.older.advertisedAddress), defaultAdvertisedAddress,
-      "Address of this proxy to advertise in the member list. If empty, the list contains the actual members."),
+      "Address of this proxy to advertise in the member list. If empty, the list contains the actual members, unless the proxy is readonly or has a namespace."
+    ),
     Flag("resolver-ttl", .int(\.older.resolverSeconds), "0", "TTL of the proxy's registration, in seconds."),
     Flag(
       "max-send-bytes", .int(\.older.sendBytes), String(defaultSendBytes),
@@ -50,6 +51,8 @@ extension ProxyCommand {
       help:
         "Interval at which the endpoints are replaced with the client URLs from the member list. 0 disables this."
     ),
+    ProxyFlag.all[flag: "namespace-isolation"].spelled(
+      help: "Hide the leases of other namespaces, and reject compaction, maintenance and changes to users."),
     ProxyFlag.all[flag: "dial-keepalive-timeout"].spelled(default: "20s"),
     ProxyFlag.all[flag: "cipher-suites"].spelled(name: "listen-cipher-suites"),
     ProxyFlag.all[flag: "tls-min-version"].spelled(kind: .text(\.tls.minVersion)),
@@ -171,7 +174,7 @@ extension ProxyCommandLine {
     var warnings: [String] = []
     let advertised: String = older.advertisedAddress
     if advertised == ProxyCommand.defaultAdvertisedAddress,
-      !proxyFeatures.hidesMembers || !given.resolverPrefix.isEmpty,
+      !withImpliedRestrictions.proxyFeatures.advertisesSelf || !given.resolverPrefix.isEmpty,
       older.listenAddress.replacing("localhost", with: "127.0.0.1") != advertised
     {
       warnings.append(

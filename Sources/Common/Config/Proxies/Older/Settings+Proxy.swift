@@ -17,14 +17,18 @@ extension Settings {
     settings.listenAddresses = listenClientURLs.map(\.text)
     settings.metricsAddresses = listenMetricsURLs.map(\.text)
     settings.clientPorts = clientPorts
-    settings.features = proxyFeatures
-    // A data directory with `proxy/` starts a writable proxy even without the flag.
+    settings.features = withImpliedRestrictions.proxyFeatures
+    // The directory of a writable proxy starts one even without the flag.
     settings.features.isReadOnly = proxy == "readonly"
+    settings.compatibility.modeFile = proxy == "readonly" ? .readonly : .writable
     if !proxyFeatures.mirror.isOn { settings.features.mirror.stale = "never" }
     if isSet("max-request-bytes") {
       settings.maxRequestBytes = maxRequestBytes + Limits.Request.grpcOverheadBytes
     }
-    if isSet("advertise-client-urls") { settings.advertisedURLs = advertiseClientURLs.map(\.text) }
+    // Go's proxy ignores this flag, so files often have its default, which is the address of a member on this machine.
+    if isSet("advertise-client-urls"), advertiseClientURLs != Settings.defaults.advertiseClientURLs {
+      settings.advertisedURLs = advertiseClientURLs.map(\.text)
+    }
     settings.drain = drain
     settings.logging = logging
     settings.compatibility.usesSavedPeers =

@@ -273,8 +273,7 @@ export async function watch(range, startRevision, signal, changed) {
 export async function rights() {
   await checkCertificate()
   const name = session.token ? session.user : session.certificateUser
-  // Tenants may not read their roles, so they get every button, and the server decides.
-  if (!name || session.hasTenants) return null
+  if (!name) return null
   const { roles = [] } = await call('auth/user/get', { name })
   if (roles.includes('root')) return null
   const lists = await Promise.all(roles.map(role => call('auth/role/get', { role })))

@@ -29,7 +29,8 @@ export class Keys {
     fill(main, this.form, this.staleness, this.body, this.changes)
     this.drawForm(isKey, text)
     // Nobody who may not ask for his rights gets buttons.
-    this.rights = rights().catch(() => [])
+    // A namespace does not show roles, so its users get every button, and the server decides.
+    this.rights = rights().catch(failure => failure.status === 403 ? null : [])
     this.proxy = proxyState()
     if (text) this.search = new Search(this.body, this.bytes, text, error => this.fail(error))
     const started = this.search?.run() ?? (isKey ? this.openKey() : this.list(this.bytes))

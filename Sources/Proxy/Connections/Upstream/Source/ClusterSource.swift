@@ -34,6 +34,7 @@ package struct ClusterSource: Sendable {
   package var startsWithoutEndpoints: Bool = false
   /// The priorities and weights of SRV records apply.
   package var followsRecordWeights: Bool = false
+  package var modeFile: ProxyCompatibility.ModeFile?
 
   package init(_ seeds: Seeds) { self.seeds = seeds }
 

@@ -36,6 +36,7 @@ package final class EndpointSource {
   package init(_ source: ClusterSource, _ members: UpstreamMembers, seed: UInt64) throws {
     (self.source, self.members) = (source, members)
     try source.clusterFile?.prepare()
+    try source.recordMode()
     let initial = try InitialPeers(source, seed: seed, members.log.log)
     members.history.resume(from: initial.state, doubt: initial.doubt)
     list = source.namesPeers ? MemberListSource(members, source, initial) : nil

@@ -81,6 +81,13 @@ extension ClusterSource {
   var clusterFile: ClusterFile? {
     savesPeers ? directory.map { ClusterFile(directory: $0, name: "cluster") } : nil
   }
+
+  /// Call it before the proxy serves in this mode. The files are never removed, because several proxies may share the directory.
+  package func recordMode() throws(ProxyFailure) {
+    guard let directory, let modeFile else { return }
+    let file: ClusterFile = ClusterFile(directory: directory, name: modeFile.rawValue)
+    if try file.contents() == nil { try file.replace(with: []) }
+  }
 }
 
 extension [EndpointURL] {
