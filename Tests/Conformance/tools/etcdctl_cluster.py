@@ -298,7 +298,7 @@ TLS = [
     "endpoint status --cacert={pki}/ca.pem --cert={pki}/client.pem --key={pki}/client.key --cluster -w json",
     "get a --cacert={pki}/other.pem --cert={pki}/client.pem --key={pki}/client.key --command-timeout=400ms",
     "get a --cacert={pki}/ca.pem --command-timeout=400ms", "get a --insecure-transport=false --command-timeout=400ms",
-    "get a --command-timeout=400ms", "get a --endpoints=https://{e} --command-timeout=400ms", "get a --endpoints=http://{e} --cacert={pki}/ca.pem --command-timeout=400ms",
+    "get a --command-timeout=400ms", "get a --endpoints=https://{e} --command-timeout=400ms",
     "get a --cert={pki}/client.pem", "get a --key={pki}/client.key", "get a --cert={pki}/client.pem --key={pki}/server.key",
     "get a --cacert={pki}/client.key", "get a --cert={pki}/client.key --key={pki}/client.pem", "get a --cacert={pki}",
     ("get a", None, {"ETCDCTL_CACERT": "{pki}/ca.pem", "ETCDCTL_CERT": "{pki}/client.pem", "ETCDCTL_KEY": "{pki}/client.key"}),

@@ -11,7 +11,7 @@ package final class Balancer: CallRouter {
   package private(set) var isClosed = false
 
   private let resolver: Resolver
-  /// For all endpoints, or with `mixesSchemes` for those with `https`.
+  /// For all endpoints, or with `mixesSchemes` for those without `http`.
   private var tls: TLSContext?
   private var tlsFiles: TLSFileWatch
   private var channels: [Channel] = []
@@ -31,7 +31,7 @@ package final class Balancer: CallRouter {
   package init(_ loop: EventLoop, _ settings: ClientSettings) throws(ClientError) {
     guard !settings.endpoints.isEmpty else { throw .noEndpoints }
     let endpoints: [ClientEndpoint] = settings.endpoints.map { ClientEndpoint($0) }
-    if let deciding = endpoints.first(where: { !settings.mixesSchemes || $0.scheme == .https }) {
+    if let deciding = endpoints.first(where: { !settings.mixesSchemes || $0.scheme != .http }) {
       tls = try Client.context(settings, deciding)
     }
     self.loop = loop
@@ -118,7 +118,7 @@ package final class Balancer: CallRouter {
     let interval: TimeSpan =
       settings.keepaliveTime > .zero ? max(settings.keepaliveTime, Limits.Client.pingInterval) : .zero
     return Channel(
-      index, endpoint, loop, resolver, tls: settings.mixesSchemes && endpoint.scheme != .https ? nil : tls,
+      index, endpoint, loop, resolver, tls: settings.mixesSchemes && endpoint.scheme == .http ? nil : tls,
       keepalive: Keepalive(interval: interval, timeout: settings.keepaliveTimeout, onlyWithStreams: true),
       owner: self)
   }

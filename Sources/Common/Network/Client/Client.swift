@@ -50,8 +50,8 @@ package final class Client {
   ) throws(ClientError) -> TLSContext? {
     var wanted = settings.tls
     switch endpoint.scheme {
-    case .http: wanted = nil
-    case .https, .unixs: wanted = wanted ?? TLSSettings()
+    case .http where !settings.encryptsAll: wanted = nil
+    case .http, .https, .unixs: wanted = wanted ?? TLSSettings()
     case .unix, nil: break
     }
     guard var wanted else { return nil }

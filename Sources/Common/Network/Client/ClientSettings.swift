@@ -7,6 +7,8 @@ package struct ClientSettings {
   package var endpoints: [String]
   /// Each endpoint's own scheme decides instead. DNS discovery may return both kinds.
   package var mixesSchemes = false
+  /// Endpoints with `http` are called with TLS too. For URLs from a member list, which must not lead a client away from TLS.
+  package var encryptsAll: Bool = false
   package var keepaliveTime = TimeSpan.zero
   package var keepaliveTimeout = TimeSpan.seconds(20)
   /// Encrypts where endpoints have no scheme or `https`; nil means plain, or the system's authorities for `https`.

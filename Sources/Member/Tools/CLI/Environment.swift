@@ -29,6 +29,10 @@ package enum Environment {
       }
       if let flag = byVariable[name], !value.isEmpty {
         do throws(InvalidFlagValue) { try flag.set(value, on: &values, .pflag) } catch {
+          // These flags are insecure by default.
+          if ["insecure-transport", "insecure-discovery"].contains(flag.name) {
+            throw .badArguments("invalid value \(goQuoted(value)) for \(name): write true or false")
+          }
           LogLines.plain("W", "ignored invalid value \(goQuoted(value)) for \(name): \(error.reason)")
         }
       } else if !known.contains(name) {

@@ -20,7 +20,7 @@ package final class Invocation {
   private var isEnvironmentRead = false
   private var made: Client?
   private var waitTimer: Timer?
-  /// Endpoints from DNS. Looked up once per run.
+  /// The result of `endpoints`. DNS is asked once per run.
   private var discovered: [String]?
   /// Kept, so that the password is asked for only once.
   private var knownUser: (name: String, password: String)?
@@ -54,8 +54,14 @@ package final class Invocation {
     isEnvironmentRead = true
     // Logs and the console print our own commands with these flags. They must run in a shell that sets the variables.
     let isOurs: Bool = path.commands.contains(where: \.isOurs)
-    let overridden = ["endpoints", "cacert", "cert", "key"].filter { isOurs && flags.isChanged($0) }.map(
-      Environment.variable)
+    let hasUser: Bool = flags.isChanged("user") || ProcessEnvironment["ETCDCTL_USER"] != nil
+    // Such a command may name a plain endpoint, as long as no password is sent there.
+    let dropsTLS: Bool = !hasUser && flags.list("endpoints").allSatisfy(TLSRequest.isPlain)
+    let overridden: [String] = ["endpoints", "cacert", "cert", "key"]
+      .filter { isOurs && (dropsTLS || flags.isChanged($0)) }.map(Environment.variable)
+    if flags.isChanged("password"), !hasUser {
+      throw .badArguments("--password needs --user")
+    }
     let ofWatch: [String] =
       path.command.name == "watch" ? ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : []
     try Environment.apply(
@@ -101,25 +107,61 @@ package final class Invocation {
   /// Deadline of work on a whole store. That takes long, so there is none unless the flag is given.
   package var longDeadline: Instant? { flags.isChanged("command-timeout") ? deadline : nil }
 
+  /// The endpoints that the operator has named, or DNS. Throws if the TLS settings cannot apply to them.
   package func endpoints() throws(Failure) -> [String] {
     try readEnvironment()
+    if let discovered { return discovered }
+    for (flag, otherName) in [("cacert", "ca-file"), ("cert", "cert-file")] where flags.text(flag).isEmpty {
+      // Our own commands drop the variables if they are given plain endpoints.
+      guard ProcessEnvironment[Environment.variable(flag)] == nil else { continue }
+      if let fault = TLSRequest.faultOfVariables(ofUnset: flag, otherName: otherName) {
+        throw .badArguments(fault)
+      }
+    }
+    let found: [String] = try lookUpEndpoints()
+    if let fault = TLSRequest.fault(of: tlsFlags(), at: found) { throw .badArguments(fault) }
+    discovered = found
+    return found
+  }
+
+  private func lookUpEndpoints() throws(Failure) -> [String] {
     let domain = flags.text("discovery-srv")
     guard !domain.isEmpty else { return flags.list("endpoints").map { trimmed($0) } }
-    if let discovered { return discovered }
+    let asksForTLS: Bool = !tlsFlags().isEmpty || flags.bool("insecure-skip-tls-verify")
     var found = try DNSEndpoints.find(
       domain: domain, serviceName: flags.text("discovery-srv-name"),
-      acceptsInsecure: flags.bool("insecure-discovery"))
+      acceptsInsecure: flags.bool("insecure-discovery") && !asksForTLS)
     if found.isEmpty {
       // etcd 3.4 uses the default endpoint then, which the user did not choose.
       guard flags.isChanged("endpoints") else {
         throw Failure(
           .error,
-          "no encrypted endpoint among the SRV records of \(domain); use --insecure-discovery or --endpoints")
+          "no encrypted endpoint among the SRV records of \(domain); "
+            + (asksForTLS
+              ? "add _etcd-client-ssl records, or use --endpoints" : "use --insecure-discovery or --endpoints"))
       }
       found = flags.list("endpoints").map { trimmed($0) }
     }
-    discovered = found
     return found
+  }
+
+  /// The flags that ask for TLS.
+  private func tlsFlags(_ prefix: String = "") -> [String] {
+    ["cacert", "cert", "key"].map { prefix + $0 }.filter { !flags.text($0).isEmpty }
+      + (flags.bool(prefix + "insecure-transport") ? [] : [prefix + "insecure-transport=false"])
+  }
+
+  /// The operator has asked for TLS, and has named no endpoint without it.
+  private func requiresTLS() throws(Failure) -> Bool {
+    let given: [String] = try endpoints()
+    if given.contains(where: TLSRequest.isPlain) { return false }
+    return !tlsFlags().isEmpty || given.contains { ClientEndpoint($0).scheme == .https }
+  }
+
+  /// The client URLs of a member that this run may call. If it has only plain ones, they stay, so that the failure to reach it is reported.
+  package func callable(_ urls: [String]) -> [String] {
+    let secure: [String] = urls.filter { !TLSRequest.isPlain($0) }
+    return secure.isEmpty || (try? requiresTLS()) == false ? urls : secure
   }
 
   /// The client of this run, authenticated.
@@ -164,6 +206,10 @@ package final class Invocation {
   /// An authenticated client of a second cluster. Its flags for TLS and user begin with `flagPrefix`.
   package func client(at endpoint: String, flagPrefix: String, prompt: String) throws(Failure) -> Client {
     var settings: ClientSettings = try commonSettings(for: [endpoint])
+    if let fault = TLSRequest.fault(of: tlsFlags(flagPrefix), at: [endpoint]) { throw .badArguments(fault) }
+    if !flags.text(flagPrefix + "password").isEmpty, flags.text(flagPrefix + "user").isEmpty {
+      throw .badArguments("--\(flagPrefix)password needs --\(flagPrefix)user")
+    }
     settings.tls = tls(flagPrefix)
     (settings.user, settings.password) = credentials(flagPrefix, prompt: prompt)
     return try signedIn(makeClient(settings))
@@ -205,8 +251,11 @@ package final class Invocation {
     // Without `--insecure-discovery`, the certificate must carry the domain, so that forged DNS records do no harm.
     settings.tls = tls(serverName: flags.bool("insecure-discovery") ? "" : flags.text("discovery-srv"))
     settings.tls?.insecureSkipVerify = flags.bool("insecure-skip-tls-verify")
-    // If every endpoint has a scheme, use it. etcd 3.4 uses the scheme of the first for all.
-    settings.mixesSchemes = Set(endpoints.map { ClientEndpoint($0).scheme }) == [.http, .https]
+    settings.encryptsAll = try requiresTLS()
+    // etcd 3.4 uses the scheme of the first endpoint for all, which may turn off TLS for the others.
+    let schemes: Set<ClientEndpoint.Scheme?> = Set(endpoints.map { ClientEndpoint($0).scheme })
+    settings.mixesSchemes =
+      !settings.encryptsAll && (schemes == [.http, .https] || schemes.contains(.http) && !tlsFlags().isEmpty)
     settings.failsFast = true
     if logsFailedAttempts { settings.onFailedAttempt = { LogLines.failedAttempt($0, $1, $2) } }
     return settings

@@ -51,11 +51,13 @@ final class V2Client {
 
   var endpoints: [String] { members.map(\.text) }
 
-  /// Replaces the endpoints by the client URLs that the members advertise.
+  /// Replaces the endpoints by the client URLs that the members advertise. The list never leads away from TLS.
   func sync() throws(V2Fault) {
-    let found: [EndpointURL] = try Self.urls(V2Members.fetch(self).flatMap(\.clientURLs))
-    if found.isEmpty { throw .noEndpoints }
-    guard Set(found) != Set(members) else { return }
+    let advertised: [EndpointURL] = try Self.urls(V2Members.fetch(self).flatMap(\.clientURLs))
+    if advertised.isEmpty { throw .noEndpoints }
+    let requiresTLS: Bool = members.allSatisfy(\.scheme.isSecure)
+    let found: [EndpointURL] = advertised.filter { $0.scheme.isSecure || !requiresTLS }
+    guard !found.isEmpty, Set(found) != Set(members) else { return }
     members = found.shuffled()
     pinned = 0
   }

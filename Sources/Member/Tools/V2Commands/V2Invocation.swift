@@ -95,8 +95,14 @@ struct V2Invocation {
       discovered.isEmpty
       ? ["endpoints", "endpoint", "peers"].lazy.map { self.setting($0) }.first { !$0.isEmpty }
       : discovered.joined(separator: ",")
-    let text = given ?? "http://127.0.0.1:2379,http://127.0.0.1:4001"
-    let urls: [String] = listedWords(text).map { $0.contains("://") ? $0 : "http://\($0)" }
+    for (flag, otherName) in [("ca-file", "cacert"), ("cert-file", "cert")] where setting(flag).isEmpty {
+      if let fault = TLSRequest.faultOfVariables(ofUnset: flag, otherName: otherName) { throw .plain(fault) }
+    }
+    let scheme: String = tlsFlags.isEmpty ? "http://" : "https://"
+    let urls: [String] = listedWords(given ?? "127.0.0.1:2379,127.0.0.1:4001").map {
+      $0.contains("://") ? $0 : scheme + $0
+    }
+    if let fault = TLSRequest.fault(of: tlsFlags, at: urls) { throw .plain(fault) }
     return try V2Failure.plainly(V2Client.urls(urls))
   }
 
@@ -108,7 +114,8 @@ struct V2Invocation {
     let acceptsInsecure = global.bool("insecure-discovery") || !setting("insecure-discovery").isEmpty
     let suffix = setting("discovery-srv-name")
     do throws(Failure) {
-      return try DNSEndpoints.find(domain: domain, serviceName: suffix, acceptsInsecure: acceptsInsecure)
+      return try DNSEndpoints.find(
+        domain: domain, serviceName: suffix, acceptsInsecure: acceptsInsecure && tlsFlags.isEmpty)
     } catch { throw .plain(error.text) }
   }
 
@@ -118,6 +125,8 @@ struct V2Invocation {
     if !value.isEmpty { return value }
     return ProcessEnvironment[Environment.variable(name)] ?? ""
   }
+
+  private var tlsFlags: [String] { ["ca-file", "cert-file", "key-file"].filter { !setting($0).isEmpty } }
 
   private var tlsSettings: TLSSettings {
     TLSSettings(

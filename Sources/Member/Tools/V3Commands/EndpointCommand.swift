@@ -45,9 +45,10 @@ extension Invocation {
   /// Nil without `--cluster`.
   func clusterMembers() throws(Failure) -> [ClusterMember]? {
     guard flags.bool("cluster") else { return nil }
-    return try reply(EtcdRPC.memberList, MemberListRequest(linearizable: true)) {
+    let list: MemberListResponse = try reply(EtcdRPC.memberList, MemberListRequest(linearizable: true)) {
       "failed to fetch endpoints from etcd cluster member list: \($0)"
-    }.members
+    }
+    return callable(members: list.members)
   }
 }
 

@@ -103,3 +103,14 @@ extension RPCFailure {
       + "To wait longer, raise --command-timeout"
   }
 }
+
+extension Invocation {
+  /// The members with only the client URLs that this run may call.
+  package func callable(members: [ClusterMember]) -> [ClusterMember] {
+    members.map {
+      var member: ClusterMember = $0
+      member.clientURLs = callable($0.clientURLs)
+      return member
+    }
+  }
+}

@@ -17,15 +17,18 @@ extension Invocation {
   /// Gets one path from all endpoints at once. The results are in the order of the endpoints.
   ///
   /// - Parameters:
+  ///   - isPeerPort: the endpoints may be plain even if the client ports use TLS. Pass no token then.
   ///   - token: the `Authorization` header for an endpoint; empty for none.
   ///   - received: called with an endpoint as soon as its request has ended.
   package func fetch(
     _ path: String, method: String = "GET", from endpoints: [String], timeout: TimeSpan,
+    isPeerPort: Bool = false,
     token: (String) -> String = { _ in "" },
     received: @escaping (String) -> Void = { _ in }
   ) throws(Failure) -> [FetchedPage] {
     var targets: [ClientSettings] = []
     for endpoint in endpoints { targets.append(try settings(for: [endpoint])) }
+    for index in targets.indices where isPeerPort { targets[index].encryptsAll = false }
     var fetches: [Int: PageFetch] = [:]
     let bodies: [CallOutcome<Bytes>] = gather(Array(endpoints.indices)) { index, done in
       let endpoint = endpoints[index]

@@ -22,7 +22,12 @@ extension ClusterVisit {
   /// The only way to a witness if the other members are Go's or tell this user nothing, and likewise from a witness to them.
   func askPeerPort(of member: inout ClusterFacts.Member) throws(Failure) {
     for url in member.peerURLs where member.facts == nil && !hasSurvey {
-      switch try fetch("/diagnosis", [url])[url]?.json.read({ MemberFacts(json: $0) }) {
+      let page: FetchedPage? =
+        TLSRequest.isPlain(url)
+        ? try invocation.fetch("/diagnosis", from: [url], timeout: Limits.Etcdctl.doctorTime, isPeerPort: true)
+          .first
+        : try fetch("/diagnosis", [url])[url]
+      switch page?.json.read({ MemberFacts(json: $0) }) {
       case .answered(let facts) where facts.status.isOutsideCluster: member.process = facts.status
       case .answered(let facts) where facts.id == member.id: (member.facts, member.error) = (facts, "")
       // It runs, and wants the certificate of a peer.

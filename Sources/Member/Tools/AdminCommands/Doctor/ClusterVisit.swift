@@ -206,7 +206,7 @@ package final class ClusterVisit {
     clusterID =
       zip(answers, votes).first { $1 == votes.max() && $0.members.contains { $0.id != 0 } }?.0.header?.clusterID
     if let list = lists.first(where: { $0.contains { $0.id != 0 } }) ?? lists.first {
-      return list.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
+      return invocation.callable(members: list).sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     }
     if replies.contains(where: \.isRefusal) {
       if session.failure?.isPastDeadline == true {
@@ -218,7 +218,7 @@ package final class ClusterVisit {
     }
     if !known.isEmpty { return known }
     if let survey: ClusterFacts = try survey(at: given.filter { passwordField(for: $0) != nil }).answers.first {
-      return survey.members.map(ClusterMember.init)
+      return invocation.callable(members: survey.members.map(ClusterMember.init))
     }
     // A process that waits to join serves no gRPC.
     let pages = try invocation.fetch("/cluster", from: endpoints, timeout: Limits.Join.startCheckTime)

@@ -79,7 +79,9 @@ struct LearnerWait {
       progress.clear()
       Output.line("\(name) has started")
     }
-    if learner == nil, !member.clientURLs.isEmpty { learner = try invocation.client(for: member.clientURLs) }
+    if learner == nil, !member.clientURLs.isEmpty {
+      learner = try invocation.client(for: invocation.callable(member.clientURLs))
+    }
     guard let learner, let own = status(of: learner), own.header?.memberID == id else {
       // It serves nobody until it has the data.
       let sent = try sentBytes(by: leader.leader)

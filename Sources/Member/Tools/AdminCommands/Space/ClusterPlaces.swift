@@ -75,7 +75,7 @@ package enum ClusterPlaces {
   ) throws(Failure) {
     guard !place.isProxy else { return place.problem = "it is a gRPC proxy, not a member" }
     place.problem = "it has not started yet"
-    for url in place.member.clientURLs {
+    for url in invocation.callable(place.member.clientURLs) {
       switch try? status(invocation, url, connectWait: connectWait) {
       case .success(let status) where status.header?.memberID == place.member.id:
         place.response = (url, status)
