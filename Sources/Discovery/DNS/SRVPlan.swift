@@ -6,7 +6,7 @@ import EtcdEvent
 ///
 /// As etcd 3.4: pkg/srv/srv.go, GetCluster, and embed/config.go, GetDNSClusterNames. There are two differences. 3.4
 /// leaves out a target that cannot be resolved, and so may found a smaller cluster; we fail instead. And http records
-/// count even beside https records.
+/// count even beside https records, unless this member uses only https, in which case it never calls one.
 struct SRVPlan {
   /// One of this member's peer URLs, with its addresses.
   struct Own {
@@ -24,6 +24,8 @@ struct SRVPlan {
   /// False for a proxy, which is not a member.
   let mustContainOwn: Bool
 
+  private var requiresTLS: Bool { !own.isEmpty && own.allSatisfy(\.url.scheme.isSecure) }
+
   /// Returns `name=url` for all members. `addresses` resolves a host and a port.
   func entries(
     _ responses: [Response], _ log: Log, addresses: (String, String) -> Result<Set<String>, DNSFailure>
@@ -34,6 +36,7 @@ struct SRVPlan {
     }
     var entries: [String] = []
     var mismatch: String?
+    var plainOnly: [String] = []
     var holdsOwn = false
     var secure: Set<String> = []
     var number = 0
@@ -49,6 +52,12 @@ struct SRVPlan {
         let found: Set<String> = own.isEmpty ? [] : try resolve(record, of: response.name, addresses)
         let url = "\(response.name.scheme)://\(place)"
         guard let mine = own.first(where: { !$0.addresses.isDisjoint(with: found) }) else {
+          if requiresTLS, !response.name.isSecure {
+            if !secure.contains(where: { $0.hasPrefix(record.target.lowercased() + ":") }) {
+              plainOnly.append(url)
+            }
+            continue
+          }
           if number == Int(memberName) { number += 1 }
           entries.append("\(number)=\(url)")
           number += 1
@@ -66,6 +75,12 @@ struct SRVPlan {
     }
     if mustContainOwn, !holdsOwn {
       throw .invalid(mismatch ?? "cannot find local etcd member \(goQuoted(memberName)) in SRV records")
+    }
+    // Leaving such a member out could bootstrap two clusters.
+    guard plainOnly.isEmpty else {
+      throw .invalid(
+        "this member's peer URLs use TLS, but DNS lists \(plainOnly.joined(separator: ",")) without it. "
+          + "Give every member an _etcd-server-ssl record, or remove the _etcd-server records")
     }
     return entries
   }

@@ -135,9 +135,13 @@ def part_mixed():
     place = certificates([HOSTS[h][0] for h in ("n1", "n2", "n3")] + ["%s.mix.test" % h for h in ("n1", "n2", "n3")])
     names = Names(*hosts("mix.test"), *services("etcd-server-ssl", "mix.test", ["n1"]),
                   *services("etcd-server", "mix.test", ["n2", "n3"]))
-    members = [Member(OURS, "n1", "mix.test", "https", peer_files(place))] + [
-        Member(OURS, host, "mix.test", "http", peer_files(place)) for host in ("n2", "n3")]
-    together("https and http", members)
+    member = Member(OURS, "n1", "mix.test", "https", peer_files(place))
+    score.check("a member with TLS neither calls plain peers nor bootstraps without them",
+                member.process.wait(60) == 1 and "DNS lists http://" in member.text(), member.text())
+    member.kill()
+    names.set(*hosts("mix.test"), *services("etcd-server-ssl", "mix.test"), *services("etcd-server", "mix.test", port=2390))
+    members = [Member(OURS, host, "mix.test", "https", peer_files(place)) for host in ("n1", "n2", "n3")]
+    together("plain records of the same hosts are ignored", members)
     stop(members)
     names.kill()
 
@@ -304,6 +308,15 @@ def part_etcdctl_tls():
     for binary in (OURCTL, GOCTL):
         code, out, err = ctl(binary, asked + ["put", "x", "1"])
         score.check("the domain stands in the certificate", (code, out) == (0, "OK\n"), err)
+    member.kill()
+    member = Member(OURS, "n1", "t.test", flags=alone)
+    member.wait_ready()
+    names.set(*hosts("t.test"), *services("etcd-client", "t.test", ["n1"], port=2379))
+    score.equal("a plain record serves without TLS settings", ctl(OURCTL, ["-d", "t.test", "put", "x", "1"])[0], 0)
+    code, _, err = ctl(OURCTL, ["-d", "t.test", "--cacert", place + "/ca.pem", "put", "x", "1"])
+    score.check("and not with them", code != 0 and "no encrypted endpoint" in err, err)
+    code, _, err = run([OURCTL, "-D", "t.test", "--insecure-discovery", "--ca-file", place + "/ca.pem", "set", "x", "1"], env={"ETCDCTL_API": "2"})
+    score.check("nor in the v2 mode", code != 0 and "ignoring discovered insecure endpoint" in err, err)
     member.kill()
     names.kill()
 
