@@ -3,8 +3,6 @@
 proxy: readonly
 data-dir: proxy.etcd
 listen-client-urls: http://127.0.0.1:2379
-# The host names by which HTTP clients without TLS may call the proxy. Any other could be a web page's, by DNS rebinding.
-host-whitelist: localhost,127.0.0.1
 
 # Peer URLs from which the proxy fetches the member list. The list is saved in proxy.etcd/proxy, so the proxy
 # still finds the cluster after these members have been replaced.

@@ -4,8 +4,6 @@
 # You can replace this key with discovery-srv, discovery or join.
 endpoints: [127.0.0.1:12379, 127.0.0.1:22379, 127.0.0.1:32379]
 listen-addr: localhost:2379
-# The host names by which HTTP clients without TLS may call the proxy. Any other could be a web page's, by DNS rebinding.
-host-whitelist: [localhost, 127.0.0.1]
 # With etcd-proxy.service, use /var/lib/etcd-proxy.
 data-dir: default.proxy
 # Set this to false to forward writes.

@@ -43,8 +43,7 @@ await "${urls[1]}"
 discovery=$("$programs/etcd" discovery-token --size 3 --endpoints "${urls[1]}")
 for n in 1 2 3; do start_member "m$n" "${urls[@]:2*n+1:2}" --discovery "$discovery"; done
 await "$members"
-start proxy --readonly --discovery "$discovery" --data-dir "$data/proxy" --listen-addr "$proxy" \
-  --host-whitelist localhost,127.0.0.1 2> "$data/proxy.log"
+start proxy --readonly --discovery "$discovery" --data-dir "$data/proxy" --listen-addr "$proxy" 2> "$data/proxy.log"
 await "$proxy"
 
 cat << END

@@ -25,8 +25,6 @@ services:
       - --join=etcd:2380
       - --listen-addr=0.0.0.0:2379
       - --data-dir=/var/lib/etcd/proxy
-      # The names by which HTTP clients may call it. Any other could be a web page's, by DNS rebinding.
-      - --host-whitelist=proxy,localhost,127.0.0.1
     restart: unless-stopped
     ports: ["127.0.0.1:2379:2379"]
 secrets:

@@ -41,6 +41,7 @@ package struct JWTOptions: Equatable, Sendable {
   /// Unknown option names. The start logs a warning about them.
   package var unknown: [String]
 
+  static let names: [String] = ["pub-key", "priv-key", "sign-method", "ttl"]
   static let algorithms = ["HS", "RS", "PS", "ES"].flatMap { family in
     ["256", "384", "512"].map { family + $0 }
   }
@@ -49,7 +50,7 @@ package struct JWTOptions: Equatable, Sendable {
     publicKeyFile = options["pub-key"] ?? ""
     privateKeyFile = options["priv-key"] ?? ""
     algorithm = options["sign-method"] ?? ""
-    unknown = options.keys.filter { !["pub-key", "priv-key", "sign-method", "ttl"].contains($0) }.sorted()
+    unknown = options.keys.filter { !Self.names.contains($0) }.sorted()
     if let text = options["ttl"], !text.isEmpty {
       do throws(GoDuration.Failure) { ttl = try GoDuration.parse(text) } catch {
         throw .badOptions("problem loading JWT options: \(error.text)")

@@ -151,7 +151,7 @@ extension CommonFlagOwner {
         .restricts),
       Flag(
         "host-whitelist", .uniqueList(\.clientPorts.hostWhitelist, goType: "string"), "*",
-        "Comma-separated host names accepted in the Host header of unencrypted HTTP requests. Empty or '*' allows all.",
+        "Comma-separated host names accepted in the Host header of unencrypted HTTP requests. Unless it is set, programs may use any name, and browsers only the server's own. '*,NAME' adds a name for browsers, and '*' alone allows them all.",
         .restricts),
     ]
   }

@@ -10,6 +10,8 @@ struct ConfigFile {
   private(set) var notes: [ConfigNote] = []
   /// Unknown keys that were meant to restrict a proxy.
   private(set) var ignoredRestrictions: [Restriction] = []
+  /// The security settings at any place in the file.
+  private(set) var security: [Restriction.Security] = []
   /// Known before the key `proxy` is stored, which is one of the last.
   private var isProxy: Bool = false
 
@@ -30,6 +32,7 @@ struct ConfigFile {
       throw .verifying("error converting YAML to JSON: \(error.text)")
     }
     var pairs = try Self.sortedPairs(root, "value of type embed.configYAML")
+    security = Restriction.Security.inFile(root)
     let keys = Set(pairs.map { $0.key.lowercased() })
     // Of two names, the one of 3.6 counts.
     pairs.removeAll { pair in
@@ -99,6 +102,11 @@ struct ConfigFile {
       guard let flag = MemberFlag.all.first(where: { $0.file.tlsKey ?? ("", "") == (section, inner) }) else {
         let keys: [String] = MemberFlag.all.compactMap(\.file.tlsKey).filter { $0.section == section }.map(
           \.name)
+        // Go etcd 3.5 has this key in both sections.
+        if inner == "allowed-cn", ![.null, .string(""), .array([])].contains(value) {
+          throw .bare(
+            "allowed-cn under \(section) is not supported. Use allowed-hostname, or enable authentication")
+        }
         warnUnknown(key, under: section, among: keys)
         continue
       }
@@ -256,7 +264,7 @@ struct ConfigFile {
 
 extension MemberFlag.FileKey {
   /// The section of a TLS key, and the key's name in it. Nil for other keys.
-  fileprivate var tlsKey: (section: String, name: String)? {
+  var tlsKey: (section: String, name: String)? {
     switch self {
     case .client(let name): ("client-transport-security", name)
     case .peer(let name): ("peer-transport-security", name)

@@ -29,10 +29,14 @@ struct ConfigReader {
   var notes: [ConfigNote] = []
   /// Names of the flags that the arguments set.
   var given: [String] = []
+  /// The security settings among the arguments, by flag name.
+  private var givenSecurity: [String: Restriction.Security] = [:]
   /// The log settings are valid, so failures can use the configured log format.
   var isLogChecked = false
   /// Why the settings were refused.
   var failure: ConfigFailure?
+
+  init(input: ConfigInput) { self.input = input }
 
   mutating func outcome(_ words: [Argument]) -> ConfigOutcome {
     let operands: [Argument]
@@ -84,6 +88,7 @@ struct ConfigReader {
       for (name, text) in parser.given {
         settings.origins[name] = .flag
         given.append(name)
+        givenSecurity[name] = Restriction.Security("--" + name, key: name, value: text)
         if let warning = MemberFlag.named(name)?.warning(text) { notes.append(warning) }
       }
     }
@@ -101,6 +106,9 @@ struct ConfigReader {
         $0.name.hasSuffix("READONLY") || !$0.name.hasPrefix("ETCD_PROXY")
       }
       if isProxy { try require(unread, reason: "this command line does not read it") }
+      try Restriction.Security.require(
+        securityVariables.filter { !Self.variables.contains($0.name) }, of: settings,
+        reason: "etcd has no such variable")
     } else {
       try readFile()
     }
@@ -111,6 +119,18 @@ struct ConfigReader {
     noteVersion()
     advertiseDefaultHost()
     try checkStart()
+    try isProxy
+      ? Restriction.requireEffect(ofHTTPProxy: settings) : Restriction.requireEffect(ofMember: settings)
+    let advertised: [EndpointURL] = settings.advertiseClientURLs + settings.advertisePeerURLs
+    settings.clientPorts.browserHosts = settings.browserHosts(
+      settings.clientPorts.hostWhitelist,
+      addresses: advertised.map(\.text) + [settings.join.target?.dnsName].compactMap(\.self))
+  }
+
+  /// An HTTP proxy may have been given the variables of `etcd proxy`.
+  private var securityVariables: [Restriction.Security] {
+    Restriction.Security.inEnvironment(input)
+      + (isProxy ? Restriction.Security.inEnvironment(input, prefix: "ETCD_PROXY_") : [])
   }
 
   mutating func note(_ level: LogLevel, _ package: String, _ message: String) {
@@ -276,6 +296,11 @@ struct ConfigReader {
       outside.filter { isProxy || ["--proxy", "ETCD_PROXY"].contains($0.name) },
       reason: "only the configuration file counts")
     if isProxy { try require(file.ignoredRestrictions, reason: "this file has no such key") }
+    try Restriction.Security.require(
+      given.compactMap { givenSecurity[$0] } + securityVariables, of: settings,
+      reason: "only the configuration file counts")
+    try Restriction.Security.require(
+      file.security, of: settings, reason: "it is misplaced, misspelled or overridden by a later key")
   }
 
   private var isProxy: Bool {

@@ -35,6 +35,15 @@ extension ProgramSettings {
     }
   }
 
+  /// The value of `ClientPortSettings.browserHosts`. Only a `*` that the operator has written, and written alone, allows every name.
+  ///
+  /// - Parameter addresses: those that the program advertises or listens on, each a URL or `HOST:PORT`.
+  func browserHosts(_ whitelist: [String], addresses: [String]) -> [String] {
+    if whitelist == ["*"], isSet("host-whitelist") { return whitelist }
+    let own: [String] = addresses.map(authority(ofEndpoint:)).map { splitHostPort($0)?.host ?? $0 }
+    return (whitelist + own).filter { $0 != "*" }
+  }
+
   /// Why `new` must not replace these settings: it reverts a guarded flag by omission, as a misspelled key or a truncated file would.
   package func omission(in new: any ProgramSettings) -> String? {
     let change = changes(to: Self.cast(new)).first {

@@ -21,11 +21,20 @@ package struct ClientPortSettings: Sendable {
   package var corsOrigins: [String] = []
   /// Host names allowed in unencrypted HTTP. `*` or an empty list allows all.
   package var hostWhitelist: [String] = []
+  /// The names that browsers may use without TLS, besides those of the machine. `*` allows all.
+  package var browserHosts: [String] = []
   package var enableConsole = true
   package var threads = ThreadSettings()
   package var tracing: TracingSettings = TracingSettings()
 
   package init() {}
+
+  /// The part that holds for peer ports too.
+  package var forPeerPorts: ClientPortSettings {
+    var settings = ClientPortSettings()
+    settings.browserHosts = browserHosts
+    return settings
+  }
 
   /// Why the settings cannot be used; nil if they can.
   package var fault: String? {

@@ -27,7 +27,9 @@ final class MemberPorts {
     clients = HTTPServer(
       loop, clients: settings.clientPorts, log: log,
       ioThreads: IOThreads(loop, count: settings.clientPorts.threads.forMember))
-    peers = HTTPServer(loop, log: log, checksClientAddress: !settings.peerTLS.skipsNameCheck, isPeerPort: true)
+    peers = HTTPServer(
+      loop, clients: settings.clientPorts.forPeerPorts, log: log,
+      checksClientAddress: !settings.peerTLS.skipsNameCheck, isPeerPort: true)
     peers.stalledOutputTime = settings.peerWriteTimeout
     for server in servers { server.reusesPort = settings.reusesPort }
   }

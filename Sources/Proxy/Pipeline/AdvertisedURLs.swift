@@ -15,12 +15,6 @@ package struct AdvertisedURLs: Sendable {
     (self.address, self.configured, self.listening) = (address, configured, listening)
   }
 
-  var hasPlainLoopbackPort: Bool {
-    listening.contains {
-      $0.scheme == .http && (["localhost", "::1"].contains($0.host) || $0.host.hasPrefix("127."))
-    }
-  }
-
   /// Without a setting, a client is told the address that it has used, which also holds behind a load balancer.
   ///
   /// - Parameter members: their URLs are left out. A proxy gets those from an environment that it shares with a member.

@@ -26,7 +26,6 @@ package final class LocalPages {
   /// The proxy has the page itself, so that it can say that no member answers.
   private let console: ConsolePage
   private let hasConsole: Bool
-  private let allowsRebinding: Bool
   var isReadOnly: Bool
 
   init(_ link: ClusterLink, _ settings: PipelineSettings, _ sources: AnswerSources) {
@@ -34,7 +33,6 @@ package final class LocalPages {
     (hasConsole, isReadOnly) = (settings.hasConsole, settings.features.isReadOnly)
     mirror = sources.mirrorHost
     features = settings.features
-    allowsRebinding = settings.access.allowsAnyHost && settings.advertised.hasPlainLoopbackPort
     console = ConsolePage(isOn: hasConsole)
     metrics = MetricsPage(link.loop)
     status = Self.status(
@@ -117,9 +115,7 @@ package final class LocalPages {
       "isReadOnly": .bool(isReadOnly), "endpoints": .array(endpoints),
       "details": isConfined
         ? nil
-        : ProxyFacts(
-          members, features, isReadOnly: isReadOnly, allowsRebinding: allowsRebinding, mirror: mirror
-        ).json,
+        : ProxyFacts(members, features, isReadOnly: isReadOnly, mirror: mirror).json,
     ])
     exchange.respond(
       200, ["content-type": "application/json", "cache-control": "no-store"], body: state.serialized())

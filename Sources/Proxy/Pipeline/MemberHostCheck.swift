@@ -20,16 +20,12 @@ final class MemberHostCheck {
   }
 
   private let members: UpstreamMembers
-  private let access: AccessControl
   /// Nearly all requests name the same host.
   private var lastAllowed: (authority: Bytes, until: Instant)?
   private var verdicts: [String: Verdict] = [:]
   private var checks: [String: [HeldRequest]] = [:]
 
-  init(_ members: UpstreamMembers, _ access: AccessControl) {
-    self.members = members
-    self.access = access
-  }
+  init(_ members: UpstreamMembers) { self.members = members }
 
   /// If this returns false, the request has been refused, or is held until a member has answered. It then begins again at `handler`.
   func admits(_ exchange: Exchange, orLater handler: any ExchangeHandler) -> Bool {
@@ -78,20 +74,10 @@ final class MemberHostCheck {
     for request in checks.removeValue(forKey: host) ?? [] { request.resume() }
   }
 
-  /// Without a verdict, a mirror must go on serving. Only a request that could be DNS rebinding is refused then: one from a browser,
-  /// without TLS, under a name that the proxy's own `--host-whitelist` does not vouch for.
+  /// Without a verdict, a mirror must go on serving. The proxy's own port has already refused DNS rebinding.
   private func admits(_ exchange: Exchange, _ host: String, _ isAllowed: Bool?) -> Bool {
-    if let isAllowed {
-      if !isAllowed { PlainText.reply(exchange, 421, AccessControl.refusal(of: host)) }
-      return isAllowed
-    }
-    let isAddress: Bool = host == "localhost" || SocketAddress(literal: host, port: 0) != nil
-    if isAddress || !access.allowsAnyHost || exchange.connection?.isSecure == true { return true }
-    guard AccessControl.isBrowser(exchange) else { return true }
-    PlainText.reply(
-      exchange, 503,
-      "No member is reachable to confirm that the host name \(goQuoted(host)) is allowed. To serve browsers under this name "
-        + "regardless, add it to the proxy's --host-whitelist.\n")
+    guard isAllowed == false else { return true }
+    PlainText.reply(exchange, 421, AccessControl.refusal(of: host))
     return false
   }
 }

@@ -9,11 +9,10 @@ import EtcdUpstream
 extension ProxyFacts {
   /// Asks no member, so it works during an outage.
   init(
-    _ members: UpstreamMembers, _ features: ProxyFeatures, isReadOnly: Bool, allowsRebinding: Bool,
+    _ members: UpstreamMembers, _ features: ProxyFeatures, isReadOnly: Bool,
     mirror host: MirrorHost?
   ) {
     self.init()
-    self.allowsRebinding = allowsRebinding
     let switches: KeyValuePairs<String, Bool> = [
       "sharing": features.sharesCalls, "mirror": features.mirror.isOn, "namespace": !features.namespace.isEmpty,
       "leasing": !features.leasingPrefix.isEmpty, "ordered reads": features.ordersReads,

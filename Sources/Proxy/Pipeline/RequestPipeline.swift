@@ -52,7 +52,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     tenants = sources.tenants
     pages = LocalPages(link, settings, sources)
     admission = Admission(members, settings, pages.status, sources.health, log: log)
-    hostCheck = MemberHostCheck(members, settings.access)
+    hostCheck = MemberHostCheck(members)
     decoder = CallDispatcher(
       loop: members.loop, grpcLimit: settings.limits.grpcRequest, jsonLimit: settings.limits.jsonRequest)
     routes = EtcdWire.Method.all.map { [sources] in CallRoute($0, sources: sources.answering) }

@@ -1,6 +1,7 @@
 // Derives the settings of a proxy's three parts: how it finds its members, how it calls them, and how it treats requests.
 
 import EtcdBase
+import EtcdConfig
 import EtcdDiscovery
 import EtcdForwarding
 import EtcdHTTP
@@ -35,7 +36,11 @@ extension ClusterSource {
     extendsSeeds = !compatibility.syncsEndpoints
     startsWithoutEndpoints = hasMirror
     prefersTLS = settings.callsWithTLS && !settings.isTCP
-    ignoresPlainRecords = prefersTLS && compatibility.checksRecords == nil
+    ignoresPlainRecords = settings.callsWithTLS
+    toleratesPlainMembers = settings.toleratesPlainMembers
+    ignoresPlainPeers =
+      settings.peerTLS != TLSFiles() && !compatibility.usesSavedPeers
+      && settings.listedPeers.allSatisfy(\.scheme.isSecure)
     followsRecordWeights = settings.isTCP
     modeFile = compatibility.modeFile
   }

@@ -277,14 +277,13 @@ def _(score):
             score.equal("host %r: fields" % host, ours[1], theirs[1])
             named = re.findall(rb"--host-whitelist (\"[^\"]*\")", theirs[2])
             score.equal("host %r: the flag is named" % host, re.findall(rb"--host-whitelist (\"[^\"]*\")", ours[2]), named)
-    for port in ("peer",):
-        pair.compare(score, "nobody asks on the %s port" % port, "/version", port=port, headers={"Host": "evil.example", "Origin": "http://a.example:80"})
+    pair.compare(score, "nobody asks on the peer port", "/version", port="peer", headers={"Host": "evil.example"})
     pair.end()
     pair = Pair("--cors", "*", "--listen-metrics-urls", "http://127.0.0.1:{metrics}")
     for port in ("client", "metrics", "peer"):
         for method in ("GET", "OPTIONS"):
             for path in ("/health", "/version", "/nothing"):
-                pair.compare(score, "any origin, %s port" % port, path, port=port, method=method, headers={"Host": "any.example", "Origin": "http://x.example"})
+                pair.compare(score, "any origin, %s port" % port, path, port=port, method=method, headers={"Host": "localhost", "Origin": "http://x.example"})
     pair.end()
 
 
@@ -571,7 +570,7 @@ def _(score):
 
 @case("MET-19 boards and alerts ask for what there is")
 def _(score):
-    member = Server(OURS, flags=["--metrics", "extensive", "--auto-tls"])
+    member = Server(OURS, flags=["--metrics", "extensive", "--auto-tls", "--listen-metrics-urls", "https://127.0.0.1:%d" % free_port()])
     there = families(member.get("/metrics"))
     member.kill()
     names = set(there) | {name + suffix for name, f in there.items() if f.kind == "histogram" for suffix in ("_bucket", "_sum", "_count")}

@@ -2,7 +2,8 @@
 
 usage: client_ports.py [case ...]
 """
-import http.client, re, ssl
+import http.client, re, select, ssl
+from support import pki
 from support.clusters import STEADY
 from support.fronts import *
 from support.proxies import Proxy, ask
@@ -278,4 +279,66 @@ def socket_activation(score):
         process.wait()
 
 
-Score("client_ports").run([access_log, users, rotation, proxy_protocol, limits, named_clients, upgrade, late_request, socket_activation])
+def browsers(score):
+    """DNS rebinding. The fields are those that Chromium and Firefox send over plain HTTP when a page overrides all that it can."""
+    pages = [[("User-Agent", "curl/8"), ("Accept-Language", "")], [("User-Agent", "node"), ("Accept-Language", "*")],
+             [("Content-Type", "application/grpc"), ("Accept-Language", "en")], [("Origin", "null")], [("User-Agent", "Mozilla/5.0 (X11)")],
+             [("Accept-Language", "en"), ("Via", "1.1 etcd-cache (squid)"), ("X-Forwarded-For", "127.0.0.1")],
+             [("Accept-Language", "en"), ("Upgrade", "websocket"), ("Connection", "Upgrade")]]
+    programs = [[], [("User-Agent", "kube-probe/1.33")], [("User-Agent", "Mozilla/5.0 (Linux; en-US) PowerShell/7.4.0")],
+                [("User-Agent", "node"), ("Accept-Language", "*"), ("Sec-Fetch-Mode", "cors")], [("Origin", "http://a.test"), ("Upgrade", "websocket")]]
+
+    def refused(port, host, fields=pages[0]):
+        return b"DNS rebinding" in ask(port, "GET", "/version", fields=fields, host=host).body
+    extra = {name: free_port() for name in ("http", "metrics", "proxy metrics", "waiting metrics")}
+    urls = {name: "http://127.0.0.1:%d" % port for name, port in extra.items()}
+    member = Server(OURS, flags=["--advertise-client-urls=http://etcd.test:1", "--listen-metrics-urls", urls["metrics"]])
+    split = Server(OURS, flags=["--listen-client-http-urls", urls["http"]], wait=False)
+    waiting = Server(OURS, wait=False, flags=["--listen-metrics-urls", urls["waiting metrics"], "--initial-cluster-token=t", "--initial-cluster=",
+                                              "--discovery=http://127.0.0.1:%d/token" % free_port()])
+    front = proxy(OURS, member.endpoint, "--forward-pages", "--host-whitelist=*,proxy.test", "--metrics-addr", urls["proxy metrics"])
+    for port in (extra["http"], split.peer, waiting.client):
+        front.wait_port(port, 60)
+    for name, port in {"client": member.client, "peer": member.peer, "proxy": front.port, **extra}.items():
+        path = "/livez" if name == "waiting metrics" else "/version"
+        score.equal("%s port: pages are refused" % name, {ask(port, "GET", path, fields=fields, host="page.test:1").status for fields in pages}, {421})
+    score.equal("programs use any name", [refused(member.client, "any.test", fields) for fields in programs], [False] * len(programs))
+    own = ["localhost:1", "127.0.0.1", "[::1]:1", "ETCD.test.:1", socket.gethostname()]
+    score.equal("browsers use the member's own", [refused(port, host) for port in (member.client, member.peer) for host in own], [False] * 10)
+    score.check("but none that only resembles them", all(refused(member.client, host) for host in ("localhost.a.test", "127.0.0.1.a.test", "a.etcd.test")))
+    score.equal("a member serves a browser that a proxy has accepted", ask(front.port, "GET", "/v2/members", fields=pages[0], host="proxy.test").status, 200)
+    score.equal("and only through that proxy", [refused(port, "proxy.test") for port in (front.port, member.client)], [False, True])
+    score.check("'*' allows every name", not refused(proxy(OURS, member.endpoint, "--host-whitelist=*").port, "page.test"))
+
+
+def plain_urls_in_the_member_list(score):
+    """A member advertises a plain URL beside its TLS one. Tools and proxies with TLS settings never connect to it."""
+    ca = pki.root()
+    made, files = pki.make("/O=test", ca), [scratch(name) for name in ("ca", "cert", "key")]
+    for path, content in zip(files, (ca.pem, made.pem, made.key_pem())):
+        with open(path, "wb") as f:
+            f.write(content)
+    trap = socket.create_server(("127.0.0.1", 0))
+    secure, plain_url = "https://127.0.0.1:%d" % free_port(), "http://127.0.0.1:%d" % trap.getsockname()[1]
+    member = Server(OURS, wait=False, flags=["--cert-file", files[1], "--key-file", files[2], "--listen-client-urls", secure,
+                                             "--advertise-client-urls", plain_url + "," + secure])
+
+    def tool(*words, api="3", env=None):
+        return run([OURCTL, *words], env={"ETCDCTL_API": api, **(env or {})})
+    v3 = ["--endpoints", secure, "--cacert", files[0]]
+    assert until(lambda: tool(*v3, "put", "k", "v")[0] == 0), member.tail()
+    for words in (["endpoint", "health", "--cluster"], ["endpoint", "status", "--cluster"], ["defrag", "--cluster"]):
+        score.equal(" ".join(words), tool(*v3, *words)[0], 0)
+    tool(*v3, "doctor")
+    score.equal("v2, without a scheme", {tool("--endpoints", secure[8:], "--ca-file", files[0], "ls", api="2")[0] for _ in range(8)}, {0})
+    front = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer], ["--trusted-ca-file", files[0]])
+    front.wait_endpoints()
+    score.equal("the proxy's endpoints", json.loads(ask(front.port, "GET", "/v2/config/local/proxy").body)["endpoints"], [secure])
+    for api, words, env in (("3", ["--cacert", files[0]], {}), ("3", [], {"ETCDCTL_CACERT": files[0]}), ("3", [], {"ETCDCTL_CA_FILE": files[0]}),
+                            ("3", ["--password=secret"], {}), ("2", ["--ca-file", files[0]], {}), ("2", [], {"ETCDCTL_CACERT": files[0]})):
+        code, _, err = tool("--endpoints", plain_url, *words, "get", "k", api=api, env=env)
+        score.check("v%s refuses %s" % (api, words or env), code != 0 and re.search("cannot apply|would be ignored|needs --user", err), err)
+    score.check("nothing has connected to the plain URL", not select.select([trap], [], [], 0)[0])
+
+
+Score("client_ports").run([browsers, plain_urls_in_the_member_list, access_log, users, rotation, proxy_protocol, limits, named_clients, upgrade, late_request, socket_activation])

@@ -75,7 +75,6 @@ def member_usages(score: Score) -> None:
     expect(score, "peers that do not verify it", among + server_only, finding)
     expect(score, "no peers", alone + mutual, finding)
     expect(score, "a separate client certificate", among + mutual + pair("client", "--peer-client-%s-file"))
-    expect(score, "files that no URL uses", member(url("http"), url("http")) + pair("client") + mutual)
 
 
 def http_proxy_usages(score: Score) -> None:

@@ -42,7 +42,7 @@ def as_in_openshift():
     calling = ["--cacert", files["ca"], "--cert", files["cert"], "--key", files["key"]]
     for binary in (OURS, GO):
         inner, outer = ("https://127.0.0.1:%d" % free_port() for _ in range(2))
-        member = Server(binary, flags=["--listen-metrics-urls", inner, "--client-cert-auth", *serving])
+        member = Server(binary, flags=["--listen-metrics-urls", inner, *serving])
         proxy(OURS, inner, "--metrics-addr", outer, "--advertise-client-url", "", *serving, *calling)
 
         def scrape(url):

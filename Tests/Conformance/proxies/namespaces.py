@@ -192,7 +192,7 @@ def host_whitelist():
     for binary in (OURS, GO):
         member = Server(binary, flags=["--host-whitelist", "127.0.0.1,good.test", "--enable-v2"])
         for flags in ([], ["--namespace", "ns/"], ["--mirror", "all", "--data-dir", scratch("proxy")]):
-            front = proxy(OURS, member.endpoint, "--forward-pages", *flags)
+            front = proxy(OURS, member.endpoint, "--forward-pages", "--host-whitelist", "*", *flags)
             for _ in range(2):
                 score.equal("the member's list refuses a name, %s" % flags, statuses(front, "other.test:1"), [421] * 4)
                 score.equal("and allows another, %s" % flags, statuses(front, "good.test:1"), [200, 200, 101, 200])
@@ -207,7 +207,8 @@ def host_whitelist():
 
 def host_whitelist_in_an_outage():
     member = Server(OURS, flags=["--host-whitelist", "127.0.0.1,good.test"])
-    front = proxy(OURS, member.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", scratch("proxy"))
+    front = proxy(OURS, member.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", scratch("proxy"),
+                  "--host-whitelist", "*,good.test,other.test")
 
     def read(host, fields=BROWSER):
         return ask(front.port, "POST", "/v3/kv/range", b'{"key":"aw=="}', fields, host=host).status
@@ -215,21 +216,22 @@ def host_whitelist_in_an_outage():
     score.equal("a name is refused", read("other.test"), 421)
     member.kill()
     score.check("a known name is served during the outage", until(lambda: read("good.test") == 200))
-    score.equal("the others", [read("other.test"), read("new.test"), read("new.test", fields=[]), read("127.0.0.1")], [421, 503, 200, 200])
+    score.equal("the others", [read("other.test"), read("new.test"), read("new.test", fields=[]), read("127.0.0.1")], [421, 421, 200, 200])
 
 
 def host_whitelist_behind_a_proxy():
     """The error page of a proxy that has lost its member is not the member's consent."""
     member = Server(OURS, flags=["--host-whitelist", "127.0.0.1,good.test"])
     middle = proxy(OURS, member.endpoint, "--forward-pages")
-    front = proxy(OURS, middle.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", scratch("proxy"))
+    front = proxy(OURS, middle.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", scratch("proxy"),
+                  "--host-whitelist", "*,good.test")
 
     def read(host):
         return ask(front.port, "POST", "/v3/kv/range", b'{"key":"aw=="}', BROWSER, host=host).status
     score.check("the mirror answers", until(lambda: read("good.test") == 200 and b"mirror_reads_total 0" not in ask(front.port, "GET", "/metrics").body))
     member.kill()
     score.check("a known name is served during the outage", until(lambda: read("good.test") == 200))
-    score.equal("an unknown name is not", read("new.test"), 503)
+    score.equal("an unknown name is not", read("new.test"), 421)
 
 
 score.run([spellings, foreign_keys, defaults, restart_without_the_flag, isolation, host_whitelist, host_whitelist_in_an_outage, host_whitelist_behind_a_proxy])

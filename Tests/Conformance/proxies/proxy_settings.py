@@ -176,11 +176,8 @@ def what_it_reports(score):
     score.equal("and so does the console", details["mirror"]["prefixes"], [{"prefix": "/app/", "keys": 2}, {"prefix": "/svc/", "keys": 0}])
     front.process.terminate()
     front.process.wait()
-    front = proxy(member, *flags, "--host-whitelist=127.0.0.1")
+    front = proxy(member, *flags)
     score.check("and the next summary", until(lambda: any("ready: " in line and counts in line for line in front.tail().splitlines())), front.tail())
-    for each, is_open in ((front, False), (proxy(member), True)):
-        text = run([OURCTL, "--endpoints", each.endpoint, "doctor"])[1]
-        score.check("the doctor mentions DNS rebinding only without a list of names", ("rebinding" in text) == is_open, text)
 
 
 def refusals_and_warnings(score):

@@ -500,7 +500,7 @@ def proxies(score):
     """A gRPC proxy lists itself as the only member."""
     cluster = Cluster([OURS] * 3, flags=CALM)
     Doctor(score, cluster).wait_settled()
-    front = proxy(OURS, cluster.endpoints, "--mirror", "all", "--data-dir", scratch("proxy"), "--host-whitelist", "127.0.0.1")
+    front = proxy(OURS, cluster.endpoints, "--mirror", "all", "--data-dir", scratch("proxy"))
     words = [OURCTL, "--endpoints", front.endpoint, "doctor"]
     code, out, err = run(words)
     score.check("a healthy cluster", code == 0 and out.startswith("healthy: 3 members") and "not checked: " in out, (out, err))

@@ -90,6 +90,7 @@ final class ProxyHost: ServerHost {
       options["listen-addr"] = address
       if options["resolver-prefix"] != nil { options["advertise-client-url"] = address }
     }
+    if plan.command == .unified, options["cert"] != nil { options["listen-addr"] = "http://" + address }
     machine.files[Self.configurationPath] = options.yaml
     machine.files[ProxyPlan.tenantsPath] = plan.tenants
     say("\(name) has the settings \(options.arguments.joined(separator: " "))")

@@ -7,7 +7,12 @@ extension ProxySettings {
     var line = ProxyCommandLine(command: .proxy, given: self)
     if logging.debug { line.logging.levelName = "debug" }
     if compatibility.listedAddress != nil { line.proxyFeatures.advertisesSelf = true }
-    if compatibility.certificateCheck == .none, !features.forwardsIdentity { line.given.memberTLS = TLSFiles() }
+    for (index, url) in openings { line.given.listenAddresses[index] = url.text }
+    // `etcd --proxy` may have had its peer files only for the members' client ports.
+    line.given.compatibility.usesSavedPeers = false
+    let peers: [EndpointURL] = line.given.listedPeers
+    if !peers.isEmpty, !peers.contains(where: \.scheme.isSecure) { line.given.peerTLS = TLSFiles() }
+    if toleratesPlainMembers, callsWithTLS { line.origins["require-tls"] = .flag }
     // The defaults of these flags depend on other settings.
     let stated: [String?] = [
       "listen-addr", timings.hasFailureWait ? "failure-wait" : nil,

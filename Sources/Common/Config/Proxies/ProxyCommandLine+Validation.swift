@@ -28,6 +28,7 @@ extension ProxyCommandLine {
     _ = try given.joinTarget()
     try given.logging.complete(&origins)
     try given.discovery.check()
+    try Restriction.requireEffect(of: self)
     if given.skipsVerification {
       warnings.append(
         "the members' certificates are not verified; use --insecure-skip-tls-verify only for testing")

@@ -43,6 +43,9 @@ package struct ProxyCommandLine: ProgramSettings, CommonFlagOwner {
       settings.timings.refreshInterval = Limits.Upstream.joinRefreshInterval
     }
     command.translate(self, &settings)
+    settings.clientPorts.browserHosts = browserHosts(
+      clientPorts.hostWhitelist, addresses: settings.advertisedURLs + settings.listenAddresses)
+    settings.toleratesPlainMembers = isSet("require-tls") && !given.requiresTLS
     return settings
   }
 

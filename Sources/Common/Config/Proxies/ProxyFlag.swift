@@ -34,7 +34,8 @@ enum ProxyFlag {
       "Find the members by the value of their own --join. It names their peer ports too.", .tcp),
     Row(
       "listen-addr", .list(\.given.listenAddresses), "localhost:2379",
-      "Addresses or URLs on which to serve clients. An address uses TLS if --cert-file is set.", .tcp),
+      "Addresses or URLs on which to serve clients. An address uses TLS if --cert-file is set. With --cert, a port on the network that checks no client certificates must be written as a URL.",
+      .tcp),
     Row(
       "readonly", .bool(\.given.features.isReadOnly), "false", "Reject all requests that could modify data.",
       [.reloads, .guarded]),
@@ -82,7 +83,7 @@ enum ProxyFlag {
     Row("peer-key-file", .text(\.given.peerTLS.keyFile), "", "Private key for --peer-cert-file.", .tcp),
     Row(
       "require-tls", .bool(\.given.requiresTLS), "false",
-      "Ignore client SRV records without TLS, and use TLS for --endpoints without a scheme. --cacert and --cert imply this.",
+      "Ignore SRV records and advertised client URLs without TLS, and use TLS for --endpoints without a scheme. --cacert and --cert imply this. Setting it to false lets such a proxy use a cluster that advertises no TLS at all.",
       [.restricts, .tcp]),
     Row(
       "insecure-skip-tls-verify", .bool(\.given.skipsVerification), "false",

@@ -73,10 +73,12 @@ struct ProxyReader {
       if flag.name == "config-file" { throw .bare(text) }
       settings.warnings.append(text)
     }
+    let reason: String = "this command's variables begin with \(Self.prefix)"
     try Restriction.require(
       Restriction.inEnvironment(input).filter { !$0.name.hasPrefix("ETCD_PROXY") },
       of: settings.given.features,
-      reason: "this command's variables begin with \(Self.prefix)")
+      reason: reason)
+    try Restriction.Security.requireUnreadVariables(input, of: settings, reason: reason)
   }
 
   private static let prefix: String = "ETCD_PROXY_"

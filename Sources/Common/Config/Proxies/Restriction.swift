@@ -1,7 +1,8 @@
 import EtcdBase
 
 /// A setting that limits what a proxy's clients may do, from a place that the command line ignores. Go etcd drops such settings with at most
-/// a warning. Here the proxy refuses to start unless the restriction is in effect anyway.
+/// a warning. Here the proxy refuses to start unless the restriction is in effect anyway. Its extensions apply the same rule to the
+/// security settings of all servers.
 struct Restriction {
   private enum Kind: String, CaseIterable {
     case readonly, namespace

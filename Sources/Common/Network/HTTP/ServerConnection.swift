@@ -7,8 +7,8 @@ package protocol ServerConnectionOwner: AnyObject {
   func connectionHasOutput(_ connection: ServerConnection)
   /// We sent a GOAWAY that ends the connection.
   func connectionSentGoAway(_ connection: ServerConnection, _ code: H2Error, reason: String)
-  /// The head of a request is complete. Returns false if the request must not be processed, after a reply to it. Only where
-  /// `reportsExchanges` is set.
+  /// The head of a request is complete. Returns false if the request must not be processed, after a reply to it. For gRPC and
+  /// with TLS, only where `reportsExchanges` is set.
   func admits(_ exchange: Exchange) -> Bool
   /// An exchange is over, whatever its outcome. Only where `reportsExchanges` is set.
   func exchangeEnded(_ exchange: Exchange)
@@ -311,7 +311,8 @@ package final class ServerConnection {
 extension ServerConnection {
   @inline(__always)
   func admits(_ exchange: Exchange) -> Bool {
-    guard reportsExchanges, let owner else { return true }
+    let mayBeRebinding: Bool = !exchange.isGRPC && !isSecure
+    guard reportsExchanges || mayBeRebinding, let owner else { return true }
     return owner.admits(exchange)
   }
 

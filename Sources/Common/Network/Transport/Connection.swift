@@ -113,7 +113,8 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   }
 
   package func admits(_ exchange: Exchange) -> Bool {
-    access.admits(exchange) && client.admits(exchange, at: socket.loop.now)
+    access.admits(exchange) && owner.ports.browsers.admits(exchange)
+      && client.admits(exchange, at: socket.loop.now)
   }
 
   package func exchangeEnded(_ exchange: Exchange) {

@@ -80,6 +80,8 @@ extension Limits.Server {
   /// open some twenty to one of them.
   static var peerPortConnections: Int { 60 }
   static var metricsPortConnections: Int { 20 }
+  /// The part of `/etc/hosts` that is searched for the machine's names. They come first, and block lists make some files very long.
+  static var hostsFileBytes: Int { 1 << 16 }
   /// Further connections of the peer port, if the process may open `manyDescriptors`. A Go follower opens one for each lease
   /// request that it forwards at a time.
   static var forwardingConnections: Int { 1_024 }

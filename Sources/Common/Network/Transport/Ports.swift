@@ -20,6 +20,7 @@ final class Ports {
   private let proxyProtocol: ProxyProtocolUse
   private let forwardedClient: ForwardedClient
   var clientLimits: ClientLimits?
+  let browsers: BrowserHosts
   private let checksClientAddress: Bool
   /// Nil unless clients with a certificate must connect from an address that it names.
   private(set) lazy var names: ClientNameCache? = checksClientAddress ? ClientNameCache(loop) : nil
@@ -35,6 +36,7 @@ final class Ports {
     self.checksClientAddress = checksClientAddress
     proxyProtocol = ProxyProtocolUse(rawValue: clients.proxyProtocol) ?? .off
     forwardedClient = ForwardedClient(clients)
+    browsers = BrowserHosts(clients.browserHosts, log: log)
     clientLimits = limits ?? ClientLimits(clients)
     let (forClients, forwarding): (Int, Int) = Self.descriptors
     budget = ConnectionBudget(limit: max(1, forClients / share))

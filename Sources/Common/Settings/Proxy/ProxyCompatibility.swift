@@ -3,7 +3,7 @@ import EtcdBase
 /// Behavior of Go etcd's three proxy commands that no flag of `etcd proxy` selects. The defaults are those of `etcd proxy`.
 package struct ProxyCompatibility: Sendable {
   /// For which use the files of `--cert` must be valid at the start.
-  package enum CertificateCheck: Sendable { case calls, metrics, none }
+  package enum CertificateCheck: Sendable { case calls, metrics }
   /// The names of the empty files that record in which modes an HTTP proxy has run on its directory.
   package enum ModeFile: String, Sendable { case readonly, writable }
 

@@ -18,6 +18,8 @@ package struct ProxySettings: Sendable {
   package var memberTLS: TLSFiles = TLSFiles()
   package var peerTLS: TLSFiles = TLSFiles()
   package var requiresTLS: Bool = false
+  /// Despite TLS settings, the proxy uses a member list that has no client URL with TLS.
+  package var toleratesPlainMembers: Bool = false
   package var skipsVerification: Bool = false
   package var sendsProxyProtocol: Bool = false
 

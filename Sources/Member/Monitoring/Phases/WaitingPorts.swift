@@ -18,7 +18,9 @@ package final class WaitingPorts {
   package init(_ settings: Settings, _ loop: EventLoop, log: Log) {
     (self.settings, self.log) = (settings, log)
     clients = HTTPServer(loop, clients: settings.clientPorts, log: log)
-    peers = HTTPServer(loop, log: log, checksClientAddress: !settings.peerTLS.skipsNameCheck, isPeerPort: true)
+    peers = HTTPServer(
+      loop, clients: settings.clientPorts.forPeerPorts, log: log,
+      checksClientAddress: !settings.peerTLS.skipsNameCheck, isPeerPort: true)
     for server in servers { server.reusesPort = settings.reusesPort }
     timer = Timer(loop, every: .seconds(1)) { [unowned self] in
       for server in servers { server.tick(at: loop.now) }

@@ -66,8 +66,6 @@ package struct ProxyFacts: Sendable {
   package var endpoints: [Endpoint] = []
   package var mirror: Mirror?
   package var lastReload: Reload?
-  /// It listens on loopback without TLS, and accepts any host name.
-  package var allowsRebinding: Bool = false
   /// The proxy's own result of `diagnose`. Each text continues "The proxy".
   package var findings: [Finding] = []
 
@@ -88,13 +86,6 @@ package struct ProxyFacts: Sendable {
     }
     if lastReload?.succeeded == false {
       found.append(Finding(.warning, .settings, "rejected a file at its last reload; its log has the reason"))
-    }
-    if allowsRebinding {
-      found.append(
-        Finding(
-          .note, .settings,
-          "accepts any host name on a loopback port without TLS, so a web page can reach it by DNS rebinding; set --host-whitelist localhost,127.0.0.1"
-        ))
     }
     return found
   }

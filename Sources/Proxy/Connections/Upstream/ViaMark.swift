@@ -5,7 +5,8 @@ import EtcdTLS
 /// Detects requests that come back to the proxy that sent them. That happens when a member advertises the proxy's address, perhaps by
 /// another name or through a load balancer.
 ///
-/// The proxy adds a field `Via` (RFC 9110, 7.6.3) to each request, with a name that no other process has.
+/// The proxy adds a field `Via` (RFC 9110, 7.6.3) to each request, with a name that no other process has. `BrowserHosts` relies on
+/// the form of that name.
 package struct ViaMark: Sendable {
   package static let refusal =
     "the request came back to this proxy: an endpoint leads here in place of a member "

@@ -45,7 +45,9 @@ case("VAL-30 few descriptors", started("--data-dir", "CWD/d", *URLS, before=lamb
 case("VAL-31 bad YAML", config("name: [a\n"), config("a: b: c\n"), config("\tname: a\n"), config("name: 'a\n"), config("- a\n"), config("a\n"), config("{bad\n"))
 case("VAL-32, PRE-14, FILE-08 wrong types in a file", config("heartbeat-interval: a\n"), config("name: 5\n"), config("heartbeat-interval: -1\n"), config("backend-batch-interval: soon\n"), config("auto-compaction-retention: 5\n"), config("log-outputs: stderr\n"), config("enable-v2: 1\n"), config("pre-vote: 'x'\n"), config("snapshot-count: 1.5\n"),
      config("cipher-suites: a\n"), config("client-transport-security: a\n"), config("quota-backend-bytes: 99999999999999999999\n"), config("name: [a]\n"), config("listen-client-urls: [a]\n"), config("peer-transport-security: {cert-file: 5}\n"))
-case("VAL-34 a pair for nothing", started("--cert-file", "CERT", "--key-file", "KEY", *URLS, until=READY, keep=lines_with("are presented")), started("--client-cert-auth", *URLS, until=READY, keep=lines_with("are presented", "is enabled")))
+case("VAL-34 a plain port beside one with TLS", started(
+    "--cert-file", "CERT", "--key-file", "KEY", "--trusted-ca-file", "CERT", "--client-cert-auth", *URLS,
+    "--listen-client-urls", "http://127.0.0.1:PORT1,https://127.0.0.1:PORT1", until=READY, keep=lines_with("are presented", "is enabled")))
 
 # --- Parsing
 

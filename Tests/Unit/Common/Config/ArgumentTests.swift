@@ -119,7 +119,7 @@ import Testing
   }
 
   @Test func `the old --ca-file means a trusted CA that asks for certificates`() throws {
-    let words = ["--ca-file", "ca.pem"]
+    let words = ["--ca-file", "ca.pem", "--auto-tls", "--listen-client-http-urls=https://localhost:1"]
     let settings = try settings(words)
     #expect(settings.clientTLS.trustedCAFile == "ca.pem")
     #expect(settings.clientTLS.requiresClientCertificate)

@@ -129,7 +129,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
   @Test func `unknown keys and TLS keys at the top are named in a warning`() throws {
     let said = try notes(
       ["--config-file", "f"],
-      file: "foo: 1\ncert-file: a\nconfig-file: b\nclient-transport-security:\n  bar: 2\n")
+      file: "foo: 1\ncert-file:\nconfig-file: b\nclient-transport-security:\n  bar: 2\n")
     #expect(said.contains("unknown key \"foo\" in the configuration file is ignored"))
     #expect(said.contains("unknown key \"config-file\" in the configuration file is ignored"))
     #expect(
@@ -143,7 +143,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
   @Test func `the warning about a misspelt key names the right one`() throws {
     let said: [String] = try notes(
       ["--config-file", "f"],
-      file: "data_dir: d\npeer-transport-securty: {}\nclient-transport-security:\n  certfile: c\n")
+      file: "data_dir: d\npeer-transport-securty: {}\nclient-transport-security:\n  certfile:\n")
     for key in ["data-dir", "peer-transport-security", "cert-file"] {
       #expect(said.contains { $0.hasSuffix("is ignored (did you mean \(key)?)") })
     }
@@ -153,6 +153,7 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     let read = try settings(
       ["--config-file", "f"],
       file: """
+        listen-client-urls: https://localhost:2379
         client-transport-security:
           cert-file: c.pem
           key-file: k.pem
@@ -165,7 +166,9 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(read.clientTLS.requiresClientCertificate || !read.clientTLS.trustedCAFile.isEmpty)
     let peers = try settings(
       ["--config-file", "f"],
-      file: "peer-transport-security: {cert-file: p.pem, key-file: q.pem, auto-tls: true}")
+      file:
+        "listen-peer-urls: https://localhost:2380\npeer-transport-security: {cert-file: p.pem, key-file: q.pem, auto-tls: true}"
+    )
     #expect(peers.peerTLS.certificateFile == "p.pem")
     #expect(peers.peerTLS.keyFile == "q.pem")
     #expect(peers.peerTLS.isAutomatic)

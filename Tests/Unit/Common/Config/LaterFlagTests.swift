@@ -205,9 +205,11 @@ import Testing
   @Test func `several names may be allowed, in flags and in a file, where 3.4 has a text and 3.5 a list`()
     throws
   {
-    #expect(try settings(["--peer-cert-allowed-cn=a,b"]).peerTLS.allowedCommonNames == ["a", "b"])
+    let secure: [String] = ["--listen-peer-urls=https://localhost:2380", "--peer-trusted-ca-file=a"]
+    #expect(try settings(secure + ["--peer-cert-allowed-cn=a,b"]).peerTLS.allowedCommonNames == ["a", "b"])
     for value in ["a,b", "[a, b]"] {
-      let file = "peer-transport-security:\n  allowed-cn: \(value)\n  allowed-hostname:\n"
+      let file =
+        "listen-peer-urls: https://localhost:2380\npeer-transport-security:\n  trusted-ca-file: a\n  allowed-cn: \(value)\n  allowed-hostname:\n"
       #expect(try settings(["--config-file=f"], file: file).peerTLS.allowedCommonNames == ["a", "b"])
     }
   }
@@ -228,7 +230,7 @@ import Testing
       discovery-config:
         token: t
         client:
-          endpoints: [http://a:2379]
+          endpoints: [https://a:2379]
           dial-timeout: 1000000000
           secure: {cacert: ca.pem, insecure-transport: false}
           auth: {username: u, password: p}
@@ -237,7 +239,7 @@ import Testing
         reuse-port: true
       """
     let read = try settings(["--config-file=f"], file: file)
-    #expect(read.discovery.registry.token == "t" && read.discovery.registry.endpoints == ["http://a:2379"])
+    #expect(read.discovery.registry.token == "t" && read.discovery.registry.endpoints == ["https://a:2379"])
     #expect(read.discovery.registry.dialTimeout == .seconds(1) && !read.discovery.registry.isInsecure)
     #expect(
       read.discovery.registry.trustedCAFile == "ca.pem" && read.discovery.registry.user == "u"

@@ -55,7 +55,7 @@ import Testing
 
   @Test(arguments: [
     "proxy --discovery=https://u:hunter2@d/t --mirror=all --mirror-user=u:hunter2",
-    "grpc-proxy start --mirror-user=u:hunter2",
+    "grpc-proxy start --mirror=all --mirror-user=u:hunter2",
     "--proxy=on --discovery-token=t --discovery-endpoints=a:1 --discovery-user=u --discovery-password=hunter2",
   ])
   func `the printed file has no password`(line: String) throws {

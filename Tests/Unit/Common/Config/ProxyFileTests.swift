@@ -36,8 +36,8 @@ import Testing
   }
 
   @Test func `a reload takes over only the reloadable flags, and shows no password`() throws {
-    var running = try read("mirror-user: u:old")
-    let changes = running.update(.reloads, from: try read("readonly: true\nmirror-user: u:new"))
+    var running = try read("mirror: all\nmirror-user: u:old")
+    let changes = running.update(.reloads, from: try read("readonly: true\nmirror: all\nmirror-user: u:new"))
     #expect(
       changes.map(\.text) == [#"readonly from "false" to "true""#, #"mirror-user from "u:***" to "u:***""#])
     #expect(running.proxyFeatures.isReadOnly && running.proxyFeatures.mirror.user == "u:old")

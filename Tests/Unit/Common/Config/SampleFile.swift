@@ -44,6 +44,8 @@ enum SampleFile {
     var out = "\n"
     for line in Help.wrapped(flag.help, width: 96 - indent.count) { out += "\(indent)# \(line)\n" }
     if let note = flag.supportNote { out += "\(indent)# \(note)\n" }
+    // An explicit `*` would let browsers use any name.
+    if flag.name == "host-whitelist" { return out + "#host-whitelist: '*,etcd.example.com'\n" }
     let isOld = if case .alias = flag.support { true } else { flag.group == .deprecated }
     let isImplied = ["proxy-namespace-isolation", "proxy-advertise-self"].contains(flag.name)
     let value = value(flag)

@@ -34,6 +34,9 @@ import Testing
     features.preference = ProxyFeatures().preference
     // The gRPC proxy hides the members whenever it has an address to advertise.
     features.advertisesSelf = features.advertisesSelf || !pipeline.advertised.address.isEmpty
+    // Each command derives these from its own flags.
+    var ports = made.ports
+    ports.browserHosts = []
     let shared: [Any] = [
       source.digest, source.namesPeers, source.directory as Any, source.refreshInterval, made.listenURLs,
       made.metricsURLs, upstream.timings,
@@ -42,7 +45,7 @@ import Testing
       upstream.sendsProxyProtocol, upstream.endpointTLS, source.namesPeers ? upstream.peerTLS : TLSSettings(),
     ]
     let requests: [Any] = [
-      features, made.ports, pipeline.forwardsPages, pipeline.mirrorDirectory as Any,
+      features, ports, pipeline.forwardsPages, pipeline.mirrorDirectory as Any,
       pipeline.registration as Any, made.settings.clientTLS.requiresClientCertificate,
     ]
     return (shared + (upstream.passesTLSThrough ? [] : requests)).map { "\($0)" }

@@ -36,7 +36,7 @@ spec:
             {{- else }}
             - proxy
             - --readonly={{ eq $kind "readonly" }}
-            - --listen-addr=0.0.0.0:2379
+            - --listen-addr={{ .requireClientCertificate | ternary "" "https://" }}0.0.0.0:2379
             - --metrics-addr=0.0.0.0:2381
             - --cert=/etc/etcd/proxy/tls.crt
             - --key=/etc/etcd/proxy/tls.key

@@ -101,11 +101,6 @@ extension ProxyCommand {
     // OpenShift gives a proxy that only serves metrics a certificate with a common name. Metrics can be fetched with it; gRPC
     // connections are still refused, and the log says why.
     if !older.metricsAddress.isEmpty, older.advertisedAddress.isEmpty { result.certificateCheck = .metrics }
-    if line.given.join.isEmpty, line.discovery.domain.isEmpty,
-      line.given.endpoints.first(where: { !$0.isEmpty })?.hasPrefix("http://") == true
-    {
-      result.certificateCheck = .none
-    }
 
     func note(_ message: String, _ field: String, _ value: String, if condition: Bool = true) -> [ConfigNote] {
       condition ? [ConfigNote(level: .info, message: message, fields: [LogField(field, value)])] : []

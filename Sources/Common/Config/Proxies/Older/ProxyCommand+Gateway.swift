@@ -7,7 +7,7 @@ extension ProxyCommand {
     flags: addressFlags + [
       ProxyFlag.all[flag: "cacert"].spelled(
         name: "trusted-ca-file",
-        help: "CA bundle used to verify discovered members, unless --insecure-discovery is set."),
+        help: "CA bundle used to verify the members that --discovery-srv finds."),
       ProxyFlag.all[flag: "cert"].spelled(
         help:
           "Client certificate used to check whether members are learners or witnesses. Needed only if members require client certificates."

@@ -35,8 +35,10 @@ extension ProxyCommand {
       if let conflict = verify(target) ?? target.faultOfAddresses ?? target.faultOfSharedValues {
         throw .bare(conflict)
       }
-      target.warnings = try Restriction.checkEnvironment(
-        input, of: target.proxyFeatures, reason: "`etcd \(name)` reads no variables")
+      let reason: String = "`etcd \(name)` reads no variables"
+      target.warnings = try Restriction.checkEnvironment(input, of: target.proxyFeatures, reason: reason)
+      try Restriction.Security.requireUnreadVariables(input, of: target, reason: reason)
+      try Restriction.requireEffect(of: target)
     } catch { return .exit(code: 1, standardOutput: "", standardError: error.text + "\n") }
     target.warnings += target.warningsOfGRPCProxy
     target.logging.logger = LogFormat.zap.rawValue

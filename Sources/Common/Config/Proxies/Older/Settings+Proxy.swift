@@ -41,14 +41,21 @@ extension Settings {
     return settings
   }
 
-  /// The same flags serve both directions. Without client TLS files, the peer files are used for the members' client ports too.
+  /// Without client TLS files, the peer files are used for the members' client ports too.
+  var usesPeerFilesForMembers: Bool {
+    clientTLS.isEmpty && clientTLS.trustedCAFile.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
+  }
+
+  /// The same flags serve both directions.
   private func translateTLS(into settings: inout ProxySettings) {
-    let usesPeerFiles: Bool =
-      clientTLS.isEmpty && clientTLS.trustedCAFile.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
+    let usesPeerFiles: Bool = usesPeerFilesForMembers
     settings.tls = tls
     if (listenClientURLs + listenMetricsURLs).contains(where: \.scheme.isSecure) {
       settings.clientTLS = clientTLS
     }
+    // The files may be meant only for the proxy's own port, or only for the peer ports.
+    settings.toleratesPlainMembers =
+      usesPeerFiles || !settings.clientTLS.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
     settings.memberTLS = (usesPeerFiles ? peerTLS : clientTLS).outgoingFiles
     settings.skipsVerification = clientTLS.isAutomatic
     settings.peerTLS = peerTLS.outgoingFiles

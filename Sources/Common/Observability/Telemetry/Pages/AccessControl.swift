@@ -8,8 +8,8 @@ package struct AccessControl: Sendable {
   private let hosts: Set<String>
   private let origins: Set<String>
   private let allowsAnyOrigin: Bool
-  /// True by default; then the host is not checked.
-  package let allowsAnyHost: Bool
+  /// True by default. The transport then checks only the names that browsers use.
+  private let allowsAnyHost: Bool
   /// The header fields for replies that any origin may read.
   private let openFields: HeaderList = AccessControl.fields(allowing: "*")
 

@@ -26,8 +26,12 @@ package struct ClusterSource: Sendable {
   package var ownURLs: [EndpointURL] = []
   /// An endpoint without a scheme uses TLS.
   package var prefersTLS: Bool = false
-  /// SRV records without TLS do not count.
+  /// Client ports without TLS do not count if SRV records or a member list name them.
   package var ignoresPlainRecords: Bool = false
+  /// They do count if a member list from the peer ports has no others.
+  package var toleratesPlainMembers: Bool = false
+  /// Peer ports without TLS are not called.
+  package var ignoresPlainPeers: Bool = false
   /// The member list adds to the client ports among the seeds. Otherwise it replaces them, as Go etcd's auto-sync does.
   package var extendsSeeds: Bool = false
   /// The proxy starts even if DNS fails, because its mirror can serve.
@@ -78,7 +82,7 @@ package struct ClusterSource: Sendable {
     let first: String? = if case .endpoints(let texts) = seeds { texts.first { !$0.isEmpty } } else { nil }
     let isSecure: Bool =
       switch ClientEndpoint(first ?? text).scheme {
-      case .http: false
+      case .http: prefersTLS && parsed.scheme != .http
       case .https, .unixs: true
       case .unix, nil: prefersTLS
       }

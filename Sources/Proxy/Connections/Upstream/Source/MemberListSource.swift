@@ -120,7 +120,12 @@ final class MemberListSource {
 
   private func ask(_ wanted: [EndpointURL], otherwise: @escaping (String) -> Void) {
     survey?.cancel()
-    let peers: [EndpointURL] = surveyed(for: wanted)
+    let known: [EndpointURL] = surveyed(for: wanted)
+    let peers: [EndpointURL] = known.filter { $0.scheme.isSecure || !source.ignoresPlainPeers }
+    if peers.isEmpty, !known.isEmpty {
+      return otherwise(
+        "the proxy has --peer-* settings for TLS, but none of the peer URLs \(known.bracketed) uses TLS")
+    }
     let context: TLSContext?
     do { context = peers.contains(where: \.scheme.isSecure) ? try members.tls.context(.peers) : nil } catch {
       return otherwise("\(error)")
@@ -189,9 +194,14 @@ final class MemberListSource {
   }
 
   private func install(_ list: MemberList, otherwise: (String) -> Void) {
-    let urls: [EndpointURL] = list.clientURLs(besides: source.ownURLs)
-    guard !urls.isEmpty, !list.peerURLs.isEmpty else {
+    let advertised: [EndpointURL] = list.clientURLs(besides: source.ownURLs)
+    guard !advertised.isEmpty, !list.peerURLs.isEmpty else {
       return otherwise("no member of the list has a client URL yet")
+    }
+    let urls: [EndpointURL] = usable(advertised)
+    guard !urls.isEmpty else {
+      return otherwise(
+        "the proxy has TLS settings for the members, but none of \(advertised.bracketed) uses TLS")
     }
     if logged.failure.take() != nil { log(.info, "proxy: the list of members can be read again") }
     switch exchange(&logged.cluster, with: list.clusterID) {
@@ -214,6 +224,14 @@ final class MemberListSource {
         by: members.now + max(members.settings.timings.failureWait, Limits.HTTPProxy.memberListRetryInterval))
     }
     publish(urls.map { MemberEndpoint(url: $0, name: list.names[$0] ?? "", role: list.roles[$0]) })
+  }
+
+  private func usable(_ urls: [EndpointURL]) -> [EndpointURL] {
+    guard source.ignoresPlainRecords else { return urls }
+    let secure: [EndpointURL] = urls.filter(\.scheme.isSecure)
+    guard source.toleratesPlainMembers else { return secure }
+    // Without a CA, the files are unlikely to be meant for the members.
+    return secure.isEmpty || members.settings.endpointTLS.trustedCAFile.isEmpty ? urls : secure
   }
 
   /// While the proxy may yet return to another history, a list does not replace a saved one.

@@ -96,7 +96,12 @@ final class MemberSync {
   }
 
   private func endpoints(of member: ClusterMember) -> [MemberEndpoint] {
-    member.clientURLs.compactMap { source.endpoint($0, name: member.name) }
+    // A list in the flags that begins with TLS is called with TLS throughout, but SRV records each have their own scheme.
+    let ignoresPlain: Bool =
+      source.ignoresPlainRecords || source.query != nil && seeds().allSatisfy(\.url.scheme.isSecure)
+    return member.clientURLs.filter { !ignoresPlain || !$0.hasPrefix("http:") }.compactMap {
+      source.endpoint($0, name: member.name)
+    }
   }
 
   /// A seed stays while it works: behind NAT, the advertised URLs may be out of reach.
