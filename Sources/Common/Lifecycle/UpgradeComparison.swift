@@ -58,7 +58,11 @@ package enum UpgradeComparison {
     var settings: [String: String] = [:]
     for line in text.split(separator: "\n") where !line.hasPrefix("# ") {
       guard let (key, value) = String(line.trimmingPrefix("#")).cut(at: ":") else { continue }
-      settings[key] = String(value.dropFirst())
+      // The file for an older command line may spell out the scheme that an address has anyway.
+      let isAddress: Bool = key == "listen-addr"
+      let text: String =
+        isAddress ? value.replacing("https://", with: "").replacing("http://", with: "") : value
+      settings[key] = String(text.dropFirst())
     }
     return settings
   }

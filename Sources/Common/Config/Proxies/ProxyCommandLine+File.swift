@@ -8,10 +8,6 @@ extension ProxySettings {
     if logging.debug { line.logging.levelName = "debug" }
     if compatibility.listedAddress != nil { line.proxyFeatures.advertisesSelf = true }
     for (index, url) in openings { line.given.listenAddresses[index] = url.text }
-    // `etcd --proxy` may have had its peer files only for the members' client ports.
-    line.given.compatibility.usesSavedPeers = false
-    let peers: [EndpointURL] = line.given.listedPeers
-    if !peers.isEmpty, !peers.contains(where: \.scheme.isSecure) { line.given.peerTLS = TLSFiles() }
     if toleratesPlainMembers, callsWithTLS { line.origins["require-tls"] = .flag }
     // The defaults of these flags depend on other settings.
     let stated: [String?] = [

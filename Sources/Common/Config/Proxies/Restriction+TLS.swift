@@ -31,7 +31,7 @@ extension Restriction {
       remedy: "Write https:// in --listen-client-urls",
       hasOtherUse: !hasSeparatePairs || settings.listenMetricsURLs.contains(where: \.scheme.isSecure))
     try refuse(
-      clients.fault ?? (settings.usesPeerFilesForMembers ? nil : fault(ofPeers: proxy))
+      clients.fault ?? fault(ofPeers: proxy)
         ?? fault(ofDiscovery: proxy.discovery) ?? fault(ofMirror: proxy, flagPrefix: "proxy-"))
   }
 
@@ -133,9 +133,9 @@ extension Restriction {
 
   private static func fault(ofPeers proxy: ProxySettings) -> String? {
     let listed: [EndpointURL] = proxy.listedPeers
-    guard proxy.peerTLS != TLSFiles(), !listed.isEmpty, !listed.contains(where: \.scheme.isSecure) else {
-      return nil
-    }
+    // `etcd --proxy` may have its peer files only for the members' client ports.
+    let isUnused: Bool = ![TLSFiles(), proxy.memberTLS].contains(proxy.peerTLS.outgoingFiles)
+    guard isUnused, !listed.isEmpty, !listed.contains(where: \.scheme.isSecure) else { return nil }
     return
       "the --peer-* settings cannot apply, because \(listed.text) does not use TLS. Write https://, or remove them"
   }

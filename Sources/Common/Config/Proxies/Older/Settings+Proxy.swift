@@ -41,14 +41,10 @@ extension Settings {
     return settings
   }
 
-  /// Without client TLS files, the peer files are used for the members' client ports too.
-  var usesPeerFilesForMembers: Bool {
-    clientTLS.isEmpty && clientTLS.trustedCAFile.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
-  }
-
-  /// The same flags serve both directions.
+  /// The same flags serve both directions. Without client TLS files, the peer files are used for the members' client ports too.
   private func translateTLS(into settings: inout ProxySettings) {
-    let usesPeerFiles: Bool = usesPeerFilesForMembers
+    let usesPeerFiles: Bool =
+      clientTLS.isEmpty && clientTLS.trustedCAFile.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
     settings.tls = tls
     if (listenClientURLs + listenMetricsURLs).contains(where: \.scheme.isSecure) {
       settings.clientTLS = clientTLS
