@@ -403,15 +403,11 @@ def part_grpcproxy_tls(score):
     front.kill()
     code, err = ends("grpc-proxy", domain, "--cacert", wrong + "/ca.pem")
     score.check("a start with a wrong CA", code == 1 and "https://n1.q.test:2379: x509: certificate signed by unknown authority" in err, err)
-    # Both kinds beside each other, each spoken to as it asks.
     plain = Member(OURS, "n2", domain, flags=["--initial-cluster", "s-n2=http://n2.q.test:2380"])
     plain.wait_ready(30)
-    pages = free_port()
-    front = Front("grpc-proxy", domain, "--insecure-discovery", "--cacert", place + "/ca.pem", "--metrics-addr",
-                  "http://127.0.0.1:%d" % pages)
-    # The two are clusters of their own. The proxy refuses both, but only after each has told its cluster ID.
-    reached = lambda: value(fetch("http://127.0.0.1:%d/metrics" % pages)[1], "etcd_proxy_history_refused_endpoints")
-    score.check("http and https", until(lambda: reached() == 2, 30), front.tail())
+    front = Front("grpc-proxy", domain, "--insecure-discovery", "--cacert", place + "/ca.pem")
+    score.check("a CA rules out the plain record even with --insecure-discovery",
+                until(lambda: "at https://n1.q.test:2379;" in front.tail(), 30), front.tail())
     front.kill()
     code, err = ends("grpc-proxy", "nothing.test")
     score.check("no records", code == 1 and "lookup _etcd-client._tcp.nothing.test" in err, err)

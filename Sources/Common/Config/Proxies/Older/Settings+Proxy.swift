@@ -49,9 +49,9 @@ extension Settings {
     if (listenClientURLs + listenMetricsURLs).contains(where: \.scheme.isSecure) {
       settings.clientTLS = clientTLS
     }
-    // The files may be meant only for the proxy's own port, or only for the peer ports.
-    settings.toleratesPlainMembers =
-      usesPeerFiles || !settings.clientTLS.isEmpty && clientTLS.outgoingCertificateFile.isEmpty
+    // Otherwise the files may be meant only for the proxy's own port, or only for the peer ports.
+    let verifiesMembers: Bool = !clientTLS.trustedCAFile.isEmpty && settings.clientTLS == TLSFiles()
+    settings.toleratesPlainMembers = !verifiesMembers && clientTLS.outgoingCertificateFile.isEmpty
     settings.memberTLS = (usesPeerFiles ? peerTLS : clientTLS).outgoingFiles
     settings.skipsVerification = clientTLS.isAutomatic
     settings.peerTLS = peerTLS.outgoingFiles
