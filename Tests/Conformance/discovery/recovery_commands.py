@@ -224,8 +224,9 @@ def peer_certificate(score):
     b.start()
     b.await_text("m0")
     refuses(score, "without a secret, no signature is valid", b, ["cluster", "recover", "m0", "--confirm", KEY], "cannot check users")
+    printed = until(lambda: re.search("run `(etcdctl [^`]*cluster recover[^`]*)`", str(b.status())), PATIENCE_SECONDS)
     ENVIRONMENT.update(ETCDCTL_CACERT=str(ca), ETCDCTL_ENDPOINTS="http://127.0.0.1:2379")
-    b.run_printed_command("cluster recover")
+    b.follow(printed[1])
     del ENVIRONMENT["ETCDCTL_CACERT"], ENVIRONMENT["ETCDCTL_ENDPOINTS"]
     score.equal("the peer certificate is enough", value(await_voters([a, b])[1]), "value")
 

@@ -48,7 +48,7 @@ SCRIPT = [
     "--endpoints {dead} get a", "--endpoints {dead} --no-sync get a", "--endpoints {dead} cluster-health", "--endpoints {dead} --no-sync mk a b", "--endpoints {dead} member list",
     "--endpoints {dead},{e} --no-sync get x", "--endpoint {e} get x", "--peers {e} get x", "-C {e} get x", "--endpoints '' get x",
     ("get x", None, {"ETCDCTL_ENDPOINT": "{e}"}), ("get x", None, {"ETCDCTL_PEERS": "{e}"}), ("get x", None, {"ETCDCTL_ENDPOINTS": "{e}", "ETCDCTL_PEERS": "{dead}"}),
-    "--endpoints {e} --cert-file /nonexistent --key-file /nonexistent get x", "--endpoints {e} --ca-file /nonexistent get x", "exec-watch", "exec-watch x", "watch",
+    "--endpoints https://127.0.0.1:1 --cert-file /nonexistent --key-file /nonexistent get x", "--endpoints https://127.0.0.1:1 --ca-file /nonexistent get x", "exec-watch", "exec-watch x", "watch",
     "watch --after-index 1 x", "watch x --after-index 5", "watch -r --after-index 3 /", "watch nosuch --after-index 999999999999999999999",
     "member add new http://127.0.0.1:1",
 ]

@@ -69,7 +69,8 @@ final class VisitSession {
   }
 
   private func maySendPassword(to endpoint: String) -> Bool {
-    signer.settings.endpoints.contains(endpoint) || endpoint.hasPrefix("https:")
+    if signer.settings.encryptsAll { return true }
+    return signer.settings.endpoints.contains(endpoint) || endpoint.hasPrefix("https:")
       || signer.settings.tls == nil && !signer.settings.endpoints.contains(where: { $0.hasPrefix("https:") })
   }
 }
