@@ -613,9 +613,10 @@ tls-max-version:
 # requests. '*' allows any origin; empty allows same-origin requests only.
 cors:
 
-# Comma-separated host names accepted in the Host header of unencrypted HTTP requests. Empty or
-# '*' allows all.
-host-whitelist: '*'
+# Comma-separated host names accepted in the Host header of unencrypted HTTP requests. Unless it
+# is set, programs may use any name, and browsers only the server's own. '*,NAME' adds a name for
+# browsers, and '*' alone allows them all.
+#host-whitelist: '*,etcd.example.com'
 
 # TLS for client connections.
 client-transport-security:
