@@ -21,6 +21,12 @@ package struct TLSFiles: Hashable, Sendable {
   /// True if neither certificate nor key is set. As etcd 3.4: transport.TLSInfo.Empty.
   package var isEmpty: Bool { certificateFile.isEmpty && keyFile.isEmpty }
 
+  /// For peers: the operator has said which certificates belong to members, or has given members a client certificate that need not
+  /// look like a server's.
+  package var identifiesPeers: Bool {
+    !allowedCommonNames.isEmpty || !allowedHostnames.isEmpty || !outgoingCertificateFile.isEmpty
+  }
+
   /// Only the key pair and the CA file for connections that this program opens.
   package var outgoingFiles: TLSFiles {
     let isShared: Bool = outgoingCertificateFile.isEmpty

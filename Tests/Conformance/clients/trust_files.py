@@ -2,27 +2,22 @@
 
 usage: trust_files.py [case ...]
 """
+import contextlib
+import datetime
 import os
 import socket
 import ssl
 import threading
+import time
 from collections.abc import Callable
 
 import grpc
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives import serialization
 
 from support.clusters import STEADY
 from support.fronts import FrontProcess
 from support.lib import OURS, Client, Score, Server, free_port, scratch, until
-from support.pki import DAY, NOW, Made, make, root
-
-
-def replace(path: str, content: bytes) -> str:
-    with open(path + ".new", "wb") as file:
-        file.write(content)
-    os.rename(path + ".new", path)
-    return path
+from support.pki import NOW, Made, make, replace, revocation_list, root
 
 
 class Identity:
@@ -104,8 +99,14 @@ class Load:
             thread.start()
 
     def run(self, port: int) -> None:
-        lasting: Client = Client(f"127.0.0.1:{port}", self.caller.credentials)
+        caller: Caller = self.caller
+        lasting: Client = Client(f"127.0.0.1:{port}", caller.credentials)
         while not self.ending.is_set():
+            # A client that gets a new certificate reconnects.
+            if caller is not self.caller:
+                lasting.close()
+                caller = self.caller
+                lasting = Client(f"127.0.0.1:{port}", caller.credentials)
             results: list[tuple] = [lasting.attempt("KV/Put", key=b"b", value=b"1", timeout=20), self.caller.put(port)]
             self.errors += [(port, *result) for result in results if result[0] != "ok"]
             self.counts[port] += 1
@@ -161,6 +162,10 @@ def rotation(score: Score) -> None:
     load.caller = current
     step("the certificates are replaced", lambda identity, before, after: identity.issue(after))
     step("the old CAs are removed", lambda identity, before, after: identity.trust(after))
+    score.check("connections with old certificates are closed",
+                until(lambda: all("no longer has the CA" in member.tail(10000) for member in members)), members[0].tail())
+    closed: float = time.time()
+    until(lambda: load.continues() and time.time() > closed + 2)
     load.stop()
     score.equal("no request failed", load.errors, [])
 
@@ -213,13 +218,6 @@ def damaged(score: Score) -> None:
     score.equal("a good file is loaded, even while the key pair is unusable", served(), [True, False, True])
 
 
-def revocation_list(ca: Made, *revoked: Made, encoding: serialization.Encoding = serialization.Encoding.PEM) -> bytes:
-    builder = x509.CertificateRevocationListBuilder().issuer_name(ca.certificate.subject).last_update(NOW - DAY).next_update(NOW + DAY)
-    for made in revoked:
-        builder = builder.add_revoked_certificate(x509.RevokedCertificateBuilder().serial_number(made.certificate.serial_number).revocation_date(NOW).build())
-    return builder.sign(ca.key, hashes.SHA256()).public_bytes(encoding)
-
-
 def revocations(score: Score) -> None:
     first, second = root("/CN=first"), root("/CN=second")
     clients: list[Made] = [make("/CN=client", ca) for ca in (first, second, second)]
@@ -248,4 +246,106 @@ def revocations(score: Score) -> None:
         score.equal(title, [caller.is_served(member.client) for caller in callers], expected)
 
 
-Score("trust_files").run([rotation, damaged, revocations])
+class Held:
+    """A connection that stays open, and sends nothing after its first request."""
+
+    HTTP2: bytes = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
+    PAGE: bytes = b"GET /health HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
+    VERSION: bytes = PAGE.replace(b"/health", b"/version")
+    WATCH: bytes = b'POST /v3/watch HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 33\r\n\r\n{"create_request":{"key":"YQ=="}}'
+    WEBSOCKET: bytes = (b"GET /v3/watch HTTP/1.1\r\nHost: 127.0.0.1\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+                        b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: MDEyMzQ1Njc4OWFiY2RlZg==\r\n\r\n")
+
+    def __init__(self, caller: Caller, port: int, request: bytes) -> None:
+        self.socket: ssl.SSLSocket = caller.context.wrap_socket(socket.create_connection(("127.0.0.1", port), 20), server_hostname="127.0.0.1")
+        self.socket.sendall(request)
+        assert self.socket.recv(1)
+        self.socket.setblocking(False)
+
+    def is_open(self) -> bool:
+        try:
+            while self.socket.recv(65536):
+                pass
+        except ssl.SSLWantReadError:
+            return True
+        except OSError:
+            pass
+        return False
+
+
+def open_connections(score: Score) -> None:
+    first, second, third = (root("/CN=" + name) for name in ("first", "second", "third"))
+    member: Member = Member("default", first, first)
+    member.for_clients.trust(first, second)
+    crl: str = replace(scratch("crl"), revocation_list(first))
+    member.flags.append("--client-crl-file=" + crl)
+    member.start(wait=False)
+    made: dict[str, Made] = {"kept": make("/CN=kept", first), "revoked": make("/CN=revoked", first), "dropped": make("/CN=dropped", second)}
+    callers: dict[str, Caller] = {name: Caller(certificate, first) for name, certificate in made.items()}
+    assert until(lambda: callers["kept"].is_served(member.client, "/health"), 60), member.tail()
+    # The member still trusts this proxy after the proxy has dropped the member's CA.
+    upstream, port = Identity(first), free_port()
+    proxy: FrontProcess = FrontProcess([
+        OURS, "proxy", f"--data-dir={scratch('proxy')}", f"--listen-addr=127.0.0.1:{port}", *member.for_clients.flags(), f"--client-crl-file={crl}",
+        f"--endpoints=https://{member.endpoint}", f"--cert={upstream.cert}", f"--key={upstream.key}", f"--cacert={upstream.trusted}"], port)
+    assert until(lambda: callers["kept"].put(port)[0] == "ok", 60), proxy.tail()
+    ways: list[tuple[int, bytes]] = [(at, request) for at in (member.client, port) for request in (Held.HTTP2, Held.PAGE, Held.WATCH, Held.WEBSOCKET)]
+    ways.append((member.metrics, Held.PAGE))
+    made["expiring"] = make("/CN=expiring", first, ends=(time.time() - NOW.replace(tzinfo=datetime.timezone.utc).timestamp() + 6) / 86400)
+    held: dict[str, list[Held]] = {"expiring": [Held(Caller(made["expiring"], first), member.client, Held.WATCH)]}
+    held |= {name: [Held(caller, *way) for way in ways] for name, caller in callers.items()}
+    held["revoked"].append(Held(callers["revoked"], member.peer, Held.VERSION))
+
+    def open_ones() -> dict[str, int]:
+        return {name: sum(connection.is_open() for connection in connections) for name, connections in held.items()}
+
+    expected: dict[str, int] = {name: len(connections) for name, connections in held.items()}
+    # Written in place, a CA file is first valid without the second CA, and then ends inside that.
+    replace(crl, revocation_list(first, made["revoked"])[:-40])
+    member.for_clients.trust(first)
+    assert until(lambda: "1 trusted" in member.tail())
+    replace(member.for_clients.trusted, first.pem + second.pem[:300])
+    until(lambda: open_ones() != expected, 6)
+    score.equal("half-written files and expiry close nothing", open_ones(), expected)
+
+    def closes(title: str, name: str) -> None:
+        expected[name] = 0
+        until(lambda: open_ones()[name] == 0, 20)
+        score.equal(title, open_ones(), expected)
+
+    replace(crl, revocation_list(first, made["revoked"]))
+    closes("a revocation closes that certificate's connections", "revoked")
+    # The first CA is renewed with its key.
+    member.for_clients.trust(root("/CN=first", key=first.key), third)
+    upstream.trust(third)
+    # Watches through the proxy end with its connections to the member.
+    held["kept"] = [connection for connection, way in zip(held["kept"], ways) if way not in ((port, Held.WATCH), (port, Held.WEBSOCKET))]
+    expected["kept"] = len(held["kept"])
+    closes("a dropped CA closes its certificates' connections", "dropped")
+    score.check("and a proxy's connections to members", until(lambda: callers["kept"].put(port)[0] != "ok", 20), proxy.tail())
+
+
+def busy_connections(score: Score) -> None:
+    """I/O threads carry the connections that have the most requests."""
+    ca: Made = root()
+    member: Member = Member("default", ca, ca)
+    crl: str = replace(scratch("crl"), revocation_list(ca))
+    member.flags += ["--client-crl-file=" + crl, "--threads=3"]
+    member.start(wait=False)
+    made: list[Made] = [make("/CN=client", ca) for _ in range(2)]
+    assert until(lambda: Caller(made[0], ca).is_served(member.client, "/health"), 60), member.tail()
+    held: list[list[Held]] = [[Held(Caller(each, ca), member.client, Held.VERSION) for _ in range(8)] for each in made]
+
+    def open_ones() -> list[int]:
+        for connection in held[0] + held[1]:
+            with contextlib.suppress(OSError):
+                connection.socket.send(Held.VERSION * 16)
+        return [sum(connection.is_open() for connection in connections) for connections in held]
+
+    until(lambda: open_ones() != [8, 8], 1)
+    replace(crl, revocation_list(ca, made[1]))
+    until(lambda: open_ones()[1] == 0, 20)
+    score.equal("only the revoked ones are closed", open_ones(), [8, 0])
+
+
+Score("trust_files").run([rotation, damaged, revocations, open_connections, busy_connections])

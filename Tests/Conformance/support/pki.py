@@ -1,6 +1,7 @@
 """Makes certificates of any kind, and their authorities."""
 import datetime
 import ipaddress
+import os
 import warnings
 
 from cryptography import x509
@@ -65,3 +66,18 @@ def make(subject, issuer=None, names=HOSTS, usage=BOTH, flags=("digital_signatur
 def root(subject="/CN=root", issuer=None, **how):
     how = {"names": None, "usage": None, "flags": ("key_cert_sign",), "authority": True, **how}
     return make(subject, issuer, **how)
+
+
+def revocation_list(ca: Made, *revoked: Made, encoding: serialization.Encoding = serialization.Encoding.PEM) -> bytes:
+    builder = x509.CertificateRevocationListBuilder().issuer_name(ca.certificate.subject).last_update(NOW - DAY).next_update(NOW + DAY)
+    for made in revoked:
+        builder = builder.add_revoked_certificate(x509.RevokedCertificateBuilder().serial_number(made.certificate.serial_number).revocation_date(NOW).build())
+    return builder.sign(ca.key, hashes.SHA256()).public_bytes(encoding)
+
+
+def replace(path: str, content: bytes) -> str:
+    """Writes a file as an operator should: no reader sees half of it."""
+    with open(path + ".new", "wb") as file:
+        file.write(content)
+    os.rename(path + ".new", path)
+    return path

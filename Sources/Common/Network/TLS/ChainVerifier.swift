@@ -11,14 +11,14 @@ import EtcdBase
 /// - It accepts what Go refuses: SHA-224, and critical constraints on policies and directory names.
 /// - It requires key usages that Go ignores, and lets an authority for servers sign certificates of clients.
 struct ChainVerifier {
-  /// The role of the peer.
-  let purpose: ParsedCertificate.Purpose
+  /// The role of the peer; nil for any.
+  let purpose: ParsedCertificate.Purpose?
   /// Finds trusted certificates: the possible issuers of `subject` if `isIssuer`, else those with the same subject.
   let trusted: (_ subject: ParsedCertificate, _ isIssuer: Bool) -> [ParsedCertificate]
   /// The further certificates that the peer sent.
   let sent: [ParsedCertificate]
-  /// Seconds since 1970.
-  let now: Int64
+  /// Seconds since 1970; nil if dates do not matter.
+  let now: Int64?
 
   private var signatureChecks = 0
   private var lastFault: TLSError?
@@ -27,7 +27,7 @@ struct ChainVerifier {
   private var hint: String?
 
   init(
-    for purpose: ParsedCertificate.Purpose, sent: [ParsedCertificate], now: Int64,
+    for purpose: ParsedCertificate.Purpose?, sent: [ParsedCertificate], now: Int64?,
     trusted: @escaping (_ subject: ParsedCertificate, _ isIssuer: Bool) -> [ParsedCertificate]
   ) {
     self.purpose = purpose
@@ -36,16 +36,17 @@ struct ChainVerifier {
     self.trusted = trusted
   }
 
-  /// Throws unless a chain leads from `leaf` to a trusted certificate. Any certificate may be trusted: the leaf itself, an
+  /// Returns a chain from `leaf` to a trusted certificate, or throws. Any certificate may be trusted: the leaf itself, an
   /// intermediate or a root. `checkNames` runs after the check of the dates, as in Go, so an expired certificate for another host
   /// is reported as expired.
   mutating func verify(
     _ leaf: ParsedCertificate, checkNames: (PeerCertificate) throws(TLSError) -> Void
-  ) throws(TLSError) {
+  ) throws(TLSError) -> [ParsedCertificate] {
     try checkItself(leaf)
     try checkNames(leaf.names)
     let isTrusted = trusted(leaf, false).contains { $0.isSame(as: leaf) }
-    if isTrusted ? isGoodForPurpose([leaf]) : findAnchor(above: [leaf]) { return }
+    if isTrusted, isGoodForPurpose([leaf]) { return [leaf] }
+    if !isTrusted, let chain = findAnchor(above: [leaf]) { return chain }
     if isMisused {
       throw TLSError(
         "x509: certificate specifies an incompatible key usage",
@@ -61,17 +62,15 @@ struct ChainVerifier {
   }
 
   /// Searches for a chain to a trusted certificate. Tries trusted issuers first, then the certificates that the peer sent.
-  private mutating func findAnchor(above chain: [ParsedCertificate]) -> Bool {
-    guard let child = chain.last else { return false }
+  private mutating func findAnchor(above chain: [ParsedCertificate]) -> [ParsedCertificate]? {
+    guard let child = chain.last else { return nil }
     for candidate in trusted(child, true) where isValidIssuer(candidate, above: chain, isAnchor: true) {
-      if isGoodForPurpose(chain + [candidate]) { return true }
+      if isGoodForPurpose(chain + [candidate]) { return chain + [candidate] }
     }
-    for candidate in sent where candidate.subject == child.issuer {
-      if isValidIssuer(candidate, above: chain, isAnchor: false), findAnchor(above: chain + [candidate]) {
-        return true
-      }
+    for candidate in sent where isValidIssuer(candidate, above: chain, isAnchor: false) {
+      if let found = findAnchor(above: chain + [candidate]) { return found }
     }
-    return false
+    return nil
   }
 
   private mutating func isValidIssuer(
@@ -106,6 +105,7 @@ struct ChainVerifier {
         "x509: unhandled critical extension",
         explanation: "the certificate \(certificate.title) demands an extension that is not known here")
     }
+    guard let now else { return }
     let isLate = now > certificate.notAfter
     guard isLate || now < certificate.notBefore else { return }
     let bound = Self.text(isLate ? certificate.notAfter : certificate.notBefore)
@@ -141,6 +141,7 @@ struct ChainVerifier {
 
   /// True if every certificate allows this purpose. One without extended key usages allows all.
   private mutating func isGoodForPurpose(_ chain: [ParsedCertificate]) -> Bool {
+    guard let purpose else { return true }
     let isGood = chain.allSatisfy { $0.allows(purpose) }
     if !isGood { isMisused = true }
     return isGood

@@ -4,7 +4,7 @@ import EtcdBase
 // stands for the whole first label. OpenSSL's `X509_check_host` differs: its star needs two further labels.
 extension PeerCertificate {
   /// `host` is a name, or an address with or without brackets.
-  func isGood(for host: String) -> Bool {
+  package func isGood(for host: String) -> Bool {
     if let address = Self.address(host) { return ipAddresses.contains { Self.isSame($0, address) } }
     let wanted = host.lowercased()
     let isHostname = Self.isHostname(wanted[...].dropDot)

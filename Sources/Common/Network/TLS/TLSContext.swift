@@ -10,8 +10,8 @@ import Synchronization
 /// If a key pair or CA file is unusable, the previous one stays in use. The two are reloaded independently, so that a mistake in
 /// one does not hold back the other. etcd reads the CA file only at startup.
 ///
-/// Sessions are never resumed and no verdict is cached, so every handshake is verified against the current files. Established
-/// sessions are not verified again.
+/// Sessions are never resumed and no verdict is cached, so every handshake is verified against the current files. The owner of an
+/// established session has its `VerifiedPeer` reviewed.
 ///
 /// Threads for handshakes may ask for sessions while the loop uses the context.
 package final class TLSContext {
@@ -46,12 +46,12 @@ package final class TLSContext {
   private var context: OpaquePointer
   private var pair: KeyPair?
   private var stamps: [FileStamp]
-  private var trusted: TrustedCertificates
+  private var trust: Trust
   private var trustedStamp: FileStamp
   /// The last version of the CA file that was reported as unusable.
   private var refusedStamp: FileStamp?
-  private var revoked: Result<RevocationList, TLSError>?
-  private var revokedStamp: FileStamp?
+  /// When `trust(at:)` last looked at the files.
+  private var refreshedAt: Instant?
 
   /// Reads every file once, so that errors show at start.
   package init(_ role: Role, _ settings: TLSSettings) throws(TLSError) {
@@ -68,7 +68,9 @@ package final class TLSContext {
     }
     stamps = Self.stamps(settings)
     trustedStamp = FileStamp(settings.trustedCAFile)
-    trusted = settings.trustedCAFile.isEmpty ? .system : try TrustedCertificates(file: settings.trustedCAFile)
+    let trusted: TrustedCertificates =
+      settings.trustedCAFile.isEmpty ? .system : try TrustedCertificates(file: settings.trustedCAFile)
+    trust = Trust(trusted, settings)
     pair = settings.isEmpty ? nil : try KeyPair(certFile: settings.certFile, keyFile: settings.keyFile)
     context = try Self.make(role, settings, pair, trusted)
     let list: Bytes = settings.protocols.flatMap { [UInt8($0.utf8.count)] + $0.bytes }
@@ -94,7 +96,20 @@ package final class TLSContext {
   }
 
   /// The certificates that the next session trusts, as of the last reload.
-  var currentlyTrusted: TrustedCertificates { locked { trusted } }
+  var currentlyTrusted: TrustedCertificates { locked { trust.authorities } }
+
+  var ownChain: [ParsedCertificate] { locked { pair?.chain ?? [] } }
+
+  /// What the files say, for the review of open connections.
+  func trust(at now: Instant) -> Trust {
+    locked {
+      if refreshedAt.map({ now - $0 >= Limits.Auth.trustRefreshTime }) ?? true {
+        refreshedAt = now
+        reloadTrust()
+      }
+      return trust
+    }
+  }
 
   /// The reason why peers may refuse our certificate, though we use it; nil if there is none.
   package var weakness: String? {
@@ -131,7 +146,7 @@ package final class TLSContext {
       reload()
       guard let ssl = SSL_new(context) else { broken("OpenSSL gave no session") }
       let host: String = settings.serverName.isEmpty ? withoutZone(host) : settings.serverName
-      return TLSSession(self, ssl, host: host, trusted: trusted, revoked: revocations())
+      return TLSSession(self, ssl, host: host, trust: trust)
     }
   }
 
@@ -146,14 +161,20 @@ package final class TLSContext {
 
   private func reload() {
     reloadPair()
+    reloadTrust()
+  }
+
+  private func reloadTrust() {
     reloadTrusted()
+    if let failure = trust.reload() { onTrustChange?(.unreadableRevocations(failure)) }
   }
 
   private func reloadPair() {
     let fresh = Self.stamps(settings)
     guard fresh != stamps else { return }
     do throws(TLSError) {
-      try use(KeyPair(certFile: settings.certFile, keyFile: settings.keyFile, isStrict: true), trusted)
+      try use(
+        KeyPair(certFile: settings.certFile, keyFile: settings.keyFile, isStrict: true), trust.authorities)
       stamps = fresh
     } catch {
       // Keep the old stamps, so that the next session tries again: the second file may not be written yet.
@@ -164,11 +185,12 @@ package final class TLSContext {
   private func reloadTrusted() {
     guard !settings.trustedCAFile.isEmpty else { return }
     let fresh = FileStamp(settings.trustedCAFile)
+    defer { trust.isCAFileUsable = fresh == trustedStamp }
     guard fresh != trustedStamp else { return }
     do throws(TLSError) {
       try use(pair, TrustedCertificates(file: settings.trustedCAFile, isStrict: true))
       (trustedStamp, refusedStamp) = (fresh, nil)
-      onTrustChange?(.reloaded(subjects: trusted.subjects))
+      onTrustChange?(.reloaded(subjects: trust.authorities.subjects))
     } catch {
       // The next session tries again, because the cause may be temporary, such as a lack of file descriptors.
       if refusedStamp != fresh { onTrustChange?(.keptPrevious(error)) }
@@ -184,20 +206,10 @@ package final class TLSContext {
       throw error
     }
     SSL_CTX_free(context)  // sessions in use hold their own reference
-    (context, self.pair, self.trusted) = (made, pair, trusted)
+    context = made
+    self.pair = pair
+    trust.authorities = trusted
     offerProtocols()
-  }
-
-  /// The current revocation list; nil without one. As in etcd 3.4, every peer is refused if the list cannot be read.
-  private func revocations() -> Result<RevocationList, TLSError>? {
-    guard !settings.crlFile.isEmpty else { return nil }
-    let fresh = FileStamp(settings.crlFile)
-    if revoked == nil || fresh != revokedStamp {
-      revokedStamp = fresh
-      revoked = Result { () throws(TLSError) in try RevocationList(file: settings.crlFile) }
-      if case .failure(let error) = revoked { onTrustChange?(.unreadableRevocations(error)) }
-    }
-    return revoked
   }
 
   // MARK: ALPN

@@ -5,7 +5,7 @@ package struct TLSFileWatch {
 
   package init(_ settings: TLSSettings?, and others: [String] = []) {
     let own: [String] = settings.map { [$0.certFile, $0.keyFile, $0.trustedCAFile, $0.crlFile] } ?? []
-    paths = Set(own + others).filter { !$0.isEmpty }.sorted()
+    paths = Set(own + [settings?.otherPort?.crlFile ?? ""] + others).filter { !$0.isEmpty }.sorted()
     stamps = paths.map(FileStamp.init)
   }
 

@@ -22,6 +22,13 @@ package final class TLSSession {
     SSL_get1_peer_certificate(ssl).flatMap { try? ParsedCertificate(adopting: $0) }
       .map { CertificateValidity($0, file: "") }
   }
+  /// Clients: what the server has shown, verified or not.
+  package var shown: ShownCertificates? {
+    let all: [ParsedCertificate] = elements(ofStack: SSL_get_peer_cert_chain(ssl)).compactMap {
+      try? ParsedCertificate(sharing: OpaquePointer($0))
+    }
+    return all.first.map { ShownCertificates(leaf: $0, sent: Array(all.dropFirst())) }
+  }
   /// The peer's certificate is valid for `TLSSettings.sharedName`.
   package var hasSharedName: Bool {
     !context.settings.sharedName.isEmpty && peer?.isGood(for: context.settings.sharedName) == true
@@ -41,22 +48,19 @@ package final class TLSSession {
   private var refusal: TLSError?
   /// Clients: the server's certificate must be valid for this name or address; empty for any.
   private let host: String
-  /// The trusted certificates and the revocation lists at the start of the session.
-  private let trusted: TrustedCertificates
-  private let revoked: Result<RevocationList, TLSError>?
+  /// As of the start of the session.
+  private let trust: Trust
+  /// Nil unless the peer's certificate was verified against a CA file or revocation lists, which can change.
+  package private(set) var verifiedPeer: VerifiedPeer?
   /// The peer's certificate was verified. The handshake may still have failed later: a TLS 1.2 server that requires a client
   /// certificate closes the connection if there is none.
   package private(set) var isPeerVerified = false
 
-  init(
-    _ context: TLSContext, _ ssl: OpaquePointer, host: String, trusted: TrustedCertificates,
-    revoked: Result<RevocationList, TLSError>?
-  ) {
+  init(_ context: TLSContext, _ ssl: OpaquePointer, host: String, trust: Trust) {
     self.context = context
     self.ssl = ssl
     self.host = PeerCertificate.withoutBrackets(host)
-    self.trusted = trusted
-    self.revoked = revoked
+    self.trust = trust
     output = pipe.output
     let bio = pipe.makeBIO()
     SSL_set_bio(ssl, bio, bio)  // owns it from here
@@ -228,20 +232,26 @@ extension TLSSession {
     let sent: [ParsedCertificate] = try elements(ofStack: X509_STORE_CTX_get0_untrusted(store)).map {
       certificate throws(TLSError) in try ParsedCertificate(sharing: OpaquePointer(certificate))
     }
-    try checkChain(leaf, sent, store)
+    let chain: [ParsedCertificate] = try checkChain(leaf, sent, store)
     try checkAllowed(leaf.names)
-    try checkRevoked([leaf] + sent)
+    guard !context.settings.trustedCAFile.isEmpty || !context.settings.crlFile.isEmpty else { return }
+    // As in etcd 3.4, every peer is refused while the revocation lists cannot be read.
+    if let failure = trust.revocations.failure { throw failure }
+    let certificates = ShownCertificates(leaf: leaf, sent: sent.filter { !$0.isSame(as: leaf) })
+    let verified = VerifiedPeer(certificates, chain: chain, trust, context)
+    if let error = trust.revocation(of: certificates, isShared: verified.isShared) { throw error }
+    verifiedPeer = verified
   }
 
   private func checkChain(
     _ leaf: ParsedCertificate, _ sent: [ParsedCertificate], _ store: OpaquePointer
-  ) throws(TLSError) {
+  ) throws(TLSError) -> [ParsedCertificate] {
     let isServer = context.role == .server
     var verifier = ChainVerifier(for: isServer ? .client : .server, sent: sent, now: System.wallSeconds) {
-      [trusted] in trusted.find($0, isIssuer: $1, store)
+      [trusted = trust.authorities] in trusted.find($0, isIssuer: $1, store)
     }
     do throws(TLSError) {
-      try verifier.verify(leaf) { names throws(TLSError) in if !isServer { try checkHost(names) } }
+      return try verifier.verify(leaf) { names throws(TLSError) in if !isServer { try checkHost(names) } }
     } catch {
       guard isServer else { throw error }
       var worded = error
@@ -275,12 +285,5 @@ extension TLSSession {
     throw TLSError(
       "client certificate authentication failed",
       explanation: "the certificate with the common name \(goQuoted(names.commonName)) should \(wanted)")
-  }
-
-  private func checkRevoked(_ shown: [ParsedCertificate]) throws(TLSError) {
-    guard let list = try revoked?.get() else { return }
-    for certificate in shown where list.revokes(certificate.pointer) {
-      throw TLSError("transport: certificate serial \(hex(certificate.names.serial)) revoked")
-    }
   }
 }

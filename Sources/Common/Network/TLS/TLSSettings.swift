@@ -7,6 +7,18 @@ package struct TLSSettings: Equatable, Sendable {
   package var clientCertAuth = false
   /// The revocation lists, in DER or PEM. Read again when the file changes.
   package var crlFile = ""
+  /// The files of a member's client port for its peer port, and the reverse.
+  package struct OtherPort: Equatable, Sendable {
+    package let trustedCAFile: String
+    package let crlFile: String
+
+    package init(trustedCAFile: String, crlFile: String) {
+      self.trustedCAFile = trustedCAFile
+      self.crlFile = crlFile
+    }
+  }
+  /// Its revocation lists also apply to the certificates that its CAs have issued.
+  package var otherPort: OtherPort?
   /// The common names of which a peer's certificate must have one; empty for any. Cannot be combined with `allowedHostnames`.
   package var allowedCNs: [String] = []
   /// The names or addresses of which a peer's certificate must be valid for one.

@@ -30,10 +30,27 @@ enum TrustedCertificates: Sendable {
     self = .file(found)
   }
 
+  /// The certificates in the file.
+  var all: [ParsedCertificate] {
+    guard case .file(let bySubject) = self else { return [] }
+    return Array(bySubject.values.joined())
+  }
+
   /// The subjects of the certificates in the file, sorted.
-  var subjects: [String] {
-    guard case .file(let all) = self else { return [] }
-    return all.values.joined().map(\.subjectText).sorted()
+  var subjects: [String] { all.map(\.subjectText).sorted() }
+
+  func contains(_ certificate: ParsedCertificate) -> Bool {
+    guard case .file(let all) = self else { return false }
+    return all[certificate.subject]?.contains(where: certificate.isSame) == true
+  }
+
+  /// A chain from `leaf` to a certificate in the file, whatever the dates and extended key usages; nil if there is none.
+  func chain(from leaf: ParsedCertificate, through intermediates: [ParsedCertificate]) -> [ParsedCertificate]? {
+    guard case .file(let all) = self else { return nil }
+    var verifier = ChainVerifier(for: nil, sent: intermediates, now: nil) {
+      all[$1 ? $0.issuer : $0.subject] ?? []
+    }
+    return try? verifier.verify(leaf) { _ in }
   }
 
   /// The trusted certificates that may have signed `certificate` (`isIssuer`), or that have the same subject.

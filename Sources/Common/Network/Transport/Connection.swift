@@ -48,7 +48,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     acceptedAt = socket.loop.now
     server = ServerConnection(context, now: socket.loop.now)
     client = owner.ports.client(at: socket.peer, certificateName: tls?.peer?.commonName ?? "", on: port)
-    access = PeerAccess(tls)
+    access = PeerAccess(tls, isPeerPort: port.isPeerPort)
     server.owner = self
     server.turn.isLimited = true
     server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits || access.isLimited
@@ -113,7 +113,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   }
 
   package func admits(_ exchange: Exchange) -> Bool {
-    access.admits(exchange) && owner.ports.browsers.admits(exchange)
+    access.admits(exchange, owner.review.peerHosts) && owner.ports.browsers.admits(exchange)
       && client.admits(exchange, at: socket.loop.now)
   }
 
@@ -184,7 +184,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   }
 
   private func send(encrypting limit: Int = Limits.Connection.sendBatchBytes) -> Socket.Sent {
-    if case .rejected(let error) = access {
+    if case .rejected(let error) = access.level {
       owner.log.rejected(socket.peer, isPeerPort: port.isPeerPort, tls, error)
       return .failed(errno: 0)
     }
@@ -212,6 +212,28 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     server.tick(at: now)
     if isStuck(at: now) { return close() }
     if server.wantsClose { wantFlush() }
+  }
+
+  var hasVerifiedPeer: Bool { access.certificate != nil }
+
+  /// Ends the connection if its certificate has been revoked, has lost its CA, or is no longer that of a peer.
+  func reviewAccess(at now: Instant) {
+    guard !isClosed, let certificate = access.certificate else { return }
+    switch certificate.review(at: now) {
+    case .keep:
+      guard !access.isLimited, let error = access.objection(owner.review.peerHosts) else { return }
+      logEnd(error)
+      close()
+    case .drain(let error):
+      logEnd(error)
+      drain()
+    case .close: leave()
+    }
+  }
+
+  private func logEnd(_ error: TLSError) {
+    owner.log.paced(by: "\(socket.peer.host) \(error.reason)")?(
+      .notice, "closing the connection from \"\(socket.peer)\": \(error.explained)")
   }
 
   /// True if the client has not accepted any output for too long. The limit is shorter when the connection is closing.

@@ -17,6 +17,7 @@ package final class HTTPServer {
   private lazy var early: EarlyClients = EarlyClients(self)
   private var isDraining = false
   let handshakeThreads: HandshakeThreads
+  let review: AccessReview
   private var dirty: [Connection] = []
   private let ioThreads: IOThreads?
   /// Gives a new client to another thread that serves the same ports, by the port's index there. Returns false to keep it here. Set it before
@@ -57,6 +58,7 @@ package final class HTTPServer {
       share: descriptorsPerConnection * share, log: log)
     bytes = ByteBudget(tight: Limits.Server.tightHeldBytes / share, limit: Limits.Server.heldBytes / share)
     handshakeThreads = HandshakeThreads(loop, isPeerPort: isPeerPort, log: log)
+    review = AccessReview(loop)
     bytes.relieve = { [unowned self] in endGreediest() }
     evictions = [ports.budget, ports.reserve].map { budget in
       ConnectionEviction(loop, budget) { [unowned self, unowned budget] in
@@ -91,6 +93,9 @@ package final class HTTPServer {
       accept(socket, port)
     }
   }
+
+  /// For a peer port: adds a source of its peers' hosts. Call it before `start`.
+  package func recognizePeers(by hosts: any PeerHosts) { review.peerHosts.append(hosts) }
 
   /// Accepts connections from now on, and serves those that a stand-in has held.
   ///
@@ -152,6 +157,8 @@ package final class HTTPServer {
 
   func open(_ client: EarlyClient, standIn: ServerContext?) {
     let connection = open(client.socket, client.port, client.tls, standIn: standIn)
+    // It may have waited for minutes.
+    if client.tls?.verifiedPeer?.revocation(at: loop.now) != nil { return connection.close() }
     // The client's next request may be one for the real handler.
     if standIn != nil { connection.drain() }
     client.input.withSpan { connection.server.receive($0, at: loop.now) }
@@ -251,6 +258,7 @@ package final class HTTPServer {
     clientLimits?.tick(at: now, log)
     for eviction in evictions { eviction.forget() }
     early.review()
+    review.begin(connections)
     // Copy the lists: connections that end remove themselves.
     for connection in Array(connections) {
       reportActivity(of: connection)

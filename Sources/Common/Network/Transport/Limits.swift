@@ -37,6 +37,10 @@ extension Limits {
 extension Limits.Auth {
   /// Subjects named in the log line about a reloaded CA file. A system's bundle has more than a hundred.
   static var loggedCAs: Int { 8 }
+  /// The review of open connections' certificates holds the loop for this long in one turn, a small part of a heartbeat.
+  static var reviewSliceTime: TimeSpan { .milliseconds(2) }
+  /// Between two reviews of an outgoing connection's certificate. As for accepted connections, which the server's tick reviews.
+  static var reviewInterval: TimeSpan { .seconds(1) }
 }
 
 extension Limits.Connection {

@@ -17,6 +17,8 @@ package protocol OutgoingConnectionOwner: AnyObject {
 /// A connection to a server: name look-up, TCP or unix socket, TLS, and HTTP of one version.
 ///
 /// Peers, clients and proxies share it. Each adds its own policy: which calls, how long, and what to do after a failure.
+///
+/// Many properties: each stage of connecting has its own, and their hand-over is the purpose of this class.
 package final class OutgoingConnection {
   package enum Destination {
     /// `port` is nil where an endpoint names none.
@@ -72,9 +74,11 @@ package final class OutgoingConnection {
   private var race: ConnectionRace?
   private var socket: Socket?
   /// Nil also while an I/O thread encrypts.
-  private var session: TLSSession?
+  package private(set) var session: TLSSession?
   private var link: ThreadLink?
   private var http: ClientConnection?
+  /// Nil unless a file can withdraw the trust in the server's certificate.
+  private var reviewTimer: Timer?
   private var isFlushPosted = false
   /// The server has sent bytes of HTTP.
   private var didReceive = false
@@ -267,6 +271,21 @@ package final class OutgoingConnection {
   private func becomeReady() {
     isReady = true
     news = .ready
+    guard let server = session?.verifiedPeer else { return }
+    reviewTimer = Timer(loop, every: Limits.Auth.reviewInterval) { [unownedSelf] in
+      unownedSelf.target?.review(server)
+    }
+  }
+
+  /// The owner sees an ordinary loss. After a CA rotation the next handshake succeeds, and otherwise it reports the reason.
+  private func review(_ server: VerifiedPeer) {
+    withExtendedLifetime(self) {
+      switch server.review(at: loop.now) {
+      case .keep: break
+      case .drain: drain()
+      case .close: end(.lost(errno: 0))
+      }
+    }
   }
 
   // MARK: Ending
@@ -286,6 +305,7 @@ package final class OutgoingConnection {
     guard !isClosed else { return }
     self.failure = failure
     isReady = false
+    reviewTimer?.cancel()
     race?.cancel()
     avoidAddressIfUnanswered(failure)
     connector?.cancel()

@@ -97,6 +97,9 @@ package final class PeerCall {
   /// The validity of the other member's certificate; nil without TLS.
   package var certificate: CertificateValidity? { connection?.certificate }
 
+  /// Nil without TLS.
+  var session: TLSSession? { connection?.session }
+
   /// Changes as long as bytes cross the network in either direction.
   package var movedBytes: UInt64 { connection?.movedBytes ?? 0 }
 

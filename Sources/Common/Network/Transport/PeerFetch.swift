@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdHTTP
+import EtcdTLS
 
 /// A call that collects its reply, up to a limit.
 package final class PeerFetch: PeerCallOwner {
@@ -7,6 +8,10 @@ package final class PeerFetch: PeerCallOwner {
     package var status: Int
     package var headers: HeaderList
     package var body: Bytes
+    fileprivate var session: TLSSession?
+
+    /// The server's certificates; nil without TLS.
+    package var certificates: ShownCertificates? { session?.shown }
   }
 
   private var call: PeerCall?
@@ -35,7 +40,7 @@ package final class PeerFetch: PeerCallOwner {
   }
 
   package func peerCallBegan(_ call: PeerCall, status: Int, headers: HeaderList) {
-    reply = Reply(status: status, headers: headers, body: [])
+    reply = Reply(status: status, headers: headers, body: [], session: call.session)
   }
 
   package func peerCallBody(_ call: PeerCall, _ bytes: ByteSpan) {

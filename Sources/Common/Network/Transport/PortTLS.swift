@@ -11,6 +11,8 @@ package struct PortTLS: Sendable {
   package var directory: String
   /// No file is created. Where a key pair would be generated, there is no context.
   package var isTrial: Bool
+  /// See `TLSSettings.otherPort`.
+  package var otherPort: TLSSettings.OtherPort?
 
   package init(_ files: TLSFiles, _ options: TLSOptions, directory: String, isTrial: Bool) {
     self.files = files
@@ -66,6 +68,7 @@ package struct PortTLS: Sendable {
     tls.trustedCAFile = files.trustedCAFile
     tls.clientCertAuth = files.requiresClientCertificate
     tls.crlFile = files.revocationFile
+    tls.otherPort = otherPort
     tls.allowedHostnames = files.allowedHostnames
     tls.allowedCNs = files.allowedCommonNames
     tls.cipherSuites = options.cipherSuites
