@@ -5,11 +5,21 @@ import EtcdTransport
 
 /// The TLS context of a member's client ports; nil if no URL uses TLS.
 package func makeTLS(_ settings: Settings, _ log: Log, isTrial: Bool = false) throws -> TLSContext? {
-  try PortTLS(
-    settings.clientTLS, settings.tls, directory: settings.dataDirectory + "/fixtures/client", isTrial: isTrial
-  )
-  .clientContext(
+  var port = PortTLS(
+    settings.clientTLS, settings.tls, directory: settings.dataDirectory + "/fixtures/client", isTrial: isTrial)
+  if !settings.peerTLS.revocationFile.isEmpty { port.otherPort = settings.otherPort(settings.peerTLS) }
+  return try port.clientContext(
     settings.listenClientURLs + settings.listenClientHTTPURLs, metrics: settings.listenMetricsURLs, log)
+}
+
+extension Settings {
+  /// Nil where it does not matter whether the client port and the peer port share a CA.
+  fileprivate func otherPort(_ files: TLSFiles) -> TLSSettings.OtherPort? {
+    if peerTLS.trustedCAFile.isEmpty || peerTLS.identifiesPeers { return nil }
+    // A witness serves no keys, so it may lack the clients' CA although its cluster shares one.
+    let caFile: String = files.trustedCAFile.isEmpty && isWitness ? peerTLS.trustedCAFile : files.trustedCAFile
+    return caFile.isEmpty ? nil : TLSSettings.OtherPort(trustedCAFile: caFile, crlFile: files.revocationFile)
+  }
 }
 
 /// The TLS contexts for connections between members: accepted ones and outgoing ones.
@@ -29,8 +39,9 @@ package func makePeerTLS(_ settings: Settings, _ log: Log, isTrial: Bool = false
   // With a discovery token, the URLs of the other members are not known yet.
   let mayMeetSecure = settings.discovery.usesToken && !settings.peerTLS.isEmpty
   guard !own.isEmpty || others.contains(where: \.scheme.isSecure) || mayMeetSecure else { return PeerTLS() }
-  let port = PortTLS(
+  var port = PortTLS(
     settings.peerTLS, settings.tls, directory: settings.dataDirectory + "/fixtures/peer", isTrial: isTrial)
+  port.otherPort = settings.otherPort(settings.clientTLS)
   guard var tls = try port.settings(for: own, forClientsToo: true) else { return PeerTLS() }
   tls.sharedName = settings.join.target?.dnsName ?? ""
   var result = PeerTLS()

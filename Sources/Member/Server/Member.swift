@@ -161,6 +161,8 @@ final class Member {
       ) { $1 })
     // `--host-whitelist` does not apply to gRPC.
     clientPages.isExempt = { LedgerRoute($0) != nil }
+    ports.peers.recognizePeers(by: MemberHosts(peers))
+    if let join { ports.peers.recognizePeers(by: join.peerHosts) }
     try ports.listen(
       services,
       clientPages: clientPages,

@@ -257,8 +257,8 @@ def lost_majority(score):
     for host in (a, b, c):
         host.await_text("cluster recover m2")
     score.equal("the survivor is live but not ready", [c.get("/livez")[0], c.get("/readyz")[0]], [200, 503])
-    code, text = a.ctl("cluster", "init", "--force", "--command-timeout=3s")
-    score.check("not even a forced init bootstraps beside it", code == 1 and not a.has_data(), text)
+    code, text = a.ctl("cluster", "init", "--force", "--command-timeout=3s", "--join-secret-file", SECRET)
+    score.check("not even a forced init bootstraps beside it", code == 1 and "waiting: " in text and not a.has_data(), text)
     c.kill()
     c.start("--force-new-cluster")
     await_voters([a, b, c])
@@ -270,7 +270,7 @@ def all_volumes(score):
     hosts = Fleet("--join-bootstrap", "manual", "--backup-dir", backups).add("m0", "m1", "m2")
     hosts[0].await_text("does not exist: mount or create it")
     pathlib.Path(backups).mkdir()
-    hosts[0].await_text("run `etcdctl cluster init`")
+    hosts[0].await_text("cluster init --join-secret-file=")
     command = hosts[2].run_printed_command()
     await_voters(hosts)
     proves(score, "initialize", command, lambda: command not in str(hosts[2].status()))
@@ -282,7 +282,7 @@ def all_volumes(score):
     for host in hosts:
         host.start()
     hosts[0].await_text("holds backups of an earlier cluster")
-    code, text = hosts[0].ctl("cluster", "init", "--force", "--command-timeout=3s")
+    code, text = hosts[0].ctl("cluster", "init", "--force", "--command-timeout=3s", "--join-secret-file", SECRET)
     score.check("backups prevent a bootstrap", code == 1 and not hosts[0].has_data(), text)
     command = re.search("`(etcdctl snapshot .*?)`", text)[1]
     hosts[0].must(*shlex.split(command)[1:])

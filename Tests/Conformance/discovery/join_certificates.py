@@ -49,7 +49,9 @@ def proxies(score):
     member, = fleet.add("m0")
     member.await_text("cluster init")
     score.equal("a waiting process checks the address", statuses(member, 2380, SHARED, "POST /join"), [0])
-    member.must("cluster", "init")
+    score.check("init needs credentials", "needs credentials" in member.ctl("cluster", "init")[1])
+    member.run_printed_command("cluster init")
+    member.await_ready()
     member.must("put", "key", "value")
     for kind in ("readonly", "grpc", "gateway"):
         proxy = Host(kind, ["etcd", *Load.PROXIES[kind], "--join", NAME, *PEER_FLAGS])

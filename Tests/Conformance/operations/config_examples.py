@@ -192,7 +192,7 @@ def join_variables(score: Score) -> None:
     Names("local=/example.com/", "host-record=etcd.example.com,10.77.0.1")
     env: dict[str, str] = variables(uncommented("etcd-join.env").replace("/etc/etcd/", "").replace("SIZE=3", "SIZE=1"))
     member: FrontProcess = start(score, "--initial-advertise-peer-urls=http://10.77.0.1:2380", "--advertise-client-urls=http://10.77.0.1:2379", env=env)
-    score.check("the cluster bootstraps", succeeds("cluster", "init") and succeeds("put", "a", "1"), member.tail())
+    score.check("the cluster bootstraps", succeeds("cluster", "init", "--join-secret-file=join.secret") and succeeds("put", "a", "1"), member.tail())
 
 
 def sample_file(score: Score) -> None:

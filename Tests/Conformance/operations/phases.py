@@ -172,7 +172,7 @@ def lobby(score):
     status_in("waiting", first.client, lambda status: "cluster init" in status["activity"])
     score.equal("the peer port reports the phase", json.loads(fetch(peer + "/diagnosis")[1])["phase"], "waiting")
     score.equal("waiting for an operator alerts", alerts(first), {"etcdNoMemberServing", "etcdMemberNotServing"})
-    run([OURCTL, "--endpoints", first.endpoint, "cluster", "init"], env=PATIENT_ETCDCTL)
+    run([OURCTL, "--endpoints", first.endpoint, "cluster", "init", "--join-secret-file", secret], env=PATIENT_ETCDCTL)
     first.wait_ready()
     standby = Unlisted(OURS, name="b", flags=flags, wait=False)
     page = until(lambda: "etcd_join_standby 1\n" in (page := get(standby.client, "/metrics")[1]) and page)

@@ -41,15 +41,19 @@ class Target(Server):
         self.kill()
 
 
-def joining(prefix, size, *flags):
-    secret = scratch("secret")
-    with open(secret, "w") as file:
+def secret_file():
+    path = scratch("secret")
+    with open(path, "w") as file:
         file.write("s" * 64)
+    return path
+
+
+def joining(prefix, size, *flags):
     peers = ["http://127.0.0.1:%d" % free_port() for _ in range(size)]
     return [Target(prefix, lambda own, peer=peer: [
         OURS, "--name", "m%d" % own.client, "--data-dir", own.data, "--listen-client-urls", own.url, "--advertise-client-urls", own.url,
         "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--join", ",".join(peers), "--cluster-size", str(size),
-        "--join-secret-file", secret, *flags]) for peer in peers]
+        "--join-secret-file", secret_file(), *flags]) for peer in peers]
 
 
 def ctl(server, *words):
@@ -72,8 +76,8 @@ def lobby(score):
         assert until(lambda target=target: "cluster init" in target.tail()), target.tail()
         target.faults.set(step, 1)
         # The command would wait for a cluster that never starts.
-        with subprocess.Popen([OURCTL, "--endpoints", target.endpoint, "cluster", "init"], stdout=subprocess.DEVNULL,
-                              stderr=subprocess.DEVNULL, env=PATIENT_ETCDCTL) as command:
+        with subprocess.Popen([OURCTL, "--endpoints", target.endpoint, "cluster", "init", "--join-secret-file", secret_file()],
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=PATIENT_ETCDCTL) as command:
             target.check_end(score, "lobby to member: " + step)
             command.kill()
 

@@ -11,7 +11,7 @@ COMMANDS = {
     "removeUnstarted": r"member remove \w+", "removeLearner": r"member remove \w+", "removeWitness": r"member remove \w+",
     "recoverSpace": "space recover", "defragment": "defrag", "disarm": "alarm disarm",
     "undelete": "undelete (?!--from=).+", "undeleteFromBackups": "undelete --from=.+", "restoreFromBackups": "snapshot restore --from=.+",
-    "initialize": "cluster init", "forceInitialization": "cluster init --force",
+    "initialize": "cluster init(?! --force).*", "forceInitialization": "cluster init --force.*",
     "recover": r"cluster recover \S+(?!.*--confirm).*", "restoreCluster": "cluster restore(?!.*--confirm).*",
     "restoreCopy": r"cluster restore --set-aside=(?!.*--confirm).*", "rejoin": r"cluster rejoin \S+ --confirm.*",
     "deleteCopy": r"cluster set-aside delete \S+ \S+ --confirm.*",

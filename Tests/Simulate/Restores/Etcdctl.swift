@@ -8,12 +8,15 @@ struct Etcdctl {
   let text: String
 
   /// - Parameter patience: the command is killed after this time, and then has no code.
-  init(_ words: [String], at host: MemberHost, patience: TimeSpan = .seconds(120)) {
+  init(_ words: [String], at host: MemberHost, hasSecret: Bool = true, patience: TimeSpan = .seconds(120)) {
     let machine = world.operatorProcess.machine
     machine.files[JoinPlan.secretPath] = JoinPlan.secret
     say("the operator runs at \(host.name): etcdctl \(words.joined(separator: " "))")
     let process = SimulatedProcess(
-      on: machine, variables: ["ETCDCTL_ENDPOINTS": host.address, "ETCD_JOIN_SECRET_FILE": JoinPlan.secretPath])
+      on: machine,
+      variables: [
+        "ETCDCTL_ENDPOINTS": host.address, "ETCD_JOIN_SECRET_FILE": hasSecret ? JoinPlan.secretPath : "",
+      ])
     var code: Int32?
     process.run(words, root: CommandTable.root) { code = $0 }
     poll(atMost: patience) { !process.isAlive }

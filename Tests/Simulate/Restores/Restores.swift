@@ -41,6 +41,8 @@ final class Restores {
   }
 
   private func form() {
+    let stranger = Etcdctl(["cluster", "init"], at: hosts[0], hasSecret: false, patience: .seconds(10))
+    expect(!stranger.contains("is running"), "a stranger has bootstrapped the cluster: \(stranger.text)")
     poll(atMost: .seconds(60), every: .seconds(1)) {
       Etcdctl(["cluster", "init"], at: hosts[0], patience: .seconds(10)).code == 0
     }

@@ -21,8 +21,6 @@ package struct WaitingPages {
   package var memberMetrics: (() -> Bytes)?
   /// The process waits only because its cluster has enough members.
   package var isStandby: () -> Bool = { false }
-  /// An operator has run `etcdctl cluster init`.
-  package var allowBootstrap: (_ isForced: Bool) -> Void = { _ in }
   /// Endpoints for the client ports that work without a cluster.
   package var recoveryPages: [String: Route] = [:]
 
@@ -97,14 +95,12 @@ package struct WaitingPages {
     table["/metrics"] = .get {
       $0.exchange.respond(200, ["content-type": "text/plain; version=0.0.4; charset=utf-8"], body: metrics)
     }
-    for (path, route) in recoveryPages { table[path] = route }
-    guard usesJoin else { return table }
-    table["/cluster"] = .get(cluster)
-    table["/cluster/init"] = .command { request in
-      guard request.exchange.isOnClientPort else { return PlainText.notFound(request.exchange) }
-      allowBootstrap(request.query["force"] == "true")
-      cluster(request)
+    if usesJoin {
+      table["/cluster"] = .get(cluster)
+      // Only the lobby can bootstrap, and it has a route of its own.
+      table["/cluster/init"] = .command(cluster)
     }
+    for (path, route) in recoveryPages { table[path] = route }
     return table
   }
 

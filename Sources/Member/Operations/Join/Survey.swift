@@ -149,6 +149,8 @@ package struct Survey {
 
   // MARK: Results
 
+  /// The own peer URLs, and all that are polled.
+  package var addresses: [String] { own.peerURLs + sites.keys }
   var isFull: Bool { sites.count >= Limits.Join.addresses }
   /// Every address has replied or failed at least once.
   var isComplete: Bool { hasLookedUp && sites.values.allSatisfy { $0.reply != nil } }

@@ -7,6 +7,10 @@ extension Limits.Diagnosis {
 }
 
 extension Limits.Peer {
+  /// Between two rounds of asking the other members for their member lists, which anyone with a server certificate can cause.
+  static var memberListInterval: TimeSpan { .milliseconds(500) }
+  /// For a member list. A member that hangs must delay neither the next round nor `--check-config` for long.
+  static var memberListTimeout: TimeSpan { .seconds(2) }
   /// Longest message on a stream. As etcd 3.4: rafthttp/msgappv2_codec.go (512 MB).
   static var frameBytes: UInt64 { 512 * 1024 * 1024 }
   /// Unsent output for one peer above which messages are dropped and the peer counts as unreachable. Raft sends again

@@ -9,6 +9,7 @@ import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
 import EtcdTelemetry
+import EtcdTransport
 import EtcdWire
 
 // What operators see and change: `/cluster` on the client port, and the findings of the doctor.
@@ -21,14 +22,18 @@ extension JoinAgent {
     [
       "/cluster": .get { [unowned self] request in requireRoot(request) { self.status(request) } },
       "/cluster/size": .command { [unowned self] request in requireRoot(request) { self.resize(request) } },
-      "/cluster/init": .command { [unowned self] request in
-        request.reply(
-          200,
-          JSONValue([
-            "cluster": .string(member.status.clusterID.hex), "waiting": lostQuorum.map { .string($0.line) },
-          ]))
-      },
+      BootstrapGate.path: bootstrapState,
     ]
+  }
+
+  /// A member has nothing left to allow, so `etcdctl cluster init` needs no credentials here.
+  var bootstrapState: Route {
+    .command { [unowned self] request in
+      let waiting: String? = lostQuorum?.line ?? (clients.isServing ? nil : "the member is starting")
+      request.reply(
+        200,
+        JSONValue(["cluster": .string(member.status.clusterID.hex), "waiting": waiting.map { .string($0) }]))
+    }
   }
 
   /// For the doctor, which merges those of all members.

@@ -27,7 +27,7 @@ package final class JoinAgent {
   private let peers: PeerNetwork
   private let pilot: AutopilotDriver
   private let recorder: EventRecorder?
-  private let clients: HTTPServer
+  let clients: HTTPServer
   private let memberStatus: () -> MemberStatus
   private let log: Log
   private var timers: [Timer] = []
@@ -79,15 +79,18 @@ package final class JoinAgent {
     keeper.save(isLast: true)
   }
 
+  package var peerHosts: any PeerHosts { surveyor }
+
   package var peerPages: [String: Route] {
     [
+      BootstrapGate.path: bootstrapState,
       Surveyor.path: surveyor.route { [unowned self] asker in
         var own = presence
         own.removed = member.stateMachine.membership.isRemoved(asker) ? asker : nil
         own.lineage = replica.history.record.lineage.text
         own.plan = own.leads ? view.map(leaderPlan) ?? [] : []
         return own
-      }
+      },
     ]
   }
 

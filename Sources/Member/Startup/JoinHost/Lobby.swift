@@ -113,12 +113,18 @@ final class Lobby {
   private func listen(peerTLS: TLSContext?) throws {
     var pages = WaitingPages(settings) { [phases] in phases.status() }
     pages.isStandby = { [unowned self] in isStandby }
-    pages.allowBootstrap = { [unowned self] in allow($0 ? .forced : .given) }
+    let bootstrap = try BootstrapGate(settings) { [unowned self] consent in
+      allow(consent)
+      return waiting.reason
+    }
     pages.recoveryPages = dispatcher?.pages(isPeerPort: false) ?? [:]
+    pages.recoveryPages[BootstrapGate.path] = bootstrap.route(isPeerPort: false)
     var table = pages.peerTable
     for (path, route) in dispatcher?.pages(isPeerPort: true) ?? [:] { table[path] = route }
+    table[BootstrapGate.path] = bootstrap.route(isPeerPort: true)
     table[Surveyor.path] = surveyor.route { [unowned self] _ in presence }
     try ports.listenForPeers(table, tls: peerTLS)
+    ports.peers.recognizePeers(by: surveyor)
     ports.peers.start()
     guard JoinStage.current != .proxy else { return }
     try ports.listenForClients(tls: makeTLS(settings, log))

@@ -20,6 +20,7 @@ final class Surveyor {
   var survey: Survey
   /// The part of this process's presence that never changes.
   let base: Presence
+  private let name: String?
   private let credentials: JoinCredentials
   private let dialer: PeerCall.Dialer
   private let lookups: Mailbox<SRVEndpoints> = Mailbox()
@@ -29,6 +30,7 @@ final class Surveyor {
   init(_ settings: Settings, _ target: JoinTarget, _ dialer: PeerCall.Dialer, hasData: Bool, log: Log) throws {
     credentials = try JoinCredentials(settings, log: log)
     base = Presence(settings)
+    name = target.dnsName
     let isURLList = if case .urls = target { true } else { false }
     survey = Survey(base, isURLList: isURLList, now: dialer.loop.clock)
     self.dialer = dialer
@@ -121,4 +123,15 @@ final class Surveyor {
           ], body: reply)
       })
   }
+}
+
+/// Processes that bootstrap, join or have moved are in no member list yet. The survey has their addresses from the name, or from a peer.
+extension Surveyor: PeerHosts {
+  func recognizes(_ certificate: PeerCertificate) -> Bool {
+    if let name, certificate.isGood(for: name) { return true }
+    return survey.addresses.contains { (try? EndpointURL(parsing: $0)).map(certificate.covers) == true }
+  }
+
+  /// A request that is signed with the secret adds its sender's addresses to the survey. Without a secret, anyone can sign.
+  func admitsStranger(_ exchange: Exchange) -> Bool { !credentials.requiresTLS && exchange.path == Self.path }
 }

@@ -9,6 +9,8 @@ extension Limits.Diagnosis {
 }
 
 extension Limits.Etcdctl {
+  /// Signatures of `cluster init` that may be refused in a row. Another `cluster init` can use up the challenge first.
+  static var bootstrapAttempts: Int { 3 }
   /// Covers an election, or the reconnection of a member that has just restarted.
   static var resizeRetryTime: TimeSpan { .seconds(10) }
   /// Time for a member's reply to `doctor`. One that needs longer counts as unreachable.

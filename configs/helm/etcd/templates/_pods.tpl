@@ -158,6 +158,12 @@ readinessProbe:
 - {name: ETCDCTL_KEY, value: /etc/etcd/root/tls.key}
 {{- end }}
 
+{{/* Members sign with this secret, and so do `etcdctl cluster init` and the recovery commands. */}}
+{{- define "etcd.joinVolume" -}}
+- name: join
+  secret: {secretName: {{ .Values.joinSecret.existingSecret | default (print (include "etcd.fullname" .) "-join") | quote }}}
+{{- end }}
+
 {{/* Arguments: the names of certificates. */}}
 {{- define "etcd.tlsVolumes" -}}
 {{- range rest . }}

@@ -10,13 +10,15 @@ an earlier installation may have another one.
 {{- include "etcd.pod" (list $ "bootstrap" .Values.jobs) }}
   restartPolicy: Never
   initContainers:
-    {{- include "etcd.etcdctl" (list $ "init" dict "cluster" "init" (print "--command-timeout=" .Values.jobs.timeoutSeconds "s")
-      (print "--endpoints=" $endpoint)) | nindent 4 }}
+    {{- include "etcd.etcdctl" (list $ "init" (dict "ETCD_JOIN_SECRET_FILE" "/etc/etcd/join/secret") "cluster" "init"
+      (print "--command-timeout=" .Values.jobs.timeoutSeconds "s") (print "--endpoints=" $endpoint)) | nindent 4 }}
+        - {name: join, mountPath: /etc/etcd/join, readOnly: true}
     {{- if .Values.auth.rbac.create }}
     {{- include "etcd.usersContainer" (list $ $endpoint) | nindent 4 }}
     {{- end }}
   containers: {{- include "etcd.resizeContainer" (list $ $endpoint dict) | nindent 4 }}
   volumes:
+    {{- include "etcd.joinVolume" . | nindent 4 }}
     {{- include "etcd.tlsVolumes" (list $ "root") | trim | nindent 4 }}
     {{- if .Values.auth.rbac.create }}
     {{- include "etcd.usersVolume" . | nindent 4 }}

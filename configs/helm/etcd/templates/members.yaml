@@ -129,8 +129,7 @@ spec:
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
-        - name: join
-          secret: {secretName: {{ .Values.joinSecret.existingSecret | default (print $name "-join") | quote }}}
+        {{- include "etcd.joinVolume" . | nindent 8 }}
         {{- include "etcd.tlsVolumes" (list $ "server" "peer" "root") | trim | nindent 8 }}
         {{- if $hasBackupVolume }}
         - name: backups

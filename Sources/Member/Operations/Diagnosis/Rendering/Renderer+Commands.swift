@@ -63,9 +63,9 @@ extension Renderer {
     case .forceInitialization where etcdctl.helmRelease != nil:
       return Step(
         helmBootstrap + ", and force the bootstrap only while the chart's bootstrap job is waiting",
-        run: etcdctl("cluster", "init", "--force"))
-    case .initialize: return Step("if this is a new cluster, bootstrap it", run: etcdctl("cluster", "init"))
-    case .forceInitialization: return Step("force the bootstrap", run: etcdctl("cluster", "init", "--force"))
+        run: etcdctl.recovery(["init", "--force"]))
+    case .initialize: return Step("if this is a new cluster, bootstrap it", run: etcdctl.recovery(["init"]))
+    case .forceInitialization: return Step("force the bootstrap", run: etcdctl.recovery(["init", "--force"]))
     case .recover(let member):
       return Step(
         "review and confirm the plan to continue with the data of \(member), which may lack the latest writes",

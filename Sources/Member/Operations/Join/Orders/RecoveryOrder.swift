@@ -8,6 +8,10 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
   package static let path: String = "/cluster/recovery"
   /// Signs the challenge and the body with the join secret.
   package static let signatureField: String = "x-recovery-signature"
+  /// For `etcdctl cluster init`. A GET returns a challenge here too. A PUT has no body, so its signature covers `bootstrapTarget`.
+  package static let bootstrapPath: String = "/cluster/init"
+
+  package static func bootstrapTarget(isForced: Bool) -> String { "\(bootstrapPath)?force=\(isForced)" }
 
   package enum Action: String, Sendable, JSONConvertible {
     case inspect, listCopies, deleteCopy, recover, rejoin, upload

@@ -54,6 +54,15 @@ package struct RemoteClusterClient {
     return nil
   }
 
+  /// What a member shows at its peer port; nil unless it replies over TLS, as a member of that cluster.
+  func certificates(of member: MemberRecord, in cluster: ClusterID, timeout: TimeSpan) -> ShownCertificates? {
+    for url in member.peerEndpoints where url.scheme.isSecure {
+      guard case .success(let reply) = fetch(PeerPage("/members", timeout: timeout), at: url) else { continue }
+      if reply.headers["x-etcd-cluster-id"] == cluster.hex { return reply.certificates }
+    }
+    return nil
+  }
+
   /// The cluster version that each member reports. Members that know none yet, or do not reply, are left out.
   package func clusterVersions(of members: [MemberRecord], timeout: TimeSpan) -> [SemanticVersion] {
     members.compactMap { member in

@@ -18,9 +18,10 @@ extension Command {
         use: "init", short: "Lets empty members bootstrap a new cluster",
         long: """
           Lets members with --join-bootstrap manual bootstrap a cluster, and waits until it serves clients.
+          It needs the join secret, or a peer certificate at a peer URL.
           If the cluster exists already, the command changes nothing and succeeds.
           """,
-        flags: [
+        flags: accessFlags + [
           .bool("force", "Bootstrap even if an address does not reply, or a member has seen an earlier cluster")
         ],
         run: initialize),
@@ -138,8 +139,7 @@ private func initialize(_ invocation: Invocation) throws(Failure) {
   var (hasWaited, reason) = (false, "")
   repeat {
     for endpoint in endpoints {
-      let reply = try request(
-        "PUT", "/cluster/init?force=\(invocation.flags.bool("force"))", at: endpoint, invocation)
+      let reply = try allowBootstrap(at: endpoint, invocation)
       reason = "\(endpoint): \(explanation(reply))"
       if case .noAnswer = reply { continue }
       guard case .answered(let json) = reply else { throw Failure(.error, reason) }
@@ -154,6 +154,27 @@ private func initialize(_ invocation: Invocation) throws(Failure) {
     invocation.loop.pause(Limits.Join.busyInterval)
   } while invocation.loop.clock < deadline
   throw Failure(.error, reason)
+}
+
+private func allowBootstrap(at endpoint: String, _ invocation: Invocation) throws(Failure) -> CallOutcome<
+  JSONValue
+> {
+  let client = try RecoveryClient(endpoint, invocation)
+  var attempts: Int = 0
+  while true {
+    let reply = try client.allowBootstrap(
+      isForced: invocation.flags.bool("force"), timeout: invocation.flags.duration("command-timeout"))
+    attempts += 1
+    switch reply {
+    case .refused(status: 401, _):
+      throw Failure(
+        .error,
+        "\(endpoint): cluster init needs credentials. Give --join-secret-file, or a peer certificate at a peer URL"
+      )
+    case .refused(status: 403, _) where attempts < Limits.Etcdctl.bootstrapAttempts: continue
+    default: return reply
+    }
+  }
 }
 
 /// The first endpoint that is a member. It authenticates only when asked to, because a waiting process serves no gRPC.

@@ -60,6 +60,21 @@ struct RecoveryClient {
     throw Failure(.error, explain(outcome))
   }
 
+  /// One request of `cluster init`. Only a process that can still bootstrap has a challenge.
+  func allowBootstrap(isForced: Bool, timeout: TimeSpan) throws(Failure) -> CallOutcome<JSONValue> {
+    let target: String = RecoveryOrder.bootstrapTarget(isForced: isForced)
+    var headers = HeaderList()
+    if let credentials {
+      let greeting = try fetch("GET", RecoveryOrder.bootstrapPath, [:], nil, timeout: timeout)
+      if case .noAnswer = greeting { return greeting }
+      if case .answered(let json) = greeting, let challenge = RecoveryReply(json: json)?.challenge {
+        headers.add(
+          RecoveryOrder.signatureField, credentials.signature(of: target.bytes, replyingTo: challenge.bytes))
+      }
+    }
+    return try fetch("PUT", target, headers, nil, timeout: timeout)
+  }
+
   func explain(_ outcome: CallOutcome<RecoveryReply>) -> String {
     switch outcome {
     case .answered(let reply): reply.refusal ?? "\(endpoint): the reply is incomplete"
@@ -74,18 +89,22 @@ struct RecoveryClient {
   private func fetch(_ method: String, _ headers: HeaderList, _ body: Bytes?, timeout: TimeSpan) throws(Failure)
     -> CallOutcome<RecoveryReply>
   {
+    try fetch(method, RecoveryOrder.path, headers, body, timeout: timeout).read { RecoveryReply(json: $0) }
+  }
+
+  private func fetch(_ method: String, _ path: String, _ headers: HeaderList, _ body: Bytes?, timeout: TimeSpan)
+    throws(Failure) -> CallOutcome<JSONValue>
+  {
     var outcome: CallOutcome<Bytes>?
     let fetch = try Failure.describing {
       try PageFetch(
-        loop, settings, endpoint, RecoveryOrder.path, method: method, headers: headers, body: body,
+        loop, settings, endpoint, path, method: method, headers: headers, body: body,
         timeout: timeout
       ) { outcome = $0 }
     }
     defer { withExtendedLifetime(fetch) {} }
     while true {
-      if let outcome {
-        return outcome.read { (try? JSONValue(parsing: $0)).flatMap { RecoveryReply(json: $0) } }
-      }
+      if let outcome { return outcome.read { try? JSONValue(parsing: $0) } }
       loop.turn(waits: true)
     }
   }

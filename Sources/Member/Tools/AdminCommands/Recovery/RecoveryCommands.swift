@@ -48,7 +48,7 @@ extension Command {
       ]),
   ]
 
-  private static let accessFlags: [CommandFlag] = [
+  static let accessFlags: [CommandFlag] = [
     .text("join-secret-file", "Authenticate with the members' join secret (default: $ETCD_JOIN_SECRET_FILE)"),
     .text(
       "join-name", "Also accept a server certificate for this DNS name, as members do for the name in --join"),
