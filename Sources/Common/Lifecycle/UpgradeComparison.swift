@@ -64,6 +64,9 @@ package enum UpgradeComparison {
         isAddress ? value.replacing("https://", with: "").replacing("http://", with: "") : value
       settings[key] = String(text.dropFirst())
     }
+    // Isolation and tenants hide the members, whether or not the output says so.
+    let hasTenants: Bool = settings["tenants-file", default: "\"\""] != "\"\""
+    if hasTenants || settings["namespace-isolation"] == "true" { settings["advertise-self"] = "true" }
     return settings
   }
 

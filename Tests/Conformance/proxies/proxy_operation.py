@@ -272,6 +272,12 @@ def changed_defaults(score):
         score.check("the old program keeps running", os.path.samefile("/proc/%d/exe" % front.pid, EARLIER))
         said = front.send(signal.SIGUSR2, former)
         score.check("it succeeds with the former values in the file", "upgrade complete" in said, said)
+    for setting in ("namespace-isolation", "advertise-self"):
+        front = start("grpc", member, {"namespace": "n/", "advertise-client-url": "", setting: True})
+        for program in (EARLIER, OURS):
+            front.install(program)
+            said = front.send(signal.SIGUSR2)
+            score.check("a gRPC proxy that already hides the members is upgraded", "upgrade complete" in said, said)
 
 
 def release_030(score):
