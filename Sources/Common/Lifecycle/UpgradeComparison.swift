@@ -13,6 +13,9 @@ package enum UpgradeComparison {
   /// The path of the running program's file, or empty if it is of the same release. The Debian package sets it too.
   static let variable: String = "UPGRADE_FROM_PROGRAM"
 
+  /// The package has started this check on behalf of a running process, whose ports it cannot share.
+  package static var isForPackage: Bool { ProcessEnvironment[variable]?.isEmpty == false }
+
   /// Why this program must not replace the running one. Nil also if this is not the check of a proxy's upgrade.
   package static func refusal() -> String? {
     let parent: String? = ProcessEnvironment[ListeningSockets.parentVariable].map { "/proc/\($0)/exe" }

@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdDisk
 import EtcdEvent
 import EtcdLaunch
+import EtcdLifecycle
 import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
@@ -66,6 +67,7 @@ struct Obstacles {
   }
 
   private mutating func check(ports urls: [EndpointURL], isProxy: Bool, reusesPort: Bool = false) {
+    guard !UpgradeComparison.isForPackage else { return }
     let problems = urls.compactMap { url in
       StartChecks.obstacle(toListeningAt: url, reusesPort: reusesPort) { port in
         guard isProxy, !holdsPorts, PortMarks.isSet(on: port, by: command) else { return false }

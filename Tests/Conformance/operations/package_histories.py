@@ -178,6 +178,7 @@ def copied_unit():
     life(machine, "systemctl show -p User etcd")
 
 
+CHECK = "/usr/share/etcd-swift/check-service etcd"
 # Only the process shows these settings: the drop-in is deleted after the start, and the file has a relative path.
 REFUSED_MEMBER = """mkdir -p /run/systemd/system/etcd.service.d; cd $_
 printf '[Service]\\nWorkingDirectory=/srv\\nEnvironment="ETCD_CONFIG_FILE=my settings"\\n' > test.conf
@@ -213,6 +214,12 @@ def changed_defaults():
     machine.must("sed -i /client-transport/d '/srv/my settings'; systemctl restart etcd-proxy; dpkg-reconfigure etcd-swift")
     score.equal("after the remedies, all run the new program", outdated(), [])
     serves(machine, "the upgrade")
+    machine.must("printf '#!/bin/sh\\netcd --data-dir /var/lib/etcd/new --join m1 --cluster-size 3 --join-secret-file /opt/secret\\n' > /opt/run; "
+                 "chmod +x /opt/run; printf %032d 0 > /opt/secret")
+    restart_with(machine, "[Service]\nType=simple\nExecStart=\nExecStart=/opt/run\n")
+    assert until(lambda: "members have started" in machine.must("journalctl --no-pager -u etcd"))
+    score.equal("the ports of a process that waits to join are no obstacle", machine.run(CHECK), (0, "", ""))
+    score.check("a process behind a wrapper is checked", "/opt/secret" in machine.run("chmod 600 /opt/secret; " + CHECK)[2])
 
 
 def surroundings():

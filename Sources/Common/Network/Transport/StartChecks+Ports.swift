@@ -14,9 +14,7 @@ extension StartChecks {
       let address = try Ports.address(of: url)
       guard case .unix(let path) = address.kind else {
         let error = Listener.obstacle(to: address, reusesPort: reusesPort)
-        // The running proxy may have a capability for a low port that its check lacks.
-        return [EADDRINUSE, EACCES].contains(error?.errno) && isReplaced(address.port)
-          ? nil : error?.description
+        return error?.errno == EADDRINUSE && isReplaced(address.port) ? nil : error?.description
       }
       let directory = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
       // A start does not create this directory.
