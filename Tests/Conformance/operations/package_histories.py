@@ -182,7 +182,8 @@ CHECK = "/usr/share/etcd-swift/check-service etcd"
 # Only the process shows these settings: the drop-in is deleted after the start, and the file has a relative path.
 REFUSED_MEMBER = """mkdir -p /run/systemd/system/etcd.service.d; cd $_
 printf '[Service]\\nWorkingDirectory=/srv\\nEnvironment="ETCD_CONFIG_FILE=my settings"\\n' > test.conf
-printf '%s\\n' 'data-dir: /var/lib/etcd/default' 'initial-cluster-token: confidential' 'client-transport-security: {client-cert-auth: true}' > '/srv/my settings'
+printf '%s\\n' 'data-dir: /var/lib/etcd/default' 'initial-cluster-token: confidential' \
+  'client-transport-security: {client-cert-auth: true}' > '/srv/my settings'
 systemctl daemon-reload; systemctl restart etcd; rm test.conf"""
 # Its check needs the process's mounts and supplementary group, and lacks the capability for its port.
 CONFINED_PROXY = """[Service]
