@@ -81,6 +81,7 @@ package final class WatchService: Service {
     func refuse(_ reason: String) {
       call.send(WatchResponse(header: header, watchID: -1, created: true, canceled: true, cancelReason: reason))
     }
+    if let refusal = request.filterRefusal { return refuse(refusal.description) }
     do throws(RPCStatus) {
       let user: Credential? = try rights?.enforced?.requireRights(toWatch: request, call)
       review?.admitted(user, on: call)

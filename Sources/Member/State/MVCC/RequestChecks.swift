@@ -6,7 +6,8 @@ import EtcdWire
 package enum RequestChecks {
   package static func check(_ request: RangeRequest) throws(RPCStatus) {
     if request.key.isEmpty { throw .keyNotProvided }
-    // As etcd 3.7: checkRangeRequest. It refuses an unknown sort order too, which 3.4 and 3.5 serve unsorted.
+    // As etcd 3.7: checkRangeRequest.
+    if case .unrecognized = request.sortOrder { throw .invalidSortOption }
     if case .unrecognized = request.sortTarget { throw .invalidSortOption }
   }
 
@@ -36,9 +37,16 @@ package enum RequestChecks {
     let operations = max(request.compare.count, request.success.count, request.failure.count)
     total += request.compare.count + request.success.count + request.failure.count
     if operations > limit || total > Limits.Txn.operations && total / 3 > limit { throw .tooManyOperations }
-    for compare in request.compare where compare.key.isEmpty { throw .keyNotProvided }
+    for compare in request.compare { try check(compare) }
     for operation in request.success { try check(operation, limit: limit - operations, &total) }
     for operation in request.failure { try check(operation, limit: limit - operations, &total) }
+  }
+
+  /// Go etcd takes a comparison with an unknown result as true, which would turn a guarded write into an unconditional one.
+  private static func check(_ compare: Compare) throws(RPCStatus) {
+    if compare.key.isEmpty { throw .keyNotProvided }
+    if case .unrecognized(let number) = compare.result { throw .unknown("compare result", number) }
+    if case .unrecognized(let number) = compare.target { throw .unknown("compare target", number) }
   }
 
   private static func check(_ operation: RequestOp, limit: Int, _ total: inout Int) throws(RPCStatus) {

@@ -35,7 +35,8 @@ case("KV-07 sorted by each target", SORTED,
      [get("s", "t", sort_target=t, sort_order=2, keys_only=True) for t in range(5)],
      [get("s", "t", sort_target=t, sort_order=1, min_mod_revision=rev(4), limit=1) for t in range(5)],
      get("s", "t", sort_target=2, sort_order=2, revision=rev(4)), get("s1", sort_target=4, sort_order=2), get("s", "t", sort_order=2, count_only=True))
-case("KV-07 an order without a name is none", SORTED, get("s", "t", sort_order=9), get("s", "t", sort_order=9, sort_target=4), get("s", "t", sort_order=-1))
+case("KV-07 an order without a name", SORTED, get("s", "t", sort_order=9), get("s", "t", sort_order=9, sort_target=4), get("s", "t", sort_order=-1),
+     differs="A range with an unknown sort order", ours=dict.fromkeys((1, 2, 3), ("error", 3, "etcdserver: invalid sort option")))
 case("KV-08 a target without a name", put("s2"), put("s1"), unasked(get("s", "t", sort_target=9)), get("s1", keys_only=True),
      differs="A range with an unknown sort target", ours={2: ("error", 3, "etcdserver: invalid sort option")})
 case("KV-09 serializable reads", ABC, [get("a", "z", serializable=True, limit=n) for n in (0, 2)], get("", serializable=True), get("zz", serializable=True))

@@ -32,8 +32,9 @@ case("MAINT-01 no alarms", alarm(), call("Maintenance/Alarm"), alarm(0, NOSPACE)
 case("MAINT-01 the header of a reply about alarms", alarm(), lambda side: side.last.header.member_id == side.member)
 case("MAINT-01, 02 raising and lowering", alarm(RAISE, NOSPACE), alarm(), alarm(0, NOSPACE), alarm(0, CORRUPT), call("Maintenance/Alarm", alarm=NOSPACE), alarm(RAISE, NOSPACE), alarm(LOWER, NOSPACE), alarm(LOWER, NOSPACE), alarm(), CLEAR)
 case("MAINT-02 alarms of others, both kinds, none", alarm(RAISE, NOSPACE, 5), alarm(RAISE, CORRUPT, 5), alarm(RAISE, NOSPACE), lambda side: sorted(str(alarm()(side)["alarms"])), alarm(0, NOSPACE, 5), alarm(LOWER, NOSPACE, 5), alarm(LOWER, CORRUPT, 6), CLEAR, alarm())
-case("MAINT-02 alarms without a kind, kinds without a name, actions without a name", alarm(RAISE, 0), alarm(), alarm(LOWER, 0), alarm(), alarm(LOWER, 9), alarm(), CLEAR)
-case("MAINT-02 actions without a name", unasked(alarm(7, NOSPACE)), alarm(), differs="An alarm request with an unknown action", ours={0: {}})
+case("MAINT-02 alarms without a kind, kinds without a name, actions without a name", alarm(RAISE, 0), alarm(), alarm(LOWER, 0), alarm(), alarm(LOWER, 9), alarm(), CLEAR,
+     differs="Other unknown enum numbers", ours={4: ("error", 3, "etcdserver: unknown alarm type 9")})
+case("MAINT-02 actions without a name", unasked(alarm(7, NOSPACE)), alarm(), differs="An alarm request with an unknown action", ours={0: ("error", 3, "etcdserver: unknown alarm action 7")})
 case("MAINT-03, ERR-09 without space", put("k", "1"), grant(5), put("l", "1", lease=5), alarm(RAISE, NOSPACE), put("k", "2"), put("k", "2", lease=404), put(""), txn(then=[op.put("k", "2")]), txn(then=[op.get("k")]), txn(then=[op.delete("k9")]), txn([compare("k", VERSION, EQUAL, 9)], [op.put("k", "2")], [op.get("k")]),
      txn(then=[op.txn(then=[op.get("k")])]), txn(), grant(6), grant(5), call("Lease/LeaseRevoke", ID=404), call("Lease/LeaseRevoke", ID=5), get("k", "m"), delete("l"), delete("k"), compact(rev(1)), status, lambda side: list(map(clean_line, side.last.errors)) == [],
      CLEAR, put("k", "3"), status)

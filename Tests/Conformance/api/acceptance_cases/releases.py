@@ -25,9 +25,9 @@ LIKE_34 = {
     HASHES: {"KV-22 physical compaction": {6}, "KV-23 a compaction keeps the newest below it": {4}, "MAINT-10 hashes at revisions": {13}},
     "Status": {"MAINT-02, 14 what is everyone's": {1}},
 }
-# What later releases answer differently.
-BEFORE_36 = {
-    "A range with an unknown sort order": {"KV-07 an order without a name is none": {1, 2, 3}},
+# What ours answers as later releases do.
+LIKE_36 = {
+    "A range with an unknown sort order": {"KV-07 an order without a name": {1, 2, 3}},
 }
 # Their lines are compared in the form that 3.4 has by default, and that 3.5 lacks.
 ONLY_WITH_34 = {"flags", "process", "checked"}
@@ -35,7 +35,7 @@ ONLY_WITH_34 = {"flags", "process", "checked"}
 
 def agrees(case, step, release):
     """Whether ours answers this step as a release does; None where all releases answer the same."""
-    for holds, differences in ((release != "3.4", LIKE_35), (release == "3.4", LIKE_34), (release in ("3.4", "3.5"), BEFORE_36)):
+    for holds, differences in ((release != "3.4", LIKE_35), (release == "3.4", LIKE_34), (release not in ("3.4", "3.5"), LIKE_36)):
         if any(step in cases.get(case, ()) for cases in differences.values()):
             return holds
     return None

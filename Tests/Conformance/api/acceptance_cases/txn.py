@@ -28,7 +28,8 @@ case("TXN-01 comparisons that say less", KEYS, txn([{"key": "x1"}], YES, NO), tx
      txn([{"key": "none"}], YES, NO), txn([{"key": "x1", "target": VALUE}], YES, NO), txn([{"key": "x1", "target": MOD}], YES, NO), txn([{"key": "x1", "target": LEASE}], YES, NO),
      txn([{"key": "x1", "target": VALUE, "version": 1}], YES, NO), txn([{"key": "x1", "target": MOD, "value": "m"}], YES, NO), txn([{"key": "x1", "target": VERSION, "lease": 70}], YES, NO))
 case("TXN-01 targets and results without a name", KEYS, [txn([{"key": "x1", "target": 9, "version": 1}], YES, NO), txn([{"key": "x1", "target": VERSION, "result": 9, "version": 1}], YES, NO),
-     txn([{"key": "none", "target": 9}], YES, NO), txn([{"key": "x1", "target": -1, "result": -1}], YES, NO)])
+     txn([{"key": "none", "target": 9}], YES, NO), txn([{"key": "x1", "target": -1, "result": -1}], YES, NO)], differs="Other unknown enum numbers",
+     ours={step: ("error", 3, "etcdserver: unknown compare " + what) for step, what in enumerate(("target 9", "result 9", "target 9", "result -1"), 1)})
 case("TXN-02 several comparisons all hold or not", KEYS, txn([compare("x1", VERSION, EQUAL, 1), compare("x2", VERSION, EQUAL, 2)], YES, NO),
      txn([compare("x1", VERSION, EQUAL, 1), compare("x2", VERSION, EQUAL, 1)], YES, NO), txn([], YES, NO), everything())
 case("TXN-05 operations in order, each seeing those before", fill("n", 3),

@@ -41,7 +41,9 @@ case("WATCH-05 refused watchers take no id", create("b", "a"), create("a"), crea
 case("WATCH-06 cancelling", create("a"), create("a"), cancel(0), take(), put("a", "1"), take(), quiet(), cancel(0), quiet(), cancel(55), quiet(), cancel(-1), quiet(), cancel(1), take(), put("a", "2"), quiet(), create("a"), put("a", "3"), take())
 case("FIX-03, WATCH-06 the watcher with id 0 lives on", create("a"), create("b", "a"), create("a", watch_id=3), create("a", watch_id=3), put("a", "1"), take_sorted(2), quiet(), cancel(-1), put("a", "2"), take_sorted(2))
 case("WATCH-08, FIX-10 progress on request, in its place among the events", progress(), ONLY_FROM_34, create("pr"), progress(), take(), put("pr", "1"), take(), put("other"), progress(), take(), progress(), progress(), take(2), cancel(0), take(), progress(), ONLY_FROM_34)
-case("WATCH-09 filters", create("g", filters=[0]), create("g", filters=[1]), create("g", filters=[0, 1]), create("g", filters=[0, 0]), create("g", filters=[7]), put("g", "1"), take_sorted(2), quiet(), delete("g"), take_sorted(3), quiet())
+case("WATCH-09 filters", create("g", filters=[0]), create("g", filters=[1]), create("g", filters=[0, 1]), create("g", filters=[0, 0]), put("g", "1"), take_sorted(1), quiet(), delete("g"), take_sorted(2), quiet())
+case("WATCH-09 a filter without a name", lambda side: create("g", filters=[7])(side).get("cancel_reason"), differs="Other unknown enum numbers",
+     ours={0: "rpc error: code = InvalidArgument desc = etcdserver: unknown watch filter 7"})
 case("WATCH-10 previous pairs", create("g", "h", prev_kv=True), put("g1", "1"), take(), put("g1", "2"), take(), delete("g1"), take(), put("g1", "3"), take(), txn(then=[op.put("g1", "4"), op.put("g2", "5"), op.delete("g0")]), take(), delete("g", "h"), take())
 case("WATCH-10 previous pairs that a compaction took", silently(put("g", "1"), put("g", "2"), put("g", "3"), put("g", "4")), compact(rev(3), physical=True), create("g", start_revision=rev(3), prev_kv=True), take(), create("g", start_revision=rev(4), prev_kv=True), take(),
      differs="Watch with `prev_kv` when the previous value is compacted",

@@ -278,7 +278,7 @@ export async function rights() {
   if (roles.includes('root')) return null
   const lists = await Promise.all(roles.map(role => call('auth/role/get', { role })))
   return lists.flatMap(list => list.perm ?? []).map(({ key, range_end, permType }) => ({
-    key: fromBase64(key), end: fromBase64(range_end), reads: permType !== 'WRITE', writes: permType === 'WRITE' || permType === 'READWRITE',
+    key: fromBase64(key), end: fromBase64(range_end), reads: ['READ', 'READWRITE'].includes(permType ?? 'READ'), writes: permType === 'WRITE' || permType === 'READWRITE',
   }))
 }
 

@@ -109,6 +109,8 @@ final class MaintenanceService: Service {
 
   private func alarm(_ request: AlarmRequest, _ call: ServerCall) throws(RPCStatus) {
     if request.action == .get { try authorizer.requireUser(call) } else { try authorizer.requireAdmin(call) }
+    if case .unrecognized(let number) = request.action { throw .unknown("alarm action", number) }
+    if case .unrecognized(let number) = request.alarm { throw .unknown("alarm type", number) }
     try requests.propose(.alarm(request), for: call)
   }
 

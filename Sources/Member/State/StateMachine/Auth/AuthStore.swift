@@ -198,8 +198,8 @@ package final class AuthStore {
       guard let interval = KeyIntervals.Interval(key: permission.key, rangeEnd: permission.rangeEnd) else {
         continue
       }
-      if permission.permType != .write { read.append(interval) }
-      if permission.permType != .read { write.append(interval) }
+      if permission.allowsReading { read.append(interval) }
+      if permission.allowsWriting { write.append(interval) }
     }
     return Permissions(read: KeyIntervals(read), write: KeyIntervals(write))
   }

@@ -19,6 +19,7 @@ extension AuthRole {
     var grants: Set<UInt64> = []
     for permission in keyPermission {
       let range: Int64 = checksum(permission.key) << 32 | checksum(permission.rangeEnd)
+      // An unknown type counts as both, which keeps the hash equal in all releases. It grants neither.
       if permission.permType != .write { grants.insert(mixed(range, 0)) }
       if permission.permType != .read { grants.insert(mixed(range, 1)) }
     }

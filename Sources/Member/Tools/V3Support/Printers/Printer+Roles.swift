@@ -16,9 +16,9 @@ extension Printer {
     try show(reply, fields: headerFields(reply.header) + fields.joined()) {
       Output.line("Role \(role)")
       Output.line("KV Read:")
-      for permission in permissions where permission.permType != .write { line(permission) }
+      for permission in permissions where permission.allowsReading { line(permission) }
       Output.line("KV Write:")
-      for permission in permissions where permission.permType != .read { line(permission) }
+      for permission in permissions where permission.allowsWriting { line(permission) }
     }
   }
 

@@ -66,7 +66,7 @@ final class PermissionFetch {
   private func fetchPermissions(of roles: ArraySlice<String>) {
     guard let role = roles.first else { return verify(KeyIntervals(merging: ranges).keyRanges[...]) }
     call("RoleGet", AuthRoleGetRequest(role: role)) { [self] (reply: AuthRoleGetResponse) in
-      ranges += reply.perm.filter { $0.permType != .write }.map { KeyRange($0.key, $0.rangeEnd) }
+      ranges += reply.perm.filter(\.allowsReading).map { KeyRange($0.key, $0.rangeEnd) }
       fetchPermissions(of: roles.dropFirst())
     }
   }

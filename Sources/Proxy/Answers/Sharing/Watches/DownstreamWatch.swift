@@ -136,12 +136,15 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     let isJoin = hub.isJoin(range, start: create.startRevision)
     // A reply of the proxy's own must not overtake one that a member still owes.
     if !unconfirmed.isEmpty,
-      isTaken || isTooMany || isJoin || range.source != .any || hub.hasOwnStream(clientID, besides: range)
+      isTaken || isTooMany || create.filterRefusal != nil || isJoin || range.source != .any
+        || hub.hasOwnStream(clientID, besides: range)
     {
       return false
     }
     if isTaken {
       refuse("mvcc: duplicate watch ID provided on the WatchStream")
+    } else if let refusal = create.filterRefusal {
+      refuse(refusal.description)
     } else if isTooMany {
       refuse("etcdserver: too many requests")
     } else if pass?.readable.contains(key: create.key, rangeEnd: create.rangeEnd) == false {

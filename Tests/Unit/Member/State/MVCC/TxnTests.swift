@@ -183,6 +183,16 @@ private func refused(_ request: TxnRequest, limit: Int = 128) -> RPCStatus? {
   refusal { () throws(RPCStatus) in try RequestChecks.check(request, operationLimit: limit) }
 }
 
+@Test func `unknown comparisons and sort orders are refused, also in nested transactions`() {
+  let result = TxnRequest(compare: [Compare(result: .unrecognized(4), key: [1])])
+  #expect(refused(TxnRequest(failure: [op(txn: result)])) == .unknown("compare result", 4))
+  #expect(
+    refused(TxnRequest(compare: [Compare(target: .unrecognized(5), key: [1])])) == .unknown("compare target", 5)
+  )
+  let range = RequestOp(request: .requestRange(RangeRequest(key: [1], sortOrder: .unrecognized(3))))
+  #expect(refused(TxnRequest(success: [range])) == .invalidSortOption)
+}
+
 @Test func `requests that break a rule by themselves are refused`() {
   #expect(
     refusal { () throws(RPCStatus) in try RequestChecks.check(RangeRequest()) } == .keyNotProvided)
