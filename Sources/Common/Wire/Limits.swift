@@ -5,3 +5,8 @@ extension Limits.Input {
   /// but its stack.
   package static var messageNesting: Int { 1_000 }
 }
+
+extension Limits.Auth {
+  /// The longest prefix of a permission that is tried as a namespace. It bounds the work of one list of leases.
+  static var namespaceBytes: Int { 1_024 }
+}

@@ -6,25 +6,22 @@ import EtcdWire
 ///
 /// Leases have no keys to put a prefix on, and members do not record who granted one. So the proxy chooses each lease ID itself: its
 /// upper 23 bits are a checksum of the namespace, and the lower 40 are random. Every proxy with the same namespace therefore recognizes
-/// the same leases, also after a restart, and treats all others as if they did not exist. Changing this layout would orphan running
-/// leases.
+/// the same leases, also after a restart, and treats all others as if they did not exist.
 package struct NamespaceLeases: Sendable {
   private let randomBits: Int64
   /// The upper bits of all its lease IDs.
   package let tag: Int64
+  package let ids: ClosedRange<Int64>
 
-  init(_ namespace: Bytes) { self.init(namespace, randomBits: 40) }
+  init(_ namespace: Bytes) { self.init(namespace, .namespace) }
+  package init(tenant prefix: Bytes) { self.init(prefix, .tenant) }
 
-  /// A tenant's checksum has 31 bits. With 23, one in 17 files with a thousand tenants would contain a collision.
-  package init(tenant prefix: Bytes) { self.init(prefix, randomBits: 32) }
-
-  private init(_ namespace: Bytes, randomBits: Int64) {
-    self.randomBits = randomBits
-    // Never zero, so that the small IDs that people choose by hand belong to no namespace.
-    tag = Int64(CRC32C.of(namespace)) % (Int64.max >> randomBits) + 1
+  private init(_ namespace: Bytes, _ layout: NamespaceLeaseIDs) {
+    randomBits = layout.randomBits
+    ids = layout.range(checksum: CRC32C.of(namespace))
+    tag = ids.lowerBound >> randomBits
   }
 
-  package var ids: ClosedRange<Int64> { (tag << randomBits)...(tag << randomBits | (1 << randomBits - 1)) }
   package func owns(_ id: Int64) -> Bool { id >> randomBits == tag }
 
   /// Chooses the ID, unless the client has chosen one of this namespace, as it does to grant an expired lease again.

@@ -1,8 +1,8 @@
 import EtcdBase
 import EtcdHTTP
 
-// A proxy names the lease IDs of the caller's isolated namespace. A member then lists only those leases, which needs no permission for the
-// keys of other namespaces, and takes the ID of a lock's implicit lease from them. The field grants nothing, so any client may send it.
+// A proxy names the lease IDs of the caller's isolated namespace. A member then lists only those leases, and takes the ID of a
+// lock's implicit lease from them. Any client can send the field, so `AuthStore.checkLeaseList` does not take its word.
 extension HeaderList {
   private static var leaseIDsField: String { "x-etcd-lease-ids" }
 

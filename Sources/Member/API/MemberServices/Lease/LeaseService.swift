@@ -155,9 +155,10 @@ final class LeaseService: Service {
   }
 
   private func listApplied(_ call: ServerCall) throws(RPCStatus) {
-    let ids = call.exchange.headers.leaseIDs ?? (.min ... .max)
+    let requested: ClosedRange<Int64>? = call.exchange.headers.leaseIDs
+    let ids: ClosedRange<Int64> = requested ?? (.min ... .max)
     try authorizer.require(call) { [stateMachine] auth, user throws(RPCStatus) in
-      try auth.checkLeaseList(user, of: ids, stateMachine.store)
+      try auth.checkLeaseList(user, of: requested, stateMachine.store)
     }
     if lessor.count <= Limits.Lease.listedLeases {
       return call.reply(LeaseLeasesResponse(lessor.leaseList, ids, status.header()))

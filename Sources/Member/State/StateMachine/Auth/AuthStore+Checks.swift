@@ -69,11 +69,20 @@ extension AuthStore {
   }
 
   /// A list of leases shows which keys they have. As etcd 3.4.45: etcdserver/v3_server.go, checkLeaseLeases.
-  package func checkLeaseList(_ caller: Credential, of ids: ClosedRange<Int64>, _ store: Store)
+  ///
+  /// - Parameter ids: the IDs that the list is confined to. Any client can choose them, and could so avoid the leases that it may not see
+  ///   and list all the rest. They therefore narrow the check only if they are those of a namespace in which the user has a permission.
+  package func checkLeaseList(_ caller: Credential, of ids: ClosedRange<Int64>?, _ store: Store)
     throws(RPCStatus)
   {
     if isAdmin(caller) { return }
-    try store.forEachLease(in: ids) { id throws(RPCStatus) in
+    var checked: ClosedRange<Int64> = .min ... .max
+    if let ids, let readable: [KeyRange] = try permissions(of: caller)?.read.keyRanges,
+      readable.contains(where: { NamespaceLeaseIDs.belong(ids, toPrefixOf: $0.key) })
+    {
+      checked = ids
+    }
+    try store.forEachLease(in: checked) { id throws(RPCStatus) in
       try checkKeys(of: id, caller, .read, store)
     }
   }
