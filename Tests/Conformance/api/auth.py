@@ -583,6 +583,7 @@ def signed(method):
     claims = [part(t, 1) for t in tokens]
     for c in claims:
         score.check("AUTH-22 %s end" % method, abs(c.pop("exp") - time.time() - 600) < 30)
+    claims[0] = {name: claim for name, claim in claims[0].items() if name not in ("stamp", "timeline")}
     score.equal("AUTH-22 %s claims" % method, *claims)
     other = tokens[::-1]
     pair.ask("AUTH-23 %s own token" % method, "Auth/UserGet", tokens=tokens, name="u")
@@ -622,11 +623,13 @@ def signed(method):
                 if not pair.same:
                     score.check("AUTH-22 %s" % name, ask(pair.clients[0], "KV/Range", rng(b"k"), token) == later)
                 continue
-            pair.ask("AUTH-22 %s" % name, "KV/Range", rng(b"k"), (token, token))
-            pair.ask("AUTH-22 %s writes" % name, "KV/Put", put(b"k"), (token, token))
+            # A token from before the user's password, from after this state, or of no user identifies nobody here.
+            refusal = BAD_TOKEN if name in ("old revision", "revision to come", "unknown user") else None
+            pair.ask("AUTH-22 %s" % name, "KV/Range", rng(b"k"), (token, token), later=refusal)
+            pair.ask("AUTH-22 %s writes" % name, "KV/Put", put(b"k"), (token, token), later=refusal)
     pair.ask("AUTH-16 change", "Auth/RoleAdd", tokens=root, name="later")
-    pair.ask("AUTH-16 %s an older token" % method, "KV/Range", rng(b"k"), tokens)
-    pair.ask("AUTH-16 %s an older token writes" % method, "KV/Put", put(b"k"), tokens)
+    pair.ask("AUTH-16 %s an older token" % method, "KV/Range", rng(b"k"), tokens, later=DENIED)
+    pair.ask("AUTH-16 %s an older token writes" % method, "KV/Put", put(b"k"), tokens, later=DENIED)
     pair.stop()
     return private, public
 

@@ -1,4 +1,4 @@
-"""Open calls whose user is deleted or loses a permission, and tokens that one client must not take from another.
+"""Open calls whose user is deleted, gets a new password or loses a permission, and tokens that one client must not take from another.
 
 usage: revoked_access.py [case ...]
 """
@@ -15,12 +15,13 @@ import grpc
 
 from support.clusters import STEADY, Cluster
 from support.fronts import Watch
-from support.lib import OURCTL, OURS, Client, Score, Server, message, scratch, until
+from support.lib import OURCTL, OURS, Client, Score, Server, message, run, scratch, until
 from support.pki import Made, make, root
 
 CHEAP: list[str] = ["--bcrypt-cost=4"]
 DENIED: str = "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 ANONYMOUS: str = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
+INVALID: str = "etcdserver: invalid auth token"
 Metadata = list[tuple[str, str]]
 
 
@@ -88,13 +89,16 @@ def changes(score: Score, admin: Admin, endpoint: str) -> None:
         if method == "RoleDelete":
             admin.call("Auth/RoleAdd", name="a")
         admin.call("Auth/RoleGrantPermission", name="a", perm=message("Permission")(permType=2, key=b"a", range_end=b"b"))
-    watch = watching(endpoint, admin.add("u"), b"a", b"b")
-    admin.call("Auth/UserChangePassword", name="u", password="other")
-    admin.add("another")
+    token: Metadata = admin.add("u")
+    watch, changed = watching(endpoint, token, b"a", b"b"), watching(endpoint, admin.add("changed"), b"a")
+    admin.call("Auth/UserChangePassword", name="changed", password="other")
     admin.put(b"a")
-    score.equal("a watch survives its token", replies(watch), [(0, [b"a"])])
+    score.equal("a new password ends the stream without a further event", changed.replies.get(timeout=20).details(), INVALID)
+    changed.close()
+    score.equal("another user's watch continues", replies(watch), [(0, [b"a"])])
+    score.equal("and so does its token", admin.client.attempt("KV/Put", key=b"a1", metadata=token)[0], "ok")
     admin.call("Auth/UserDelete", name="u")
-    score.equal("but not its user", replies(watch, 2), [(0, DENIED), (1, DENIED)])
+    score.equal("a watch ends with its user", replies(watch, 2), [(0, DENIED), (1, DENIED)])
     watch.close()
 
 
@@ -143,7 +147,44 @@ def signed_tokens(score: Score) -> None:
     with open(secret, "w") as file:
         file.write("secret")
     member: Server = Server(OURS, flags=CHEAP + [f"--auth-token=jwt,priv-key={secret},sign-method=HS256"])
-    changes(score, Admin(Client(member.endpoint)), member.endpoint)
+    admin: Admin = Admin(Client(member.endpoint))
+    changes(score, admin, member.endpoint)
+    kept, replaced, old_root = admin.add("kept"), admin.add("replaced"), admin.token("root")
+    admin.call("Auth/UserDelete", name="replaced")
+    admin.add("replaced")
+    admin.call("Auth/UserChangePassword", name="root", password="pw")
+    lease: int = admin.call("Lease/LeaseGrant", TTL=600).ID
+    calls: dict[str, dict] = {"Auth/UserChangePassword": {"name": "root", "password": "stolen"}, "Lease/LeaseGrant": {"TTL": 60},
+                              "Lease/LeaseRevoke": {"ID": lease}, "Maintenance/Status": {}, "Cluster/MemberList": {}, "KV/Put": {"key": b"a"}}
+    for when in ("at once", "after a restart"):
+        client: Client = Client(member.endpoint)
+        for title, token in (("the old password", old_root), ("a replaced user", replaced)):
+            found: set = {client.attempt(method, metadata=token, **fields)[2:] for method, fields in calls.items()}
+            score.equal(f"{when}, the token of {title} is refused", found, {(INVALID,)})
+        score.equal(f"{when}, another user's token works", client.attempt("KV/Put", key=b"a", metadata=kept)[0], "ok")
+        client.close()
+        member.stop()
+        member.start()
+
+
+def restored_tokens(score: Score) -> None:
+    """After a restore, the auth revision of an old token belongs to another password."""
+    secret, snapshot, data = scratch("secret"), scratch("snapshot"), scratch("restored")
+    with open(secret, "w") as file:
+        file.write("secret")
+    flags: list[str] = CHEAP + [f"--auth-token=jwt,priv-key={secret},sign-method=HS256"]
+    member: Server = Server(OURS, flags=flags)
+    admin: Admin = Admin(Client(member.endpoint))
+    assert run([OURCTL, "--endpoints", member.endpoint, "--dial-timeout=20s", "--user=root:pw", "snapshot", "save", snapshot])[0] == 0
+    admin.call("Auth/UserChangePassword", name="root", password="pw")
+    old: Metadata = admin.token("root")
+    assert run([OURCTL, "snapshot", "restore", snapshot, "--data-dir", data])[0] == 0
+    member = Server(OURS, data=data, flags=flags)
+    admin.client = Client(member.endpoint)
+    admin.call("Auth/UserChangePassword", name="root", password="other")
+    member.stop()
+    member.start()
+    score.equal("a token of the former timeline is refused", Client(member.endpoint).attempt("Auth/UserList", metadata=old)[2:], (INVALID,))
 
 
 def certificate_users(score: Score) -> None:
@@ -167,6 +208,9 @@ def certificate_users(score: Score) -> None:
     client.call("Auth/AuthEnable")
     admin.put(b"a")
     score.equal("enabling authentication leaves what the certificate's user may read", [summary(next(stream)) for _ in "ab"], [(1, DENIED), (0, [b"a"])])
+    admin.call("Auth/UserChangePassword", name="alice", password="other")
+    admin.put(b"a")
+    score.equal("a new password does not concern it", summary(next(stream)), (0, [b"a"]))
     admin.call("Auth/UserDelete", name="alice")
     score.equal("until that user is deleted", summary(next(stream)), (0, DENIED))
 
@@ -199,26 +243,27 @@ def gateway(score: Score) -> None:
 def elections(score: Score) -> None:
     member: Server = Server(OURS, flags=CHEAP)
     admin: Admin = Admin(Client(member.endpoint))
-    token: Metadata = admin.add("u")
     channel: grpc.Channel = admin.client.channel
     lease: int = admin.call("Lease/LeaseGrant", TTL=600).ID
     admin.call("KV/Put", key=b"a/leader", value=b"1", lease=lease)
-    observed: Iterator = channel.unary_stream("/v3electionpb.Election/Observe")(b"\x0a\x01a", timeout=60, metadata=token)
-    next(observed)
-    waiting: list[grpc.Future] = [channel.unary_unary(path).future(b"\x0a\x01a", timeout=60, metadata=token)
-                                  for path in ("/v3lockpb.Lock/Lock", "/v3electionpb.Election/Campaign")]
 
     def count() -> int:
         return admin.call("KV/Range", key=b"a/", range_end=b"a0").count
 
-    assert until(lambda: count() == 3)
-    admin.call("Auth/UserChangePassword", name="u", password="other")
-    admin.call("KV/Put", key=b"a/leader", value=b"second", lease=lease)
-    score.check("the calls survive a changed password", b"second" in next(observed) and not any(call.done() for call in waiting))
-    admin.call("Auth/UserRevokeRole", name="u", role="a")
-    for title, call in zip(("Observe", "Lock", "Campaign"), [observed, *waiting]):
-        score.equal(f"{title} fails without the permission", call.exception(20).details(), "etcdserver: permission denied")
-    score.check("the keys of the waiting calls are removed", until(lambda: count() == 1))
+    for method, fields, error in (("UserRevokeRole", {"role": "a"}, "etcdserver: permission denied"), ("UserChangePassword", {"password": "other"}, INVALID)):
+        token: Metadata = admin.add(method)
+        observed: Iterator = channel.unary_stream("/v3electionpb.Election/Observe")(b"\x0a\x01a", timeout=60, metadata=token)
+        next(observed)
+        waiting: list[grpc.Future] = [channel.unary_unary(path).future(b"\x0a\x01a", timeout=60, metadata=token)
+                                      for path in ("/v3lockpb.Lock/Lock", "/v3electionpb.Election/Campaign")]
+        assert until(lambda: count() == 3)
+        admin.call("Auth/UserChangePassword", name="root", password="pw")
+        admin.call("KV/Put", key=b"a/leader", value=b"second", lease=lease)
+        score.check("the calls survive a change of another user", b"second" in next(observed) and not any(call.done() for call in waiting))
+        admin.call("Auth/" + method, name=method, **fields)
+        for title, call in zip(("Observe", "Lock", "Campaign"), [observed, *waiting]):
+            score.equal(f"{title} fails after {method}", call.exception(20).details(), error)
+        score.check("the keys of the waiting calls are removed", until(lambda: count() == 1))
 
 
 def v2(score: Score) -> None:
@@ -237,20 +282,21 @@ def v2(score: Score) -> None:
 
     send("PUT", "auth/users/root", body={"user": "root", "password": "pw"})
     send("PUT", "auth/roles/r", body={"role": "r", "permissions": {"kv": {"read": ["/a"]}}})
-    for user in ("kept", "deleted", "demoted"):
+    for user in ("kept", "deleted", "demoted", "changed"):
         send("PUT", "auth/users/" + user, body={"user": user, "password": "pw", "roles": ["r"]})
+    send("PUT", "auth/roles/guest", body={"role": "guest", "permissions": {"kv": {"read": ["/a"]}}})
     kept, guest, impostor = watch("kept:pw"), watch(""), watch("kept:wrong")
     send("PUT", "auth/enable")
     score.equal("enabling authentication ends a watch with a wrong password", impostor.read(), b"")
-    deleted, demoted = watch("deleted:pw"), watch("demoted:pw")
+    deleted, demoted, changed = watch("deleted:pw"), watch("demoted:pw"), watch("changed:pw")
     send("DELETE", "auth/roles/guest")
     score.equal("a guest's watch ends with the guest role", guest.read(), b"")
-    send("PUT", "auth/users/kept", body={"user": "kept", "password": "other"})
+    send("PUT", "auth/users/changed", body={"user": "changed", "password": "other"})
     send("DELETE", "auth/users/deleted")
     send("PUT", "auth/users/demoted", body={"user": "demoted", "revoke": ["r"]})
-    score.equal("a watch ends with its user or role", (deleted.read(), demoted.read()), (b"", b""))
     send("PUT", "keys/a?value=1")
-    score.check("but not with its password", b'"value":"1"' in kept.readline())
+    score.equal("a watch ends with its user, role or password, before the next event", (deleted.read(), demoted.read(), changed.read()), (b"", b"", b""))
+    score.check("another user's continues", b'"value":"1"' in kept.readline())
 
 
 def lagging_follower(score: Score) -> None:
@@ -283,4 +329,5 @@ def lagging_follower(score: Score) -> None:
     honest.close()
 
 
-Score("revoked_access").run([simple_tokens, etcdctl_watch, failed_stream, signed_tokens, certificate_users, gateway, elections, v2, lagging_follower])
+Score("revoked_access").run([simple_tokens, etcdctl_watch, failed_stream, signed_tokens, restored_tokens, certificate_users, gateway,
+                             elections, v2, lagging_follower])

@@ -65,8 +65,7 @@ extension Caller {
       expect(
         truth.explains(window) { $0.compacted == revision },
         "\(attempt) compacts at \(revision) without an effect")
-      // An old JWT keeps its administrative permissions until it expires.
-      if !world.plan.usesJWT { truth.checkPermitted(attempt, in: window) { $0.access.isRoot(attempt.user) } }
+      truth.checkPermitted(attempt, in: window) { $0.access.isRoot(attempt.user) }
       counts.add("compactions")
       return nil
     }

@@ -75,6 +75,9 @@ final class WatchTruth {
         !$0.access.isEnabled || $0.access.permits(attempt.user, toRead: range) && !attempt.isUserDeleted(in: $0)
       },
       "\(attempt) gets revision \(last), which was written after its user had lost the permission")
+    expect(
+      truth.explains(first...truth.index) { !$0.access.isEnabled || !attempt.isPasswordChanged(in: $0) },
+      "\(attempt) gets revision \(last), which was written after its password had been changed")
   }
 
   private func events(through last: Int64) -> [KVEvent] {

@@ -83,7 +83,7 @@ struct Probe {
       let revision = truth.state.access.revision
       guard caller.authenticate() else { break }
       reply = caller.run(TxnRequest(only: request()), timeout: .seconds(8))
-      // See docs/differences.md: a change of users or roles outdates even a new JWT.
+      // See docs/differences.md: a request fails if users or roles keep changing while it is in progress.
       if reply.failure?.message != Failure.oldToken || truth.state.access.revision == revision { return reply }
     }
     if reply.failure?.blamesEndpoint == true { caller.disconnect() }

@@ -142,8 +142,7 @@ extension ServerCall: ReplicaCaller, ClientCaller {
 /// A client's proposal while authentication is on.
 ///
 /// If users or roles change before it is applied, no member applies it. The client's rights are then checked again, and it is
-/// proposed again. A client with a signed token has to repeat the request itself, because its token names the old auth
-/// revision.
+/// proposed again.
 private final class RepeatableProposal: ReplicaCaller, ClientCaller {
   private let body: InternalRaftRequest.Body
   let call: ServerCall

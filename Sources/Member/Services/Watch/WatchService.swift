@@ -108,14 +108,14 @@ package final class WatchService: Service {
     call.send(WatchResponse(header: status.header(), watchID: watchID, canceled: true, cancelReason: reason))
   }
 
-  /// Cancels watchers whose user was deleted or has lost the permission.
+  /// Cancels watchers whose user was deleted, has a new password, or has lost the permission.
   private func cancelRevoked() {
     guard let review, review.isDue, !isCancelingRevoked else { return }
     isCancelingRevoked = true
     defer { isCancelingRevoked = false }
     for revoked in review.step(calls) {
-      if revoked.reason == .userUncertain {
-        // Clients resume the watchers of a stream that has failed, but not a watcher that was canceled.
+      if revoked.reason.needsNewToken {
+        // The token belongs to the stream. Clients can resume the watchers of a failed stream, but not a watcher that was canceled.
         revoked.call.refuse(revoked.reason)
       } else {
         cancel(revoked.watchID, revoked.call, reason: revoked.reason.description)

@@ -31,19 +31,23 @@ final class Attempt: CustomStringConvertible {
   var hasOfflineToken: Bool { token?.isOffline == true }
 
   func isTokenRevoked(in state: State) -> Bool {
-    token.map { $0.isOffline || state.access.tokensRevokedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? true
+    token.map { $0.isOffline || state.access.tokensRevokedAt($0.user) > $0.entries.upperBound } ?? true
   }
   func isUserDeleted(in state: State) -> Bool {
     token.map { state.access.deletedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? false
   }
+  /// A proxy that has issued a token during an outage ends its watches by rules of its own.
+  func isPasswordChanged(in state: State) -> Bool {
+    token.map { !$0.isOffline && state.access.passwordChangedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? false
+  }
 
-  /// Any change of users or roles outdates a JWT.
+  /// A member that has not seen the changes of users since a JWT was issued may be unable to tell that its password is the same.
   func mayTokenBeRevoked(in state: State) -> Bool {
     if hasOfflineToken { return true }
     if world.plan.usesJWT, let token {
       return state.access.revision > truth.steps[token.entries.lowerBound].state.access.revision
     }
-    return token.map { state.access.tokensRevokedAt[$0.user] ?? 0 > $0.entries.lowerBound } ?? false
+    return token.map { state.access.tokensRevokedAt($0.user) > $0.entries.lowerBound } ?? false
   }
 
   var description: String {

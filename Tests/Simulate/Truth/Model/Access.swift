@@ -8,11 +8,17 @@ struct Access {
   /// The roles of each user.
   private(set) var users: [String: Set<String>] = [:]
   private(set) var roles: [String: [Permission]] = [:]
-  /// By user: the index of the last entry that revoked the user's tokens.
-  private(set) var tokensRevokedAt: [String: Int] = [:]
-
+  /// The index of the last entry that disabled authentication, which revokes all simple tokens.
+  private(set) var disabledAt: Int = 0
+  /// By name: the index of the last entry that changed the password of such a user.
+  private(set) var passwordChangedAt: [String: Int] = [:]
   /// By name: the index of the last entry that deleted such a user.
   private(set) var deletedAt: [String: Int] = [:]
+
+  /// The index of the last entry that revoked the user's tokens.
+  func tokensRevokedAt(_ user: String) -> Int {
+    max(deletedAt[user] ?? 0, passwordChangedAt[user] ?? 0, world.plan.usesJWT ? 0 : disabledAt)
+  }
 
   func isRoot(_ user: String) -> Bool { users[user]?.contains("root") == true }
 
@@ -36,14 +42,13 @@ struct Access {
       return
     case .authDisable where isEnabled:
       isEnabled = false
-      for user in users.keys { tokensRevokedAt[user] = index }
+      disabledAt = index
     case .authUserAdd(let request) where users[request.name] == nil: users[request.name] = []
     case .authUserDelete(let request) where users[request.name] != nil:
       users[request.name] = nil
       deletedAt[request.name] = index
-      tokensRevokedAt[request.name] = index
     case .authUserChangePassword(let request) where users[request.name] != nil:
-      tokensRevokedAt[request.name] = index
+      passwordChangedAt[request.name] = index
     case .authUserGrantRole(let request) where users[request.user]?.contains(request.role) == false:
       guard request.role == "root" || roles[request.role] != nil else { return }
       users[request.user]?.insert(request.role)

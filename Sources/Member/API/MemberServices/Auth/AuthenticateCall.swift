@@ -40,7 +40,7 @@ final class AuthenticateCall {
         request.password, of: request.name, hash: stored?.hash, for: call.exchange
       ) { [self] verdict in
         switch (verdict, stored) {
-        case (.good, let stored?): createToken(checkedAt: stored.revision)
+        case (.good, let stored?): createToken(checkedAt: stored.revision, hash: stored.hash)
         case (.busy, _): call.fail(.tooManyRequests)
         default: refuse(.authFailed)
         }
@@ -56,19 +56,24 @@ final class AuthenticateCall {
     call.fail(status)
   }
 
-  private func createToken(checkedAt revision: UInt64) {
+  private func createToken(checkedAt revision: UInt64, hash: Bytes) {
     guard !call.isFinished else { return }
     var prefix = ""
     if case .simple = service.authorizer.tokens.kind { prefix = secureRandomLetters(16) }
     let entry = InternalAuthenticateRequest(name: request.name, simpleToken: prefix)
-    service.proposer.proposeOwn(.authenticate(entry)) { [self] result in applied(result, checkedAt: revision) }
+    service.proposer.proposeOwn(.authenticate(entry)) { [self] result in
+      applied(result, checkedAt: revision, hash: hash)
+    }
   }
 
-  private func applied(_ result: ApplyResult, checkedAt revision: UInt64) {
+  private func applied(_ result: ApplyResult, checkedAt revision: UInt64, hash: Bytes) {
     switch result {
     case .signedIn(let user, let token):
       guard revision == auth.revision else { return retry() }
-      token.isEmpty ? sign(user) : reply(token)
+      guard token.isEmpty else { return reply(token) }
+      sign(
+        WebToken.Subject(
+          user, passwordStamp: AuthStore.stamp(ofHash: hash), timeline: service.authorizer.timeline))
     case .failed(let status): call.fail(status)
     default: call.fail(.missingResult)
     }
@@ -79,7 +84,7 @@ final class AuthenticateCall {
     if attempts < Limits.Auth.signInAttempts { checkPassword() } else { call.fail(.authOldRevision) }
   }
 
-  private func sign(_ user: Credential) {
+  private func sign(_ subject: WebToken.Subject) {
     guard service.authorizer.tokens.key?.canSign == true else {
       return call.fail(.unmapped("auth: token signing attempted with verify-only key"))
     }
@@ -87,7 +92,8 @@ final class AuthenticateCall {
     let expiry = now + service.authorizer.tokens.signedTTL.nanoseconds / 1_000_000_000
     // A cached password costs no check, so the signature must count for the user, or it could starve the checks of the others.
     service.authorizer.passwords.begin(
-      .sign(user, expiry: expiry), from: [.tokenOwner(user.user)], isCancelled: { [call] in call.isFinished }
+      .sign(subject, expiry: expiry), from: [.tokenOwner(request.name)],
+      isCancelled: { [call] in call.isFinished }
     ) { [self] outcome in
       if case .dropped = outcome { return call.fail(.tooManyRequests) }
       guard case .signed(let token?) = outcome else {

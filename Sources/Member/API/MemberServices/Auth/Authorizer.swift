@@ -3,6 +3,7 @@ import EtcdConfig
 import EtcdEvent
 import EtcdHTTP
 import EtcdInterfaces
+import EtcdRecovery
 import EtcdServices
 import EtcdStateMachine
 import EtcdWire
@@ -17,6 +18,7 @@ package final class Authorizer: RightsChecks {
   let proxiesMayBeRoot: Bool
   let verifiesPeers: Bool
   private let loop: EventLoop
+  private let history: HistoryKeeper
   /// Nil unless tokens are signed.
   private var signedTokens: TokenVerifier?
 
@@ -30,11 +32,13 @@ package final class Authorizer: RightsChecks {
     proxiesMayBeRoot = settings.identityProxiesMayBeRoot
     verifiesPeers = !settings.peerTLS.trustedCAFile.isEmpty
     loop = member.loop
+    history = member.history
     signedTokens = tokens.key.map { TokenVerifier($0) }
   }
 
   private var auth: AuthStore { stateMachine.auth }
   var isEnabled: Bool { auth.isEnabled }
+  var timeline: RandomID? { history.current?.timeline }
 
   // MARK: The user of a call
 
@@ -49,12 +53,17 @@ package final class Authorizer: RightsChecks {
     return found
   }
 
-  /// Nil if the token is not valid. Each new signature counts as work of the connection, so that a client with forged tokens slows only
-  /// itself.
+  /// Nil if the token is not valid.
   func credential(ofToken token: String, for exchange: Exchange) -> Credential? {
     guard signedTokens != nil else { return auth.credential(ofToken: token, now: loop.now) }
+    return subject(ofSigned: token, for: exchange).flatMap { auth.credential(of: $0, timeline: timeline) }
+  }
+
+  /// Nil unless the token is signed and has not expired. Each new signature counts as work of the connection, so that a client with forged
+  /// tokens slows only itself.
+  func subject(ofSigned token: String, for exchange: Exchange) -> WebToken.Subject? {
     let before = signedTokens?.checkCount
-    let found = signedTokens?.credential(of: token, unixSeconds: loop.wallSeconds)
+    let found = signedTokens?.subject(of: token, unixSeconds: loop.wallSeconds)
     if signedTokens?.checkCount != before { exchange.noteMessage(weight: Limits.Auth.signatureWeight) }
     return found
   }
@@ -84,8 +93,7 @@ package final class Authorizer: RightsChecks {
     try check(auth, user)
   }
 
-  /// Checks a read at the moment it is served. A credential that is newer than this member's users is refused too: the reply
-  /// could be older than what the caller has seen. As etcd 3.4: etcdserver/v3_server.go, doSerialize.
+  /// Checks a read at the moment it is served. As etcd 3.4: etcdserver/v3_server.go, doSerialize.
   package func requireRights(toRead query: ReadQuery, _ call: ServerCall) throws(RPCStatus) {
     let user = try credential(of: call) ?? .nobody
     switch query {
@@ -93,7 +101,6 @@ package final class Authorizer: RightsChecks {
       try auth.checkRead(user, key: range.key, rangeEnd: range.rangeEnd)
     case .txn(let txn): try auth.check(user, txn, stateMachine.store)
     }
-    if user.revision > auth.revision { throw .authOldRevision }
   }
 
   package func requireRights(toWatch request: WatchCreateRequest, _ call: ServerCall) throws(RPCStatus)
@@ -105,15 +112,10 @@ package final class Authorizer: RightsChecks {
     return user
   }
 
-  /// Nil unless the call's certificate or token is valid now.
-  private func currentUser(of call: ServerCall) -> Credential? {
-    guard let user = try? credential(of: call), user.revision >= auth.revision else { return nil }
-    return user
-  }
-
   package func standingAccess(of user: inout Credential?, _ call: ServerCall) -> StandingAccess {
-    if user == nil { user = currentUser(of: call) }
-    let access = auth.standingAccess(of: user)
+    if user == nil { user = try? credential(of: call) }
+    let hasToken: Bool = if case .token = call.identity { true } else { false }
+    let access = auth.standingAccess(of: user, byPassword: hasToken)
     // The user may have been granted the root role since the call began.
     if isEnabled, !proxiesMayBeRoot, access == .unrestricted, case .forwarded = call.identity {
       return .refused(.forwardedRoot)

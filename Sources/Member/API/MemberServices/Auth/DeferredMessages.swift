@@ -52,7 +52,11 @@ final class DeferredMessages: MessageDeferral {
   /// True if the call's token was made by an entry that is not applied here. A simple token ends in the number of that entry, from 3.5 on
   /// in that of the entry before. As etcd 3.4: auth/simple_token.go, isValidSimpleToken.
   private func hasFutureToken(_ call: ServerCall) -> Bool {
-    guard case .simple = authorizer.tokens.kind, case .token(let token) = call.identity else { return false }
+    guard case .token(let token) = call.identity else { return false }
+    guard case .simple = authorizer.tokens.kind else {
+      let revision: UInt64 = authorizer.subject(ofSigned: token, for: call.exchange)?.credential.revision ?? 0
+      return revision > authorizer.stateMachine.auth.revision
+    }
     let parts = token.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count == 2, var index = UInt64(parts[1]) else { return false }
     if !authorizer.stateMachine.membership.isBefore35, index < .max { index += 1 }

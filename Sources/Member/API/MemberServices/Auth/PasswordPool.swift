@@ -16,7 +16,7 @@ package final class PasswordPool {
     case check(password: String, hash: Bytes)
     case hash(password: String, cost: Int)
     /// A token for this user that expires at this second.
-    case sign(Credential, expiry: Int64)
+    case sign(WebToken.Subject, expiry: Int64)
   }
 
   package enum Outcome: Sendable {

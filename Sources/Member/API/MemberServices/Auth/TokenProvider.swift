@@ -61,14 +61,14 @@ struct TokenVerifier {
   init(_ key: TokenKey) { self.key = key }
 
   /// Nil for an invalid or expired token.
-  mutating func credential(of text: String, unixSeconds now: Int64) -> Credential? {
+  mutating func subject(of text: String, unixSeconds now: Int64) -> WebToken.Subject? {
     let name = Key(text)
-    if let known = verified.credential(of: name, unixSeconds: now) { return known }
+    if let known = verified.subject(of: name, unixSeconds: now) { return known }
     guard let token = WebToken(text), token.algorithm == key.algorithm.rawValue, token.isDue(unixSeconds: now)
     else { return nil }
     checkCount &+= 1
     guard key.isGood(token.signature, of: token.signed) else { return nil }
     verified.add(token, as: name)
-    return token.credential
+    return token.subject
   }
 }

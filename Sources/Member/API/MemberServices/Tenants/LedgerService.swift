@@ -88,11 +88,8 @@ package final class LedgerService {
     }
   }
 
-  /// A signed token from before a change of users is invalid, because its user may have been deleted.
   private func user(ofToken token: String, _ exchange: Exchange) -> String? {
-    authorizer.credential(ofToken: token, for: exchange).flatMap {
-      $0.revision < auth.revision || $0.user.isEmpty ? nil : $0.user
-    }
+    authorizer.credential(ofToken: token, for: exchange)?.user
   }
 
   private func requireWriter(_ user: String, under prefix: Bytes) throws(RPCStatus) {

@@ -13,8 +13,7 @@ extension AuthStore {
     let options = request.options ?? UserAddOptions()
     var record = AuthUser(name: key.bytes, options: options)
     if !options.noPassword { record.password = hash(request.password, request.hashedPassword) }
-    put(record)
-    advance()
+    putWithNewPassword(record)
     return AuthUserAddResponse()
   }
 
@@ -33,10 +32,15 @@ extension AuthStore {
   {
     guard var record = users[Key(request.name)]?.record else { throw .userNotFound }
     record.password = hash(request.password, request.hashedPassword)
-    put(record)
-    advance()
+    putWithNewPassword(record)
     tokens.forget(user: request.name)
     return AuthUserChangePasswordResponse()
+  }
+
+  private func putWithNewPassword(_ record: AuthUser) {
+    put(record)
+    advance()
+    users[Key(record.name)]?.passwordSetAt = revision
   }
 
   /// Returns the hash in the request, which is in base64 from 3.5 on. Members of 3.4 send the password itself, as clear text

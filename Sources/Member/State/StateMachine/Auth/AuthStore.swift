@@ -22,6 +22,8 @@ package final class AuthStore {
     var addedAt: UInt64 = 0
     /// A snapshot with this revision replaced entries that may have deleted the user and added another one of that name. Not replicated.
     var uncertainBefore: UInt64 = 0
+    /// The revision at which this member saw the password being set; 0 for one that was read from the store. Not replicated.
+    var passwordSetAt: UInt64 = 0
     var isRoot: Bool { record.roles.contains(AuthStore.root) }
     /// The user signs in by certificate only.
     var hasNoPassword: Bool { record.options?.noPassword ?? false }
@@ -38,6 +40,8 @@ package final class AuthStore {
   package private(set) var hasRoot: Bool = false
   /// Grows with each change of users, roles or the enabled state, so that a credential can be outdated.
   package private(set) var revision: UInt64 = 0
+  /// The revision of the store at the start of this process, which has not seen the changes before it.
+  private(set) var initialRevision: UInt64 = 0
   /// By name. Names compare as bytes: `String` would treat two spellings of one accent as equal.
   var users: [Key: User] = [:]
   var roles: [Key: AuthRole] = [:]
@@ -58,6 +62,7 @@ package final class AuthStore {
     restore(from: backend)
     // As etcd 3.4: NewAuthStore. A new store begins at 1, so that 0 can mean "no user".
     if revision == 0 { advance() }
+    initialRevision = revision
   }
 
   /// Continues with the store of a leader's snapshot.
@@ -73,6 +78,7 @@ package final class AuthStore {
       let former: User? = formerUsers[name]
       let hasSameHash: Bool = !user.record.password.isEmpty && user.record.password == former?.record.password
       users[name]?.addedAt = former?.addedAt ?? 0
+      users[name]?.passwordSetAt = former?.passwordSetAt ?? 0
       users[name]?.uncertainBefore =
         revision == formerRevision || hasSameHash ? former?.uncertainBefore ?? 0 : revision
     }
@@ -135,9 +141,7 @@ package final class AuthStore {
 
   func put(_ record: AuthUser) {
     let key = Key(record.name)
-    users[key] = User(
-      record: record, addedAt: users[key]?.addedAt ?? revision + 1,
-      uncertainBefore: users[key]?.uncertainBefore ?? 0)
+    users[key, default: User(record: record, addedAt: revision + 1)].record = record
     backend.put(.authUsers, record.name, record.encoded())
   }
 
@@ -161,6 +165,32 @@ package final class AuthStore {
   package func credential(ofToken token: String, now: Instant) -> Credential? {
     tokens.user(of: token, now: now).map { Credential(user: $0, revision: revision) }
   }
+
+  /// The user of a signed token, with the present permissions. Nil if the user is gone or may have had a new password since.
+  ///
+  /// Go etcd compares only the token's revision with that of the whole store, and only for keys. Here a change of other users and of
+  /// roles leaves the token valid. The store does not record when a password was set, so a token that is older than this member's knowledge
+  /// must prove by its stamp that the password is the same. Go's tokens have none, and their clients then authenticate again.
+  /// Another stamp proves nothing, since each member salts a password itself that came as clear text.
+  ///
+  /// - Parameter timeline: that of this member's `History`, if it is known.
+  package func credential(of token: WebToken.Subject, timeline: RandomID? = nil) -> Credential? {
+    let issuedAt: UInt64 = token.credential.revision
+    guard let user = users[Key(token.credential.user)], issuedAt <= revision else { return nil }
+    if issuedAt < user.passwordSetAt { return nil }
+    if token.passwordStamp == nil || token.passwordStamp != Self.stamp(ofHash: user.record.password) {
+      // A restore from a snapshot makes revisions repeat.
+      let isOfOtherTimeline: Bool = token.timeline != nil && timeline != nil && token.timeline != timeline
+      if isOfOtherTimeline || issuedAt < max(initialRevision, user.uncertainBefore) { return nil }
+    }
+    return Credential(user: token.credential.user, revision: revision)
+  }
+
+  /// Identifies a password hash in a signed token. It does not help to guess the password, because the salt stays secret.
+  package static func stamp(ofHash hash: Bytes) -> UInt32? { hash.isEmpty ? nil : CRC32C.of(hash) }
+
+  /// True if the user exists, and can authenticate only with a certificate.
+  package func isWithoutPassword(_ name: String) -> Bool { users[Key(name)]?.hasNoPassword ?? false }
 
   /// The hash of a user's password, and the revision at which it was valid. Nil if there is no such user, or none with a
   /// password: 3.4 has an error of its own for that, which reveals that the user exists.

@@ -4,8 +4,22 @@ import EtcdBase
 ///
 /// As RFC 7515 and 7519, and etcd 3.4: auth/jwt.go.
 package struct WebToken: Equatable, Sendable {
+  /// Whom a token was issued to.
+  package struct Subject: Equatable, Sendable {
+    package var credential: Credential
+    /// `AuthStore.stamp` of the user's password. Go etcd neither writes nor reads this claim and the next.
+    package var passwordStamp: UInt32?
+    /// The timeline that the revision belongs to.
+    package var timeline: RandomID?
+    package init(_ credential: Credential, passwordStamp: UInt32? = nil, timeline: RandomID? = nil) {
+      self.credential = credential
+      self.passwordStamp = passwordStamp
+      self.timeline = timeline
+    }
+  }
+
   package var algorithm: String
-  package var credential: Credential
+  package var subject: Subject
   /// Seconds since 1970. Nil if it never expires.
   package var expiry: Int64?
   /// Nil if it is valid at once.
@@ -17,10 +31,12 @@ package struct WebToken: Equatable, Sendable {
   // MARK: Writing
 
   /// The part of a new token that must be signed. Fields are in Go's order.
-  package static func unsigned(_ caller: Credential, algorithm: String, expiry: Int64) -> Bytes {
+  package static func unsigned(_ subject: Subject, algorithm: String, expiry: Int64) -> Bytes {
     let header: JSONValue = JSONValue(["alg": .string(algorithm), "typ": .string("JWT")])
     let claims: JSONValue = JSONValue([
-      "exp": .integer(expiry), "revision": .integer(caller.revision), "username": .string(caller.user),
+      "exp": .integer(expiry), "revision": .integer(subject.credential.revision),
+      "stamp": subject.passwordStamp.map { .integer(UInt64($0)) },
+      "timeline": subject.timeline.map { .string($0.hex) }, "username": .string(subject.credential.user),
     ])
     return encode(header.serialized()) + [0x2E] + encode(claims.serialized())
   }
@@ -44,7 +60,9 @@ package struct WebToken: Equatable, Sendable {
     else { return nil }
     self.algorithm = algorithm
     self.signature = signature
-    credential = Credential(user: user, revision: UInt64(revision))
+    subject = Subject(
+      Credential(user: user, revision: UInt64(revision)), passwordStamp: claims["stamp"]?.integer(UInt32.self),
+      timeline: claims["timeline"]?.string.flatMap { RandomID(hex: $0) })
     signed = Bytes(parts[0]) + [0x2E] + Bytes(parts[1])
     for (name, field) in [("exp", \WebToken.expiry), ("nbf", \WebToken.notBefore)] {
       guard let claim = claims[name] else { continue }

@@ -115,6 +115,40 @@ private final class Replica {
     #expect(replica.refusal(.authUserList(AuthUserListRequest())) == .userNotFound)
   }
 
+  @Test func `a stored permission of an unknown type allows nothing`() {
+    let replica = Replica()
+    replica.prepare()
+    replica.become("root")
+    replica.grant("r", .unrecognized(3), "x")
+    replica.become("u")
+    #expect(replica.refusal(put("x")) == .permissionDenied)
+    #expect(replica.refusal(.range(RangeRequest(key: "x".bytes))) == .permissionDenied)
+  }
+
+  @Test func `a signed token ends with its own password, also after a restart`() {
+    let replica = Replica()
+    replica.prepare()
+    func token(_ user: String, stampOf hash: String?) -> WebToken.Subject {
+      WebToken.Subject(
+        Credential(user: user, revision: replica.stateMachine.auth.revision),
+        passwordStamp: hash.flatMap { AuthStore.stamp(ofHash: $0.bytes) })
+    }
+    // Tokens of this member, of a member with another salt, and of Go etcd.
+    let hashes: [String?] = ["hash of x", "another salt", nil]
+    let tokens: [WebToken.Subject] = ["root", "u"].flatMap { user in hashes.map { token(user, stampOf: $0) } }
+    func validity() -> [Bool] { tokens.map { replica.stateMachine.auth.credential(of: $0) != nil } }
+    #expect(validity() == [true, true, true, true, true, true])
+    replica.become("root")
+    replica.apply(.authUserChangePassword(AuthUserChangePasswordRequest(name: "u", password: "y")))
+    #expect(validity() == [true, true, true, false, false, false])
+    replica.restart()
+    #expect(validity() == [true, false, false, false, false, false])
+    var future: WebToken.Subject = token("u", stampOf: nil)
+    #expect(replica.stateMachine.auth.credential(of: future) != nil)
+    future.credential.revision += 1
+    #expect(replica.stateMachine.auth.credential(of: future) == nil)
+  }
+
   @Test func `nothing is allowed by a full store: the user is judged all the same`() {
     let replica = Replica()
     replica.prepare()

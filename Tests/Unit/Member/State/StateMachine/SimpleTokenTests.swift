@@ -50,15 +50,17 @@ import Testing
 
   @Test func `a user who fills the cache of signed tokens loses only its own`() throws {
     func token(of user: String) throws -> WebToken {
-      let signed: Bytes = WebToken.unsigned(Credential(user: user, revision: 1), algorithm: "HS256", expiry: 10)
+      let signed: Bytes = WebToken.unsigned(
+        WebToken.Subject(Credential(user: user, revision: 1)), algorithm: "HS256", expiry: 10)
       return try #require(WebToken(WebToken.text(signed: signed, signature: [1])))
     }
     var cache = VerifiedTokens()
     cache.add(try token(of: "quiet"), as: Key("quiet"))
     let busy: WebToken = try token(of: "busy")
     for number in 0...Limits.Auth.verifiedTokens { cache.add(busy, as: Key("\(number)")) }
-    #expect(cache.credential(of: Key("quiet"), unixSeconds: 10) == Credential(user: "quiet", revision: 1))
-    #expect(cache.credential(of: Key("quiet"), unixSeconds: 11) == nil)
+    #expect(
+      cache.subject(of: Key("quiet"), unixSeconds: 10)?.credential == Credential(user: "quiet", revision: 1))
+    #expect(cache.subject(of: Key("quiet"), unixSeconds: 11) == nil)
   }
 
   @Test func `the table evicts the least recently used token of a user with the most`() {

@@ -5,10 +5,10 @@ import Testing
 
 @Suite struct WebTokenTests {
   @Test func `a token is read as it was written`() throws {
-    let who = Credential(user: "a<\"é", revision: 7)
+    let who = WebToken.Subject(Credential(user: "a<\"é", revision: 7), passwordStamp: .max)
     let unsigned = WebToken.unsigned(who, algorithm: "RS256", expiry: 1_700_000_000)
     let token = try #require(WebToken(WebToken.text(signed: unsigned, signature: [1, 2, 255])))
-    #expect(token.credential == who)
+    #expect(token.subject == who)
     #expect(token.algorithm == "RS256")
     #expect(token.expiry == 1_700_000_000)
     #expect(token.signed == unsigned)
@@ -18,7 +18,8 @@ import Testing
   }
 
   @Test func `header and claims are what Go writes`() {
-    let unsigned = WebToken.unsigned(Credential(user: "root", revision: 3), algorithm: "ES512", expiry: 5)
+    let unsigned = WebToken.unsigned(
+      WebToken.Subject(Credential(user: "root", revision: 3)), algorithm: "ES512", expiry: 5)
     #expect(
       String(utf8: unsigned)
         == "eyJhbGciOiJFUzUxMiIsInR5cCI6IkpXVCJ9.eyJleHAiOjUsInJldmlzaW9uIjozLCJ1c2VybmFtZSI6InJvb3QifQ")
