@@ -51,7 +51,7 @@ extension Member {
       housekeeping.commitIfFull()
     }
     services.deliverEvents()
-    v2API?.watches.deliver()
+    v2API?.deliverEvents()
     services.settle(canServe: replica.canServe)
     ports.clients.flush()
     ports.peers.flush()

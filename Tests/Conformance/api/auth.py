@@ -845,8 +845,9 @@ def plain_requests():
                ("POST", "/v2/members", b'{"peerURLs":[]}', typed), ("DELETE", "/v2/members/1234", None, ()),
                ("PUT", "/v2/members/1234", b'{"peerURLs":["http://127.0.0.1:1"]}', typed), ("PUT", "/v2/auth/roles/r", b'{"role":"r"}', typed),
                ("PUT", "/v2/auth/users/u", b'{"user":"u","password":"p"}', typed), ("PUT", "/v2/auth/enable", None, ()),
-               ("GET", "/new?size=1", None, ()), ("PUT", "/config/local/log", b'{"Level":"INFO"}', typed), ("GET", "/debug/top", None, ())]
-    reads = ["/v2/keys/", "/v2/members", "/v2/machines", "/v2/stats/self", "/v2/auth/enable", "/v2/auth/users", "/version", "/health"]
+               ("GET", "/new?size=1", None, ()), ("PUT", "/config/local/log", b'{"Level":"INFO"}', typed), ("GET", "/debug/top", None, ()),
+               ("GET", "/v2/keys/", None, ()), ("GET", "/v2/auth/users", None, ())]
+    reads = ["/v2/members", "/v2/machines", "/v2/stats/self", "/v2/auth/enable", "/version", "/health"]
     fill(client)
     for user in (None, "alice:pässwört", "root:wrong", "who:x", ":"):
         for method, path, body, fields in changes:
@@ -861,7 +862,7 @@ def plain_requests():
     score.equal("DSC-12 a new member registers below a token that root has made, and does nothing else", found, [200, 201, 401, 401])
     answers = [http_ask(server, method, path, "root:x", body, fields)[0] for method, path, body, fields in changes]
     # The new member has no URL, there is no member 1234, and v2 has no root of its own.
-    score.equal("root may", answers, [201, 201, 200, 400, 404, 404, 201, 201, 409, 200, 204, 200])
+    score.equal("root may", answers, [201, 201, 200, 400, 404, 404, 201, 201, 409, 200, 204, 200, 200, 200])
     name = base64.b64encode(b"a").decode()
     refusal = 500, '{"error":"etcdserver: user name is empty","message":"etcdserver: user name is empty","code":2}'
     score.equal("nobody locks", [post(server, "/v3/lock/lock", dict(name=name)), post(server, "/v3/election/campaign", dict(name=name, value=name))], [refusal] * 2)
@@ -876,7 +877,7 @@ def plain_requests():
 
 
 def v2_users():
-    """With both authentications on, users of v2 may what their roles say, guests change nothing, v3's root may all."""
+    """With both authentications on, users of v2 may what their roles say, guests nothing, v3's root may all."""
     server = Server(OURS, flags=CHEAP)
     client = Client(server.endpoint)
     typed = {"Content-Type": "application/json"}
@@ -884,13 +885,14 @@ def v2_users():
                        ("users/u", '{"user":"u","password":"p","roles":["r"]}'), ("enable", "")):
         answer = http_ask(server, "PUT", "/v2/auth/" + path, "root:old", body.encode(), typed)
         score.check("v2: " + path, answer[0] in (200, 201), answer)
-    score.equal("a guest may write while v3's is off", http_ask(server, "PUT", "/v2/keys/a?value=1")[0], 201)
-    fill(client)
+    score.equal("a guest may not write while v3's is off", http_ask(server, "PUT", "/v2/keys/a?value=1")[0], 401)
+    score.equal("v2's root adds v3's", run([OURCTL, *PATIENT, "--endpoints", server.endpoint, "--user=root:old", "user", "add", "root:x"])[0], 0)
+    fill(client, has_root=True)
     asked = [(who, key, http_ask(server, "PUT", "/v2/keys/%s?value=1" % key, who)[0] < 300)
              for who in (None, "u:p", "u:x", "root:old", "root:x", "alice:pässwört") for key in ("a", "b")]
     allowed = [("u:p", "a"), ("root:old", "a"), ("root:old", "b"), ("root:x", "a"), ("root:x", "b")]
     score.equal("who may write", [(who, key) for who, key, may in asked if may], allowed)
-    score.equal("a guest may read", http_ask(server, "GET", "/v2/keys/a")[0], 200)
+    score.equal("a guest may not read", http_ask(server, "GET", "/v2/keys/a")[0], 401)
     client.close()
     server.kill()
 
@@ -977,8 +979,9 @@ def judge(name, server):
     client.close()
 
 
-def fill(client):
-    client.call("Auth/UserAdd", name="root", password="x")
+def fill(client, has_root=False):
+    if not has_root:
+        client.call("Auth/UserAdd", name="root", password="x")
     client.call("Auth/UserGrantRole", user="root", role="root")
     client.call("Auth/UserAdd", name="alice", password="pässwört")
     client.call("Auth/UserAdd", name="cn", options=M("UserAddOptions")(no_password=True))

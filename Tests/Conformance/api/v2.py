@@ -640,6 +640,8 @@ def auth(score):
     go("V2-31 root's role", "PUT", "/v2/auth/users/root", {"user": "root", "revoke": ["root"]})
     for path in ("/r/x", "/w/x", "/one", "/a", "/other"):
         pair.compare(score, "V2-33 before", "PUT", "/v2/keys" + path, value("1"))
+    # Go etcd would grant this by itself.
+    go("V2-33 guests may do everything", "PUT", "/v2/auth/roles/guest", {"role": "guest", "permissions": {"kv": {"read": ["/*"], "write": ["/*"]}}})
     go("V2-30 on", "PUT", "/v2/auth/enable")
     go("V2-30 on already", "PUT", "/v2/auth/enable", user="root:secret")
     for user in (None, "root:secret", "root:wrong", "u:p", "nobody:x", "root", ""):

@@ -57,9 +57,9 @@ def told(name, at, pattern, *words, count=1):
     score.check(name, until(lambda: len(matching()) == count, 30), texts(at, *words))
 
 
-def wait_for_journal(member):
+def wait_for_journal(member, *words):
     """A background thread writes the events, and postpones them while the disk is slow."""
-    wanted = {event["id"] for event in events(member)}
+    wanted = {event["id"] for event in events(member, *words)}
 
     def is_saved():
         path = pathlib.Path(member.data, "member/snap/journal.events")
@@ -117,8 +117,8 @@ def v2():
     ask(member.client, "PUT", "/v2/auth/enable")
     expected = ['101 v2 keys below "/many" were deleted', "users/root of the v2 API was written", "authentication of the v2 API was set to true"]
     for name in ("deletions and users of the v2 API", "a replay of the log repeats none"):
-        score.equal(name, [text for text in texts(member, "--kind=deletion,users") if "guest" not in text], expected)
-        wait_for_journal(member)
+        score.equal(name, [text for text in texts(member, "--kind=deletion,users", "--user=root:secret") if "guest" not in text], expected)
+        wait_for_journal(member, "--user=root:secret")
         member.kill()
         member.start()
 

@@ -699,7 +699,7 @@ def lending():
         assert over_tls(context, m.client, "/v2/auth/users/root", "PUT", b'{"user":"root","password":"r"}').status == 201
         assert over_tls(context, m.client, "/v2/auth/enable", "PUT").status == 200
         basic = [("Authorization", "Basic cm9vdDpy")]
-        # Without a user of its own a request has the role `guest`, which may do all until that is taken back.
+        # Without a user of its own a request has the role `guest`. The usual revocation of its permissions succeeds.
         taken = over_tls(context, m.client, "/v2/auth/roles/guest", "PUT", b'{"role":"guest","revoke":{"kv":{"read":["/*"],"write":["/*"]}}}', basic)
         assert taken.status == 200, taken.shown()
         for words in (("user", "add", "root:r"), ("user", "grant-role", "root", "root"), ("auth", "enable")):

@@ -23,7 +23,7 @@ final class MaintenanceOperator {
       caller.wait(atMost: chance.span(upTo: .seconds(3)))
       guard !world.nemesis.isHealed else { break }
       caller.failOver()
-      if truth.state.access.isEnabled { caller.authenticate() }
+      if truth.state.access.isEnabled || world.plan.hasV2Users { caller.authenticate() }
       act()
     }
     caller.disconnect()

@@ -21,7 +21,7 @@ final class MembershipOperator {
         let records = world.leader?.replica?.stateMachine.membership.members
       else { continue }
       caller.failOver()
-      if truth.state.access.isEnabled { caller.authenticate() }
+      if truth.state.access.isEnabled || world.plan.hasV2Users { caller.authenticate() }
       world.noteOperatorAction()
       change(records)
     }

@@ -137,6 +137,7 @@ struct Plan {
     hasGoMembers = false
     changesMembers = false
     usesAuthentication = false
+    hasV2Users = false
     usesLeasing = false
     if memberCount == 3, !hasWitness, chance.oneIn(4) { memberCount = 2 }
     memberOptions.keep(
@@ -152,6 +153,7 @@ struct Plan {
     hasGoMembers = false
     changesMembers = false
     usesAuthentication = false
+    hasV2Users = false
     usesLeasing = false
     hasPriorities = false
     memberCount = chance.among(1, 2, 3, 3, 3, 3, 3, 4, 5)

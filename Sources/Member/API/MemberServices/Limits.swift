@@ -75,8 +75,13 @@ extension Limits.Auth {
   static var signInAttempts: Int { 8 }
   /// Checking a signature costs as much as this many requests, when turns are shared between connections.
   static var signatureWeight: Int { 16 }
-  /// How often open v2 watches are compared with the v2 users and roles, so that a revoked one ends within a second.
+  /// How often the review of v2 watches releases those that have ended, with their requests.
   static var v2WatchReviewInterval: TimeSpan { .milliseconds(250) }
+  /// The highest cost of a hash that a client supplies, unless `--bcrypt-cost` is higher. Anybody can make a member check a password, which
+  /// takes a second at this cost, and twice as long with each step.
+  static var givenHashCost: Int { 14 }
+  /// A discovery token of this length is taken to be random, so that knowing it can stand in for a user.
+  static var secretTokenBytes: Int { 32 }
   /// Passwords of the v2 API remembered as good until they change.
   static var verifiedV2Passwords: Int { Aging.room(2, of: 1_024) }
 }

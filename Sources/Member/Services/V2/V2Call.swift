@@ -6,7 +6,8 @@ import EtcdV2Tree
 /// The authenticated sender of a v2 request.
 package enum V2Caller: Hashable, Sendable {
   case guest
-  case user(String)
+  /// A user with the hash of the password that it gave; nil if a certificate has named it.
+  case user(String, hash: String?)
   /// A user that a proxy has named, and who must not have the role root.
   case nonRootUser(String)
   /// A v3 user with the role root.
@@ -37,6 +38,8 @@ package final class V2Call {
   package var whenDrained: (() -> Void)?
   /// Who has been authenticated for this call; nil if nobody was asked for, as while authentication is off.
   package var caller: V2Caller?
+  /// The events of a watch wait, because its credentials are being checked.
+  package var isHeld: Bool = false
   /// Once set, every reply names it in a header.
   package var clusterID: ClusterID?
 

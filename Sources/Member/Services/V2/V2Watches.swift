@@ -32,7 +32,8 @@ package final class V2Watches {
         throw V2Error(.raftInternal, cause: "etcdserver: there are \(Limits.V2.watchers) watchers already")
       }
       start = try server.tree.watch(
-        request.path, recursive: request.recursive, stream: request.stream, since: request.since)
+        request.path, recursive: request.recursive, stream: request.stream, since: request.since,
+        skipsHidden: call.caller == .guest)
     } catch { return call.fail(error.forClient) }
     call.begin(server.headers(index: start.startIndex))
     for event in start.past { call.send(event.clientLine()) }
@@ -76,7 +77,7 @@ package final class V2Watches {
 
   private func sendBacklog(of watch: Watch, _ watcher: Int) {
     var sent = 0
-    while sent < watch.backlog.count, watch.call.exchange.canSend {
+    while sent < watch.backlog.count, watch.call.exchange.canSend, !watch.call.isHeld {
       watch.call.send(watch.backlog[sent])
       sent += 1
     }

@@ -37,7 +37,9 @@ struct V2History: Sendable {
 
   /// Events from `index` on for a watcher of `key`. Only the first one unless `all`. Throws `.eventIndexCleared` if
   /// the history no longer has that index.
-  func scan(key: String, recursive: Bool, from index: UInt64, all: Bool) throws(V2Error) -> [V2Event] {
+  func scan(key: String, recursive: Bool, from index: UInt64, all: Bool, skipsHidden: Bool) throws(V2Error)
+    -> [V2Event]
+  {
     if index < startIndex {
       throw V2Error(
         .eventIndexCleared, cause: "the requested history has been cleared [\(startIndex)/\(index)]")
@@ -49,6 +51,7 @@ struct V2History: Sendable {
       let event = events[(start + offset) % events.count]
       guard event.index >= index, !event.isRefresh else { continue }
       guard matches(event, key: key, prefix: prefix, recursive: recursive) else { continue }
+      if skipsHidden, V2Path.isHidden(event.node.key, from: key) { continue }
       found.append(event)
       if !all { break }
     }

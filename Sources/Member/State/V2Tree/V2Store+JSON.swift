@@ -46,6 +46,7 @@ extension V2Store {
     root = newRoot
     index = current
     stats = V2Stats(json["Stats"])
+    authGeneration &+= 1
     history = recoveredHistory(json["WatcherHub"]?["EventHistory"])
     expiries = BinaryHeap()
     for (node, path) in expiring { schedule(node, at: path) }

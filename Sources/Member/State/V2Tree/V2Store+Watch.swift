@@ -50,14 +50,17 @@ extension V2Store {
   ///
   /// As etcd 3.4: watcher_hub.go, watch. There a stream gets one past event and then nothing. Here it gets all of
   /// them and continues.
+  ///
+  /// - Parameter skipsHidden: past events of hidden keys are left out, as new ones always are.
   package func watch(
-    _ path: String, recursive: Bool, stream: Bool, since: UInt64
+    _ path: String, recursive: Bool, stream: Bool, since: UInt64, skipsHidden: Bool = false
   ) throws(V2Error) -> V2WatchStart {
     let path = path.cleanPath
     let since = since == 0 ? index + 1 : since
     var past: [V2Event]
     do {
-      past = try history.scan(key: path, recursive: recursive, from: since, all: stream)
+      past = try history.scan(
+        key: path, recursive: recursive, from: since, all: stream, skipsHidden: skipsHidden)
     } catch {
       throw V2Error(error.code, cause: error.cause, index: index)
     }
@@ -138,6 +141,7 @@ extension V2Store {
   /// Adds an event to the history and notifies the watchers of its path and of all paths above.
   func record(_ event: V2Event) {
     history.add(event)
+    if event.node.key.startsWithBytes(of: Self.authRoot) { authGeneration &+= 1 }
     if watchersByPath.isEmpty { return }
     for path in V2Path.ancestry(event.node.key) { notify(event, at: path, isRemoval: false) }
   }

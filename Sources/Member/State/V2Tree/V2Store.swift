@@ -15,6 +15,8 @@ package final class V2Store {
   package var listedNodes: Int = Limits.V2.listedNodes
   /// Of the last deletion or expiry.
   package internal(set) var lastRemovedFiles: Int = 0
+  /// Changes whenever users, roles or the state of authentication may have changed. Not replicated.
+  package internal(set) var authGeneration: UInt64 = 0
 
   var root = V2Node(path: "/", isDirectory: true, index: 0)
   var history = V2History()

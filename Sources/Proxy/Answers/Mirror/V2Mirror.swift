@@ -274,8 +274,10 @@ package final class V2Mirror {
     settleReads(now: now)
   }
 
-  /// Members refuse what the mirror might show.
+  /// Members refuse what the mirror might show. Its watchers end, and their clients watch again at a member.
   private func forgetTree(now: Instant) {
+    tree.breakHistory()
+    historyStart = lastEvent
     (isLoaded, isExact) = (false, false)
     nextLoad = now + Limits.Mirror.refusalPause
   }

@@ -15,7 +15,7 @@ final class V2MirrorHost {
   private var calls: [UInt64: MemberFetch] = [:]
   private var ticker: Timer?
   private var confirmationTimer: Timer?
-  /// Nobody has this name. So members refuse the calls while the authentication of the v2 API is enabled.
+  /// Nobody has this name. So members refuse the calls while authentication guards the v2 keys, whatever the guest may read.
   private let credentials: HeaderList
 
   init(_ options: Mirror.Options, _ members: UpstreamMembers, log: Log) {

@@ -65,11 +65,11 @@ extension Authorizer {
     .get { [self] request in requireRoot(request) { page(request) } }
   }
 
-  /// Runs `serve` if a page may be served: while authentication is on, only for root, with basic authentication, a token or
-  /// a client certificate.
+  /// Runs `serve` if a page may be served: while authentication of v3 or v2 is on, only for root, with basic authentication,
+  /// a token or a client certificate.
   package func requireRoot(_ request: PageRequest, _ serve: @escaping () -> Void) {
-    guard isEnabled else { return serve() }
     let exchange = request.exchange
+    guard isEnabled else { return requireV2Root(exchange, serve) }
     let field = exchange.headers["authorization"]
     do throws(RPCStatus) {
       if field == nil, try hasRootCertificate(exchange) { return serve() }

@@ -36,6 +36,11 @@ final class ClusterService: Service {
       return list(try decode(MemberListRequest.self, message), call)
     }
     try authorizer.requireAdmin(call)
+    let bytes: Bytes = Bytes(message)
+    try authorizer.requireV2Root(call) { [unowned self] () throws(RPCStatus) in try change(bytes.span, call) }
+  }
+
+  private func change(_ message: ByteSpan, _ call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
     case "MemberAdd": try add(decode(MemberAddRequest.self, message), call)
     case "MemberRemove": remove(try decode(MemberRemoveRequest.self, message), call)

@@ -66,7 +66,7 @@ final class MaintenanceService: Service {
     case "Defragment": defragment(call)
     case "Hash": hash(call)
     case "HashKV": hashKV(try decode(HashKVRequest.self, message), call)
-    case "Snapshot": snapshot(call)
+    case "Snapshot": try authorizer.requireV2Root(call) { [unowned self] in snapshot(call) }
     case "MoveLeader": try moveLeader(decode(MoveLeaderRequest.self, message), call)
     case "Downgrade": downgrade(try decode(DowngradeRequest.self, message), call)
     default: throw .unknownMethod(call.method.name, of: Self.name)

@@ -22,7 +22,7 @@ package final class V2API: V2KeyServer {
   package var metrics: V2Metrics = V2Metrics()
 
   // Lazy: each of these refers back to this object.
-  package private(set) lazy var watches: V2Watches = V2Watches(self)
+  private(set) lazy var watches: V2Watches = V2Watches(self)
   private lazy var watchReview: V2WatchReview = V2WatchReview(self)
   private lazy var listings: V2Listings = V2Listings(self)
   private(set) lazy var auth: V2AuthStore = V2AuthStore(
@@ -92,6 +92,12 @@ package final class V2API: V2KeyServer {
       done(isAllowed)
       if !call.isOver { watchReview.add(call, key: key, isRecursive: isRecursive) }
     }
+  }
+
+  /// Sends the events of this turn, after ending the watches that have lost their permission.
+  package func deliverEvents() {
+    watchReview.reviewIfUsersChanged()
+    watches.deliver()
   }
 
   package func readLarge(_ request: V2Request, _ call: V2Call, began: Instant) {

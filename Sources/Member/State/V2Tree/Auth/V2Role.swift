@@ -16,8 +16,9 @@ package struct V2Role: Sendable, Equatable {
 
   /// This role allows everything. It is not stored.
   package static let root = V2Role(name: "root", permissions: Permissions(read: ["/*"], write: ["/*"]))
-  /// The role of requests without a user, unless it was created before.
-  package static let guest = V2Role(name: "guest", permissions: Permissions(read: ["/*"], write: ["/*"]))
+  /// The role of requests without a user, as enabling authentication creates it.
+  package static let guest = V2Role(name: "guest")
+  private static let everything: String = "/*"
 
   package init(name: String, permissions: Permissions = Permissions()) {
     self.name = name
@@ -30,6 +31,30 @@ package struct V2Role: Sendable, Equatable {
     permissions = try Permissions(fields["permissions"] ?? .null)
     grant = try fields["grant"].map { json throws(V2AuthUnreadable) in try Permissions(json) }
     revoke = try fields["revoke"].map { json throws(V2AuthUnreadable) in try Permissions(json) }
+  }
+
+  /// Go etcd gives the guest `/*` for reading and writing when authentication is enabled. Nobody has granted that, so it is left out, unless
+  /// the record is marked as explicit. A Go member drops the mark when it changes the role, which can only take access away.
+  package init?(stored text: String) {
+    guard let json = try? JSONValue(parsing: text), let role = try? V2Role(json) else { return nil }
+    self = role
+    guard resemblesAutomaticGuest, json["explicit"]?.bool != true else { return }
+    permissions.read?.removeAll { $0 == Self.everything }
+    permissions.write?.removeAll { $0 == Self.everything }
+  }
+
+  package var storedJSON: Bytes {
+    guard resemblesAutomaticGuest, let members = value.members else { return json }
+    return JSONValue.object(members + [.init("explicit", .bool(true))]).serialized()
+  }
+
+  private var resemblesAutomaticGuest: Bool {
+    name == Self.guest.name && permissions.write?.contains(Self.everything) == true
+  }
+
+  /// True for the change with which scripts take Go etcd's automatic permissions from the guest.
+  package var revokesAutomaticGuest: Bool {
+    name == Self.guest.name && ((revoke?.read ?? []) + (revoke?.write ?? [])).contains(Self.everything)
   }
 
   /// True if something is granted or revoked.

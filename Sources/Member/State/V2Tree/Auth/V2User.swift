@@ -21,6 +21,21 @@ package struct V2User: Sendable, Equatable {
     revoke = try fields.texts("revoke")
   }
 
+  package init?(stored text: String) {
+    guard let json = try? JSONValue(parsing: text), let user = try? V2User(json) else { return nil }
+    self = user
+    attachRootRole()
+  }
+
+  /// The first field of a request that means nothing here, such as a misspelled password. Go etcd ignores it.
+  package static func unknownField(in json: JSONValue) -> String? {
+    json.members?.map(\.name).first {
+      !["user", "password", "roles", "grant", "revoke"].contains($0.lowercased())
+    }
+  }
+
+  package var isRoot: Bool { roles?.contains(V2Role.root.name) == true }
+
   /// True if something is granted or revoked.
   package var isChange: Bool { grant?.isEmpty == false || revoke?.isEmpty == false }
   package var hasRoles: Bool { roles?.isEmpty == false }

@@ -117,10 +117,15 @@ final class AuthSession {
   private func authenticate() throws(RPCFailure) -> Bool {
     (client.token, caller) = ("", nil)
     do throws(RPCFailure) {
-      for (user, password) in logins {
-        guard let token = try token(of: user, password) else { continue }
-        (client.token, caller) = (token, user)
-        return true
+      for (number, (user, password)) in logins.enumerated() {
+        do throws(RPCFailure) {
+          guard let token = try token(of: user, password) else { continue }
+          (client.token, caller) = (token, user)
+          // While only v2 authentication is enabled, its root gets a token of this form.
+          return !token.hasPrefix("Basic ")
+        } catch {
+          guard error.means(.authNotEnabled), number < logins.count - 1 else { throw error }
+        }
       }
       // Go etcd 3.4 has no AuthStatus. A failed authentication reveals the state too, but members log it.
       if logins.isEmpty, (try? send(EtcdRPC.authStatus, .init()))?.enabled != true {

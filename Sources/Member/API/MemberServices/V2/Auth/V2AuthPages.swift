@@ -100,6 +100,9 @@ struct V2AuthPages {
     guard let json = firstValue(call), let user = try? V2User(json) else {
       return call.refuse(400, "Invalid JSON in request body.")
     }
+    if let field = V2User.unknownField(in: json) {
+      return call.refuse(400, "Unknown field \(goQuoted(field)) in request body.")
+    }
     guard user.name == name else {
       return call.refuse(400, "User JSON name does not match the name in the URL")
     }

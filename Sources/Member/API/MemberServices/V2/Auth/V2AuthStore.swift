@@ -18,7 +18,7 @@ final class V2AuthStore {
   }
   typealias Outcome<Value> = Result<Value, Failure>
 
-  private static let root = "/2"
+  private static let root = V2Store.authRoot
   private unowned let api: V2API
   private let passwords: PasswordPool
   private let log: Log
@@ -35,10 +35,7 @@ final class V2AuthStore {
 
   // MARK: Reads of the applied state
 
-  var isEnabled: Bool {
-    guard let text = tree.value(at: Self.root + "/enabled") else { return false }
-    return (try? JSONValue(parsing: text))?.bool ?? false
-  }
+  var isEnabled: Bool { tree.isAuthEnabled }
 
   var userNames: [String] { tree.names(at: Self.root + "/users") }
   var roleNames: [String] {
@@ -60,13 +57,12 @@ final class V2AuthStore {
   private static func path(_ kind: String, _ name: String) -> String { "\(root)/\(kind)/\(name)".cleanPath }
 
   private static func readUser(_ text: String) throws(Failure) -> V2User {
-    guard let json = try? JSONValue(parsing: text), var user = try? V2User(json) else { throw .unreadable }
-    user.attachRootRole()
+    guard let user = V2User(stored: text) else { throw .unreadable }
     return user
   }
 
   private static func readRole(_ text: String) throws(Failure) -> V2Role {
-    guard let json = try? JSONValue(parsing: text), let role = try? V2Role(json) else { throw .unreadable }
+    guard let role = V2Role(stored: text) else { throw .unreadable }
     return role
   }
 
@@ -132,7 +128,7 @@ final class V2AuthStore {
   func create(_ role: V2Role, _ done: @escaping (Outcome<V2Role>) -> Void) {
     if role.name == V2Role.root.name { return done(.isRoot(role.name)) }
     write(
-      Self.put("roles", role.name, role.json, exists: false), log: "created new role \(role.name)",
+      Self.put("roles", role.name, role.storedJSON, exists: false), log: "created new role \(role.name)",
       refusing: (.nodeExists, V2AuthRefusal(409, "Role \(role.name) already exists."))
     ) { done($0.map { role }) }
   }
@@ -145,8 +141,10 @@ final class V2AuthStore {
       do throws(V2AuthRefusal) { role = try old.merged(with: change) } catch {
         return done(.failure(.refused(error)))
       }
-      if role == old { return done(.refused(400, "Role not updated. Use grant/revoke to update the role.")) }
-      write(Self.put("roles", role.name, role.json, exists: true), log: "updated role \(role.name)") {
+      if role == old, !change.revokesAutomaticGuest {
+        return done(.refused(400, "Role not updated. Use grant/revoke to update the role."))
+      }
+      write(Self.put("roles", role.name, role.storedJSON, exists: true), log: "updated role \(role.name)") {
         done($0.map { role })
       }
     }
@@ -169,7 +167,7 @@ final class V2AuthStore {
       }
       committedRole(V2Role.guest.name) { [self] guest in
         if case .success = guest { return setEnabled(true, done) }
-        log(.info, "no guest role access found, creating default")
+        log(.info, "no guest role found, creating one without permissions")
         create(V2Role.guest) { [self] created in
           if case .failure(let failure) = created {
             log(.error, "error creating guest role. aborting auth enable.")

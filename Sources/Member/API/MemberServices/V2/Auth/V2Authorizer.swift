@@ -12,8 +12,8 @@ import EtcdWire
 /// Identifies the caller of a v2 page, and checks its rights. The name comes from basic authentication, else from the client's
 /// certificate; a caller without a name is a guest. As etcd 3.4: v2http/client_auth.go.
 ///
-/// Stricter than etcd: with v3's authentication on, every write needs a name. It must be v3's root, or, with v2's authentication
-/// on too, a v2 user with the right.
+/// Stricter than etcd: the authentication of v3 closes these pages too. Of its users only those with the root role count, since v3
+/// permissions say nothing about v2 keys. v2 users count only while v2's authentication is on, and the role guest under either.
 struct V2Authorizer {
   unowned let api: V2API
   unowned let passwords: Authorizer
@@ -33,30 +33,24 @@ struct V2Authorizer {
     case refused(RPCStatus)
   }
 
-  private var isV3Enabled: Bool { api.member.stateMachine.auth.isEnabled }
+  private var v3: AuthStore { api.member.stateMachine.auth }
+  var isEnforced: Bool { v3.isEnabled || store.isEnabled }
 
   /// Checks access to a key; everything is allowed while authentication is off. If too many password checks are waiting, the
   /// call ends with 503 and `done` is not called.
   func authorize(
     _ call: V2Call, toKey key: String, recursive: Bool, isWrite: Bool, _ done: @escaping (Bool) -> Void
   ) {
-    let needsName = isV3Enabled && isWrite && !isRegistration(call, key)
-    guard store.isEnabled || needsName else { return done(true) }
+    guard isEnforced else { return done(true) }
+    // Permissions are compared with the path as it is spelled.
+    if V2Path.parts(key).contains(where: { $0 == "." || $0 == ".." }) { return done(false) }
+    if isWrite ? isRegistration(call, key) : isBelowKnownToken(key) { return done(true) }
     caller(of: call) { [self] caller in
-      let roles: [String]
-      switch caller {
-      case .busy: return call.refuse(503, "etcdserver: too many requests")
-      case .refused(let status): return call.refuse(403, status.message)
-      case .root(let user):
-        call.caller = .root(user)
-        return done(true)
-      case .impostor: return done(false)
-      case .nobody: (call.caller, roles) = (.guest, needsName ? [] : [V2Role.guest.name])
-      case .user(let user): (call.caller, roles) = (standingCaller(user, call), user.roles ?? [])
-      }
-      let isAllowed = roles.contains { name in
-        (try? store.role(name))?.allows(key, isWrite: isWrite, recursive: recursive) ?? false
-      }
+      if case .busy = caller { return call.refuse(503, "etcdserver: too many requests") }
+      if case .refused(let status) = caller { return call.refuse(403, status.message) }
+      guard let standing: V2Caller = standingCaller(caller, call) else { return done(false) }
+      call.caller = standing
+      let isAllowed: Bool = permits(standing, roles(of: standing), key, isWrite: isWrite, recursive: recursive)
       if !isAllowed { warn(caller, key) }
       done(isAllowed)
     }
@@ -64,7 +58,7 @@ struct V2Authorizer {
 
   /// Runs `serve` for a page that is for root only, or refuses the call.
   func requireRoot(_ call: V2Call, _ serve: @escaping () -> Void) {
-    guard store.isEnabled || isV3Enabled && call.isWrite else { return serve() }
+    guard isEnforced else { return serve() }
     caller(of: call) { [self] caller in
       switch caller {
       case .busy: return call.refuse(503, "etcdserver: too many requests")
@@ -72,7 +66,7 @@ struct V2Authorizer {
       case .root: return serve()
       case .nobody, .impostor: break
       case .user(let user):
-        if user.roles?.contains(V2Role.root.name) == true { return serve() }
+        if user.isRoot { return serve() }
         log.paced(by: user.name)?(
           .warning, "auth: user \(user.name) does not have the root role for resource \(call.path).")
       }
@@ -80,13 +74,59 @@ struct V2Authorizer {
     }
   }
 
-  /// With `--serve-discovery` a new member registers itself below a token. It has no user yet; knowing the token, which root has
-  /// created, is enough.
+  // MARK: Permissions
+
+  /// The roles that a caller has now. It has none once its password has changed.
+  func roles(of caller: V2Caller) -> [V2Role] {
+    let names: [String]
+    switch caller {
+    case .guest: names = [V2Role.guest.name]
+    case .user(let name, let hash):
+      guard store.isEnabled, let user = api.tree.user(name), hash == nil || hash == user.password else {
+        return []
+      }
+      names = user.roles ?? []
+    case .nonRootUser(let name):
+      let granted: [V2Role] = roles(of: .user(name, hash: nil))
+      return granted.contains { $0.name == V2Role.root.name } ? [] : granted
+    case .root(let user):
+      return v3.isEnabled && v3.standingAccess(of: user, byPassword: true) == .unrestricted ? [.root] : []
+    }
+    return names.compactMap { try? store.role($0) }
+  }
+
+  func permits(_ caller: V2Caller, _ roles: [V2Role], _ key: String, isWrite: Bool, recursive: Bool) -> Bool {
+    if caller == .guest, !isWrite, Self.listsTokens(key) { return false }
+    return roles.contains { $0.allows(key, isWrite: isWrite, recursive: recursive) }
+  }
+
+  // MARK: Discovery
+
+  /// Its first name is hidden, so a read of the root directory does not show it.
+  private static let registry: [Substring] = ["_etcd", "registry"]
+
+  private static func listsTokens(_ key: String) -> Bool {
+    let parts: [Substring] = V2Path.parts(key)
+    return !parts.isEmpty && registry.starts(with: parts)
+  }
+
+  /// A new member has no user yet. It reads the directory of a token and registers there, and knowing the token is enough for that.
+  func isBelowKnownToken(_ key: String) -> Bool {
+    let parts: [Substring] = V2Path.parts(key)
+    guard parts.starts(with: Self.registry), let token = parts.dropFirst(Self.registry.count).first else {
+      return false
+    }
+    return token.utf8.count >= Limits.Auth.secretTokenBytes
+      || api.member.settings.servesDiscovery && exists(token: String(token))
+  }
+
   private func isRegistration(_ call: V2Call, _ key: String) -> Bool {
-    guard api.member.settings.servesDiscovery, call.method == .put,
-      let token = DiscoveryToken.ofRegistration(key)
-    else { return false }
-    return api.tree.value(at: V2KeyRequest.root + DiscoveryToken.sizeKey(token)) != nil
+    guard call.method == .put, let token = DiscoveryToken.ofRegistration(key) else { return false }
+    return isBelowKnownToken(key) && exists(token: token)
+  }
+
+  private func exists(token: String) -> Bool {
+    api.tree.value(at: V2KeyRequest.root + DiscoveryToken.sizeKey(token)) != nil
   }
 
   private func warn(_ caller: Caller, _ key: String) {
@@ -101,14 +141,7 @@ struct V2Authorizer {
 
   /// The caller of a request that began while authentication was off; nil if its credentials are wrong or cannot be checked now.
   func identify(_ call: V2Call, _ done: @escaping (V2Caller?) -> Void) {
-    caller(of: call) { caller in
-      switch caller {
-      case .nobody: done(.guest)
-      case .user(let user): done(standingCaller(user, call))
-      case .root(let user): done(.root(user))
-      case .impostor, .busy, .refused: done(nil)
-      }
-    }
+    caller(of: call) { done(standingCaller($0, call)) }
   }
 
   private func caller(of call: V2Call, _ done: @escaping (Caller) -> Void) {
@@ -119,7 +152,7 @@ struct V2Authorizer {
       log.paced()?(.warning, "auth: malformed basic auth encoding")
       return done(.impostor)
     }
-    guard store.isEnabled, let user = try? store.user(credentials.name) else {
+    guard store.isEnabled, let user = api.tree.user(credentials.name) else {
       return checkRoot(credentials, call, done)
     }
     passwords.checkPassword(
@@ -134,7 +167,7 @@ struct V2Authorizer {
   }
 
   private func checkRoot(_ credentials: BasicCredentials, _ call: V2Call, _ done: @escaping (Caller) -> Void) {
-    let revision: UInt64 = api.member.stateMachine.auth.revision
+    let revision: UInt64 = v3.revision
     passwords.checkRootPassword(credentials, for: call.exchange) { [log] verdict in
       switch verdict {
       case .good: done(.root(Credential(user: credentials.name, revision: revision)))
@@ -151,9 +184,8 @@ struct V2Authorizer {
     case .none, .token: return .nobody
     case .forged: return .refused(.forgedIdentity)
     case .certificate(let name), .forwarded(let name):
-      guard store.isEnabled, !name.isEmpty, let user = try? store.user(name) else { return .nobody }
-      let isRoot = user.roles?.contains(V2Role.root.name) == true
-      return isRoot && !mayBeRoot(call) ? .refused(.forwardedRoot) : .user(user)
+      guard store.isEnabled, !name.isEmpty, let user = api.tree.user(name) else { return .nobody }
+      return user.isRoot && !mayBeRoot(call) ? .refused(.forwardedRoot) : .user(user)
     }
   }
 
@@ -161,8 +193,17 @@ struct V2Authorizer {
     passwords.proxiesMayBeRoot || call.exchange.headers.claimedUser == nil
   }
 
-  /// The caller whose roles are checked again while a watch is open.
-  private func standingCaller(_ user: V2User, _ call: V2Call) -> V2Caller {
-    mayBeRoot(call) ? .user(user.name) : .nonRootUser(user.name)
+  /// The caller whose roles are checked again while a watch is open; nil if nobody was identified.
+  private func standingCaller(_ caller: Caller, _ call: V2Call) -> V2Caller? {
+    switch caller {
+    case .nobody: return .guest
+    case .root(let user): return .root(user)
+    case .user(let user):
+      if call.exchange.headers["authorization"]?.isEmpty == false {
+        return .user(user.name, hash: user.password)
+      }
+      return mayBeRoot(call) ? .user(user.name, hash: nil) : .nonRootUser(user.name)
+    case .impostor, .busy, .refused: return nil
+    }
   }
 }
