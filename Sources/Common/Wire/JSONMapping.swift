@@ -10,11 +10,12 @@ struct JSONMapping {
   /// The encoded message from its last byte to its first. So the length of a nested message is known when it is written, and deep
   /// nesting copies nothing twice.
   private var reversed = Bytes()
+  private var refusesUnknownMembers: Bool = false
 
   /// Encodes the first JSON value in `bytes`. As in etcd 3.4's gateway, an empty body gives an empty message, and anything after
   /// the first value is ignored.
   static func encode(
-    _ bytes: ByteSpan, as type: MessageDescriptor
+    _ bytes: ByteSpan, as type: MessageDescriptor, refusesUnknownMembers: Bool = false
   ) throws(JSONMappingError) -> Bytes {
     let value: JSONValue?
     do throws(JSONError) {
@@ -25,6 +26,7 @@ struct JSONMapping {
       throw JSONMappingError(error.text == JSONError.truncatedText ? JSONSplitter.endText : error.text)
     }
     var mapping = JSONMapping()
+    mapping.refusesUnknownMembers = refusesUnknownMembers
     try mapping.message(value ?? .null, type)
     mapping.reversed.reverse()
     return mapping.reversed
@@ -34,10 +36,21 @@ struct JSONMapping {
     switch value {
     case .null: return
     case .object(let members):
+      if refusesUnknownMembers { try Self.requireKnown(members, in: type) }
       for field in type.fields.reversed() {
         if let value = Self.value(of: field, in: members) { try self.field(field, value) }
       }
     default: throw mismatch(value, "map[string]json.RawMessage")
+    }
+  }
+
+  private static func requireKnown(_ members: [JSONValue.Member], in type: MessageDescriptor)
+    throws(JSONMappingError)
+  {
+    for member in members
+    where !type.fields.contains(where: { isSame(member.name, $0.name) || isSame(member.name, $0.camelName) }) {
+      let known: String = type.fields.map { "\($0.name)" }.joined(separator: ", ")
+      throw JSONMappingError("unknown field \(goQuoted(member.name)); the fields here are \(known)")
     }
   }
 

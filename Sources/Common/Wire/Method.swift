@@ -51,7 +51,12 @@ package final class Method: Sendable {
   /// Encodes the request in a body of the gateway. An empty body is an empty request.
   package func request(json: ByteSpan) throws(JSONMappingError) -> Bytes {
     guard let gateway else { throw JSONMappingError("\(path) is not served by the gateway") }
-    return try JSONMapping.encode(json, as: gateway.request.descriptor)
+    return try JSONMapping.encode(json, as: gateway.request.descriptor, refusesUnknownMembers: definesAccess)
+  }
+
+  /// If a misspelled field of such a request were ignored, its sender would get another credential or permission than it asked for.
+  private var definesAccess: Bool {
+    name == "UserAdd" || name == "UserChangePassword" || name == "RoleGrantPermission"
   }
 
   var replyDescriptor: MessageDescriptor { gateway?.response.descriptor ?? MessageDescriptor([]) }

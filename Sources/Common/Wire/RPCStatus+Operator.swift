@@ -11,4 +11,9 @@ extension RPCStatus {
   package static func needsOperator(_ reason: String) -> Bool {
     refusals.contains { reason.hasSuffix($0.message) }
   }
+
+  /// Go etcd reports success for such a change, although the user cannot authenticate with the password.
+  package static let noPasswordUser: RPCStatus = RPCStatus(
+    .failedPrecondition,
+    "etcdserver: the user was added with no_password; delete and add it again to give it a password")
 }

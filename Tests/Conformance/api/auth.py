@@ -140,7 +140,6 @@ def management(pair):
                 ("AUTH-05 add again", "UserAdd", dict(name="u", password="secret")),
                 ("AUTH-05 add nobody", "UserAdd", dict(name="", password="secret")),
                 ("AUTH-05 add without password", "UserAdd", dict(name="cn", options=M("UserAddOptions")(no_password=True))),
-                ("AUTH-05 add with empty password", "UserAdd", dict(name="empty")),
                 ("AUTH-05 name of two spellings", "UserAdd", dict(name="\u00e9", password="x")),
                 ("AUTH-05 the other spelling is another", "UserAdd", dict(name="e\u0301", password="x")),
                 ("AUTH-06 get", "UserGet", dict(name="u")),
@@ -182,7 +181,6 @@ def management(pair):
                 ("AUTH-08 delete second", "RoleDelete", dict(role="a")),
                 ("AUTH-06 delete", "UserDelete", dict(name="u")),
                 ("AUTH-06 delete", "UserDelete", dict(name="cn")),
-                ("AUTH-06 delete", "UserDelete", dict(name="empty")),
                 ("AUTH-06 delete", "UserDelete", dict(name="\u00e9")),
                 ("AUTH-06 one spelling is left", "UserList", {}),
                 ("AUTH-06 delete", "UserDelete", dict(name="e\u0301"))):

@@ -543,7 +543,9 @@ def passwords(score):
         if tool == "ours":
             name, code = made[what, command, "original"]
             ours, our_code = made[what, command, tool]
-            score.equal("user %s, %s" % (command, what), (our_code, fits(ours)), (code, fits(name)))
+            # Go's tool takes an empty line as the empty password.
+            expected = (code, fits(name)) if PIPED[what].strip() else (128, ["old"] if command == "passwd" else [])
+            score.equal("user %s, %s" % (command, what), (our_code, fits(ours)), expected)
     score.equal("no password came: no user is made", (silent["add"][1], fits(silent["add"][0])), (128, []))
     score.equal("no password came: the old one stays", (silent["passwd"][1], fits(silent["passwd"][0])), (128, ["old"]))
     code, out, err = run([OURCTL, "--endpoints", server.endpoint, "--user", "root:", "get", "a"], env=V3)

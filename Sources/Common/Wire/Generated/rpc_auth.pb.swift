@@ -1309,6 +1309,7 @@ extension AuthUserAddRequest: JSONMessage {
     FieldDescriptor(1, "name", "name", .string),
     FieldDescriptor(2, "password", "password", .string),
     FieldDescriptor(3, "options", "options", .message(UserAddOptions.self)),
+    FieldDescriptor(4, "hashedPassword", "hashedPassword", .string),
   ])
 }
 
@@ -1328,6 +1329,7 @@ extension AuthUserChangePasswordRequest: JSONMessage {
   package static let descriptor = MessageDescriptor([
     FieldDescriptor(1, "name", "name", .string),
     FieldDescriptor(2, "password", "password", .string),
+    FieldDescriptor(3, "hashedPassword", "hashedPassword", .string),
   ])
 }
 

@@ -8,7 +8,7 @@ struct JSONEmitter {
     text.block("extension \(message.swiftName): JSONMessage") { text in
       text.line("package static let descriptor = MessageDescriptor(\(oneof)[")
       text.indented { text in
-        for field in message.fields.sorted(by: { $0.number < $1.number }) where !field.isWireOnly {
+        for field in message.fields.sorted(by: { $0.number < $1.number }) {
           text.line(emit(field))
         }
       }

@@ -59,7 +59,6 @@ extension ProtoField {
     oneof = record.has(9) ? oneofs[record.number(9)] : nil
     isOptional = directives.has("swift-optional", at: path)
     isIndirect = directives.has("swift-indirect", at: path)
-    isWireOnly = directives.has("swift-wire-only", at: path)
   }
 }
 

@@ -71,8 +71,6 @@ struct ProtoField {
   var isOptional: Bool
   /// Set by the directive `swift-indirect`: stores the value of the oneof's case indirectly, which keeps the enum small.
   var isIndirect: Bool
-  /// Set by the directive `swift-wire-only`: the JSON form omits the field.
-  var isWireOnly: Bool
   var swiftName: String { lowerCamel(name) }
 }
 

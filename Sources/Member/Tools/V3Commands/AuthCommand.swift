@@ -80,6 +80,9 @@ private func addUser(_ invocation: Invocation) throws(Failure) {
   var user = try invocation.expectArguments(1, "user add command requires user name as its argument")[0]
   var query = AuthUserAddRequest(options: UserAddOptions())
   if invocation.flags.bool("no-password") {
+    guard invocation.flags.text("new-user-password").isEmpty else {
+      throw .badArguments("--no-password and --new-user-password cannot be used together")
+    }
     query.options?.noPassword = true
   } else if !invocation.flags.text("new-user-password").isEmpty {
     query.password = invocation.flags.text("new-user-password")
@@ -95,7 +98,7 @@ private func addUser(_ invocation: Invocation) throws(Failure) {
 
 /// Reads the password twice from the terminal, or with `--interactive=false` once from standard input.
 private func newPassword(_ invocation: Invocation, _ user: String) throws(Failure) -> String {
-  guard invocation.flags.bool("interactive") else { return try pipedPassword(user) }
+  guard invocation.flags.bool("interactive") else { return try pipedPassword() }
   let first = Terminal.password("Password of \(user): ")
   guard let password = first.text, !password.isEmpty else {
     throw .badArguments("empty password" + (first.problem.map { "\n  \($0)" } ?? ""))
@@ -105,14 +108,14 @@ private func newPassword(_ invocation: Invocation, _ user: String) throws(Failur
   return password
 }
 
-/// The first word of a line. An empty line is an empty password, as in etcd. No line at all is none: the program that should have
-/// written the password has failed.
-private func pipedPassword(_ user: String) throws(Failure) -> String {
+/// The first word of a line. Without one, the program that should have written the password has failed.
+private func pipedPassword() throws(Failure) -> String {
   let line = Terminal.pipedPassword()
   guard let text = line.text else { throw .badArguments("no password was given: \(line.problem ?? "")") }
-  let password = text.split(whereSeparator: \.isWhitespace).first
-  if password == nil { Output.errorLine("warning: the password of \(user) is empty") }
-  return String(password ?? "")
+  guard let password = text.split(whereSeparator: \.isWhitespace).first else {
+    throw .badArguments("empty password")
+  }
+  return String(password)
 }
 
 private func changePassword(_ invocation: Invocation) throws(Failure) {

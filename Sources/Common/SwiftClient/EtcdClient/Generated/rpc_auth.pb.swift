@@ -88,7 +88,6 @@ nonisolated struct Etcdserverpb_AuthUserAddRequest: Sendable {
   /// Clears the value of `options`. Subsequent reads from it will return its default value.
   mutating func clearOptions() {self._options = nil}
 
-  /// swift-wire-only
   var hashedPassword: String = String()
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -132,7 +131,6 @@ nonisolated struct Etcdserverpb_AuthUserChangePasswordRequest: Sendable {
 
   var password: String = String()
 
-  /// swift-wire-only
   var hashedPassword: String = String()
 
   var unknownFields = SwiftProtobuf.UnknownStorage()

@@ -37,6 +37,8 @@ final class AuthService: Service {
     case "AuthStatus": try authStatus(call)
     case "UserAdd": try addUser(decode(AuthUserAddRequest.self, message), call)
     case "UserChangePassword": try changePassword(decode(AuthUserChangePasswordRequest.self, message), call)
+    case "UserGrantRole": try grantRole(decode(AuthUserGrantRoleRequest.self, message), call)
+    case "RoleGrantPermission": try grantPermission(decode(AuthRoleGrantPermissionRequest.self, message), call)
     default: try requests.propose(body(message, call), for: call)
     }
   }
@@ -50,13 +52,11 @@ final class AuthService: Service {
     case "UserGet": .authUserGet(try decode(AuthUserGetRequest.self, bytes))
     case "UserList": .authUserList(try decode(AuthUserListRequest.self, bytes))
     case "UserDelete": .authUserDelete(try decode(AuthUserDeleteRequest.self, bytes))
-    case "UserGrantRole": .authUserGrantRole(try decode(AuthUserGrantRoleRequest.self, bytes))
     case "UserRevokeRole": .authUserRevokeRole(try decode(AuthUserRevokeRoleRequest.self, bytes))
     case "RoleAdd": .authRoleAdd(try decode(AuthRoleAddRequest.self, bytes))
     case "RoleGet": .authRoleGet(try decode(AuthRoleGetRequest.self, bytes))
     case "RoleList": .authRoleList(try decode(AuthRoleListRequest.self, bytes))
     case "RoleDelete": .authRoleDelete(try decode(AuthRoleDeleteRequest.self, bytes))
-    case "RoleGrantPermission": .authRoleGrantPermission(try decode(AuthRoleGrantPermissionRequest.self, bytes))
     case "RoleRevokePermission":
       .authRoleRevokePermission(try decode(AuthRoleRevokePermissionRequest.self, bytes))
     default: throw .unknownMethod(call.method.name, of: Self.name)
@@ -75,30 +75,83 @@ final class AuthService: Service {
     }
   }
 
+  // MARK: Grants
+
+  /// The user root needs no guard against becoming root: only a v2 root can have set its password.
+  private func grantRole(_ request: AuthUserGrantRoleRequest, _ call: ServerCall) throws(RPCStatus) {
+    guard request.role == AuthStore.root, request.user != AuthStore.root else {
+      return try requests.propose(.authUserGrantRole(request), for: call)
+    }
+    try authorizer.requireV2Root(call) { [unowned self] () throws(RPCStatus) in
+      try requests.propose(.authUserGrantRole(request), for: call)
+    }
+  }
+
+  private func grantPermission(_ request: AuthRoleGrantPermissionRequest, _ call: ServerCall) throws(RPCStatus)
+  {
+    if case .unrecognized(let number)? = request.perm?.permType { throw .unknown("permission type", number) }
+    try requests.propose(.authRoleGrantPermission(request), for: call)
+  }
+
   // MARK: New passwords
 
   private func addUser(_ request: AuthUserAddRequest, _ call: ServerCall) throws(RPCStatus) {
     // Checked before the costly hash, and again when the entry is applied.
     try authorizer.requireAdmin(call)
     if request.name.isEmpty { throw .userEmpty }
-    var request = request
-    request.hashedPassword = ""
+    guard request.name == AuthStore.root else { return try add(request, call) }
+    // Giving root the password of the v2 root proves as much as authenticating with it.
+    let hasToken: Bool = if case .token = call.identity { true } else { false }
+    let isProof: Bool = !hasToken && !request.password.isEmpty && !authorizer.hasV2RootCertificate(call)
+    let token: String? = isProof ? Authorizer.v2Token(request.name, password: request.password) : nil
+    try authorizer.requireV2Root(call, token: token) { [unowned self] () throws(RPCStatus) in
+      try add(request, call)
+    }
+  }
+
+  private func add(_ request: AuthUserAddRequest, _ call: ServerCall) throws(RPCStatus) {
     if request.options?.noPassword == true {
-      request.password = ""
+      guard request.password.isEmpty, request.hashedPassword.isEmpty else { throw .passwordWithNoPassword }
       return try requests.propose(.authUserAdd(request), for: call)
     }
-    hash(request.password, call) { [unowned self] hash throws(RPCStatus) in
-      (request.password, request.hashedPassword) = logged(request.password, hash)
-      try requests.propose(.authUserAdd(request), for: call)
+    try propose(password: request.password, hash: request.hashedPassword, call) { password, hash in
+      .authUserAdd(
+        AuthUserAddRequest(
+          name: request.name, password: password, options: request.options, hashedPassword: hash))
     }
   }
 
   private func changePassword(_ request: AuthUserChangePasswordRequest, _ call: ServerCall) throws(RPCStatus) {
     try authorizer.requireAdmin(call)
-    var request = request
-    hash(request.password, call) { [unowned self] hash throws(RPCStatus) in
-      (request.password, request.hashedPassword) = logged(request.password, hash)
-      try requests.propose(.authUserChangePassword(request), for: call)
+    try authorizer.requireV2Root(call) { [unowned self] () throws(RPCStatus) in
+      if authorizer.stateMachine.auth.isWithoutPassword(request.name) { throw .noPasswordUser }
+      try propose(password: request.password, hash: request.hashedPassword, call) { password, hash in
+        .authUserChangePassword(
+          AuthUserChangePasswordRequest(name: request.name, password: password, hashedPassword: hash))
+      }
+    }
+  }
+
+  /// Proposes an entry with a new password, which the client has given either as clear text or as its hash in Base64.
+  private func propose(
+    password: String, hash given: String, _ call: ServerCall,
+    _ entry: @escaping (_ password: String, _ hash: String) -> InternalRaftRequest.Body
+  ) throws(RPCStatus) {
+    let propose: (String) throws(RPCStatus) -> Void = { [unowned self] hash throws(RPCStatus) in
+      let fields: (password: String, hash: String) = logged(password, hash)
+      try requests.propose(entry(fields.password, fields.hash), for: call)
+    }
+    switch (password.isEmpty, given.isEmpty) {
+    case (true, true): throw .passwordEmpty
+    case (false, false): throw .passwordAndHash
+    case (false, true): hash(password, call, propose)
+    case (true, false):
+      let costs: ClosedRange<Int> = 4...max(bcryptCost, Limits.Auth.givenHashCost)
+      guard let hash: Bytes = try? Base64.decode(given), Passwords.isHash(hash, costs: costs) else {
+        throw .invalidHash(costs: costs)
+      }
+      guard proposer.releases.passwordKind == .passwordHash else { throw .hashNotSupported }
+      try propose(String(utf8: hash))
     }
   }
 
@@ -124,5 +177,25 @@ final class AuthService: Service {
     case .passwordAndHash: (password, Base64.encode(hash.bytes))
     default: (password, "")
     }
+  }
+}
+
+extension RPCStatus {
+  fileprivate static let passwordEmpty: RPCStatus = RPCStatus(
+    .invalidArgument,
+    "etcdserver: the password is empty; a user who authenticates with a certificate is added with no_password")
+  fileprivate static let passwordAndHash: RPCStatus = RPCStatus(
+    .invalidArgument, "etcdserver: give either password or hashedPassword")
+  fileprivate static let passwordWithNoPassword: RPCStatus = RPCStatus(
+    .invalidArgument, "etcdserver: no_password excludes password and hashedPassword")
+  fileprivate static let hashNotSupported: RPCStatus = RPCStatus(
+    .failedPrecondition,
+    "etcdserver: hashedPassword needs cluster version 3.5 or later; give the password instead")
+
+  fileprivate static func invalidHash(costs: ClosedRange<Int>) -> RPCStatus {
+    RPCStatus(
+      .invalidArgument,
+      "etcdserver: hashedPassword must be the Base64 encoding of a bcrypt hash with a cost from \(costs.lowerBound) to \(costs.upperBound)"
+    )
   }
 }

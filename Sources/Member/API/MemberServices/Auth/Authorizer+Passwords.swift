@@ -19,7 +19,9 @@ extension Authorizer {
     _ password: String, of user: String, hash: Bytes?, for exchange: Exchange,
     _ done: @escaping (PasswordVerdict) -> Void
   ) {
-    guard let compared = hash ?? stateMachine.auth.rootPasswordHash(of: AuthStore.root) else {
+    // Go etcd lets an account have the empty password, also by accident.
+    guard !password.isEmpty, let compared = hash ?? stateMachine.auth.rootPasswordHash(of: AuthStore.root)
+    else {
       return done(.bad)
     }
     let isUser = hash != nil

@@ -18,6 +18,16 @@ package enum Passwords {
     return "$2a$".bytes + hash.dropFirst(4)
   }
 
+  /// True for a hash that Go's bcrypt and `matches` both read, such as `$2a$10$` and 53 characters of salt and checksum.
+  static func isHash(_ hash: Bytes, costs: ClosedRange<Int>) -> Bool {
+    let parts: [ArraySlice<UInt8>] = hash.split(separator: UInt8(ascii: "$"), omittingEmptySubsequences: false)
+    guard parts.map(\.count) == [0, 2, 2, 53], ["2a", "2b", "2y"].contains(String(utf8: parts[1])),
+      let cost = Int(String(utf8: parts[2])), parts[2].first != UInt8(ascii: "+")
+    else { return false }
+    let alphabet: Bytes = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789".bytes
+    return costs.contains(cost) && parts[3].allSatisfy { alphabet.contains($0) }
+  }
+
   /// The bytes that decide a comparison: the first 72. Passwords with a zero byte match nothing, so they are all alike.
   static func significant(_ password: String) -> Bytes {
     password.utf8.contains(0) ? [0] : Bytes(password.utf8.prefix(longest))

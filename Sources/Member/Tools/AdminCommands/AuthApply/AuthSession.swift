@@ -79,7 +79,11 @@ final class AuthSession {
 
   private func setPassword(of user: AuthName) throws(RPCFailure) -> Bool {
     guard let password = file.password(of: user) else { broken("the plan sets a password that the file lacks") }
-    try call(EtcdRPC.userChangePassword, .init(name: user.text, password: password))
+    do throws(RPCFailure) {
+      try call(EtcdRPC.userChangePassword, .init(name: user.text, password: password))
+    } catch {
+      guard error.means(.noPasswordUser) else { throw error }
+    }
     guard let token = try token(of: user, password) else {
       passwordless.insert(user)
       return false
