@@ -14,7 +14,7 @@ import subprocess
 
 from support import pki
 from support.fronts import FrontProcess
-from support.lib import OURCTL, OURS, Client, Score, Server, free_port, run, scratch, until
+from support.lib import OURS, Client, Score, Server, free_port, run, scratch, until
 from support.proxies import ask
 
 RESTRICTIONS = {
