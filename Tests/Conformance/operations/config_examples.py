@@ -35,7 +35,7 @@ COVERED: dict[str, str] = {
                 "ETCD_ENABLE_DISTRIBUTED_TRACING ETCD_DISTRIBUTED_TRACING_ADDRESS ETCD_DISTRIBUTED_TRACING_INSTANCE_ID "
                 "ETCD_DISTRIBUTED_TRACING_SAMPLING_RATE",
     "etcd-join.env": "ETCD_JOIN_REPLACE_AFTER",
-    "etcd.conf.yml": "log-output debug log-package-levels host-whitelist ca-file ca-file etcd etcd",
+    "etcd.conf.yml": "proxy-namespace-isolation proxy-advertise-self log-output debug log-package-levels host-whitelist ca-file ca-file etcd etcd",
     "kubernetes/etcd.yaml": "kubectl",
     # helm_chart.py renders these.
     "helm/etcd/values.yaml": "name permissions",
