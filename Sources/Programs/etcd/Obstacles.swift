@@ -48,6 +48,8 @@ struct Obstacles {
   private mutating func checkMember(_ settings: Settings) {
     let directory = settings.directory
     found += obstaclesToMember(settings)
+    // A reload changes no member's standing.
+    if !holdsPorts { found += PeerCertificateCheck(settings)?.obstacles ?? [] }
     warn([CertificateUse](member: settings).compactMap(\.misuse))
     checkLogs(settings.logging, settings.clientPorts)
     if !holdsPorts, StartChecks.isLocked(anyOf: [directory.member, directory.snap + "/db"]) {

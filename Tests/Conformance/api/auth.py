@@ -707,7 +707,7 @@ class SecureServer(Server):
         if self.secures_peers:
             plain = [a.replace("http://127.0.0.1:%d" % self.peer, "https://127.0.0.1:%d" % self.peer) for a in plain]
             plain += ["--peer-client-cert-auth", "--peer-trusted-ca-file", d + "/ca.pem", "--peer-cert-file", d + "/server.pem",
-                      "--peer-key-file", d + "/server.key"]
+                      "--peer-key-file", d + "/server.key", "--peer-cert-allowed-cn", "root"]
         return plain + ["--listen-metrics-urls", "http://127.0.0.1:%d" % self.health, "--client-cert-auth",
                                       "--trusted-ca-file", d + "/ca.pem", "--cert-file", d + "/server.pem", "--key-file", d + "/server.key"]
 
