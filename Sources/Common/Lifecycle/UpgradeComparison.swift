@@ -22,7 +22,10 @@ package enum UpgradeComparison {
     guard let program: String = ProcessEnvironment[variable] ?? parent, !program.isEmpty,
       ProcessArguments.texts.contains("--check-config")
     else { return nil }
-    let arguments: [Bytes] = UpgradeCheck.arguments(adding: "--print-config")
+    // With `--check-config`, the running program would start a comparison of its own.
+    let arguments: [Bytes] = UpgradeCheck.arguments(adding: "--print-config").filter {
+      $0 != "--check-config".bytes
+    }
     var input: ConfigInput = .ofThisProcess()
     input.arguments = arguments.map { String(utf8: $0) }
     // A member has no such output.

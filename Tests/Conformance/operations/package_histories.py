@@ -212,7 +212,8 @@ def changed_defaults():
     score.check("the package gives the member's reason", re.search("(?s)client-cert-auth.*etcd.service still runs", said), said)
     score.check("and names the proxy's setting", re.search("advertise-self from false to true.*\\s+etcd-proxy.service still runs", said), said)
     score.check("it prints no other settings", "confidential" not in said, said)
-    machine.must("sed -i /client-transport/d '/srv/my settings'; systemctl restart etcd-proxy; dpkg-reconfigure etcd-swift")
+    said = machine.must("sed -i /client-transport/d '/srv/my settings'; systemctl restart etcd-proxy; dpkg-reconfigure etcd-swift 2>&1")
+    score.check("proxies that already run this release pass the check", "still runs" not in said, said)
     score.equal("after the remedies, all run the new program", outdated(), [])
     serves(machine, "the upgrade")
     machine.must("printf '#!/bin/sh\\netcd --data-dir /var/lib/etcd/new --join m1 --cluster-size 3 --join-secret-file /opt/secret\\n' > /opt/run; "
