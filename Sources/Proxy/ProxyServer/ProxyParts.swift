@@ -133,6 +133,7 @@ extension UpstreamSettings {
     func outgoing(_ files: TLSFiles, trustsAll: Bool) -> TLSSettings {
       var tls: TLSSettings = files.outgoing
       tls.insecureSkipVerify = trustsAll
+      tls.crlFile = files.revocationFile
       if settings.compatibility.limitsMemberCiphers { tls.cipherSuites = settings.tls.cipherSuites }
       tls.sharedName = (try? settings.joinTarget())?.dnsName ?? ""
       return tls

@@ -56,6 +56,7 @@ extension Settings {
     settings.skipsVerification = clientTLS.isAutomatic
     settings.peerTLS = peerTLS.outgoingFiles
     settings.peerTLS.isAutomatic = peerTLS.isAutomatic
+    settings.peerTLS.revocationFile = peerTLS.revocationFile
     let peerFlag = peerTLS.certificateFlag(prefix: "--peer-")
     settings.compatibility.wording.peerCertificate = peerFlag
     settings.compatibility.wording.memberCertificate =
