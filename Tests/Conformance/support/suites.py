@@ -15,11 +15,11 @@ SPLIT = [
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",
     "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64", "lease_timing", "live_watches", "takeovers",
-    "ended_alarms", "proxy_settings", "distant_members", "outage_logins", "agents", "package_histories"]
+    "ended_alarms", "proxy_settings", "distant_members", "outage_logins", "agents", "package_histories", "access_table", "shared_ca"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
-    "system_trust", "several_addresses", "unsent_writes", "tenant_list", "tracing", "tenant_ledger", "aged_processes", "output_versions", "console_proxy",
+    "access_defaults", "system_trust", "several_addresses", "unsent_writes", "tenant_list", "tracing", "tenant_ledger", "aged_processes", "output_versions", "console_proxy",
     "acceptance", "v2", "http_pages", "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines",
     "tcp_gateway", "certificates", "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate",
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",

@@ -23,13 +23,16 @@ SLOW = [
 API = [
     "json_gateway", "concurrency", *each("auth", "permissions signed life certificates exchange plain v2_users"), "v2_cluster mixed",
     *each("tokens", "dead mixed bootstrap proxy bad name flags"), *each("srv_records", "https http missing gateway grpcproxy_tls proxy_start proxy_keeps_tls"),
-    "kubernetes_calls calls", "range_streams members", "watch_history", *each("revoked_access", "simple_tokens certificate_users"),
-    "console keys hostile off deleted certificate", "client_ports", *each("trust_files", "damaged revocations"), "http_transport frames"]
+    "kubernetes_calls calls", "range_streams members", "watch_history",
+    *each("revoked_access", "simple_tokens signed_tokens restored_tokens certificate_users elections v2"),
+    "console keys hostile off deleted certificate", "client_ports", *each("trust_files", "damaged revocations busy_connections"), "http_transport frames",
+    *each("access_table", "every_route_has_a_row member proxy_command go_commands"), "access_defaults", *each("shared_ca", "kubeadm authorities")]
 
 PROXIES = [
     "tcp_gateway", *each("http_proxy", "v2 v3 tls drain golden loops"), *each("grpc_proxy", "cache failover watches leases secure users"),
     *each("readonly", "inspected_bodies websockets"), *each("mirror", "outage rights http_proxy"), *each("mirror_users", "keeps_following granted_permission"),
-    *each("namespaces", "isolation foreign_keys"), "leasing others", *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
+    *each("namespaces", "isolation foreign_keys defaults restart_without_the_flag"), "leasing others",
+    *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
     *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
     *each("proxy_operation", "probes reload_mode earlier_release changed_defaults"), "member_roles promotion",
     *each("proxy_saved_state", "shared_directory failed_write"),
