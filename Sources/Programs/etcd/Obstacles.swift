@@ -49,7 +49,9 @@ struct Obstacles {
     let directory = settings.directory
     found += obstaclesToMember(settings)
     // A reload changes no member's standing.
-    if !holdsPorts { found += PeerCertificateCheck(settings)?.obstacles ?? [] }
+    if ProcessArguments.texts.contains("--check-config") {
+      found += PeerCertificateCheck(settings)?.obstacles ?? []
+    }
     warn([CertificateUse](member: settings).compactMap(\.misuse))
     checkLogs(settings.logging, settings.clientPorts)
     if !holdsPorts, StartChecks.isLocked(anyOf: [directory.member, directory.snap + "/db"]) {

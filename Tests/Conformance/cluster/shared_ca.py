@@ -9,6 +9,7 @@ import http.client
 import ipaddress
 import json
 import re
+import signal
 import ssl
 
 import grpc
@@ -93,10 +94,11 @@ class Member(Server):
         listed: list[dict] = json.loads(self.must("member", "list", "-w", "json"))["members"]
         return next("%x" % each["ID"] for each in listed if member.peer_url in each["peerURLs"])
 
-    def status(self, holder: Made, request: str = "GET /raft/probing", port: int = 0) -> int:
+    def status(self, holder: Made, request: str = "GET /raft/probing", port: int = 0, newest: ssl.TLSVersion = ssl.TLSVersion.TLSv1_3) -> int:
         """At the peer port. 0 means that the connection was closed without a response."""
         context: ssl.SSLContext = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.maximum_version = newest
         context.load_cert_chain(pair(holder))
         with contextlib.closing(http.client.HTTPSConnection(self.address, port or self.peer, context=context, timeout=30)) as connection:
             try:
@@ -183,6 +185,39 @@ def authorities(score: Score) -> None:
         other.kill()
 
 
+def strictness(score: Score) -> None:
+    """Each setting applies wherever it can, and nowhere else."""
+    clients, peers = root("/CN=clients", CA), root("/CN=peers", CA)
+    holder: Made = issue("peer", "127.0.0.11", ca=peers)
+    member, = form(Member(1, "--client-crl-file=" + saved(revocation_list(clients, holder)), "--tls-min-version=TLS1.3"))
+    score.equal("the serial number of another CA's client revokes no peer", member.status(holder), 200)
+    score.equal("the peer port has the minimum version too", member.status(holder, newest=ssl.TLSVersion.TLSv1_2), 0)
+
+    def proxy_writes(*flags: str) -> bool:
+        port, file = free_port(), pair(make("/O=proxy", CA, names=None, usage=CLIENT_ONLY))
+        proxy: FrontProcess = FrontProcess([
+            OURS, "--proxy=on", f"--data-dir={scratch('proxy')}", f"--listen-client-urls=http://127.0.0.1:{port}", f"--initial-cluster=m1={member.peer_url}",
+            *(f"--{side}{flag}" for side in ("", "peer-") for flag in (f"cert-file={file}", f"key-file={file}", f"trusted-ca-file={CA_FILE}")), *flags], port)
+        assert until(lambda: re.search("endpoints found|x509|revoked", proxy.tail())), proxy.tail()
+        return run([OURCTL, f"--endpoints=127.0.0.1:{port}", "--command-timeout=2s", "put", "key", "value"])[0] == 0
+    foreign: str = saved(root("/CN=foreign").pem)
+    for flags in (["--auto-tls", "--trusted-ca-file=" + foreign], ["--peer-auto-tls", "--peer-trusted-ca-file=" + foreign]):
+        score.equal("an HTTP proxy verifies members despite " + flags[0], proxy_writes(*flags), False)
+
+
+def removed_member(score: Score) -> None:
+    a, b, c = Member(1), Member(2), Member(3)
+    form(a)
+    for joined in ([a, b], [a, b, c]):
+        a.must("member", "add", joined[-1].name, "--peer-urls", joined[-1].peer_url)
+        joined[-1].launch(joined, "existing").must("put", "key", "value")
+    b.kill()
+    a.must("member", "remove", a.id_of(b))
+    c.must("put", "key", "later")
+    a.kill()
+    score.check("--initial-cluster does not bring it back while the others are down", not until(lambda: c.status(b.certificate) == 200, 8))
+
+
 def changes(score: Score) -> None:
     a, b, c = form(Member(1), Member(2), Member(3))
     d: Member = Member(4)
@@ -263,4 +298,16 @@ def upgrade(score: Score) -> None:
         score.check("and the upgrade keeps all members", all(each.must("put", "key", "value") for each in members))
 
 
-Score("shared_ca").run([kubeadm, authorities, changes, joining, upgrade])
+def upgrade_in_place(score: Score) -> None:
+    members: list[Member] = [Member(number) for number in (1, 2, 3)]
+    members[2].certificate = issue("m3", members[2].address, usage=CLIENT_ONLY)
+    for member in members:
+        member.launch(members)
+    first: Member = members[0]
+    first.must("put", "key", "value")
+    assert until(lambda: members[2].status(first.certificate, "GET /version")), members[2].tail()
+    first.process.send_signal(signal.SIGUSR2)
+    score.check("it runs the same check", until(lambda: re.search("upgrade refused.*lacks serverAuth", first.tail(200))), first.tail())
+
+
+Score("shared_ca").run([kubeadm, authorities, strictness, removed_member, changes, joining, upgrade, upgrade_in_place])

@@ -26,7 +26,7 @@ API = [
     "kubernetes_calls calls", "range_streams members", "watch_history",
     *each("revoked_access", "simple_tokens signed_tokens restored_tokens certificate_users elections v2"),
     "console keys hostile off deleted certificate", "client_ports", *each("trust_files", "damaged revocations busy_connections"), "http_transport frames",
-    *each("access_table", "every_route_has_a_row member proxy_command go_commands"), "access_defaults", *each("shared_ca", "kubeadm authorities")]
+    *each("access_table", "every_route_has_a_row member proxy_command go_commands"), "access_defaults", *each("shared_ca", "kubeadm authorities strictness")]
 
 PROXIES = [
     "tcp_gateway", *each("http_proxy", "v2 v3 tls drain golden loops"), *each("grpc_proxy", "cache failover watches leases secure users"),

@@ -21,13 +21,13 @@ final class RevocationList {
 
   deinit { for list in lists { X509_CRL_free(list) } }
 
-  func revokes(_ certificate: OpaquePointer) -> Bool {
+  func revokes(_ certificate: OpaquePointer, byIssuerOnly: Bool) -> Bool {
     let own: [OpaquePointer] = lists.filter {
       X509_NAME_cmp(X509_CRL_get_issuer($0), X509_get_issuer_name(certificate)) == 0
     }
     var entry: OpaquePointer?
     // OpenSSL only reads the serial number, though the C type allows writing.
-    return (own.isEmpty ? lists : own).contains {
+    return (own.isEmpty && !byIssuerOnly ? lists : own).contains {
       X509_CRL_get0_by_serial($0, &entry, X509_get_serialNumber(certificate)) == 1
     }
   }

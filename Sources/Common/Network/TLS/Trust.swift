@@ -65,7 +65,9 @@ struct Trust {
 
   /// The error if the last readable version of a revocation file lists one of the certificates.
   func revocation(of shown: ShownCertificates, isShared: Bool) -> TLSError? {
-    revocations.revocation(of: shown) ?? (isShared ? otherRevocations.revocation(of: shown) : nil)
+    // Two CAs under one root often use the same serial numbers, so a client's number must not revoke a peer.
+    revocations.revocation(of: shown, byIssuerOnly: false)
+      ?? (isShared ? otherRevocations.revocation(of: shown, byIssuerOnly: true) : nil)
   }
 }
 
@@ -94,8 +96,10 @@ struct RevocationFile {
     return isNew || failure == nil
   }
 
-  func revocation(of shown: ShownCertificates) -> TLSError? {
-    guard let list, let revoked = ([shown.leaf] + shown.sent).first(where: { list.revokes($0.pointer) }) else {
+  func revocation(of shown: ShownCertificates, byIssuerOnly: Bool) -> TLSError? {
+    let all: [ParsedCertificate] = [shown.leaf] + shown.sent
+    guard let list, let revoked = all.first(where: { list.revokes($0.pointer, byIssuerOnly: byIssuerOnly) })
+    else {
       return nil
     }
     return TLSError("transport: certificate serial \(hex(revoked.names.serial)) revoked")

@@ -36,17 +36,15 @@ package struct PortTLS: Sendable {
           : "TLS key/cert (--cert-file, --key-file) must be provided for client url \(first.text) with HTTPS scheme"
       )
     }
-    if options.minVersion == "TLS1.3", options.maxVersion == "TLS1.2" {
-      throw TLSSetupFailure("--tls-min-version=TLS1.3 and --tls-max-version=TLS1.2 leave no version to speak")
-    }
-    guard var tls = try settings(for: urls, forClientsToo: false) else { return nil }
-    if options.minVersion == "TLS1.3" { tls.minVersion = .tls13 }
-    if options.maxVersion == "TLS1.2" { tls.maxVersion = .tls12 }
+    guard let tls = try settings(for: urls, forClientsToo: false) else { return nil }
     return try TLSContext.logged(.server, tls, log)
   }
 
   /// With the configured key pair, or one that is generated for the hosts of `urls`.
   package func settings(for urls: [EndpointURL], forClientsToo: Bool) throws -> TLSSettings? {
+    if options.minVersion == "TLS1.3", options.maxVersion == "TLS1.2" {
+      throw TLSSetupFailure("--tls-min-version=TLS1.3 and --tls-max-version=TLS1.2 leave no version to speak")
+    }
     var tls = TLSSettings()
     if generatesPair, isTrial {
       try checkGeneratedPair()
@@ -72,6 +70,8 @@ package struct PortTLS: Sendable {
     tls.allowedHostnames = files.allowedHostnames
     tls.allowedCNs = files.allowedCommonNames
     tls.cipherSuites = options.cipherSuites
+    if options.minVersion == "TLS1.3" { tls.minVersion = .tls13 }
+    if options.maxVersion == "TLS1.2" { tls.maxVersion = .tls12 }
     return tls
   }
 

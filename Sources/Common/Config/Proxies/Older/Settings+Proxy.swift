@@ -53,9 +53,9 @@ extension Settings {
     let verifiesMembers: Bool = !clientTLS.trustedCAFile.isEmpty && settings.clientTLS == TLSFiles()
     settings.toleratesPlainMembers = !verifiesMembers && clientTLS.outgoingCertificateFile.isEmpty
     settings.memberTLS = (usesPeerFiles ? peerTLS : clientTLS).outgoingFiles
-    settings.skipsVerification = clientTLS.isAutomatic
+    settings.skipsVerification = clientTLS.isAutomatic && !verifiesMembers
     settings.peerTLS = peerTLS.outgoingFiles
-    settings.peerTLS.isAutomatic = peerTLS.isAutomatic
+    settings.peerTLS.isAutomatic = peerTLS.isAutomatic && peerTLS.trustedCAFile.isEmpty
     settings.peerTLS.revocationFile = peerTLS.revocationFile
     let peerFlag = peerTLS.certificateFlag(prefix: "--peer-")
     settings.compatibility.wording.peerCertificate = peerFlag

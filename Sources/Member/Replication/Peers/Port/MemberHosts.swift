@@ -21,6 +21,8 @@ package final class MemberHosts: PeerHosts {
   /// The URL that each member's certificate has last covered. After `member update`, a member keeps running with its old certificate
   /// until it has moved.
   private var provenURLs: [MemberID: EndpointURL] = [:]
+  /// The peer URLs of those that have been members since this process started. `--initial-cluster` must not bring a removed one back.
+  private var formerURLs: Set<String> = []
   /// Nil while the others are being asked.
   private var nextQuestion: Instant?
 
@@ -39,6 +41,7 @@ package final class MemberHosts: PeerHosts {
   package func recognizes(_ certificate: PeerCertificate) -> Bool {
     provenURLs = provenURLs.filter { membership[$0.key] != nil }
     for record in membership.members {
+      formerURLs.formUnion(configured.flatMap(\.peerURLs).filter(record.peerURLs.contains))
       if let url = record.peerEndpoints.first(where: certificate.covers) { provenURLs[record.id] = url }
     }
     // Reports are kept current for as long as they differ from the own membership.
@@ -85,7 +88,9 @@ package final class MemberHosts: PeerHosts {
     nextQuestion = transport.dialer.loop.now + Limits.Peer.memberListInterval
     if lists.isEmpty, membership.count > 1 {
       let names: [String] = membership.members.map(\.name)
-      reported[transport.identity.id] = configured.filter { !names.contains($0.name) }
+      reported[transport.identity.id] = configured.filter {
+        !names.contains($0.name) && formerURLs.isDisjoint(with: $0.peerURLs)
+      }
     } else {
       reported = lists
     }
