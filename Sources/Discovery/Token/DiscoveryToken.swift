@@ -21,9 +21,11 @@ package enum DiscoveryToken {
   package static func make(_ token: String, size: Int, endpoints: [String]) throws(DiscoveryFailure) -> String {
     let fetch = try CurlFetch(proxy: "")
     var reasons: [String] = []
-    for endpoint in endpoints {
+    for given in endpoints {
+      // Members need only the token, so the discovery URL must not carry the password with which it was created.
+      let endpoint: String = withoutUser(given)
       let request = FetchRequest(
-        method: "PUT", url: "\(endpoint)/v2/keys\(sizeKey(token))?prevExist=false", body: "value=\(size)",
+        method: "PUT", url: "\(given)/v2/keys\(sizeKey(token))?prevExist=false", body: "value=\(size)",
         timeout: Limits.Discovery.requestTimeout)
       switch fetch.send(request).reply(of: endpoint) {
       case .node: return "\(endpoint)/v2/keys/_etcd/registry/\(token)"
@@ -35,5 +37,12 @@ package enum DiscoveryToken {
       }
     }
     throw .refused("no endpoint accepted the token: \(reasons.joined(separator: "; "))")
+  }
+
+  private static func withoutUser(_ url: String) -> String {
+    guard let start = url.firstRange(of: "://")?.upperBound,
+      let end = url[start...].prefix(while: { $0 != "/" }).lastIndex(of: "@")
+    else { return url }
+    return String(url[..<start] + url[end...].dropFirst())
   }
 }

@@ -7,6 +7,7 @@ import http.client
 import json
 import urllib.parse
 
+from support.clusters import Cluster
 from support.fronts import FrontProcess, proxy
 from support.lib import GO, GOCTL, OURCTL, OURS, Client, Score, Server, free_port, message, run, scratch, until
 
@@ -58,6 +59,8 @@ def v2_keys(score: Score) -> None:
                     [status("/v2/members"), status(f"/{token}/_config/size"), status(f"/{token}/1?value=m", method="PUT"),
                      status(f"/{token}/_config/size?value=9", method="PUT")], [200, 200, 201, 401])
         score.check("as does its watch", b'"value":"m"' in joining.read())
+        printed: str = run([OURS, "discovery-token", "--size=1", "--endpoints", f"http://root:pw@{member.endpoint}"])[1]
+        score.check("a new token's URL has no password", printed.startswith(f"{member.url}/v2/keys/_etcd/registry/"), printed)
         if api == "2":
             for program, words in ((GOCTL, "--read"), (GOCTL, "--readwrite"), (OURCTL, "--readwrite")):
                 score.equal("the usual revocation succeeds", ctl(member, "-u root:pw role revoke guest --path /* " + words, api, program), 0)
@@ -73,13 +76,14 @@ def automatic_guest(score: Score) -> None:
     original: Server = Server(GO, flags=["--enable-v2"])
     enable(original, "2")
     score.equal("Go etcd lets the guest write", send(original.endpoint, "PUT", "/v2/keys/k?value=1").status, 201)
+    assert ctl(original, "-u root:pw role revoke guest --path /* --write", "2") == 0
     original.stop()
     member: Server = Server(OURS, data=original.data)
 
     def statuses() -> list[int]:
         return [send(member.endpoint, method, "/v2/keys/k?value=1").status for method in ("GET", "PUT")]
 
-    score.equal("the role that it has created grants nothing", statuses(), [401, 401])
+    score.equal("what is left of the role that it has created grants nothing", statuses(), [401, 401])
     for words, expected in (("revoke guest --path /* --write", [401, 401]), ("grant guest --path /* --readwrite", [200, 200])):
         score.equal(words, (ctl(member, "-u root:pw role " + words, "2"), statuses()), (0, expected))
 
@@ -99,6 +103,15 @@ def v2_root(score: Score) -> None:
     body: dict = {"name": "root", "password": "stolen"}
     score.equal("so does a new password", [send(member.endpoint, "POST", "/v3/auth/user/changepw", user, body).status for user in ("", "root:pw")], [403, 200])
     score.equal("v3 keys stay open, also with an unknown user", (ctl(member, "put k v"), ctl(member, "--user=who:x put k v")), (0, 0))
+
+
+def v2_root_beside_go(score: Score) -> None:
+    """Go etcd 3.4 would refuse the token of the v2 root, and log the password in it."""
+    cluster: Cluster = Cluster([OURS, GO], flags=["--enable-v2", "--bcrypt-cost=4"])
+    ours: Server = cluster.members[0]
+    assert until(lambda: "not_decided" not in ours.get("/version"))
+    enable(ours, "2")
+    score.equal("no token is issued", Client(ours.endpoint).attempt("Auth/Authenticate", name="root", password="pw")[:2], ("error", 9))
 
 
 def v2_mirror(score: Score) -> None:
@@ -122,7 +135,7 @@ def lease_lists(score: Score) -> None:
     leases: dict[str, list[int]] = {name: [client.call("Lease/LeaseGrant", TTL=600).ID for _ in range(2)] for name, client in clients.items()}
     for name, client in clients.items():
         client.call("KV/Put", key=b"k", lease=leases[name][0])
-    for words in ("role add a", "role grant-permission a readwrite --prefix /a/", "user add a:pw", "user grant-role a a"):
+    for words in ("role add a", "role grant-permission a readwrite --prefix /a/", "role grant-permission a read --prefix /a", "user add a:pw", "user grant-role a a"):
         assert ctl(member, words) == 0, words
     enable(member)
     token: list[tuple[str, str]] = [("token", direct.call("Auth/Authenticate", name="a", password="pw").token)]
@@ -178,4 +191,4 @@ def empty_password(score: Score) -> None:
     score.equal("a stored empty password does not authenticate", Client(member.endpoint).attempt("Auth/Authenticate", name="open")[:2], ("error", 3))
 
 
-Score("access_defaults").run([v2_keys, automatic_guest, v2_root, v2_mirror, lease_lists, fields, empty_password])
+Score("access_defaults").run([v2_keys, automatic_guest, v2_root, v2_root_beside_go, v2_mirror, lease_lists, fields, empty_password])

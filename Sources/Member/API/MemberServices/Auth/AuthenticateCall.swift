@@ -34,7 +34,8 @@ final class AuthenticateCall {
 
   private func checkPassword() {
     guard !call.isFinished else { return }
-    if service.authorizer.isGuardedByV2 { return checkV2Root() }
+    // Go etcd 3.4 would refuse the token of a v2 root, and log it with the password in it.
+    if service.authorizer.isGuardedByV2, !service.proposer.releases.hasGo34 { return checkV2Root() }
     do throws(RPCStatus) {
       let stored = try auth.passwordHash(of: request.name)
       service.authorizer.checkPassword(

@@ -77,10 +77,12 @@ extension AuthStore {
   {
     if isAdmin(caller) { return }
     var checked: ClosedRange<Int64> = .min ... .max
-    if let ids, let readable: [KeyRange] = try permissions(of: caller)?.read.keyRanges,
-      readable.contains(where: { NamespaceLeaseIDs.belong(ids, toPrefixOf: $0.key) })
-    {
-      checked = ids
+    if let ids, try permissions(of: caller) != nil, let user = users[Key(caller.user)] {
+      // As granted, because merging hides a permission inside a wider one.
+      let granted: [Permission] = user.record.roles.compactMap { roles[Key($0)] }.flatMap(\.keyPermission)
+      if granted.contains(where: { $0.allowsReading && NamespaceLeaseIDs.belong(ids, toPrefixOf: $0.key) }) {
+        checked = ids
+      }
     }
     try store.forEachLease(in: checked) { id throws(RPCStatus) in
       try checkKeys(of: id, caller, .read, store)

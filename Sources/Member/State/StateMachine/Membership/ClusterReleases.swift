@@ -125,4 +125,8 @@ package final class ClusterReleases {
     let areAllKnown: Bool = others.allSatisfy { told[$0.id] != nil }
     return areAllKnown && refusal(of: .passwordAndHash) == nil ? .passwordAndHash : .common
   }
+
+  package var hasGo34: Bool {
+    others.compactMap { told[$0.id] }.contains { $0.level == .none && $0.version.clusterVersion == .v34 }
+  }
 }

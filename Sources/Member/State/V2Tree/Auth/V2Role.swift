@@ -49,7 +49,7 @@ package struct V2Role: Sendable, Equatable {
   }
 
   private var resemblesAutomaticGuest: Bool {
-    name == Self.guest.name && permissions.write?.contains(Self.everything) == true
+    name == Self.guest.name && ((permissions.read ?? []) + (permissions.write ?? [])).contains(Self.everything)
   }
 
   /// True for the change with which scripts take Go etcd's automatic permissions from the guest.
