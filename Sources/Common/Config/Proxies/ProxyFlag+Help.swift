@@ -37,7 +37,7 @@ extension ProxyFlag {
     "discovery-url": "discovery", "config": "config-file",
     "client-transport-security": "cert-file", "peer-transport-security": "peer-cert-file", "ca-file": "cacert",
     "listen-client-urls": "listen-addr", "listen-metrics-urls": "metrics-addr", "client-cert-file": "cert",
-    "client-key-file": "key",
+    "client-key-file": "key", "trusted-ca": "trusted-ca-file", "client-auth": "client-cert-auth",
     "peer-auto-tls": "peer-insecure-skip-tls-verify", "listen-cipher-suites": "cipher-suites",
     "retry-delay": "failure-wait",
     "endpoints-auto-sync-interval": "refresh-interval", "max-send-bytes": "max-request-bytes",

@@ -76,7 +76,10 @@ extension Restriction {
 
     /// - Parameter prefix: is removed from the variables' names.
     static func inEnvironment(_ input: ConfigInput, prefix: String = "ETCD_") -> [Security] {
-      input.environment.compactMap { $0.cut(at: "=") }.filter { $0.before.hasPrefix(prefix) }.compactMap {
+      // Kubernetes sets ETCD_DISCOVERY_PORT for a Service, and scripts use ETCD_CLIENT_CERT_PATH. Neither is a misspelling.
+      input.environment.compactMap { $0.cut(at: "=") }.filter {
+        $0.before.hasPrefix(prefix) && !["_PORT", "_PATH"].contains(where: $0.before.hasSuffix)
+      }.compactMap {
         Security($0.before, key: String($0.before.dropFirst(prefix.count)), value: $0.after)
       }
     }
