@@ -19,7 +19,10 @@ package struct AdvertisedURLs: Sendable {
   ///
   /// - Parameter members: their URLs are left out. A proxy gets those from an environment that it shares with a member.
   func urls(for exchange: Exchange, except members: [EndpointURL]) -> [String] {
-    let own: [String] = configured.filter { text in !members.contains { $0.text == text } }
+    let own: [String] = configured.filter { text in
+      guard let url = try? EndpointURL(parsing: text) else { return true }
+      return !members.contains { $0.isReached(by: url) }
+    }
     if !own.isEmpty { return own }
     if let url = try? EndpointURL(parsing: Self.url(String(utf8: exchange.authority), for: exchange)) {
       return [url.text]

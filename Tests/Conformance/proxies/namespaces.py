@@ -93,7 +93,7 @@ def defaults():
             ("a shared namespace", unified(member, "--namespace=ns/", "--namespace-isolation=false"), True, False),
             ("Go's namespace", proxy(OURS, member.endpoint, "--namespace=ns/", "--advertise-client-url="), True, False),
             ("the HTTP proxy's namespace", http_proxy(member, "--proxy-namespace=ns/"), True, True),
-            ("the environment of a member", http_proxy(member, "--advertise-client-urls", member.url, mode="readonly"), True, False),
+            ("the environment of a member", http_proxy(member, "--advertise-client-urls=http://localhost:%d" % member.client, mode="readonly"), True, False),
             ("the sample file's URL", http_proxy(member, "--advertise-client-urls=http://localhost:2379", mode="readonly"), True, False)]:
         score.equal(name, behavior(front), (hides_members, hides_leases))
     printed = run([OURS, "grpc-proxy", "start", "--namespace=ns/", "--print-config"])[1]
