@@ -448,8 +448,8 @@ proxy-nearest-first: false
 # Prefix added to all keys in all requests. Not in Go etcd.
 proxy-namespace:
 
-# Hide the leases of other namespaces, and reject cluster-wide operations: compaction, snapshots,
-# maintenance, membership and user changes, and the v2 API. Not in Go etcd.
+# Hide the leases of other namespaces, and reject compaction, maintenance and changes to users.
+# Unless it is set, it is true with a namespace. Not in Go etcd.
 #proxy-namespace-isolation: false
 
 # Forward the common name of each client's certificate, so that members apply that user's
@@ -461,7 +461,8 @@ proxy-forward-identity: false
 proxy-tenants-file:
 
 # Return this proxy's advertised URLs as the member list over gRPC, JSON and the v2 API, so that
-# clients that follow the list stay behind the proxy. Not in Go etcd.
+# clients that follow the list stay behind the proxy. Unless it is set, it is true if the proxy is
+# readonly or has a namespace. Not in Go etcd.
 #proxy-advertise-self: false
 
 # Ensure that the revisions returned by serializable reads never decrease. Not in Go etcd.

@@ -235,10 +235,10 @@ import Testing
     let own = [
       "--proxy=on", "--proxy-namespace=n/", "--proxy-mirror=a,b", "--proxy-stale=10m", "--proxy-share",
     ]
-    let http = try settings(own).proxyFeatures
+    let http = try settings(own).proxySettings.features
     guard
       case .proxy(let grpc) = outcome([
-        "grpc-proxy", "start", "--namespace=n/", "--mirror=a,b", "--stale=10m",
+        "grpc-proxy", "start", "--namespace=n/", "--namespace-isolation", "--mirror=a,b", "--stale=10m",
       ])
     else { return #expect(Bool(false), "grpc-proxy") }
     #expect(http == grpc.proxySettings.features && http.mirror.prefixes == ["a", "b"])

@@ -4,9 +4,9 @@ import Testing
 @testable import EtcdWire
 
 @Suite struct TranscriptionTests {
-  @Test func `a member that has no JSON is passed over`() throws {
+  @Test func `a hashed password has a JSON form`() throws {
     let request = AuthUserAddRequest(name: "a", password: "b", hashedPassword: "c")
-    #expect(String(utf8: request.json()) == #"{"name":"a","password":"b"}"#)
+    #expect(String(utf8: request.json()) == #"{"name":"a","password":"b","hashedPassword":"c"}"#)
   }
 
   @Test func `bytes that are no message are refused, and unknown fields passed over`() throws {

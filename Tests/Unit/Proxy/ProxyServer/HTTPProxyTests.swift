@@ -145,7 +145,7 @@ import Testing
     #expect(setup.send("POST", "/v3/kv/range", #"{"key":"Yw=="}"#).contains(#""revision":"5""#))
     #expect(setup.send("POST", "/v3/kv/put", #"{"key":"Yw=="}"#).contains(ReadOnlyRules.refusal))
     #expect(setup.members.flatMap(\.keys).sorted() == ["n/a", "n/b", "n/c"])
-    #expect(setup.send("GET", "/v2/keys/a").contains("from http://"))
+    #expect(setup.send("GET", "/v2/keys/a").hasPrefix("HTTP/1.1 403"))
   }
 
   @Test func `a drain ends when the last connection has ended`() throws {
