@@ -135,7 +135,7 @@ def differences(score):
         for case in lane.cases:
             if case.differs or case.ours:
                 score.check(case.name, case.differs in listed, "names %r, which docs/differences.md does not list" % case.differs)
-    for row in [*releases.LIKE_35, *releases.LIKE_34, *releases.BEFORE_36]:
+    for row in [*releases.LIKE_35, *releases.LIKE_34, *releases.LIKE_36]:
         score.check("releases", row in listed, "names %r, which docs/differences.md does not list" % row)
 
 

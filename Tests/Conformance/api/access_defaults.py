@@ -135,7 +135,8 @@ def lease_lists(score: Score) -> None:
     leases: dict[str, list[int]] = {name: [client.call("Lease/LeaseGrant", TTL=600).ID for _ in range(2)] for name, client in clients.items()}
     for name, client in clients.items():
         client.call("KV/Put", key=b"k", lease=leases[name][0])
-    for words in ("role add a", "role grant-permission a readwrite --prefix /a/", "role grant-permission a read --prefix /a", "user add a:pw", "user grant-role a a"):
+    for words in ("role add a", "role grant-permission a readwrite --prefix /a/", "role grant-permission a read --prefix /a",
+                  "user add a:pw", "user grant-role a a"):
         assert ctl(member, words) == 0, words
     enable(member)
     token: list[tuple[str, str]] = [("token", direct.call("Auth/Authenticate", name="a", password="pw").token)]

@@ -40,7 +40,7 @@ def check_readonly(score, endpoint):
         code, _, err = ctl(endpoint, "put", "greeting", "bye", tool=tool)
         score.check("the proxy rejects a write of " + tool, code != 0 and "readonly" in err, err)
         score.equal("and serves a read", ctl(endpoint, "get", "greeting", tool=tool)[:2], (0, "greeting\nhello\n"))
-    score.equal("the cluster has three members", ctl(endpoint, "member", "list")[1].count(", started, "), 3)
+    score.equal("it lists only itself", ctl(endpoint, "member", "list")[1].count(", started, "), 1)
 
 
 def check_cluster(score, members, flags, env=None):
@@ -59,6 +59,7 @@ def check_cluster(score, members, flags, env=None):
     score.equal("a watch through the proxy sees a write", [event[3] for event in watch.events(1)], [b"hello"])
     watch.close()
     check_readonly(score, proxy.endpoint)
+    score.equal("the cluster has three members", ctl(members[0].endpoint, "member", "list")[1].count(", started, "), 3)
     leader, = (member for member in members if member.metric("etcd_server_is_leader"))
     leader.kill()
     score.check("reads continue after the leader is killed", until(lambda: "hello" in ctl(proxy.endpoint, "get", "greeting")[1], 90))

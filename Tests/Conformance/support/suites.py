@@ -19,7 +19,8 @@ SPLIT = [
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
-    "access_defaults", "system_trust", "several_addresses", "unsent_writes", "tenant_list", "tracing", "tenant_ledger", "aged_processes", "output_versions", "console_proxy",
+    "access_defaults",
+    "system_trust", "several_addresses", "unsent_writes", "tenant_list", "tracing", "tenant_ledger", "aged_processes", "output_versions", "console_proxy",
     "acceptance", "v2", "http_pages", "concurrency", "json_gateway", "data_exchange", "etcdutl", "damaged_logs", "failing_disks", "log_lines",
     "tcp_gateway", "certificates", "grpc_services", "writes_once", "beside_35", "quota", "console keys hostile off deleted certificate",
     "extreme_inputs", "client_ports", "start_forms", "flags", "beside_36_and_37", "range_streams", "flag_values", "large_deletions",
