@@ -203,7 +203,7 @@ def behind_a_namespace():
     member, port = secured_member(), free_port()
     Client(member.endpoint).call("KV/Put", key=b"/inner/app/a", value=b"hidden", metadata=token(member, "root"))
     inner = FrontProcess([OURS, "proxy", "--endpoints", member.endpoint, "--listen-addr", f"127.0.0.1:{port}", "--data-dir", scratch("proxy"),
-                          "--namespace", "/inner", "--advertise-self"], port)
+                          "--namespace", "/inner"], port)
     front = mirror(inner.endpoint, *CACHING)
     token(front, "app")
     score.check("the user is not saved", until(lambda: '"app" cannot use the mirror' in front.tail()), front.tail())

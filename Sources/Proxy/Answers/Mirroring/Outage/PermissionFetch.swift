@@ -104,6 +104,9 @@ final class PermissionFetch {
       [self] result in
       switch result.flatMap({ Client.decode($0).mapError(\.status) as Result<Reply, RPCStatus> }) {
       case .success(let reply): then(reply)
+      // A proxy with a namespace shows no roles, so only the mirrored keys as a whole can be tried.
+      case .failure(let status) where status.code == .permissionDenied && status != .permissionDenied:
+        verify(mirrored[...])
       case .failure(let status): finish(.failure(status))
       }
     }
