@@ -15,7 +15,7 @@ from support.fronts import FrontProcess, fetch
 from support.lib import OURS, ROOT, Client, Score, free_port, scratch, until
 from support.tenancy import GRPC, JSON, PASSWORD, ca_file, file_with, json_paths, methods, pair_file, server_flags, tenants_text, types, under
 
-score = Score("access table")
+score = Score("access_table")
 CALLERS = ("nobody", "certificate", "limited", "deleted", "root")
 ADMITTED = {"Anyone": CALLERS, "Any identity": ("certificate", "limited", "root"), "Permission": ("limited", "root"), "Root": ("root",),
             "Recovery credentials": ("root",)}

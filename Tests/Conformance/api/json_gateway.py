@@ -744,7 +744,7 @@ def survey(score, ours, go):
     for path in paths():
         if path in ("/v3/watch", "/v3/maintenance/snapshot", "/v3/maintenance/status", "/v3/maintenance/hashkv", "/v3/election/observe",
                     "/v3/lease/grant", "/v3/cluster/member/update", "/v3/election/campaign", "/v3/lock/lock", "/v3/auth/role/grant", "/v3/auth/status",
-                    "/v3/maintenance/alarm", "/v3/maintenance/downgrade"):
+                    "/v3/maintenance/alarm", "/v3/maintenance/downgrade", "/v3/auth/user/changepw"):
             continue  # each is new in 3.5, has a case of its own, changes with every call, was fixed later (see auth.py) or differs on purpose
         mine, theirs = ours.ask(path, "{}"), go.ask(path, "{}")
         if mine[0] == 501:

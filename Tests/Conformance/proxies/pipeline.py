@@ -160,7 +160,7 @@ def sharing(score):
         if front.source == "leasing":
             score.equal("%s: the leasing key is that of Go's proxy" % front.name, direct.call("KV/Range", key=b"ns/lz/" + key).count, 1)
         before = front.metric("etcd_grpc_proxy_member_watches")
-        lease = direct.call("Lease/LeaseGrant", TTL=600).ID
+        lease = front.callers[0].call("Lease/LeaseGrant", TTL=600).ID
         watches = [caller.watch(key=b"watched") for caller in front.callers]
         score.equal("%s: three encodings share a watch" % front.name, front.metric("etcd_grpc_proxy_member_watches") - before, 1)
         direct.call("KV/Put", key=b"ns/watched")

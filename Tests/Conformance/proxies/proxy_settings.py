@@ -169,7 +169,8 @@ def what_it_reports(score):
     member = Server(OURS)
     for key in (b"n/app/a", b"n/app/b", b"/svc/c"):
         Client(member.endpoint).call("KV/Put", key=key)
-    flags, counts = ["--namespace=n", "--mirror", "/app/, /svc/", "--data-dir", scratch("proxy")], '2 keys under "/app/", 0 keys under "/svc/"'
+    flags = ["--namespace=n", "--namespace-isolation=false", "--mirror", "/app/, /svc/", "--data-dir", scratch("proxy")]
+    counts = '2 keys under "/app/", 0 keys under "/svc/"'
     front = proxy(member, *flags)
     score.check("the log counts the keys of each prefix", until(lambda: counts in front.tail()), front.tail())
     details = json.loads(ask(front.port, "GET", "/console/proxy").body)["details"]

@@ -46,6 +46,8 @@ struct Options {
     options.draw("auth-token-ttl", "3", odds: 4)
     // A JWT expires by the wall clock, which faults move by hours.
     options.draw("auth-token", "jwt,sign-method=HS256,ttl=1000h,priv-key=\(tokenKeyPath)", odds: 5)
+    // A member refuses a lifetime that would not apply to its tokens.
+    if options["auth-token"] != nil { options["auth-token-ttl"] = nil }
     options.draw("initial-cluster-token", "simulated")
     options.draw("metrics", "extensive")
     options.draw("listen-metrics-urls", "http://0.0.0.0:9379")
