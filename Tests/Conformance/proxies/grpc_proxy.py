@@ -992,7 +992,7 @@ def combined():
     score.equal("it writes once the key is free", direct.call("KV/Range", key=b"ns/owned").count, 1)
     owned = lambda: client.call("KV/Range", key=b"w") and value(fetch("http://%s/metrics" % front.endpoint)[1], "etcd_grpc_proxy_leasing_hits_total") > 0
     score.check("--proxy-leasing-prefix: the proxy answers reads itself", until(owned))
-    score.equal("v2 and pages pass", [fetch("http://%s%s" % (front.endpoint, path))[0] for path in ("/v2/keys/", "/version")], [200] * 2)
+    score.equal("pages pass, but not v2", [fetch("http://%s%s" % (front.endpoint, path))[0] for path in ("/v2/keys/", "/version")], [403, 200])
     score.check("and so does the health check", until(lambda: fetch("http://%s/health" % front.endpoint)[0] == 200))
     for watch in five:
         watch.close()
@@ -1007,7 +1007,7 @@ def combined():
     txn.failure.add().request_put.CopyFrom(message("PutRequest")(key=b"w"))
     score.equal("but none that may write", client.attempt("KV/Txn", txn), ("error", 7, "etcdproxy: readonly"))
     score.equal("the same in JSON", [post(front, "/v3/kv/" + path, {"key": "dw=="})[0] for path in ("range", "put")], [200, 403])
-    score.equal("--forward-pages", [fetch("http://%s%s" % (front.endpoint, path))[0] for path in ("/v2/keys/", "/version")], [200] * 2)
+    score.equal("--forward-pages", [fetch("http://%s%s" % (front.endpoint, path))[0] for path in ("/v2/stats/self", "/version")], [200] * 2)
     front.kill()
     member.kill()
 

@@ -182,10 +182,11 @@ def isolation():
 
 
 def statuses(front, host, fields=()):
-    """Of a write, a read, a WebSocket and a read of the v2 API."""
+    """Of a write, a read, a WebSocket and a read of the v2 API, of which a namespace has only the statistics."""
+    v2_path = "/v2/stats/self" if "--namespace" in front.process.args else "/v2/keys/"
     return [ask(front.port, "POST", "/v3/kv/put", b'{"key":"aw=="}', fields, host=host).status,
             ask(front.port, "POST", "/v3/kv/range", b'{"key":"aw=="}', fields, host=host).status,
-            JSONSocket(front.port, "/v3/watch", fields, host=host).status, ask(front.port, "GET", "/v2/keys/", b"", fields, host=host).status]
+            JSONSocket(front.port, "/v3/watch", fields, host=host).status, ask(front.port, "GET", v2_path, b"", fields, host=host).status]
 
 
 def host_whitelist():

@@ -1,4 +1,5 @@
 """Three members with default timeouts, proxies in front of them, and the failures of one member."""
+import base64
 import contextlib
 import http.client
 import pathlib
@@ -150,7 +151,8 @@ class Proxy(FrontProcess):
 
     def fetch(self, method, path, body=None):
         """The body of a successful HTTP/1.1 response."""
-        headers = {"Authorization": token for _, token in self.cluster.metadata if path.startswith("/v3/")}
+        basic = "Basic " + base64.b64encode(b"root:secret").decode()
+        headers = {"Authorization": token if path.startswith("/v3/") else basic for _, token in self.cluster.metadata}
         with contextlib.closing(self.connection()) as connection:
             connection.request(method, path, body, headers)
             response = connection.getresponse()
