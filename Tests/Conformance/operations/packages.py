@@ -490,14 +490,14 @@ def part_upgrade():
     content, older = scratch("content"), scratch("package")
     command(["dpkg-deb", "--raw-extract", made("*.deb"), content])
     shutil.copy(own_releases.EARLIER, content + "/usr/bin/etcd")
-    # A debug build loads the Swift runtime from the toolchain.
-    for library in re.findall(r"=> (\S+/swift/linux/\S+)", command(["ldd", own_releases.EARLIER])):
-        os.makedirs(os.path.dirname(content + library), exist_ok=True)
-        shutil.copy(library, content + library)
     command(["dpkg-deb", "-Znone", "--build", content, older])
     operator = Operator()
     operator.use_older_proxies()
     for machine in operator.machines.values():
+        # A debug build loads the Swift runtime from the toolchain. It must outlast the package, because an upgrade runs the old program.
+        for library in re.findall(r"=> (\S+/swift/linux/\S+)", command(["ldd", own_releases.EARLIER])):
+            os.makedirs(os.path.dirname(machine.root + library), exist_ok=True)
+            shutil.copy(library, machine.root + library)
         shutil.copy(older, os.path.join(machine.home, os.path.basename(made("*.deb"))))
     operator.follow(EXAMPLE_CLUSTER + [PROXY])
     before = operator.machines["m1"].must(PROXY_PIDS)
