@@ -10,7 +10,7 @@ from support.clusters import STEADY, ClusterMember
 from support.failovers import total
 from support.faults import Faults
 from support.fronts import Watch
-from support.lib import GO, OURS, Client, Score, message, until
+from support.lib import GO, OURS, Client, Score, message, need, until
 from support.own_releases import ETCD_050
 from support.zoned import ZonedCluster, renewer
 
@@ -79,6 +79,7 @@ def hanging_follower(score: Score) -> None:
 
 
 def beside_other_releases(score: Score) -> None:
+    need(ETCD_050, "release 0.5.0")
     for name, binary in ("Go etcd", GO), ("release 0.5.0", ETCD_050):
         with zones(0.1, (OURS, OURS, binary)) as cluster:
             leader, follower = (Client(member.endpoint) for member in cluster.members[:2])
