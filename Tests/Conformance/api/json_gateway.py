@@ -744,9 +744,11 @@ def survey(score, ours, go):
     for path in paths():
         if path in ("/v3/watch", "/v3/maintenance/snapshot", "/v3/maintenance/status", "/v3/maintenance/hashkv", "/v3/election/observe",
                     "/v3/lease/grant", "/v3/cluster/member/update", "/v3/election/campaign", "/v3/lock/lock", "/v3/auth/role/grant", "/v3/auth/status",
-                    "/v3/maintenance/alarm", "/v3/maintenance/downgrade", "/v3/auth/user/changepw"):
+                    "/v3/maintenance/alarm", "/v3/maintenance/downgrade"):
             continue  # each is new in 3.5, has a case of its own, changes with every call, was fixed later (see auth.py) or differs on purpose
-        mine, theirs = ours.ask(path, "{}"), go.ask(path, "{}")
+        # Only ours refuses an empty password.
+        body = '{"password":"new"}' if path == "/v3/auth/user/changepw" else "{}"
+        mine, theirs = ours.ask(path, body), go.ask(path, body)
         if mine[0] == 501:
             unbuilt.append(path)
         else:
