@@ -63,6 +63,8 @@ package final class Socket {
   package func giveDescriptor(carriedBy link: (any VirtualLink)?) -> Int32 {
     let given = descriptor
     descriptor = -1
+    // A link reports free space only to a sender that it has refused itself, so a sender that waits for the descriptor must try again.
+    if link != nil, writing?.isAdded == true { loop.post { [weak self] in self?.writable() } }
     reading = nil
     writing = nil
     self.link = link

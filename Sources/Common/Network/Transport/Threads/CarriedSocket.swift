@@ -55,7 +55,8 @@ final class CarriedSocket: SocketDelegate {
 
   private func ended(_ code: Int32) {
     socket.pauseReading()
-    if after == .close { return forget() }
+    // A client that has only closed its own direction still waits for the rest of the output.
+    if after == .close { return code == 0 && unsent > 0 ? () : forget() }
     carrier.output.add(.init(connection: number, kind: .end, count: Int(code), taken: taken))
     taken = 0
   }

@@ -98,6 +98,8 @@ final class ThreadLink: VirtualLink {
   private(set) var unsentBytes = 0
   private var isSenderBlocked = false
   private var isReturning = false
+  /// `finishSending` was called.
+  private var isFinished: Bool = false
   private var isClosed = false
 
   init(
@@ -137,7 +139,11 @@ final class ThreadLink: VirtualLink {
     return count
   }
 
-  func finishSending() { thread.send(number, .end) }
+  /// A thread that returns the connection may have forgotten it already, so `comeBack` then ends the direction.
+  func finishSending() {
+    isFinished = true
+    if !isReturning { thread.send(number, .end) }
+  }
 
   func close() {
     guard !isClosed else { return }
@@ -162,23 +168,32 @@ final class ThreadLink: VirtualLink {
     }
   }
 
-  /// Asks the thread for the connection. Until it comes, nothing more can be sent.
+  /// Asks the thread for the connection. Until it comes, nothing more can be sent. A connection that is ending stays with its thread.
   func giveBack() {
-    guard !isReturning, !isClosed else { return }
+    guard !isReturning, !isFinished, !isClosed else { return }
     isReturning = true
     thread.send(number, .giveBack)
   }
 
   func comeBack(_ moved: CarriedEvents.Moved) {
-    // These bytes are decrypted already. They may close the connection.
-    if !isClosed, !kept.isEmpty { kept.withSpan { socket?.linkReceived($0) } }
+    // These bytes are decrypted already. They may close the connection. Leave nothing for a `deliverKept` that is still posted.
+    let endCode: Int32? = endCode.take()
+    if !isClosed, !kept.isEmpty { exchange(&kept, with: []).withSpan { socket?.linkReceived($0) } }
     guard !isClosed, let socket else {
       localNetwork.value.close(moved.descriptor)
       return
     }
     socket.takeDescriptor(moved.descriptor)
     returned(moved.tls)
+    if isFinished {
+      if let tls = moved.tls {
+        tls.close()
+        _ = socket.send(tls.output)
+      }
+      socket.finishSending()
+    }
     if let endCode { socket.linkEnded(errno: endCode) }
-    if isSenderBlocked { socket.linkHasSpace() }
+    // Also if the sender is not blocked: the TLS session may have output of its own, for which the thread no longer waits.
+    socket.linkHasSpace()
   }
 }

@@ -16,7 +16,7 @@ import Testing
     private static let pattern = (0..<301_000).map { UInt8($0 % 251) }
     private(set) var replies = 0
     private(set) var failure: String?
-    private var connection: OutgoingConnection?
+    private(set) var connection: OutgoingConnection?
     private var sent = Bytes()
     private var received = Bytes()
     private let number: Int
@@ -95,16 +95,20 @@ import Testing
     let watch = wake.watch(on: loop) { for thread in threads { thread.receive() } }
     var turns = 0
     var moves = 0
+    let clients = (0..<6).map { Client($0, loop, port: port, version, clientTLS) }
     loop.onTurnEnd = {
       server.flush()
       turns += 1
-      for (index, connection) in server.connections.enumerated() where (turns + 3 * index) % 11 == 0 {
+      var connections: [any CarriedConnection] = Array(server.connections)
+      for case let connection? in clients.map(\.connection) where connection.isReady {
+        connections.append(connection)
+      }
+      for (index, connection) in connections.enumerated() where (turns + 3 * index) % 11 == 0 {
         moves += 1
         if connection.isCarried { connection.moveBack() } else { connection.move(to: threads[moves % 2]) }
       }
       for thread in threads { thread.flush() }
     }
-    let clients = (0..<6).map { Client($0, loop, port: port, version, clientTLS) }
     let end = loop.now + .seconds(60)
     let ticker = EtcdEvent.Timer(loop) {}
     ticker.every(.milliseconds(10))
