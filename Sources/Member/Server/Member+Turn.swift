@@ -143,6 +143,7 @@ extension Member {
     let record = stateMachine.membership[id]
     changeLog.changed(change, record)
     if id != driver.id { return peers.changed(id, record) }
+    if change.type == .removeNode { abandonJournal() }
     // Waits an election timeout before the end: the others must learn of the removal, from this member if it leads.
     // A single remaining voter needs this member's vote until it has applied the removal too, which it then reports.
     if change.type == .removeNode, !leavesOneVoter {

@@ -198,7 +198,10 @@ final class Member {
   func stop(_ exit: MemberExit, then next: Handover? = nil) {
     guard self.exit == nil else { return }
     self.exit = exit
-    if case .removed = exit { logRemoval() }
+    if case .removed = exit {
+      abandonJournal()
+      logRemoval()
+    }
     // With `--join`, the process goes on in the lobby when it is no longer this member.
     let next = next ?? (join != nil && exit == .removed ? Handover(to: .removed) : nil)
     orders?.handover = gracefulExit == nil && exit != .signal ? next : nil
@@ -225,6 +228,10 @@ final class Member {
 
   /// The member cannot go on with its data. With `--join`, the process stays, so that it can take an operator's command.
   func giveUp(_ reason: String) { stop(.failure, then: join == nil ? nil : Handover(failure: reason)) }
+
+  /// Tools such as `kubeadm reset` delete the data directory as soon as the member is removed, and fail if a file appears meanwhile. The
+  /// data is still needed with `--join`, and after a removal by `--force-new-cluster`.
+  func abandonJournal() { if join == nil, checks.history.removalAdvice == nil { journal.abandon() } }
 
   private func logRemoval() {
     let reason = "the member has been permanently removed from the cluster"

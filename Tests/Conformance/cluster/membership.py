@@ -2,6 +2,8 @@
 
 usage: membership.py [part ...]
 """
+import pathlib
+
 from support.clusters import *
 
 need(OURS, "our etcd")
@@ -141,19 +143,24 @@ def learner(score):
 
 
 def removed(score):
-    """A member that is removed says so and ends well."""
+    """A member that is removed says so and ends well. It creates no file meanwhile, because `kubeadm reset` is deleting its directory."""
     cluster = Cluster([OURS] * 3, STEADY)
     try:
         for member in [cluster.leader(), cluster.members[0]]:
             if member not in cluster.members:
                 continue
             cluster.remove(member)
+            # As an interrupted deletion leaves it: the directories still exist.
+            folder = pathlib.Path(member.data, "member")
+            for path in [*folder.glob("snap/journal.*"), *folder.glob("peers")]:
+                path.unlink(missing_ok=True)
             try:
                 code = member.process.wait(40)
             except subprocess.TimeoutExpired:
                 code = "running"
             score.equal("a removed member ends", code, 0)
             score.check("and says why", "permanently removed" in member.tail(40), member.tail())
+            score.equal("and creates no files", [*folder.glob("snap/journal.*"), *folder.glob("peers*")], [])
             cluster.leader()
             if len(cluster.members) == 2:
                 break

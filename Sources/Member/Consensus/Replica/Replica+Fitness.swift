@@ -97,7 +97,8 @@ extension Replica {
   /// Starts a test write, unless a real one is under way. Returns false if a recent write makes it unnecessary.
   @discardableResult
   package func probeDisk() -> Bool {
-    guard !isStopped, !isDiskProven else { return false }
+    // The directory of a removed member may be being deleted.
+    guard !isStopped, !isDiskProven, !stateMachine.membership.isRemoved(id) else { return false }
     if fitness.probe == nil, writes.underWay == 0 {
       fitness.probe = .wal
       output.diskTasks.append(.probe)

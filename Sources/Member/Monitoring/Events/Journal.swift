@@ -10,6 +10,7 @@ package final class Journal {
   private let directory: String
   private let writes: Mailbox<@Sendable () -> Void> = Mailbox()
   private let waiting: AtomicCount = AtomicCount()
+  private let isAbandoned: AtomicFlag = AtomicFlag()
   private var thread: Thread?
 
   package init(_ disk: any Disk, _ data: DataDirectory) {
@@ -28,8 +29,8 @@ package final class Journal {
   package func post(failures: AtomicCount? = nil, _ write: @escaping @Sendable (any Disk) throws -> Void) {
     guard waiting.value < Limits.Events.waitingWrites else { return failures?.add(1) ?? () }
     waiting.add(1)
-    writes.post { [disk, waiting] in
-      do { try write(disk.value) } catch { failures?.add(1) }
+    writes.post { [disk, waiting, isAbandoned] in
+      do { if !isAbandoned.isRaised { try write(disk.value) } } catch { failures?.add(1) }
       waiting.add(-1)
     }
     guard thread == nil else { return }
@@ -37,6 +38,9 @@ package final class Journal {
       while let batch: [@Sendable () -> Void] = writes.waitForAll() { for write in batch { write() } }
     }
   }
+
+  /// Drops the waiting writes and all later ones.
+  package func abandon() { isAbandoned.raise() }
 
   /// Waits for the last write.
   package func close() {

@@ -15,6 +15,7 @@ final class SelfRepair {
   private let history: HistoryKeeper
   private unowned let status: any ReplicaStatus
   private let releases: ClusterReleases
+  private let state: StateMachine
   private let log: Log
   /// As in `files`.
   private var cluster: RepairFiles.Cluster?
@@ -29,6 +30,7 @@ final class SelfRepair {
     history = member.history
     status = member.status
     releases = member.proposer.releases
+    state = member.stateMachine
     log = member.log
     (cluster, last) = (files.cluster, files.lastRepair)
   }
@@ -41,7 +43,8 @@ final class SelfRepair {
 
   /// Notes the members on disk when they have changed. Call it at each tick, once the log of earlier runs is applied.
   func noteMembers(now: Instant) {
-    guard now >= nextAttempt else { return }
+    // The directory of a removed member may be being deleted.
+    guard now >= nextAttempt, !state.membership.isRemoved(status.id) else { return }
     let members: [MemberRecord] = releases.members
     // A learner that has never served is still waiting for the data, possibly from this member.
     let hasSource: Bool =
