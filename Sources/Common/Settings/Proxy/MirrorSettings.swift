@@ -31,10 +31,37 @@ package struct MirrorSettings: Sendable, Equatable {
 
   /// About prefixes that are valid, but probably not what was meant.
   package func warnings(flagPrefix: String) -> [String] {
-    prefixes.filter { $0.contains(where: "*?[".contains) || $0.hasPrefix("^") }.map {
-      "--\(flagPrefix)mirror takes key prefixes, not patterns, so \(goQuoted($0)) matches only keys that begin with exactly that text. "
-        + "Write 'all' to mirror every key"
+    prefixes.compactMap { prefix in
+      Self.apparentMeaning(of: prefix).map {
+        "--\(flagPrefix)mirror takes key prefixes, not \($0), so \(goQuoted(prefix)) matches only keys that begin with exactly that text. "
+          + "Write 'all' to mirror every key, and separate prefixes with commas"
+      }
     }
+  }
+
+  private static func apparentMeaning(of prefix: String) -> String? {
+    if prefix.contains(where: "*?[".contains) || prefix.hasPrefix("^") { return "patterns" }
+    if prefix.contains(where: { $0.isWhitespace || ",;|".contains($0) }) { return "nested lists" }
+    if prefix.contains(where: "'\"".contains) { return "quoted text" }
+    let switches: [String] = ["true", "false", "on", "off", "yes", "no", "none", "0", "1"]
+    return switches.contains(prefix.lowercased()) ? "a boolean" : nil
+  }
+
+  /// Refuses what is almost certainly no prefix, because such a mirror would look healthy and have no keys during an outage. A shorter prefix
+  /// covers keys that really begin with such a text.
+  private func faultOfPrefixes(flagPrefix: String) -> String? {
+    for prefix in prefixes {
+      let invalid = "invalid value \(goQuoted(prefix)) for --\(flagPrefix)mirror: "
+      if prefix != "all", prefix.lowercased() == "all" {
+        return invalid + "write 'all' in lowercase to mirror every key"
+      }
+      let words: [Substring] = prefix.split(whereSeparator: \.isWhitespace)
+      let isList: Bool = zip(words, words.dropFirst()).contains { $0.hasSuffix("/") || $1.hasPrefix("/") }
+      if isList {
+        return invalid + "separate prefixes with commas. If this is one prefix, end it before the space"
+      }
+    }
+    return nil
   }
 
   /// Why the settings cannot be used; nil if they can.
@@ -49,6 +76,6 @@ package struct MirrorSettings: Sendable, Equatable {
     if !user.isEmpty, !user.contains(":") {
       return "--\(flagPrefix)mirror-user must be NAME:PASSWORD"
     }
-    return nil
+    return faultOfPrefixes(flagPrefix: flagPrefix)
   }
 }

@@ -54,6 +54,32 @@ import Testing
   }
 
   @Test(arguments: [
+    ("All", "lowercase"), ("/a/,ALL", "lowercase"), ("/a/ /b/", "commas"), ("a/\tb/", "commas"),
+  ])
+  func `a mirror of nothing is refused, however it is configured`(value: String, advice: String) throws {
+    let endings: [Ended] = try [
+      ending(words("proxy --endpoints=a:1") + ["--mirror", value]),
+      ending(words("proxy --endpoints=a:1"), environment: ["ETCD_PROXY_MIRROR=" + value]),
+      ending(words("proxy --endpoints=a:1 --config-file=f"), file: "mirror: " + value),
+      ending(words("grpc-proxy start") + ["--mirror", value]),
+      ending(["--proxy=on", "--proxy-mirror", value]),
+      ending(["--config-file=f"], file: "proxy: readonly\nproxy-mirror: [\(value)]"),
+    ]
+    for end in endings { #expect(end.code != 0 && end.errors.contains(advice), "\(end.errors)") }
+  }
+
+  @Test(arguments: [
+    ("/my app/", 1), ("/a/;/b/", 1), ("'all'", 1), ("true", 1), ("/a/*", 1), ("all", 0), ("/a/, /b/", 0),
+    ("Allow/", 0),
+  ])
+  func `an unlikely prefix is mirrored with a warning`(value: String, count: Int) throws {
+    guard case .proxy(let line) = outcome(["proxy", "--endpoints=a:1", "--mirror", value]) else {
+      throw Started()
+    }
+    #expect(line.warnings.count { $0.contains("--mirror takes") } == count)
+  }
+
+  @Test(arguments: [
     "proxy --discovery=https://u:hunter2@d/t --mirror=all --mirror-user=u:hunter2",
     "grpc-proxy start --mirror=all --mirror-user=u:hunter2",
     "--proxy=on --discovery-token=t --discovery-endpoints=a:1 --discovery-user=u --discovery-password=hunter2",
