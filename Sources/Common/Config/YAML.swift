@@ -158,8 +158,9 @@ struct YAMLReader {
   }
 }
 
-/// Resolves the type of an unquoted word. As gopkg.in/yaml.v2: resolve.go.
+/// Reads and writes single values.
 enum YAMLScalar {
+  /// Resolves the type of an unquoted word. As gopkg.in/yaml.v2: resolve.go.
   static func resolve(_ text: String) -> JSONValue {
     switch text {
     case "", "~", "null", "Null", "NULL": return .null
@@ -176,6 +177,17 @@ enum YAMLScalar {
       number.isFinite
     else { return .string(text) }
     return .number(jsonText(number))
+  }
+
+  /// A string as in JSON, which YAML reads too, except for the characters that it refuses or takes for a line break.
+  static func quoted(_ text: String) -> String {
+    String(utf8: JSONValue.string(text).serialized()).unicodeScalars.map { scalar in
+      switch scalar.value {
+      case 0x7f...0x9f: "\\x" + String(scalar.value, radix: 16)
+      case 0xfeff, 0xfffe, 0xffff: "\\u" + String(scalar.value, radix: 16)
+      default: String(scalar)
+      }
+    }.joined()
   }
 
   /// Whole numbers below 1e21 have no exponent, as in Go's JSON encoder.

@@ -46,7 +46,7 @@ extension ProxyCommandLine {
     }
     switch entry.kind {
     case .bool, .int, .int64, .uint, .uint32, .duration: return "\(entry.name): \(value)\n"
-    default: return "\(entry.name): \(String(utf8: JSONValue.string(value).serialized()))\n"
+    default: return "\(entry.name): \(YAMLScalar.quoted(value))\n"
     }
   }
 }

@@ -79,6 +79,15 @@ import Testing
     #expect(line.warnings.count { $0.contains("--mirror takes") } == count)
   }
 
+  @Test func `the printed file gives back every character`() throws {
+    let codes: [UInt32] =
+      Array(1...0x100) + [0x2028, 0x2029, 0xd7ff, 0xe000, 0xfeff, 0xfffd, 0xfffe, 0xffff, 0x10ffff]
+    let namespace: String = codes.compactMap(Unicode.Scalar.init).map { "a \($0) b" }.joined()
+    let file: String = try ending(["proxy", "--endpoints=a:1", "--namespace", namespace, "--print-config"])
+      .output
+    #expect(try YAMLReader.read(file.bytes)["namespace"]?.string?.bytes == namespace.bytes)
+  }
+
   @Test(arguments: [
     "proxy --discovery=https://u:hunter2@d/t --mirror=all --mirror-user=u:hunter2",
     "grpc-proxy start --mirror=all --mirror-user=u:hunter2",
