@@ -100,6 +100,8 @@ struct YAMLReader {
 
   private mutating func map() throws(YAMLFailure) -> [JSONValue.Member] {
     var pairs: [JSONValue.Member] = []
+    // By precedence: an earlier map overrides a later one, and within one map the last of equal keys counts.
+    var merged: [JSONValue.Member] = []
     while let key = try next() {
       if let name = key.string, document.lines.updateValue(line, forKey: path + [name]) != nil {
         document.repeatedKey = document.repeatedKey ?? (name, line)
@@ -107,13 +109,14 @@ struct YAMLReader {
       guard let value = try next(under: key.string ?? "") else { break }
       switch key {
       case .string("<<"):
-        guard case .object(let merged) = value else {
-          throw YAMLFailure(text: "yaml: map merge requires map or sequence of maps as the value")
-        }
-        // Merged pairs come first, so that the map's own keys override them.
-        pairs.insert(contentsOf: merged, at: 0)
-        guard pairs.count <= Limits.Input.configFileKeys else {
-          throw YAMLFailure(text: "yaml: a map has more than \(Limits.Input.configFileKeys) keys")
+        for source in value.array ?? [value] {
+          guard let members = source.members else {
+            throw YAMLFailure(text: "yaml: map merge requires map or sequence of maps as the value")
+          }
+          merged += members.reversed()
+          guard merged.count <= Limits.Input.configFileKeys else {
+            throw YAMLFailure(text: "yaml: a map has more than \(Limits.Input.configFileKeys) keys")
+          }
         }
       case .string(let name), .number(let name): pairs.append(.init(name, value))
       case .bool(let flag): pairs.append(.init(String(flag), value))
@@ -121,7 +124,10 @@ struct YAMLReader {
         throw YAMLFailure(text: "unsupported map key of type: \(key.typeName)")
       }
     }
-    return pairs
+    guard !merged.isEmpty else { return pairs }
+    // The map's own keys override merged ones.
+    var names: Set<String> = Set(pairs.map(\.name))
+    return merged.filter { names.insert($0.name).inserted }.reversed() + pairs
   }
 
   /// A value must match its tag if the tag names a number, a boolean or null.

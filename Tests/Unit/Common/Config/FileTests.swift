@@ -185,9 +185,26 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
     #expect(read.initialCluster == "default=http://localhost:2380")
   }
 
+  @Test(arguments: [
+    ("<<: [*a]", "x=1 y=1"), ("<<: [*a, *b]", "x=1 y=1 z=2"), ("<<: [*b, {x: 3, y: 3}]", "x=3 y=2 z=2"),
+    ("y: 0, <<: [*a, *b], z: 0", "x=1 y=0 z=0"), ("<<: *a, x: 0", "x=0 y=1"), ("<<: []", ""),
+  ])
+  func `own keys override merged maps, and earlier maps later ones`(map: String, expected: String) throws {
+    let file = "a: &a {x: 1, y: 1}\nb: &b {y: 2, z: 2}\nc: {\(map)}"
+    let pairs: [JSONValue.Member] = try #require(try YAMLDocument.read(strictly: file.bytes).root["c"]?.members)
+    #expect(pairs.map { "\($0.name)=\($0.value.int64 ?? -1)" }.sorted().joined(separator: " ") == expected)
+  }
+
+  @Test(arguments: ["1", "[1]", "[[{a: 1}]]", "[{a: 1}, ~]"])
+  func `only maps can be merged`(value: String) throws {
+    #expect(try ending(["--config-file", "f"], file: "<<: " + value).errors.contains("map merge requires"))
+  }
+
   @Test func `merging maps cannot grow without bound`() throws {
     var file = "a0: &a0 {x: 1, y: 2}\n"
     for step in 1...30 { file += "a\(step): &a\(step) {<<: *a\(step - 1), <<: *a\(step - 1)}\n" }
+    #expect(try YAMLReader.read(file.bytes)["a30"]?.members?.count == 2)
+    file += "b: {<<: [\(String(repeating: "*a0, ", count: 5_001))]}\n"
     #expect(try ending(["--config-file", "f"], file: file).errors.contains("has more than 10000 keys"))
     let deep = String(repeating: "[", count: 100)
     #expect(try ending(["--config-file", "f"], file: deep).errors.contains("exceeded max depth"))
