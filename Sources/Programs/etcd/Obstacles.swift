@@ -41,6 +41,10 @@ struct Obstacles {
       let configuration = try ProxyConfiguration.checked(settings)
       warn(configuration.certificates.compactMap(\.misuse))
       found += [configuration.neededDirectory.flatMap(StartChecks.obstacle(toWritingIn:))].compactMap(\.self)
+      var plan = ListenPlan()
+      plan.add(configuration.listenURLs, for: "clients", settings.isTCP ? .none : .clients)
+      plan.add(configuration.metricsURLs, for: "metrics", .reserved)
+      found += plan.conflicts
       check(ports: configuration.listenURLs + configuration.metricsURLs, isProxy: true)
     } catch { found.append("\(error)") }
   }
@@ -54,6 +58,12 @@ struct Obstacles {
     }
     warn([CertificateUse](member: settings).compactMap(\.misuse))
     checkLogs(settings.logging, settings.clientPorts)
+    var plan = ListenPlan(reusesPort: settings.reusesPort)
+    plan.add(settings.listenClientURLs, for: "clients", .clients)
+    plan.add(settings.listenClientHTTPURLs, for: "HTTP clients", .clients)
+    plan.add(settings.listenPeerURLs, for: "peers", .reserved)
+    plan.add(settings.listenMetricsURLs, for: "metrics", .reserved)
+    found += plan.conflicts
     if !holdsPorts, StartChecks.isLocked(anyOf: [directory.member, directory.snap + "/db"]) {
       return remarks.append("note: a member is running on \(directory.path), so its ports were not checked")
     }

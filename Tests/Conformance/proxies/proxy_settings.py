@@ -4,12 +4,15 @@ restriction is lost, and `--print-config` gives a proxy that behaves the same. A
 usage: proxy_settings.py [CASE ...]
 """
 import base64
+import contextlib
+import itertools
 import json
 import os
 import pathlib
 import random
 import resource
 import signal
+import socket
 import subprocess
 
 from support import pki
@@ -188,10 +191,36 @@ def refusals_and_warnings(score):
             (["gateway", "start", "--discovery-srv", "--readonly"], True, "followed by the flag --readonly"),
             (["--name", "--readonly"], True, "followed by the flag --readonly"),
             (["proxy", "--endpoints=a:1", "--listen-addr", address, "--metrics-addr", address], True, "both clients and metrics"),
+            (["proxy", "--endpoints=a:1", "--listen-addr", address, "--metrics-addr", address.replace("127.0.0.1", "[::]")], True, "(metrics) overlap"),
+            (["--listen-client-urls=http://" + address, "--advertise-client-urls=http://" + address, "--listen-peer-urls=http://" + address], True,
+             "(peers) overlap"),
             (["proxy", "--endpoints=a:1", "--listen-addr", "unix:///missing/socket"], True, "/missing"),
             (["proxy", "--endpoints=a:1", "--listen-addr", address, "--config-file", file, "--namespace="], False, 'removes its value "n/"')):
         code, _, err = run([OURS, *words, "--check-config"])
         score.check(" ".join(words), (code != 0) == is_refused and text in err, (code, err[-300:]))
+
+
+def overlaps(score):
+    """The kernel decides: the check passes exactly those pairs of listen addresses with which a start succeeds."""
+    member, hosts = Server(OURS), ["127.0.0.1", "0.0.0.0"]
+    with contextlib.suppress(OSError), socket.create_server(("::1", 0), family=socket.AF_INET6):
+        hosts += ["[::1]", "[::]"]
+    front = [OURS, "proxy", "--endpoints", member.endpoint]
+    older = [OURS, "--advertise-client-urls=http://{2}", "--initial-advertise-peer-urls=http://{2}", "--unsafe-no-fsync"]
+    for first, second in itertools.product(hosts, repeat=2):
+        for words in ([*front, "--listen-addr={0},{1}"], [*front, "--tcp", "--listen-addr={0},{1}"], [*front, "--listen-addr={0}", "--metrics-addr={1}"],
+                      [*older, "--listen-client-urls=http://{0}", "--listen-metrics-urls=http://{1}", "--listen-peer-urls=http://{2}"],
+                      [*older, "--listen-client-urls=http://{0}", "--listen-peer-urls=http://{1}"],
+                      [*older, "--listen-client-urls=http://{2}", "--listen-peer-urls=http://{0},http://{1}"]):
+            port, log = free_port(), pathlib.Path(scratch("log"))
+            words = [word.format("%s:%d" % (first, port), "%s:%d" % (second, port), "127.0.0.1:%d" % free_port()) for word in words]
+            words += [] if "--tcp" in words else ["--data-dir", scratch("data")]
+            code, _, err = run([*words, "--check-config"])
+            with log.open("w") as output, subprocess.Popen(words, stderr=output) as process:
+                until(lambda process=process, log=log: process.poll() is not None or "ready" in log.read_text())
+                starts = process.poll() is None
+                process.kill()
+            score.check(" ".join(words[1:]), (code == 0) == starts, (code, err[-300:], log.read_text()[-300:]))
 
 
 def first_requests(score):
@@ -235,4 +264,4 @@ def process_limit(score):
 
 
 if __name__ == "__main__":
-    Score("proxy_settings").run([agreement, many_seeds, origins_and_tags, what_it_reports, refusals_and_warnings, first_requests, process_limit])
+    Score("proxy_settings").run([agreement, many_seeds, origins_and_tags, what_it_reports, refusals_and_warnings, overlaps, first_requests, process_limit])
