@@ -256,6 +256,11 @@ def keys(score):
         page.fill("value", "1")
         page.click("Save")
         score.check("a new key", until(lambda: call("KV/Range", key=b"new/key").count == 1), page.text)
+        pairs = ['"n": 1e3', '"n": 1.50', '"2": -0', '"1": 9007199254740993', '"far": 1e999', r'"\u0061\/": "{\"a\\\":  [1,2]}\\"', '"none": []']
+        call("KV/Put", key=b"json", value=("{%s}" % ",".join(pairs)).encode())
+        page.open(address("key", "json"))
+        assert page.shows('"none"'), page.text
+        score.equal("JSON is only indented", page.script("return document.querySelector('pre.value').textContent"), "{\n  %s\n}" % ",\n  ".join(pairs))
         score.equal("the browser has no complaints", page.complaints(), [])
 
 

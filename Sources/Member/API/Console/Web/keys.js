@@ -8,6 +8,7 @@ import { bytesOf, count, duration, fill, h, keyText, leaseText, plural, preview,
 const entriesOfPage = 100
 const valueBytesOfPage = 32 * 1024 * 1024
 const shownBytes = 64 * 1024
+const indentedLevels = 32
 const shownRevisions = 10
 const shownEvents = 200
 const slash = 0x2f
@@ -322,12 +323,21 @@ function valueView(value) {
   }, 'Save the whole value')))
 }
 
-/** JSON with line breaks; other text as it is. */
+/** JSON with line breaks; other text as it is. Only the space between tokens changes, because parsing would alter numbers, escapes and keys. */
 function readable(text) {
   if (!/^\s*[{[]/.test(text)) return text
-  // A number too large for JavaScript would change.
-  if (/\d{16}/.test(text)) return text
-  try { return JSON.stringify(JSON.parse(text), null, 2) } catch { return text }
+  try { JSON.parse(text) } catch { return text }
+  let depth = 0
+  const newLine = () => '\n' + '  '.repeat(Math.min(depth, indentedLevels))
+  return text.replace(/"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, token => {
+    switch (token) {
+      case '{': case '[': depth++; return token + newLine()
+      case '}': case ']': depth--; return newLine() + token
+      case ',': return token + newLine()
+      case ':': return ': '
+      default: return token[0] === '"' ? token : token.replace(/\s/g, '')
+    }
+  })
 }
 
 function hexDump(bytes) {
