@@ -91,6 +91,14 @@ def templates(score):
     objects = render(EVERYTHING)
     score.check("a large number keeps its notation", '"--auto-compaction-retention=10000000"' in json.dumps(objects["StatefulSet", "etcd"]))
     pod_settings(score, objects)
+    text = "a$(POD_NAME)$$"
+    pods = pod_templates(render({
+        "disasterRecovery": {"enabled": True, "s3": {"url": "s3://b/" + text, "endpoint": "https://" + text, "region": text}},
+        "proxies": {"readonly": {"enabled": True, "mirror": {"enabled": True, "prefixes": [text]}}}, "extraArgs": ["--log-outputs=" + text]}))
+    flags = [flag for name in ("etcd", "etcd-readonly") for flag in pods[name]["spec"]["containers"][0]["args"]]
+    score.equal("Kubernetes expands variables only in extra arguments",
+                [[flag.split("=")[0] for flag in flags if flag.endswith(end)] for end in ("a$$(POD_NAME)$$$$", text)],
+                [["--backup-dir", "--backup-s3-endpoint", "--backup-s3-region", "--mirror"], ["--log-outputs"]])
     one, other = (render(EVERYTHING, name="a" * 52 + end) for end in "bc")
     score.check("long release names give distinct and valid names", not set(one) & set(other) and max(len(name) for kind, name in one if kind == "Job") < 64)
 

@@ -110,6 +110,7 @@ updateStrategy:
 startupProbe: {}
 livenessProbe: {}
 readinessProbe: {}
+# Kubernetes expands $(NAME) in extraArgs, extraFlags and extraEnvVars. All other values are literal.
 extraArgs: []
 extraEnvVars: []
 extraVolumes: []

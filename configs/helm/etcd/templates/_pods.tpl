@@ -132,6 +132,11 @@ readinessProbe:
 {{- toYaml $probes }}
 {{- end }}
 
+{{/* Quotes an argument that contains free text, in which Kubernetes would otherwise expand $(NAME) and $$. */}}
+{{- define "etcd.literal" -}}
+{{ replace "$" "$$" . | quote }}
+{{- end }}
+
 {{- define "etcd.serverArgs" -}}
 - --join={{ include "etcd.joinName" . }}:2380
 - --data-dir=/var/lib/etcd/data

@@ -74,14 +74,14 @@ spec:
             {{- include "etcd.tracingArgs" (list $ "") | nindent 12 }}
             {{- end }}
             {{- with $backup }}
-            - {{ print "--backup-dir=" (.s3.url | default "/var/backups/etcd") | quote }}
+            - {{ print "--backup-dir=" (.s3.url | default "/var/backups/etcd") | include "etcd.literal" }}
             - --backup-interval={{ .interval }}
             - --backup-retention={{ .retention }}
             {{- with .s3.endpoint }}
-            - {{ print "--backup-s3-endpoint=" . | quote }}
+            - {{ print "--backup-s3-endpoint=" . | include "etcd.literal" }}
             {{- end }}
             {{- with .s3.region }}
-            - {{ print "--backup-s3-region=" . | quote }}
+            - {{ print "--backup-s3-region=" . | include "etcd.literal" }}
             {{- end }}
             {{- if .encryptionKeySecret }}
             - --backup-encryption-key-file=/etc/etcd/backup/keys

@@ -52,7 +52,7 @@ spec:
             - --trusted-ca-file=/etc/etcd/proxy/ca.crt
             {{- end }}
             {{- if .mirror.enabled }}
-            - {{ print $prefix "mirror=" (join "," .mirror.prefixes | default "all" | replace "$" "$$") | quote }}
+            - {{ print $prefix "mirror=" (join "," .mirror.prefixes | default "all") | include "etcd.literal" }}
             - {{ $prefix }}stale={{ .mirror.stale }}
             {{- end }}
             {{- if .forwardIdentity }}
