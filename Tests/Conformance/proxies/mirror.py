@@ -68,6 +68,29 @@ def reads():
     member.kill()
 
 
+def odd_numbers():
+    """Revisions and limits that are unusual but valid get a member's answer, before and after a compaction."""
+    member = Server(OURS)
+    direct = Client(member.endpoint)
+    for n in range(3):
+        direct.call("KV/Put", key=b"k%d" % n, value=b"v")
+    front = mirror(member.endpoint)
+    client = Client(front.endpoint)
+    assert until(lambda: is_following(front)), front.tail()
+    numbers = (-2 ** 63, -2, -1, 0, 1, 3, 2 ** 63 - 1)
+    fields = ("revision", "limit", "min_mod_revision", "max_create_revision")
+    ranges = [dict(key=b"k", range_end=b"l", **{field: number}) for field in fields for number in numbers]
+    for phase in ("before", "after"):
+        for read in ranges:
+            txn = dict(success=[dict(request_range=read)])
+            for method, request in (("KV/Range", read), ("KV/Txn", txn), ("KV/Txn", dict(success=[dict(request_txn=txn)]))):
+                answers = [each.attempt(method, **request) for each in (client, direct)]
+                score.equal("odd_numbers: %s a compaction, %s" % (phase, request), *(plain(a[1]) if a[0] == "ok" else a for a in answers))
+        direct.attempt("KV/Compact", revision=3)
+    front.kill()
+    member.kill()
+
+
 def outage():
     """Members end: reads and open watches go on as configured, the proxy restarts into its last state, and catches up afterwards."""
     member = Server(OURS)
@@ -385,5 +408,5 @@ def returning():
     score.check("returning: the member has one watcher again", member.watched(1), member.metric("etcd_debugging_mvcc_watcher_total"))
 
 
-PARTS = [reads, outage, silent_outage, returning, prefixes, rights, http_proxy, v2, v2_rights, v2_chain]
+PARTS = [reads, odd_numbers, outage, silent_outage, returning, prefixes, rights, http_proxy, v2, v2_rights, v2_chain]
 score.run(PARTS)

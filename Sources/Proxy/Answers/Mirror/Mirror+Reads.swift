@@ -38,7 +38,8 @@ extension Mirror {
       switch operation.request {
       case .requestRange(let range):
         guard options.coverage.contains(range.key, range.rangeEnd) else { return false }
-        if range.revision <= 0 { continue }
+        // In a transaction, a member compares even a negative revision with that of its last compaction, which a mirror does not share.
+        if range.revision == 0 { continue }
         let known = revisions ?? range.revision...range.revision
         revisions = min(known.lowerBound, range.revision)...max(known.upperBound, range.revision)
       case .requestTxn(let inner): guard covers(inner, &revisions) else { return false }
