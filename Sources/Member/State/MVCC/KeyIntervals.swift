@@ -53,8 +53,8 @@ package struct KeyIntervals: Equatable, Sendable {
   /// True if every key lies inside.
   package var holdsEverything: Bool { ranges.first.map { $0.begin == [0] && $0.end == nil } ?? false }
 
-  /// True if every key of the request's range lies inside. A range that ends before it begins has no keys. As in
-  /// etcd, its first key decides, so that all members decide alike.
+  /// True if every key of the request's range lies inside. A range that ends before it begins has no keys, and its
+  /// first key decides.
   package func contains(key: Bytes, rangeEnd: Bytes) -> Bool {
     if rangeEnd.isEmpty { return contains(key) }
     let end: Bytes? = rangeEnd == [0] ? nil : rangeEnd

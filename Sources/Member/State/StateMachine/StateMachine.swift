@@ -70,7 +70,8 @@ package final class StateMachine {
     lessor = Lessor(backend: backend, options: options.lessor)
     store = Store(backend: backend, leases: lessor)
     alarms = Alarms(backend: backend)
-    auth = AuthStore(backend: backend, tokens: options.tokens, hashPassword: options.hashPassword)
+    auth = AuthStore(
+      backend: backend, membership: membership, tokens: options.tokens, hashPassword: options.hashPassword)
     hub = WatchHub(
       revision: store.currentRevision, compactedRevision: store.compactRevision, seed: options.seed,
       progressInterval: options.watchProgressInterval)

@@ -90,6 +90,9 @@ final class AuthService: Service {
   private func grantPermission(_ request: AuthRoleGrantPermissionRequest, _ call: ServerCall) throws(RPCStatus)
   {
     if case .unrecognized(let number)? = request.perm?.permType { throw .unknown("permission type", number) }
+    try authorizer.requireAdmin(call)
+    // Go etcd before 3.4.25 would store a range that other members refuse, and crashes without a permission.
+    _ = try request.validPermission()
     try requests.propose(.authRoleGrantPermission(request), for: call)
   }
 

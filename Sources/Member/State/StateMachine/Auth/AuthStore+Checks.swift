@@ -16,6 +16,10 @@ extension AuthStore {
     guard let permissions = try permissions(of: caller) else { return }
     let intervals = access == .read ? permissions.read : permissions.write
     if !intervals.contains(key: key, rangeEnd: rangeEnd) { throw .permissionDenied }
+    let isEmpty: Bool = !rangeEnd.isEmpty && rangeEnd != RangeEnd.open && compareBytes(rangeEnd, key) <= 0
+    if isEmpty, !tree(of: Key(caller.user), access).permits(emptyRangeFrom: key, to: rangeEnd) {
+      throw .permissionDenied
+    }
   }
 
   /// The permissions of a user. Nil if everything is allowed.
@@ -79,7 +83,7 @@ extension AuthStore {
     var checked: ClosedRange<Int64> = .min ... .max
     if let ids, try permissions(of: caller) != nil, let user = users[Key(caller.user)] {
       // As granted, because merging hides a permission inside a wider one.
-      let granted: [Permission] = user.record.roles.compactMap { roles[Key($0)] }.flatMap(\.keyPermission)
+      let granted: [Permission] = granted(to: user.record.roles)
       if granted.contains(where: { $0.allowsReading && NamespaceLeaseIDs.belong(ids, toPrefixOf: $0.key) }) {
         checked = ids
       }

@@ -39,15 +39,12 @@ extension AuthStore {
 
   // MARK: Their permissions
 
-  /// Adds a permission, or changes the type of the one with the same range. Ranges without a key are refused, as
-  /// since 3.4.25. Only the first permission with this key is compared, as in etcd: all members must store the same.
+  /// Adds a permission, or changes the type of the one with the same range. Only the first permission with this key is
+  /// compared, as in etcd: all members must store the same.
   func grantPermission(
     _ request: AuthRoleGrantPermissionRequest
   ) throws(RPCStatus) -> AuthRoleGrantPermissionResponse {
-    guard let permission = request.perm else { throw .permissionNotGiven }
-    guard KeyIntervals.Interval(key: permission.key, rangeEnd: permission.rangeEnd) != nil else {
-      throw .invalidAuthManagement
-    }
+    let permission: Permission = try request.validPermission()
     guard var role = roles[Key(request.name)] else { throw .roleNotFound }
     let first = role.keyPermission.firstIndex { $0.key == permission.key }
     if let first, role.keyPermission[first].rangeEnd == permission.rangeEnd {
@@ -72,5 +69,16 @@ extension AuthStore {
     put(role)
     advance()
     return AuthRoleRevokePermissionResponse()
+  }
+}
+
+extension AuthRoleGrantPermissionRequest {
+  /// Refuses a range without a key, as etcd does since 3.4.25.
+  package func validPermission() throws(RPCStatus) -> Permission {
+    guard let perm else { throw .permissionNotGiven }
+    guard KeyIntervals.Interval(key: perm.key, rangeEnd: perm.rangeEnd) != nil else {
+      throw .invalidAuthManagement
+    }
+    return perm
   }
 }

@@ -33,6 +33,8 @@ package final class AuthStore {
   struct Permissions {
     var read = KeyIntervals()
     var write = KeyIntervals()
+    /// Built when a request first needs one.
+    var trees: [Access: PermissionTree] = [:]
   }
 
   package private(set) var isEnabled = false
@@ -47,14 +49,19 @@ package final class AuthStore {
   var roles: [Key: AuthRole] = [:]
   package var tokens: SimpleTokens
   let tokenKind: TokenKind
+  private let membership: ClusterMembership
   let hashPassword: PasswordHasher
   private(set) var backend: any Backend
   /// Changes whenever a permission check may have another result than before. Not replicated.
   package private(set) var generation: UInt64 = 1
   private var hashed: (generation: UInt64, sum: UInt64) = (0, 0)
 
-  init(backend: any Backend, tokens kind: TokenKind, hashPassword: @escaping PasswordHasher) {
+  init(
+    backend: any Backend, membership: ClusterMembership, tokens kind: TokenKind,
+    hashPassword: @escaping PasswordHasher
+  ) {
     self.backend = backend
+    self.membership = membership
     self.hashPassword = hashPassword
     tokenKind = kind
     let ttl: TimeSpan = if case .simple(let ttl) = kind { ttl } else { .zero }
@@ -220,11 +227,27 @@ package final class AuthStore {
     return permissions
   }
 
+  /// The tree of a user whose `permissions` have just been looked up.
+  func tree(of key: Key, _ access: Access) -> PermissionTree {
+    let ordersByEnd: Bool = membership.isAtLeast(.v37)
+    if let tree = users[key]?.permissions.trees[access], tree.ordersByEnd == ordersByEnd { return tree }
+    let tree = PermissionTree(
+      granted(to: users[key]?.record.roles ?? []).filter {
+        access == .read ? $0.allowsReading : $0.allowsWriting
+      },
+      ordersByEnd: ordersByEnd)
+    users[key]?.permissions.trees[access] = tree
+    return tree
+  }
+
+  /// The permissions of these roles, as they are stored.
+  func granted(to names: [String]) -> [Permission] { names.flatMap { roles[Key($0)]?.keyPermission ?? [] } }
+
   /// As etcd 3.4: auth/range_perm_cache.go, getMergedPerms.
   private func merged(_ names: [String]) -> Permissions {
     var read: [KeyIntervals.Interval] = []
     var write: [KeyIntervals.Interval] = []
-    for permission in names.lazy.compactMap({ self.roles[Key($0)] }).flatMap(\.keyPermission) {
+    for permission in granted(to: names) {
       guard let interval = KeyIntervals.Interval(key: permission.key, rangeEnd: permission.rangeEnd) else {
         continue
       }

@@ -86,7 +86,7 @@ import Testing
     #expect(!intervals.contains(key: "a".bytes, rangeEnd: [0]))
   }
 
-  @Test func `a range that ends before it begins is judged by its first key, as the original does`() {
+  @Test func `a range that ends before it begins is judged by its first key`() {
     let intervals = KeyIntervals([KeyIntervals.Interval(key: "f".bytes, rangeEnd: "h".bytes)].compactMap { $0 })
     #expect(intervals.contains(key: "g".bytes, rangeEnd: "a".bytes))
     #expect(intervals.contains(key: "f".bytes, rangeEnd: "f".bytes))

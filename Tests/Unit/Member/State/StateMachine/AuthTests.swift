@@ -248,6 +248,34 @@ private final class Replica {
     #expect(replica.stateMachine.auth.users.count == 2)
   }
 
+  @Test func `an empty range is allowed only where the search of Go etcd finds a permission`() {
+    let replica = Replica()
+    replica.prepare()
+    replica.become("root")
+    for (key, end) in [("e", "f"), ("g", "h")] {
+      replica.grant("r", .readwrite, key, end)
+      replica.become("root")
+    }
+    replica.become("u")
+    func refusal(_ key: String, _ end: String) -> RPCStatus? {
+      let delete = RequestOp(
+        request: .requestDeleteRange(DeleteRangeRequest(key: key.bytes, rangeEnd: end.bytes)))
+      return replica.refusal(.txn(TxnRequest(success: [delete, op(put: "a", "v")])))
+    }
+    #expect(
+      [refusal("g1", "g1"), refusal("g1", "e1"), refusal("e1", "a"), refusal("b", "a")] == [nil, nil, nil, nil])
+    #expect(refusal("g1", "e") == .permissionDenied)
+    #expect(refusal("d", "a") == .permissionDenied)
+  }
+
+  @Test func `from 3.7 on the ends of permissions decide their place in the tree`() {
+    let permissions: [Permission] = ["b", "z", "c"].map { Permission(key: "a".bytes, rangeEnd: $0.bytes) }
+    func permits(ordersByEnd: Bool) -> Bool {
+      PermissionTree(permissions, ordersByEnd: ordersByEnd).permits(emptyRangeFrom: "x".bytes, to: "a".bytes)
+    }
+    #expect(permits(ordersByEnd: false) && !permits(ordersByEnd: true))
+  }
+
   @Test func `of a transaction on a member beside others of 3.4 the outermost ranges are passed over`() {
     let replica = Replica()
     replica.prepare()
