@@ -116,6 +116,20 @@ extension RPCStatus {
   package static let damagedValue = etcd(
     .dataLoss, "the request needs a value that is damaged on this member's disk")
 
+  /// Replaces the error that kept an applied write from getting its response. Clients take the original errors to mean that nothing
+  /// was written, and recognize them by their text, so that is not repeated. clientv3 does not retry UNKNOWN.
+  package static func applied(but cause: RPCStatus) -> RPCStatus {
+    let reason: String =
+      switch cause {
+      case .compacted: "a revision that it reads is no longer in the history"
+      case .futureRevision: "a revision that it reads does not exist yet"
+      case .damagedValue: "a value is damaged on this member's disk"
+      case _ where cause.code == .resourceExhausted: "it would be too large"
+      default: cause.message
+      }
+    return etcd(.unknown, "the request was applied, but its response is not available: " + reason)
+  }
+
   // MARK: Downgrades (as 3.5)
 
   package static let wrongDowngradeVersionFormat = etcd(

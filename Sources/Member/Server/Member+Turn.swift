@@ -119,9 +119,9 @@ extension Member {
     }
     changeLog.applied(entry.applied, entry.entry)
     recorder?.applied(entry)
-    if case .failed(let status) = entry.applied.result {
-      if status == .noSpace { requests.admission.exceededByOthers() }
-      if status == .unreadableEntry { log(.error, "an entry of the log is no request and was passed over") }
+    if entry.applied.exceedsQuota { requests.admission.exceededByOthers() }
+    if case .failed(.unreadableEntry) = entry.applied.result {
+      log(.error, "an entry of the log is no request and was passed over")
     }
     if entry.isFirstOfTerm, driver.isLeader { housekeeping.becameLeader() }
   }

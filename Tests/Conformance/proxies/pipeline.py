@@ -197,6 +197,11 @@ def reply_limit(score):
     for caller, long, short in watches:
         score.equal("%s: long replies are refused" % caller, [failure_of(next, long)[0], failure_of(caller.call, "KV/Range", key=b"long")[0]], [8, 8])
         score.equal("%s: other watches go on" % caller, next(short).events[0].kv.key, b"short")
+    for caller in front.callers:
+        direct.call("KV/Put", key=b"replaced", value=bytes(6000))
+        code, text = failure_of(caller.call, "KV/Put", key=b"replaced", value=b"new", prev_kv=True)[:2]
+        score.check("%s: a write with a long reply says that it was applied" % caller, code == 2 and "the request was applied" in text, (code, text))
+        score.equal("%s: and it was" % caller, direct.call("KV/Range", key=b"replaced").kvs[0].value, b"new")
 
 
 def ordering(score):

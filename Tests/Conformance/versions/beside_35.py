@@ -1,7 +1,8 @@
 """Our members beside Go etcd 3.5 and its clients: what only shows with both at once.
 
-usage: beside_35.py [hashes|client_hashes|emptied_store|learners] ...
+usage: beside_35.py [hashes|client_hashes|emptied_store|learners|permissions|nested_puts] ...
 """
+import random
 from support.clusters import *
 
 need(OURS, "our etcd")
@@ -92,6 +93,91 @@ def learners(score):
     cluster.kill()
 
 
+BOUNDS = [bytes([letter]) + rest for letter in b"abcdefgh" for rest in (b"", b"\0", b"m")] + [b"\0"]
+
+
+def random_range(dice):
+    """One key, an open range, or any two bounds, so that about a third of the ranges end at or before their first key."""
+    return dict(key=dice.choice(BOUNDS), range_end=dice.choice([b"", b"\0"] + [dice.choice(BOUNDS)] * 6))
+
+
+def add_random_user(client, name, dice):
+    """The user may write its own name. A role has at most twelve permissions, which Go sorts stably."""
+    client.call("Auth/UserAdd", name=name, password="pw")
+    for number in range(dice.randint(1, 3)):
+        role = "%s-%d" % (name, number)
+        client.call("Auth/RoleAdd", name=role)
+        client.call("Auth/UserGrantRole", user=name, role=role)
+        client.call("Auth/RoleGrantPermission", name=role, perm=dict(permType=1, key=name.encode()))
+        for _ in range(dice.randrange(12)):
+            first = dice.randrange(len(BOUNDS) - 5)
+            keys = random_range(dice) if dice.random() < 0.2 else dict(key=BOUNDS[first], range_end=BOUNDS[first + dice.randint(1, 4)])
+            # Our member must keep a range without a key out of the log: Go etcd 3.4.23 would store it.
+            client.attempt("Auth/RoleGrantPermission", name=role, perm=dict(permType=dice.choice([0, 1, 2, 2, 2]), **keys))
+
+
+def random_transaction(dice, user, may_nest):
+    """A put whose fate depends on the permission for one random range."""
+    deletion = dict(request_delete_range=dict(prev_kv=dice.random() < 0.3, **random_range(dice)))
+    forms = [dict(success=[deletion]), dict(failure=[deletion]), dict(compare=[random_range(dice)])]
+    if may_nest:
+        forms.append(dict(success=[dict(request_txn=dice.choice(forms + [dict(success=[dict(request_range=random_range(dice))])]))]))
+    request = message("TxnRequest")(**dice.choice(forms))
+    request.success.add().request_put.key = user.encode()
+    return request
+
+
+def permissions(score):
+    """Random permissions and ranges: both kinds of members reach the same verdicts and keep the same data, whichever gets the request."""
+    for seed, go in enumerate((GO, NEWER)):
+        dice = random.Random(seed)
+        cluster = Cluster([OURS, go], flags=STEADY + ["--bcrypt-cost", "4"])
+        clients = [Client(member.endpoint) for member in cluster.members]
+        users = ["USER%d" % number for number in range(8)]
+        for user in users:
+            add_random_user(clients[0], user, dice)
+        clients[0].call("Auth/UserAdd", name="root", password="pw")
+        clients[0].call("Auth/UserGrantRole", user="root", role="root")
+        roles = clients[0].call("Auth/RoleList").roles
+        stored = [[list(client.call("Auth/RoleGet", role=role).perm) for role in roles] for client in clients]
+        score.equal("%s: the stored permissions" % go, *stored)
+        clients[1].call("Auth/AuthEnable")
+        differences, verdicts = [], set()
+        for user in users:
+            token = (("token", clients[1].call("Auth/Authenticate", name=user, password="pw").token),)
+            calls = [("KV/Range", message("RangeRequest")(serializable=True, **random_range(dice))) for _ in range(60)]
+            # Go etcd 3.4.23 does not check nested transactions.
+            calls += [("KV/Txn", random_transaction(dice, user, may_nest=go == NEWER)) for _ in range(15)]
+            for method, request in calls:
+                answers = [client.attempt(method, request, metadata=token) for client in clients]
+                ours, theirs = ("ok" if answer[0] == "ok" else answer[2] for answer in answers)
+                verdicts.add(theirs)
+                if ours != theirs:
+                    differences.append((user, str(request), ours, theirs))
+        score.equal("%s: differing verdicts" % go, differences[:3], [])
+        score.equal("%s: both verdicts occur" % go, verdicts, {"ok", "etcdserver: permission denied"})
+        clients[1].call("Auth/AuthDisable", metadata=(("token", clients[1].call("Auth/Authenticate", name="root", password="pw").token),))
+        assert until(lambda ours=clients[0]: ours.attempt("KV/Range", key=b"a")[0] == "ok"), "authentication stays enabled"
+        score.check("%s: the data is equal" % go, cluster.is_equal(), cluster.hashes())
+        cluster.kill()
+
+
+def nested_puts(score):
+    """Go etcd before 3.5.33 applies nested puts during the NOSPACE alarm."""
+    request = message("TxnRequest")(success=[dict(request_txn=dict(success=[dict(request_put=dict(key=b"nested"))]))])
+    for go in (GO, NEWER):
+        cluster = Cluster([OURS, go], flags=STEADY)
+        clients = [Client(member.endpoint) for member in cluster.members]
+        assert until(lambda cluster=cluster: re.search(r'"etcdcluster":"3\.[45]', cluster.members[0].get("/version"))), cluster.tails()
+        clients[0].call("Maintenance/Alarm", action=1, memberID=cluster.members[1].member_id, alarm=1)
+        score.equal("%s: ours refuses them" % go, clients[0].attempt("KV/Txn", request)[:2], ("error", 8))
+        score.equal("%s: and no member applies them" % go, [client.call("KV/Range", key=b"nested").count for client in clients], [0, 0])
+        if go == GO:
+            clients[1].call("KV/Txn", request)
+            score.equal("those that 3.4 accepts are applied by all", [client.call("KV/Range", key=b"nested").count for client in clients], [1, 1])
+        cluster.kill()
+
+
 if __name__ == "__main__":
     pb()
-    Score("beside_35").run([hashes, client_hashes, emptied_store, learners], sys.argv[1:])
+    Score("beside_35").run([hashes, client_hashes, emptied_store, learners, permissions, nested_puts], sys.argv[1:])

@@ -84,6 +84,8 @@ final class Requests: ClientRequests {
       }
     }
     try admission.admit(cost: cost)
+    // Members of some releases would apply it, and others would not.
+    if stateMachine.alarms.isActive(.nospace), Quota.hasOnlyNestedPuts(body) { throw .noSpace }
     try replica.propose(request, by: caller, now: loop.now)
     if let trace = call.trace { traces?.proposed(body, id: id, trace) }
   }

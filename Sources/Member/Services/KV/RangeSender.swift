@@ -54,7 +54,8 @@ final class RangeSender: ResponseSender {
       return progress
     } catch {
       accounting.recordFailure(of: query, took: took + (loop.clock - began))
-      call.fail(error)
+      // A deletion reads its previous key-values after it was applied.
+      call.fail(call.method.name == "DeleteRange" ? .applied(but: error) : error)
       return .done
     }
   }

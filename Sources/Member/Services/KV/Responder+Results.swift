@@ -67,7 +67,7 @@ extension Responder {
   private func reply(_ call: ServerCall, _ result: DeleteResult) {
     if let range: RangeRequest = result.omitted, !call.isFinished {
       do throws(RPCStatus) { return try scheduler.begin(deleted: range, call) } catch {
-        return call.fail(error)
+        return call.fail(.applied(but: error))
       }
     }
     let header = status.header(revision: result.revision)

@@ -58,7 +58,7 @@ extension Store {
   /// The same with at most `bytes` in its rows. They are subtracted.
   func range(_ request: RangeRequest, bytes: inout Int) throws(RPCStatus) -> RangeResponse {
     if request.sortTarget == .value, !request.countOnly, rowBytes(request, below: bytes) > bytes {
-      throw .appliedReplyTooLarge
+      throw .replyTooLarge
     }
     let before: Int = damagedReads
     let plan = try plan(request)
@@ -72,7 +72,7 @@ extension Store {
         response.kvs.append(
           request.keysOnly ? StoredRecord(record).decodedWithoutValue : StoredRecord(record).decoded)
       }
-      if bytes < 0 { throw .appliedReplyTooLarge }
+      if bytes < 0 { throw .replyTooLarge }
     }
     try requireIntactReads(since: before)
     return response

@@ -31,7 +31,7 @@ package struct TxnResult: Sendable {
   /// Headers have the revision only.
   package var response: TxnResponse
   /// Set if the writes were made but the reply could not be: a range failed that could not be checked before (see
-  /// `TxnRules`), or there were too many bytes. The caller gets this error.
+  /// `TxnRules`), or there were too many bytes.
   package var rangeError: RPCStatus?
 }
 
@@ -279,7 +279,7 @@ private struct TxnRun {
 
   mutating func note(bytes: Int) {
     replyBytes -= bytes
-    if replyBytes < 0 { rangeError = rangeError ?? .appliedReplyTooLarge }
+    if replyBytes < 0 { rangeError = rangeError ?? .replyTooLarge }
   }
 }
 

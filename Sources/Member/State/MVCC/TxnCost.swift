@@ -122,8 +122,4 @@ extension Store {
 extension RPCStatus {
   package static let replyTooLarge = RPCStatus(
     .resourceExhausted, "etcdserver: the reply would have more than \(Limits.Txn.replyBytes) bytes")
-  /// Keys changed after the request was checked.
-  package static let appliedReplyTooLarge = RPCStatus(
-    .resourceExhausted,
-    "etcdserver: the request was applied, but its reply would have more than \(Limits.Txn.replyBytes) bytes")
 }

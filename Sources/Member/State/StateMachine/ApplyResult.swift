@@ -30,6 +30,8 @@ package struct Applied: Sendable {
   package var result: ApplyResult
   /// A membership change that passed or failed its checks. The owner passes it to Raft.
   package var change: CheckedConfigChange?
+  /// The write was applied although it did not fit this member's quota. The owner raises the NOSPACE alarm.
+  package var exceedsQuota: Bool = false
 }
 
 /// A membership change for Raft. If the membership refused it, its node is 0, on every member alike.

@@ -27,6 +27,16 @@ package struct Quota: Sendable {
     }
   }
 
+  /// True for a transaction whose puts are all in nested ones. Go etcd 3.4 applies it during the NOSPACE alarm, and so do later
+  /// releases that lack the fix of 3.5.33.
+  package static func hasOnlyNestedPuts(_ body: InternalRaftRequest.Body) -> Bool {
+    guard case .txn(let txn) = body else { return false }
+    let hasOwnPut: Bool = [txn.success, txn.failure].joined().contains {
+      if case .requestPut? = $0.request { true } else { false }
+    }
+    return !hasOwnPut && cost(txn) > 0
+  }
+
   /// True if operators should be warned before writes are refused.
   package func isNearlyFull(sizeBytes: Int64) -> Bool {
     guard let limitBytes else { return false }

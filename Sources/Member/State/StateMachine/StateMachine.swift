@@ -31,7 +31,7 @@ package final class StateMachine {
   /// Term of the entry at the consistent index, as far as the backend knows it.
   var storedTerm: UInt64 = 0
   package let quota: Quota
-  /// Gets the cost of a write that exceeds the quota, and returns true if a compaction may make room. It affects only replies, not state.
+  /// Gets the cost of a write that exceeds the quota, and returns true if a compaction may make room. It affects only the alarm, not what is written.
   package var requestSpace: (Int) -> Bool = { _ in false }
   /// Set by each entry that needs space, even if an alarm refuses it. The owner resets it.
   package var hasNewWrite: Bool = false
@@ -136,19 +136,23 @@ package final class StateMachine {
       return Applied(requestID: id, result: .nothing)
     }
     guard isNew else { return Applied(requestID: id, result: .nothing) }
-    let result: ApplyResult
+    var applied = Applied(requestID: id, result: .nothing)
     do throws(RPCStatus) {
       if auth.isEnabled { try permit(body, request.header) }
-      result = try apply(body, now: now, needsReply: needsReply(id))
+      try refuseUnderAlarm(body)
+      let fits: Bool = tolerates(cost: Quota.cost(body))
+      applied.result = try apply(body, now: now, needsReply: needsReply(id))
+      applied.exceedsQuota = !fits
+      if store.damagedReads != damagedReads { applied.result = .failed(.applied(but: .damagedValue)) }
     } catch {
       // Other members have applied this entry. Skipping it would make this copy differ from theirs.
       if error == .damagedValue, membership.members.count(where: { !$0.isWitness }) > 1 {
         damaged("an entry of the log depends on a damaged value")
       }
-      result = .failed(error)
+      applied.result = .failed(store.damagedReads == damagedReads ? error : .damagedValue)
     }
     publishChanges()
-    return Applied(requestID: id, result: store.damagedReads == damagedReads ? result : .failed(.damagedValue))
+    return applied
   }
 
   private func publishChanges() {
@@ -159,23 +163,20 @@ package final class StateMachine {
     if !changes.isEmpty { hub.publish(changes, into: &hub.output) }
   }
 
+  /// If it throws, nothing has changed.
   private func apply(
     _ body: InternalRaftRequest.Body, now: Instant, needsReply: @autoclosure () -> Bool
   ) throws(RPCStatus) -> ApplyResult {
-    try refuseUnderAlarm(body)
     switch body {
-    case .put(let put):
-      let fits = tolerates(cost: Quota.cost(put))
-      let result = try store.put(put, into: &changes)
-      return fits ? .put(result) : .failed(.noSpace)
+    case .put(let put): return .put(try store.put(put, into: &changes))
     case .deleteRange(let delete):
       return .deleteRange(store.deleteRange(delete, needsReply: needsReply(), into: &changes))
     case .txn(let txn):
       let rules = TxnRules(skipsTopLevelRanges: skipsTopLevelRanges, needsReply: needsReply())
-      let fits = tolerates(cost: Quota.cost(txn))
+      let formerRevision: Int64 = store.currentRevision
       let result = try store.txn(txn, rules: rules, into: &changes)
-      if let error = result.rangeError { return .failed(error) }
-      return fits ? .txn(result.response) : .failed(.noSpace)
+      guard let error = result.rangeError else { return .txn(result.response) }
+      return .failed(store.currentRevision == formerRevision ? error : .applied(but: error))
     case .compaction(let compaction):
       try store.compact(at: compaction.revision)
       hub.compacted(to: store.compactRevision)
@@ -197,7 +198,7 @@ package final class StateMachine {
   package var sizeBytes: Int64 { backend.sizeInUseBytes }
 
   /// True if a request of this cost fits. Checked before it is proposed, and again when it is applied. A write that
-  /// no longer fits then is kept, and its caller gets the error. As etcd 3.4: etcdserver/apply.go, quotaApplierV3.
+  /// no longer fits then still succeeds, because members differ in size and quota: see `Applied.exceedsQuota`.
   package func admits(cost: Int) -> Bool { quota.admits(cost: cost, sizeBytes: sizeBytes) }
 
   private func tolerates(cost: Int) -> Bool {
@@ -216,7 +217,8 @@ package final class StateMachine {
       throw isCorrupt ? .corrupt : .noSpace
     case .txn(let txn):
       if isCorrupt { throw .corrupt }
-      if Quota.cost(txn) > 0 { throw .noSpace }
+      let isOverlooked: Bool = membership.version == .v34 && Quota.hasOnlyNestedPuts(body)
+      if Quota.cost(txn) > 0, !isOverlooked { throw .noSpace }
     case .range, .deleteRange, .compaction, .leaseRevoke:
       if isCorrupt { throw .corrupt }
     default: break
@@ -227,9 +229,7 @@ package final class StateMachine {
 
   private func grant(_ request: LeaseGrantRequest, now: Instant) throws(RPCStatus) -> ApplyResult {
     do throws(LeaseError) {
-      let fits = tolerates(cost: Quota.leaseCost)
       let ttl = try lessor.grant(LeaseID(request.id), ttl: request.ttl, now: now)
-      guard fits else { return .failed(.noSpace) }
       return .leaseGrant(
         LeaseGrantResponse(header: ResponseHeader(revision: store.currentRevision), id: request.id, ttl: ttl))
     } catch { throw RPCStatus(error) }

@@ -211,6 +211,9 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     }
   }
 
+  /// Ends a request that a member has executed, but whose reply cannot be passed on.
+  func dropReply(_ cause: RPCStatus) { fail(expectedReply == .write ? .applied(but: cause) : cause) }
+
   /// Ends the request with an error of the proxy itself, after which clients try another endpoint.
   func fail(_ httpStatus: Int, _ text: String, isUnsent: Bool = false) {
     if isGRPC { return fail(RPCStatus(.unavailable, "etcdproxy: \(text)"), isUnsent: isUnsent) }
@@ -502,7 +505,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
       reply.largeOn?.largeReplies += 1
     }
     reply.owed.add(bytes.count)
-    if isInspected, let fault = reply.gauge.check(bytes) { return fail(RPCStatus(fault)) }
+    if isInspected, let fault = reply.gauge.check(bytes) { return dropReply(RPCStatus(fault)) }
     if renewsLeases { renewalsAnswered(by: bytes) }
     if kind == .watch { route.connection?.expectEvents() }
     context?.receivedReplyBytes += bytes.count

@@ -62,7 +62,7 @@ final class ReplyBuffers {
       if loop.now - buffer.since < Limits.ReplyBuffers.waitTime {
         waiting.append(buffer)
       } else {
-        buffer.request?.fail(Self.noRoom)
+        buffer.request?.dropReply(Self.noRoom)
       }
     }
     timer = nil

@@ -75,7 +75,7 @@ private func nested(_ operations: [RequestOp], if compare: [Compare] = []) -> Re
     let cut = try test.store.txn(
       request, rules: TxnRules(skipsTopLevelRanges: true, needsReply: true, replyBytes: 5_000),
       into: &changes)
-    #expect(cut.rangeError == .appliedReplyTooLarge)
+    #expect(cut.rangeError == .replyTooLarge)
     _ = try other.store.txn(
       request, rules: TxnRules(skipsTopLevelRanges: true, needsReply: false), into: &other.changes)
     #expect(try test.hash() == other.hash())
