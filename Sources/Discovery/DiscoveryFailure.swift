@@ -27,7 +27,7 @@ package enum DiscoveryFailure: Error, Hashable, Sendable, CustomStringConvertibl
     case .invalidURL(let detail): "discovery: invalid URL (\(detail))"
     case .invalidPeerURL(let detail): "discovery: invalid peer URL (\(detail))"
     case .noSize(let key):
-      "discovery: size key not found (write the number of first members there: etcdctl put \(key) 3)"
+      "discovery: size key not found (write the number of first members there: etcdctl put \(shellQuoted(key)) 3)"
     case .badSize(let value):
       "discovery: size key is bad (\(goQuoted(value)) is no number from 1 to \(Limits.Discovery.members))"
     case .duplicateID: "discovery: found duplicate id"

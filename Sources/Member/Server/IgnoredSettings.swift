@@ -31,7 +31,7 @@ extension MemberContext {
     }
     return "--initial-advertise-peer-urls is ignored, because the data has the peer URL "
       + "\(own.peerURLs.joined(separator: ",")) for this member. To change it, run `etcdctl member update "
-      + "\(status.id.hex) --peer-urls \(settings.advertisePeerURLs.map(\.text).joined(separator: ","))`. "
+      + "\(status.id.hex) --peer-urls \(shellQuoted(settings.advertisePeerURLs.map(\.text).joined(separator: ",")))`. "
       + "If the data belongs to another cluster, \(reset)"
   }
 }

@@ -560,7 +560,7 @@ def advice(score):
     def follow(*words):
         err = undelete(server, *words)[2]
         commands = re.findall(r"^  (.* undelete .*)$", err, re.M)
-        score.check("%s names a command" % " ".join(words), commands, err)
+        score.check("%a names a command" % " ".join(words), commands, err)
         score.equal("which succeeds", run(["sh", "-c", commands[0]], env=ENV)[0], 0)
 
     good = keys.put(b"/deploy/it's", b"good")
@@ -568,6 +568,15 @@ def advice(score):
     keys.put(b"/deploy/it's", b"bad")
     follow("/deploy/it's", "--single-key", "--rev", str(good))
     score.equal("a key that was created again has its old value", keys.values(b"/deploy/"), {b"it's": b"good"})
+
+    prefix = b"/caf\xe9 -%s\n\\/"
+    for flags in ([], [os.fsdecode(b"--range-end=" + prefix + b"\xff")]):
+        for key in (b"a", b"b"):
+            keys.put(prefix + key)
+        for key in (b"a", b"b"):
+            keys.delete(prefix + key)
+        follow(os.fsdecode(prefix), *flags)
+        score.equal("keys that are not UTF-8 are back", set(keys.values(prefix)), {b"a", b"b"})
 
     keys.put(b"/loop/early")
     keys.delete(b"/loop/early")

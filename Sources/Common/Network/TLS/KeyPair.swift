@@ -1,4 +1,5 @@
 import CEtcdOpenSSL
+import EtcdBase
 
 /// A certificate chain and its private key, from two PEM files. As Go: crypto/tls, X509KeyPair. The first certificate is our own.
 /// The others are sent with it unchecked.
@@ -75,7 +76,7 @@ final class KeyPair {
       throw TLSError(
         "tls: failed to parse private key", file: file,
         explanation: "it is encrypted, and nobody can be asked for the password; write it without one: "
-          + "openssl pkey -in \(file) -out NEW_FILE")
+          + "openssl pkey -in \(shellQuoted(file)) -out NEW_FILE")
     }
     let key = block.bytes.withUnsafeBufferPointer { buffer in
       var next = buffer.baseAddress

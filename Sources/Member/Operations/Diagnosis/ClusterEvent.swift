@@ -64,32 +64,19 @@ package struct ClusterEvent: Hashable, Sendable {
 
   package static func undeleteArguments(for deletion: Deletion) -> String? {
     guard !deletion.key.isEmpty else { return nil }
-    let end: String = deletion.prefix == nil ? " --range-end=" + Self.word(deletion.rangeEnd) : ""
+    let rangeEnd: Bytes = deletion.rangeEnd == RangeEnd.open ? [] : deletion.rangeEnd
+    let end: String = deletion.prefix == nil ? " --range-end=" + shellQuoted(rangeEnd) : ""
     let start: Bytes = deletion.prefix ?? deletion.key
     // An argument ends at a zero byte. Only the end of an open range may be left out that way.
-    guard !start.contains(0), deletion.rangeEnd == RangeEnd.open || !deletion.rangeEnd.contains(0) else {
-      return nil
-    }
+    guard !start.contains(0), !rangeEnd.contains(0) else { return nil }
     let flags: String = "--deletion \(deletion.revision)" + end
     return start.first == UInt8(ascii: "-")
-      ? "undelete \(flags) -- \(Self.word(start))" : "undelete \(Self.word(start)) \(flags)"
+      ? "undelete \(flags) -- \(shellQuoted(start))" : "undelete \(shellQuoted(start)) \(flags)"
   }
 
   /// Whether this report replaces another one of the same event.
   package func isBetter(than other: ClusterEvent) -> Bool {
     (rank, other.time, index, text) > (other.rank, time, other.index, other.text)
-  }
-
-  /// Bytes as a shell reads them back, without a control character on the screen.
-  private static func word(_ bytes: Bytes) -> String {
-    if bytes == RangeEnd.open { return "''" }
-    let text: String = String(utf8: bytes)
-    if text.bytes == bytes, printable(text) == text { return EtcdctlCall.quoted(text) }
-    let escaped: [String] = bytes.map {
-      $0.isAlphanumeric || "/-_.".utf8.contains($0)
-        ? String(Unicode.Scalar($0)) : "\\x" + ($0 < 16 ? "0" : "") + String($0, radix: 16)
-    }
-    return "$'" + escaped.joined() + "'"
   }
 
   /// Clients choose names and keys. They must not steer a terminal, or fill the file of events.

@@ -36,15 +36,7 @@ package struct EtcdctlCall: Hashable, Sendable {
     let words =
       variables + [program] + (list.isEmpty || hasEndpointsVariable ? [] : ["--endpoints=" + list]) + flags
       + arguments
-    let command = words.map(Self.quoted).joined(separator: " ")
-    return hasEndpointsVariable && !list.isEmpty ? "ETCDCTL_ENDPOINTS=\(Self.quoted(list)) \(command)" : command
-  }
-
-  /// The word as a shell reads it back.
-  package static func quoted(_ word: String) -> String {
-    let isPlain = word.utf8.allSatisfy { $0.isAlphanumeric || "-_=/.,:@%+".utf8.contains($0) }
-    if isPlain, !word.isEmpty { return word }
-    // By bytes: a quote with a combining mark is another Character, but a quote for the shell.
-    return "'" + String(utf8: word.utf8.flatMap { $0 == UInt8(ascii: "'") ? "'\\''".bytes : [$0] }) + "'"
+    let command = words.map { shellQuoted($0) }.joined(separator: " ")
+    return hasEndpointsVariable && !list.isEmpty ? "ETCDCTL_ENDPOINTS=\(shellQuoted(list)) \(command)" : command
   }
 }

@@ -85,7 +85,7 @@ extension Bootstrap {
     let own = try own(of: records)
     if settings.isWitness, records.count == 1 {
       throw BootstrapError.refused(
-        "a witness cannot be a cluster by itself: add it to a running one with `etcdctl member add \(settings.name) --witness`"
+        "a witness cannot be a cluster by itself: add it to a running one with `etcdctl member add \(shellQuoted(settings.name)) --witness`"
       )
     }
     let membership = Membership(

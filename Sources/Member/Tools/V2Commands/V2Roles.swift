@@ -43,7 +43,7 @@ enum V2Roles {
     if path.isEmpty { throw .plain("No path specified; please use `--path`") }
     let rooted = path.cleanPath
     let canonical = path.hasSuffix("/") && rooted != "/" ? rooted + "/" : rooted
-    if canonical != path { throw .plain("Not canonical path; please use `--path=\(canonical)`") }
+    if canonical != path { throw .plain("Not canonical path; please use `--path=\(shellQuoted(canonical))`") }
     let (reads, writes) = (run.flags.bool("read"), run.flags.bool("write"))
     let both = run.flags.bool("readwrite")
     guard [reads, writes, both].filter({ $0 }).count == 1 else {

@@ -91,7 +91,7 @@ private struct Checking {
     if !found.kvs.isEmpty {
       throw Failure(
         .invalidInput,
-        "prefix \(goQuoted(prefix)) has keys. Delete with 'etcdctl del --prefix \(prefix)' first")
+        "prefix \(goQuoted(prefix)) has keys. Delete with 'etcdctl del --prefix \(shellQuoted(prefix))' first")
     }
   }
 

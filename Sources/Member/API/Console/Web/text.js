@@ -50,14 +50,16 @@ export function unspell(text) {
   return joined(...parts)
 }
 
-/** Bytes or a text, as a shell reads them back. */
+/** Bytes or a text, as a shell reads them back. The browser's counterpart of `shellQuoted`. */
 export function quoted(content) {
   const bytes = typeof content === 'string' ? bytesOf(content) : content
   const text = textOf(bytes)
   if (text !== null && /^[\w/.:,@-]+$/.test(text)) return text
   if (text !== null && !/\p{C}|(?! )\p{Z}/u.test(text)) return `'${text.replaceAll("'", "'\\''")}'`
-  const spelled = Array.from(bytes, byte => /[\w/.-]/.test(String.fromCharCode(byte)) ? String.fromCharCode(byte) : `\\x${hex(byte)}`)
-  return `$'${spelled.join('')}'`
+  const end = bytes.findLastIndex(byte => byte !== 0x0a) + 1
+  if (end < bytes.length) return `${quoted(bytes.slice(0, end))}$'${'\\n'.repeat(bytes.length - end)}'`
+  const spelled = Array.from(bytes, byte => /[\w/.]/.test(String.fromCharCode(byte)) ? String.fromCharCode(byte) : `\\${byte.toString(8).padStart(3, '0')}`)
+  return `"$(printf '${spelled.join('')}')"`
 }
 
 export function joined(...parts) {

@@ -95,7 +95,7 @@ extension Renderer {
   private func control(_ verb: String, _ member: String, _ deployment: Deployment) -> Finding.Step {
     switch deployment {
     case .systemd(let unit):
-      Finding.Step("on the machine of \(member)", run: "systemctl \(verb) \(EtcdctlCall.quoted(unit))")
+      Finding.Step("on the machine of \(member)", run: "systemctl \(verb) \(shellQuoted(unit))")
     case .container: Finding.Step("\(verb) the container of \(member)")
     case .kubernetes:
       Finding.Step(

@@ -174,7 +174,7 @@ extension Renderer {
         "check that both volumes are mounted, and that --data-dir and --wal-dir are correct. To start with this combination anyway, remove \(record)"
     case .restoreWithWAL(let wal):
       text =
-        "move the data directory and the content of \(wal) aside, and repeat the restore with --wal-dir \(wal). "
+        "move the data directory and the content of \(wal) aside, and repeat the restore with --wal-dir \(shellQuoted(wal)). "
         + "If Go etcd has written this WAL after the restore, start that again instead, write a v3 key, and stop it cleanly"
     case .finishRestore: text = "repeat the restore, or remove that path to start with an empty store"
     case .mountWAL where usesJoin:

@@ -158,8 +158,8 @@ private final class MemberReplacement {
     record.isWitness = isWitness
     if !note.write(record) {
       Output.errorLine(
-        "should this be interrupted, go on with: etcdctl member replace \(name) --peer-urls "
-          + record.peerURLs.joined(separator: ",") + (isWitness ? " --witness" : ""))
+        "should this be interrupted, go on with: etcdctl member replace \(shellQuoted(name)) --peer-urls "
+          + shellQuoted(record.peerURLs.joined(separator: ",")) + (isWitness ? " --witness" : ""))
     }
     old = record
     try change(

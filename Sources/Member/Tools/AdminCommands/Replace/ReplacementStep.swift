@@ -37,7 +37,7 @@ enum ReplacementStep: Equatable {
       case .add, .promote, .start:
         throw Failure(
           .error,
-          "the replacement of \(old.shownName) is not finished: run `etcdctl member replace \(old.shownName)` first"
+          "the replacement of \(old.shownName) is not finished: run `etcdctl member replace \(shellQuoted(old.shownName))` first"
         )
       }
     }
@@ -52,7 +52,7 @@ enum ReplacementStep: Equatable {
       throw Failure(
         .error,
         "member \(member.title) has never started in this cluster, so its name is unknown. Run `etcdctl member remove \(member.title)`, "
-          + "and then `etcdctl member replace NAME --peer-urls=\(member.peerURLs.joined(separator: ","))` with the name that it should have"
+          + "and then `etcdctl member replace NAME --peer-urls=\(shellQuoted(member.peerURLs.joined(separator: ",")))` with the name that it should have"
       )
     }
     if !peerURLs.isEmpty { return successor(wanted, at: peerURLs, members, isWitness: isWitness) }

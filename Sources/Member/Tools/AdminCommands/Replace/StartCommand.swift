@@ -1,5 +1,4 @@
 import EtcdBase
-import EtcdDiagnosis
 import EtcdWire
 
 /// The command line that starts a new member of a running cluster, and what a reader must fill in.
@@ -34,7 +33,7 @@ package struct StartCommand {
   /// The command, a line for each setting.
   package var text: String {
     let settings = settings.filter { !known.contains($0.flag) }
-    let own = settings.map { "--\($0.flag)" + ($0.value.map { " " + EtcdctlCall.quoted($0) } ?? "") }
+    let own = settings.map { "--\($0.flag)" + ($0.value.map { " " + shellQuoted($0) } ?? "") }
     return (["etcd"] + own + lines(given)).joined(separator: " \\\n  ")
   }
 
@@ -142,9 +141,9 @@ package struct StartCommand {
     var lines: [String] = []
     for word in words {
       if word.hasPrefix("-") || lines.isEmpty {
-        lines.append(EtcdctlCall.quoted(word))
+        lines.append(shellQuoted(word))
       } else {
-        lines[lines.count - 1] += " " + EtcdctlCall.quoted(word)
+        lines[lines.count - 1] += " " + shellQuoted(word)
       }
     }
     return lines

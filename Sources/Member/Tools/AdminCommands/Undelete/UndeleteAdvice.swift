@@ -7,25 +7,30 @@ import EtcdOfflineCommands
 /// Says what an `undelete` leaves missing or different, with the command that restores it.
 struct UndeleteAdvice {
   private let call: EtcdctlCall
-  /// The arguments that name the keys and the source. Each command repeats them.
-  private let flags: [String]
-  private let prefix: String
+  /// The arguments that name the keys and the source. Each command repeats them. Keys may be any bytes.
+  private let flags: [Argument]
+  private let prefix: Argument
 
   init(_ invocation: Invocation) throws(Failure) {
     call = try EtcdctlCall(invocation)
-    prefix = invocation.arguments[0].text
+    prefix = invocation.arguments[0]
     let kept: [String] =
       ["range-end", "single-key", "from", "other-cluster", "history", "drop-leases"]
       + Command.backupFlags.map(\.name)
     flags = kept.filter(invocation.flags.isChanged).compactMap { name in
+      if name == "range-end" {
+        return Argument("--range-end=".bytes + UndeleteOptions.rangeEnd(in: invocation.words))
+      }
+      if invocation.flags.bool(name) { return Argument("--\(name)") }
       let text: String = invocation.flags.text(name)
-      if invocation.flags.bool(name) { return "--\(name)" }
-      return text.isEmpty && name != "range-end" ? nil : "--\(name)=\(text)"
+      return text.isEmpty ? nil : Argument("--\(name)=\(text)")
     }
   }
 
   private func command(_ more: String...) -> String {
-    call(["undelete"] + flags + more + (prefix.hasPrefix("-") ? ["--"] : []) + [prefix])
+    let separator: [Argument] = prefix.bytes.first == UInt8(ascii: "-") ? ["--"] : []
+    let words: [Argument] = flags + more.map { Argument($0) } + separator + [prefix]
+    return call("undelete") + words.map { " " + shellQuoted($0.bytes) }.joined()
   }
 
   /// - Parameter counts: the keys by their fate, after writing.
@@ -49,7 +54,7 @@ struct UndeleteAdvice {
     }
     if let revision: Int64 = plan.uncheckedRevision {
       let remedy: String =
-        flags.contains { $0.hasPrefix("--from=") } ? "" : " To check that, add --from with a backup."
+        flags.contains { $0.text.hasPrefix("--from=") } ? "" : " To check that, add --from with a backup."
       lines.append(
         "Not checked: keys that were deleted up to revision \(revision) may still be missing, because the history is compacted.\(remedy)"
       )

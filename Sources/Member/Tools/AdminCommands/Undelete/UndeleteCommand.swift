@@ -126,7 +126,7 @@ struct UndeleteOptions {
   }
 
   /// The flag's value is text, but a key may be any bytes.
-  private static func rangeEnd(in words: [Argument]) -> Bytes {
+  static func rangeEnd(in words: [Argument]) -> Bytes {
     let (flag, joined): (Bytes, Bytes) = ("--range-end".bytes, "--range-end=".bytes)
     var (end, rest): (Bytes, ArraySlice<Argument>) = ([], words[...])
     while let word: Bytes = rest.popFirst()?.bytes, word != "--".bytes {

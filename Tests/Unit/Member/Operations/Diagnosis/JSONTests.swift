@@ -47,6 +47,5 @@ import Testing
     #expect(
       call("alarm", "disarm")
         == #"etcdctl '--endpoints=http://[::1]:2379' '--cacert=/my files/it'\''s' alarm disarm"#)
-    #expect(EtcdctlCall.quoted("") == "''")
   }
 }
