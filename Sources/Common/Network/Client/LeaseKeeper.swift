@@ -13,7 +13,7 @@ package final class LeaseKeeper {
   private var renewalTimer: Timer?
   private var expiryTimer: Timer?
   /// When the latest renewal was sent. Its TTL counts from then, because the reply may have been delayed.
-  private var sentAt: Instant
+  package private(set) var sentAt: Instant
   private var isOver = false
 
   /// Calls `onEnd` when the lease has expired, or may have because no renewal was confirmed for the length of its TTL.

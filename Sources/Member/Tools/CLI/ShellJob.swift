@@ -17,12 +17,12 @@ enum ShellJob {
   private static let optionsWithValue: Set<String> = ["--rcfile", "--init-file", "-o", "+o", "-O", "+O"]
 
   static func isTyped(_ id: Int32) -> Bool {
-    guard var job = Status(of: id) else { return false }
+    guard var job = ProcessStatus(of: id) else { return false }
     // sudo may run the command on a new pseudo-terminal, below a second process of its own.
     for _ in 0..<2 {
-      if let parent = Status(of: job.parent), wrappers.contains(parent.name) { job = parent }
+      if let parent = ProcessStatus(of: job.parent), wrappers.contains(parent.name) { job = parent }
     }
-    guard job.group == job.id, job.foregroundGroup == job.id, let shell = Status(of: job.parent),
+    guard job.group == job.id, job.foregroundGroup == job.id, let shell = ProcessStatus(of: job.parent),
       shell.session == job.session, shells.contains(shell.name)
     else { return false }
     let words: [String] = contentsOfSystemFile("/proc/\(shell.id)/cmdline").split(separator: 0).map {
@@ -47,30 +47,5 @@ enum ShellJob {
       }
     }
     return true
-  }
-
-  /// Fields 1, 2, 4, 5, 6 and 8 of `/proc/PID/stat`; see proc(5).
-  private struct Status {
-    let id: Int32
-    let name: String
-    let parent: Int32
-    let group: Int32
-    let session: Int32
-    /// Of the process's controlling terminal; -1 without one.
-    let foregroundGroup: Int32
-
-    init?(of id: Int32) {
-      let text: Bytes = contentsOfSystemFile("/proc/\(id)/stat")
-      // The name may contain spaces and parentheses.
-      guard let open = text.firstIndex(of: UInt8(ascii: "(")),
-        let close = text.lastIndex(of: UInt8(ascii: ")")), open < close
-      else { return nil }
-      let numbers: [Int32] = String(utf8: text[close...]).split(separator: " ").dropFirst(2).prefix(5)
-        .compactMap { Int32($0) }
-      guard numbers.count == 5 else { return nil }
-      self.id = id
-      name = String(utf8: text[(open + 1)..<close])
-      (parent, group, session, foregroundGroup) = (numbers[0], numbers[1], numbers[2], numbers[4])
-    }
   }
 }

@@ -9,19 +9,37 @@ import EtcdWire
 /// but expires. As etcd 3.4: clientv3/concurrency/session.go.
 final class Session {
   /// In seconds. Also replaces a TTL that is not positive. As etcd 3.4: defaultSessionTTL.
-  private static let standardTTL: Int64 = 60
+  static let standardTTL: Int64 = 60
 
   let lease: Int64
+  /// The lease has ended, or is no longer renewed.
   private(set) var isExpired = false
+  /// Work under the lease must begin to stop at this time, unless another renewal is confirmed first.
+  private(set) var stopAt: Instant
+  /// Work must have stopped at this time, which is shortly before the last confirmed TTL runs out.
+  private(set) var deadline: Instant
   private var keeper: LeaseKeeper?
 
   init(_ invocation: Invocation, ttl: Int64 = standardTTL) throws(Failure) {
+    let client: Client = try invocation.client()
+    let sentAt: Instant = invocation.loop.clock
     let query = LeaseGrantRequest(ttl: ttl > 0 ? ttl : Self.standardTTL)
     let grant = try invocation.call(EtcdRPC.leaseGrant, query, deadline: nil).reply()
     lease = grant.id
+    stopAt = sentAt
+    deadline = sentAt
+    confirm(.seconds(grant.ttl), from: sentAt)
     keeper = LeaseKeeper(
-      try invocation.client(), lease, ttl: .seconds(grant.ttl), onReply: { _ in },
+      client, lease, ttl: .seconds(grant.ttl),
+      onReply: { [unowned self] in confirm(.seconds($0.ttl), from: keeper?.sentAt ?? sentAt) },
       onEnd: { [unowned self] in isExpired = true })
+  }
+
+  /// A TTL counts from when its request was sent, because the reply may have been delayed.
+  private func confirm(_ ttl: TimeSpan, from sentAt: Instant) {
+    let margin: TimeSpan = min(TimeSpan(nanoseconds: ttl.nanoseconds / 12), Limits.Etcdctl.lockStopTime)
+    deadline = max(deadline, sentAt + ttl - margin)
+    stopAt = max(stopAt, sentAt + ttl - margin * 2)
   }
 }
 

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdCLI
+import EtcdEvent
 import EtcdInternalClient
 import EtcdV3Support
 import EtcdWire
@@ -10,13 +11,15 @@ import EtcdWire
 /// Clients of etcd 3.4 can wait in the same queue: they name and order their keys alike.
 struct Waiter {
   private let invocation: Invocation
-  private let session: Session
-  private let interruption: Interruption
+  let session: Session
+  let interruption: Interruption
   private let prefix: Bytes
   let key: Bytes
   /// The revision that created the key. 0 before `enter`.
   private var revision: Int64 = 0
   private(set) var header = ResponseHeader()
+  /// Nil before the key is the oldest.
+  private var presence: KeyPresence?
 
   init(_ invocation: Invocation, name: Bytes, _ session: Session) {
     self.invocation = invocation
@@ -29,19 +32,36 @@ struct Waiter {
   /// Joins the queue, and waits until this key is the oldest. Leaves the queue after a failure.
   mutating func acquire(_ value: Bytes, ifLost text: String) throws(Failure) {
     do throws(Failure) {
-      if try enter(value) { return }
-      try wait()
-      try verify(ifLost: text)
+      if try !enter(value) {
+        try wait()
+        try verify(ifLost: text)
+      }
+      presence = KeyPresence(try invocation.client(), key, createRevision: revision, seenAt: header.revision)
+      // A grant or a renewal that was delayed confirms too little time. The next renewal decides.
+      invocation.loop.turn { isHeld || isLost || interruption.isRaised }
+      if interruption.isRaised { throw Interruption.failure }
+      if isLost { throw Failure(.error, text) }
     } catch {
       leaveQuietly()
       throw error
     }
   }
 
+  /// The key was deleted, or its lease has ended.
+  var isLost: Bool { session.isExpired || presence?.isDeleted == true }
+  /// False once the key is lost, or soon may be because no renewal is confirmed.
+  private var isHeld: Bool { !isLost && invocation.loop.clock < session.stopAt }
+
+  /// Runs the event loop while the key is held, until `isDone`.
+  func hold(until isDone: () -> Bool) {
+    let loop: EventLoop = invocation.loop
+    while isHeld, !isDone() { loop.pause(session.stopAt - loop.clock) { isLost || isDone() } }
+  }
+
   /// Prints the key, stays in the queue until a signal arrives, and leaves it.
   func hold(_ pair: RangeResponse, ifExpired text: String) throws(Failure) {
     try invocation.printer().get(pair)
-    invocation.loop.turn { interruption.isRaised || session.isExpired }
+    hold { interruption.isRaised }
     guard interruption.isRaised else { throw Failure(.error, text) }
     try leave()
   }
@@ -103,14 +123,15 @@ struct Waiter {
     try invocation.reply(EtcdRPC.range, RangeRequest(key: key), interruption)
   }
 
-  /// Deletes the key, unless another session has created it anew.
-  func leave() throws(Failure) {
+  /// Deletes the key, unless another session has created it anew. Returns false if it was already gone.
+  @discardableResult
+  func leave(deadline: Instant? = nil) throws(Failure) -> Bool {
     let query = TxnRequest(
       compare: [Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(revision))],
       success: [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: key)))])
-    try invocation.call(EtcdRPC.txn, query, deadline: nil).reply()
+    return try invocation.call(EtcdRPC.txn, query, deadline: deadline).reply().succeeded
   }
 
-  /// Deletes the key after a failure. Ignores errors, so that the first failure is reported.
-  func leaveQuietly() { if revision != 0 { try? leave() } }
+  /// Deletes the key after a failure. Ignores errors, so that the first failure is reported, and does not wait for the end of an outage.
+  func leaveQuietly() { if revision != 0 { _ = try? leave(deadline: invocation.deadline) } }
 }

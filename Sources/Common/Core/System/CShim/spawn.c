@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/prctl.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 int cshim_spawn_with(char *const *arguments, char *const *environment, const int *descriptors, int count, int has_own_group,
@@ -55,6 +56,29 @@ int cshim_spawn(char *const *arguments, int has_terminal, int shows_errors, pid_
   close(ends[1]);
   if (error) close(ends[0]);
   *output = ends[0];
+  return error;
+}
+
+// posix_spawn cannot set the parent-death signal.
+int cshim_spawn_tied(char *const *arguments, char *const *environment, pid_t *child) {
+  int errors[2];
+  if (pipe2(errors, O_CLOEXEC) != 0) return errno;
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  const pid_t parent = getpid();
+  *child = fork();
+  int error = *child < 0 ? errno : 0;
+  if (*child == 0) {
+    cshim_die_with_parent();
+    if (getppid() != parent) _exit(1);
+    close(STDIN_FILENO);
+    if (open("/dev/null", O_RDONLY) == STDIN_FILENO) execvpe(arguments[0], arguments, environment);
+    error = errno;
+    _exit(write(errors[1], &error, sizeof error) < 0 ? 126 : 127);
+  }
+  close(errors[1]);
+  while (read(errors[0], &error, sizeof error) < 0 && errno == EINTR) {}
+  close(errors[0]);
+  if (error && *child > 0) waitpid(*child, NULL, 0);
   return error;
 }
 

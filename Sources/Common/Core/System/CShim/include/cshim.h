@@ -112,6 +112,9 @@ int cshim_spawn(char *const *arguments, int has_terminal, int shows_errors, pid_
 /// SIGHUP and SIGUSR2 blocked.
 int cshim_spawn_with(char *const *arguments, char *const *environment, const int *descriptors, int count, int has_own_group,
                      int holds_signals, pid_t *child);
+/// Starts a program of the PATH without input. The kernel kills it if the calling thread exits, and this process adopts the orphans among
+/// its descendants. Returns 0, or the number of the error.
+int cshim_spawn_tied(char *const *arguments, char *const *environment, pid_t *child);
 /// Makes the kernel kill this process when its parent exits. An exec of the parent does not count.
 void cshim_die_with_parent(void);
 
