@@ -19,6 +19,10 @@ import EtcdWire
 // - The leader answers no lease query while any entry of its log, committed or not, is about to change that lease.
 // - A new leader has every committed entry, and serves no read before it has committed an entry behind them.
 //
+// A report cannot be taken back, and reads wait until its entries are committed. The leader therefore reports only a short queue, which the
+// owner expects to commit promptly. Leaving out a report is always safe, because a follower commits by itself only what was reported. The
+// leader never reports just the head of a long queue: that would delay every read for as long as the overload lasts.
+//
 // For example, the leader has committed entry 7 and reports 8. A follower applies 8 and replies to its client, which then reads at the
 // other follower. That read gets the index 8, although the first follower's acknowledgment is still on its way.
 

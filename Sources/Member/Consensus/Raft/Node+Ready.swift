@@ -153,7 +153,7 @@ extension Node {
     guard role == .leader else { return commitReportedEntries() }
     acknowledgeOwn()
     if maybeCommit() { broadcastAppend() }
-    if sharesCommits { reportDurableIndex() }
+    if uncommittedBytes < reportableBytes { reportDurableIndex() }
   }
 
   /// Everything through `index` is applied, or installed if it is a snapshot.

@@ -49,15 +49,16 @@ package struct Node {
   /// Index of this leader's last proposal to leave a joint state. It makes no second one before that is applied.
   var leaveIndex: UInt64 = 0
   /// Payload bytes of entries appended and not passed to the state machine yet. An estimate, never too high.
-  var uncommittedBytes = 0
+  package internal(set) var uncommittedBytes: Int = 0
   var reads = PendingReads()
 
   /// Every member had the log through this index at the last heartbeat. Heartbeats carry it in `index`, which Go etcd and earlier releases
   /// leave at 0. It only tells the owner which entries are not worth keeping in memory, so a wrong value costs at most a snapshot.
   package internal(set) var replicatedIndex: UInt64 = 0
 
-  /// Set by the owner: as leader, this member lets its followers commit by themselves. See `Node+FollowerCommit`.
-  package var sharesCommits: Bool = false
+  /// Set by the owner: as leader, this member lets its followers commit by themselves while `uncommittedBytes` is below this. See
+  /// `Node+FollowerCommit`.
+  package var reportableBytes: Int = 0
   /// The highest durable index that the leader of this term has reported, or 0.
   var reportedIndex: UInt64 = 0
 

@@ -53,8 +53,12 @@ extension Limits.Replica {
   static var promptReadRounds: Int { 4 }
   /// Further requests are spread over the round trip, so that a read waits for at most this fraction of it.
   static var readRoundsPerRoundTrip: Int64 { 8 }
-  /// After a slow commit, followers do not commit by themselves for this long.
-  static var slowCommitMemory: TimeSpan { .seconds(10) }
+  /// Followers commit by themselves only while a commit takes at most this many round trips. A read takes one in any case.
+  static var promptCommitRoundTrips: Int64 { 2 }
+  /// The queue of entries that they may commit exceeds the last one that committed promptly by at most this much: 20 ms at 200 kB/s.
+  static var untimedReportBytes: Int { 4 * 1024 }
+  /// It is never longer than this, because the link may have become narrower since.
+  static var reportBytes: Int { 64 * 1024 }
   /// The most requests for a read index that overlap, as when the leader does not respond.
   static var readRounds: Int { 32 }
   /// Linearizable reads that wait for others before they request an index. Fewer do not wait.

@@ -95,7 +95,7 @@ package final class Replica {
   package func tick(now: Instant) {
     node.tick()
     releaseDelayedAppends()
-    adaptToDistance(now: now)
+    adaptToDistance()
     tickFitness(now: now)
     probes.tick(lastIndex: node.log.lastIndex)
     tickSuccession(now: now)
@@ -184,6 +184,7 @@ package final class Replica {
     if !leases.gathered.isEmpty { sendLeaseQueries(now: now) }
     proposeHeld(now: now)
     proposeWaitingChange(now: now)
+    limitReports(now: now)
   }
 
   /// Handles the next `Ready` of Raft. Returns false if there is none, or after `pauseApplying`.

@@ -8,7 +8,7 @@ struct LoneWrites {
   /// When a sync last took very long; nil if none has.
   private var stalledAt: Instant?
   /// Newer syncs count more.
-  private(set) var averageSyncTime = TimeSpan.zero
+  private var averageSyncTime: TimeSpan = .zero
   /// Writes that still go to the thread because several clients write.
   private var sharedWrites = 0
   private var lastEnd = Instant(nanoseconds: 0)

@@ -219,7 +219,6 @@ final class ReplicaDriver {
       metrics.walSync.observe(work.syncTime)
       metrics.syncTimes.add(work.syncTime)
       loneWrites.synced(work.syncTime, at: loop.clock)
-      replica.timings.sync = loneWrites.averageSyncTime
     }
     traces?.written(through: batch, work)
     replica.written(through: batch, taskCount: taskCount, byteCount: work.bytes)

@@ -18,7 +18,7 @@ import Testing
     }
     while let ready = node.ready() { node.stable(through: ready.batch ?? 0) }
     node.applied(through: 1)
-    node.sharesCommits = true
+    node.reportableBytes = 3
     return node
   }
 
@@ -50,7 +50,7 @@ import Testing
 
   @Test func `a leader reports nothing unasked, beside a witness, or during a change of members`() throws {
     var unasked = try leader()
-    unasked.sharesCommits = false
+    unasked.reportableBytes = 0
     #expect(try reports(&unasked).isEmpty)
     var witnessed = try leader()
     witnessed.witness = 3
@@ -58,6 +58,12 @@ import Testing
     var changing = try leader()
     try changing.propose(.single(ConfChange(type: .addNode, nodeID: 4)))
     #expect(try reports(&changing).isEmpty)
+  }
+
+  @Test func `a long queue is not reported, and reads still cover what was`() throws {
+    var node = try leader()
+    #expect(try (0..<4).map { _ in try reports(&node) } == [[2, 3], [2, 3], [], []])
+    #expect(node.committedIndex == 1 && node.commitBound == 3)
   }
 
   @Test(arguments: [0, 1] as [UInt64])
