@@ -16,9 +16,8 @@ package protocol ReplicaStatus: ServerStatus {
   var isWitness: Bool { get }
   /// Shutdown has begun: new requests are refused.
   var isStopping: Bool { get }
-  /// This member does not keep up with a leader, because it is cut off, is catching up, or has a disk that is full or hangs. To a client
-  /// that requires a leader, it has none.
-  var isLeftBehind: Bool { get }
+  /// If false, this member has no leader as far as such a call is concerned, even if it knows one.
+  func meets(_ need: LeaderNeed) -> Bool
   /// Entries in this member's log have long been waiting for a quorum.
   var areCommitsStalled: Bool { get }
   /// As `Replica.hasSlowedReads`.
@@ -30,6 +29,17 @@ package protocol ReplicaStatus: ServerStatus {
   var term: UInt64 { get }
   var committedIndex: UInt64 { get }
   var appliedIndex: UInt64 { get }
+}
+
+/// What a call needs from the leader. Each need includes the ones before it. If a client requires a leader (`hasleader`), its call ends with
+/// "no leader" only while the member does not meet that call's need.
+package enum LeaderNeed {
+  /// The leader answers by itself, so the member must only reach it.
+  case answers
+  /// The call uses local state, which may lag but must keep advancing.
+  case entries
+  /// The call waits until the member has applied all committed entries, and would time out behind a long backlog.
+  case currentState
 }
 
 extension ReplicaStatus {
@@ -45,12 +55,27 @@ extension ReplicaStatus {
     if isStopping { return .stopped }
     if isLearner, !method.isServedByLearner { return .notSupportedForLearner }
     if isWitness, !method.isServedByWitness { return .notSupportedForWitness }
-    if leaderID == 0 || isLeftBehind, exchange.headers.has("hasleader", "true") { return .noLeader }
-    return nil
+    // The need of a method is looked up only while the member has a fault.
+    let lacksLeader: Bool = leaderID == 0 || !meets(.currentState) && !meets(method.leaderNeed)
+    return lacksLeader && exchange.headers.has("hasleader", "true") ? .noLeader : nil
   }
 }
 
 extension EtcdWire.Method {
+  /// A range is admitted as if it were serializable. `Requests.read` checks the others again.
+  package var leaderNeed: LeaderNeed {
+    switch name {
+    case "LeaseKeepAlive", "LeaseTimeToLive": .answers
+    case "Watch", "Observe", "Range", "RangeStream": .entries
+    default: describesThisMember ? .entries : .currentState
+    }
+  }
+
+  /// The call works without a quorum.
+  package var describesThisMember: Bool {
+    ["Status", "Hash", "HashKV", "Snapshot", "Defragment", "MemberList"].contains(name)
+  }
+
   /// Of ranges a learner serves the serializable ones; `Requests.read` refuses the others.
   /// As etcd 3.4: api/v3rpc/util.go, isRPCSupportedForLearner, and interceptor.go.
   fileprivate var isServedByLearner: Bool {

@@ -55,7 +55,7 @@ final class Admission {
 
   /// The rules whose errors are sent in the call's own encoding, such as in a message of a WebSocket.
   func refusal(of head: CallHead) -> RPCStatus? {
-    head.requiresLeader && hasLostLeader ? .noLeader : head.namespaceRefusal
+    head.requiresLeader && lacksLeader(for: head.route) ? .noLeader : head.namespaceRefusal
   }
 
   private func refuse(_ reply: () -> Void) -> Bool {
@@ -226,5 +226,10 @@ final class Admission {
   var hasLostLeader: Bool {
     guard let leaderlessSince else { return false }
     return members.now - leaderlessSince >= Limits.HTTPProxy.leaderlessTime && !members.table.reachesLeader
+  }
+
+  /// Members that are only busy count as leaderless, but still renew leases. As long as one responds, it decides about renewals itself.
+  func lacksLeader(for route: CallRoute) -> Bool {
+    hasLostLeader && !(route.kind == .keepAlive && members.table.hasResponding)
   }
 }

@@ -236,7 +236,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     // Other proxies end a stream when they lose its member.
     guard handlesCalls else { return }
     admission.checkLeader()
-    if admission.hasLostLeader { decoder.endLeaderBoundCalls() }
+    if admission.hasLostLeader { decoder.endLeaderBoundCalls { admission.lacksLeader(for: routes[$0.id]) } }
   }
 
   private func appendMetrics(to text: inout MetricsText) {

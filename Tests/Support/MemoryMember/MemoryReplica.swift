@@ -26,7 +26,8 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   var isLearner = false
   var isWitness = false
   var isStopping = false
-  var isLeftBehind = false
+  var unmetNeeds: [LeaderNeed] = []
+  func meets(_ need: LeaderNeed) -> Bool { !unmetNeeds.contains(need) }
   var areCommitsStalled = false
   func hasSlowedReads(since start: Instant) -> Bool { false }
   var leaderID: UInt64 = 0x8e9e_05c5_2164_694d

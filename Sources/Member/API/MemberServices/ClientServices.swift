@@ -135,9 +135,13 @@ package final class ClientServices {
   // MARK: Events of the member
 
   /// Ends the calls whose deadline has passed and, without a leader, the streams of clients that require one.
-  package func tick(now: Instant, lacksLeader: Bool) {
+  package func tick(now: Instant, isLeaderLost: Bool) {
     for dispatcher in dispatchers { dispatcher.endExpiredCalls(now: now) }
-    if lacksLeader { for dispatcher in dispatchers { dispatcher.endLeaderBoundCalls() } }
+    if isLeaderLost || !member.status.meets(.currentState) {
+      for dispatcher in dispatchers {
+        dispatcher.endLeaderBoundCalls { isLeaderLost || !member.status.meets($0.leaderNeed) }
+      }
+    }
     locks.tick(now: now)
   }
 

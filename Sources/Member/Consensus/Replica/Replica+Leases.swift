@@ -51,8 +51,6 @@ extension Replica {
 
   func noteContact(with member: UInt64, now: Instant) {
     guard lessor.isPrimary else { return }
-    // Proxies leave a leader whose probes wait too long for entries that it has reported.
-    guard isCurrent || !probes.pending.contains(where: { $0.index ?? 0 > node.log.committed }) else { return }
     let gap: TimeSpan = leases.contact.note(member, at: now, voters: confState.voters)
     let tolerated: TimeSpan = options.heartbeatInterval * Limits.Lease.toleratedHeartbeats
     if gap > tolerated { lessor.discount(gap - tolerated) }

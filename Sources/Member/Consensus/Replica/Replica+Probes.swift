@@ -35,8 +35,13 @@ struct Probes {
   private(set) var provenTick: Int = 0
   /// The newest probe whose entries are all in the log, and the tick at which they were.
   private(set) var received: (probe: Int, tick: Int) = (0, 0)
+  /// When a leader last responded to a read index request of any kind, which it does only after a quorum has confirmed its term.
+  private(set) var confirmedTick: Int = 0
+  /// The applied index, and the last tick at which it had advanced or had nothing to wait for.
+  private(set) var applied: (index: UInt64, tick: Int) = (0, 0)
 
-  mutating func tick(lastIndex: UInt64) {
+  mutating func tick(lastIndex: UInt64, committed: UInt64, applied index: UInt64) {
+    if index > applied.index || index == committed { applied = (index, ticks) }
     if let newest = pending.last(where: { $0.index ?? .max <= lastIndex }), newest.tick > received.probe {
       received = (newest.tick, ticks)
     }
@@ -58,6 +63,7 @@ struct Probes {
   }
 
   mutating func confirm(_ state: ReadState) {
+    confirmedTick = ticks
     if let place: Int = pending.firstIndex(where: { $0.context == state.context }) {
       pending[place].index = state.index
     }
@@ -73,12 +79,16 @@ extension Replica {
     isWitness || receivesEntries && probes.ticks - probes.provenTick <= ticks(in: options.requestTimeout)
   }
 
-  /// This leader has a quorum, and has applied every entry that it knows to be committed. It can then renew leases and serve watches, even
-  /// if its reads wait for entries that it has reported and that no follower's disk completes.
-  package var leadsQuorum: Bool { isLeader && receivesEntries && node.log.applied == node.log.committed }
+  /// The member receives new entries and applies them, though perhaps with a long backlog. Its watches then advance.
+  package var followsLeader: Bool { isCurrent || receivesEntries && isRecent(probes.applied.tick) }
 
-  private var receivesEntries: Bool {
-    probes.ticks - probes.received.tick <= hangTicks * Limits.Fitness.unprovenFactor
+  /// A leader with a quorum responds to this member, or is this member. Lease queries need nothing else: no disk, and no applied entry.
+  package var reachesLeader: Bool { isCurrent || isRecent(probes.confirmedTick) }
+
+  private var receivesEntries: Bool { isRecent(probes.received.tick) }
+
+  private func isRecent(_ tick: Int) -> Bool {
+    probes.ticks - tick <= hangTicks * Limits.Fitness.unprovenFactor
   }
 
   /// Sends a probe if one is due. Returns a time as of which the applied entries have just been proven complete. The owner calls it in

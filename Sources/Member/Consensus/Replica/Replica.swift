@@ -97,7 +97,7 @@ package final class Replica {
     releaseDelayedAppends()
     adaptToDistance()
     tickFitness(now: now)
-    probes.tick(lastIndex: node.log.lastIndex)
+    probes.tick(lastIndex: node.log.lastIndex, committed: node.log.committed, applied: node.log.applied)
     tickSuccession(now: now)
     if writes.underWay == 0 { writeDeferredState() }
     failLateProposals(now: now)

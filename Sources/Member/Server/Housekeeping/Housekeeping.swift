@@ -132,7 +132,7 @@ final class Housekeeping {
     let now = loop.now
     driver.replica.tick(now: now)
     let isLeaderLost: Bool = driver.replica.leaderlessSince.map { now - $0 > settings.electionTimeout } ?? false
-    services.tick(now: now, lacksLeader: isLeaderLost || driver.isLeftBehind)
+    services.tick(now: now, isLeaderLost: isLeaderLost)
     peers.leader.tick()
     checks.history.tick(now: now)
     if publisher.isPublished { checks.noteMembers(now: now) }

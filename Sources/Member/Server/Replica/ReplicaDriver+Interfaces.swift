@@ -20,8 +20,13 @@ extension ReplicaDriver: ReplicaStatus {
   var isLearner: Bool { replica.isLearner }
   var isWitness: Bool { replica.isWitness }
   var isStopping: Bool { replica.isStopped }
-  var isLeftBehind: Bool {
-    replica.isStalled && !replica.isLeader || !replica.isCurrent && !replica.leadsQuorum
+  func meets(_ need: LeaderNeed) -> Bool {
+    let dropsEntries: Bool = replica.isStalled && !replica.isLeader
+    return switch need {
+    case .answers: replica.reachesLeader
+    case .entries: !dropsEntries && replica.followsLeader
+    case .currentState: !dropsEntries && replica.isCurrent
+    }
   }
   var areCommitsStalled: Bool { replica.areCommitsStalled }
   func hasSlowedReads(since start: Instant) -> Bool { replica.hasSlowedReads(since: start) }

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdEvent
+import EtcdHTTP
 import EtcdInterfaces
 import EtcdMVCC
 import EtcdMemberServices
@@ -108,6 +109,7 @@ final class Requests: ClientRequests {
   /// Serves a query once everything that is committed now is applied.
   func read(_ query: ReadQuery, for call: ServerCall) throws(RPCStatus) {
     if replica.isLearner { throw .notSupportedForLearner }
+    if !replica.isCurrent, call.exchange.headers.has("hasleader", "true") { throw .noLeader }
     call.responder = responder
     call.query = query
     try replica.read(call, now: loop.now)

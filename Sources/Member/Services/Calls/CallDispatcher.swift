@@ -428,10 +428,10 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
     for call in timedCalls where (call.deadline ?? now) < now { end(call, .contextDeadlineExceeded) }
   }
 
-  /// The leader is lost. Clients that set `hasleader` on a stream then look for another member.
+  /// Ends the streams with `hasleader` whose method lacks a leader. Their clients then look for another member.
   /// As etcd 3.4: api/v3rpc/interceptor.go, monitorLeader.
-  package func endLeaderBoundCalls() {
-    for call in leaderBoundCalls.values { end(call, .noLeader) }
+  package func endLeaderBoundCalls(where lacksLeader: (EtcdWire.Method) -> Bool) {
+    for call in leaderBoundCalls.values where lacksLeader(call.method) { end(call, .noLeader) }
   }
 
   private func end(_ call: ServerCall, _ status: RPCStatus) {

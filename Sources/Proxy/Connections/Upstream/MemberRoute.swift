@@ -175,8 +175,11 @@ package final class MemberRoute: UpstreamWaiter, Listed {
     // The proxy's knowledge of roles is late for a moment when a new member takes over an address.
     if let role = EndpointRole(refusal: error) { return members.refused(as: role, by: pool) }
     if error == GRPC.onlyHTTP { pool.protocols.refusesGRPC = true }
-    return [GRPC.onlyHTTP, RPCStatus.diskFull.message, RPCStatus.diskHangs.message].contains(error)
-      && members.availablePools.contains { $0 !== pool && !tried.contains($0.id) }
+    // Probes do not tell a member that is cut off from the busy ones, which still renew leases.
+    let isLocal: Bool =
+      [GRPC.onlyHTTP, RPCStatus.diskFull.message, RPCStatus.diskHangs.message].contains(error)
+      || error == RPCStatus.noLeader.message && request?.expectedReply == .renewal
+    return isLocal && members.availablePools.contains { $0 !== pool && !tried.contains($0.id) }
   }
 
   /// The call failed before anything of its reply was used. Sends the request again if that is safe, else refuses it.

@@ -75,10 +75,6 @@ extension RPCStatus {
 }
 
 extension EtcdWire.Method {
-  fileprivate var describesThisMember: Bool {
-    ["Status", "Hash", "HashKV", "Snapshot", "Defragment", "MemberList"].contains(name)
-  }
-
   /// True for changes that need the root role. Applying their entries does not reveal whether the caller's token had been revoked.
   fileprivate var isAdministrative: Bool {
     if service == AuthService.name { return !["Authenticate", "AuthStatus"].contains(name) }

@@ -104,6 +104,8 @@ final class KeepAliveHub: SharedStream {
     switch loss {
     case .unreachable(let status): fail(status)
     case .disconnected(let status): retry(status)
+    // Another member may still reach the leader.
+    case .ended(let status) where status.message == RPCStatus.noLeader.message: retry(status)
     case .ended(let status): status.code == .ok ? retry(RPCStatus(.connectionLost)) : fail(status)
     }
   }

@@ -53,11 +53,30 @@ import Testing
     let (bound, free) = (bench.client(), bench.client())
     _ = bound.request("POST", "/v3/watch", fields, body: body.bytes)
     _ = free.request("POST", "/v3/watch", body: body.bytes)
-    bench.dispatcher.endLeaderBoundCalls()
+    bench.services.tick(now: bench.loop.now, isLeaderLost: true)
     #expect(String(utf8: bound.output()).contains("etcdserver: no leader"))
     #expect(free.output().isEmpty)
     bench.replica.leaderID = 0
     #expect(bench.post("/v3/watch", body, fields).status == 503)
+  }
+
+  @Test(arguments: [1, 2, 3]) func `a call that requires a leader fails only for what it needs`(faults: Int) {
+    let fields = ["Grpc-Metadata-Hasleader: true"]
+    let calls: [(path: String, body: String)] = [
+      ("/v3/kv/put", #"{"key":"YQ=="}"#), ("/v3/watch", #"{"create_request":{"key":"Yg=="}}"#),
+      ("/v3/lease/keepalive", #"{"ID":7}"#),
+    ]
+    // Without an answer from the leader, the renewal stays open.
+    bench.replica.isLeader = false
+    let streams: [MemoryClient] = calls.dropFirst().map {
+      let client = bench.client()
+      _ = client.request("POST", $0.path, fields, body: $0.body.bytes)
+      return client
+    }
+    bench.replica.unmetNeeds = Array([.currentState, .entries, .answers].prefix(faults))
+    bench.services.tick(now: bench.loop.now, isLeaderLost: false)
+    #expect(streams.map { String(utf8: $0.output()).contains("no leader") } == [faults > 1, faults > 2])
+    #expect(calls.map { bench.post($0.path, $0.body, fields).status == 503 } == [true, faults > 1, faults > 2])
   }
 
   @Test func `a member that stops and a learner refuse writes`() {

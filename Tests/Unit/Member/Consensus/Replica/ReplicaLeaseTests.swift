@@ -107,20 +107,35 @@ extension ThreeReplicas {
     }
   }
 
-  @Test(arguments: [true, false])
-  func `lease time stops once a reported write has made reads time out`(isReported: Bool) throws {
+  @Test(arguments: [0, 1])
+  func `a member that applies late or not at all still reaches its leader`(place: Int) throws {
     let cluster = ThreeReplicas()
-    if isReported { cluster[0].timings.roundTrip = { _ in .milliseconds(50) } }
-    try cluster.grant(ttl: 10)
-    cluster.pass(seconds: 0.2)
-    cluster.drops = { $0.type == .app }
-    try cluster.propose(.put(PutRequest(key: [1])))
-    for step in 0..<210 {
-      if step == 200 { cluster.drops = { _ in false } }
-      _ = cluster[0].proveCurrent(now: cluster.now, wall: 0)
-      cluster.pass(seconds: 0.1)
+    let member: Replica = cluster[place]
+    func pass(seconds: Int, each: () -> Void = {}) {
+      for _ in 0..<seconds * 10 {
+        _ = member.proveCurrent(now: cluster.now, wall: 0)
+        cluster.pass(seconds: 0.1)
+        each()
+      }
     }
-    #expect(cluster.hasLease == isReported)
+    try cluster.grant(ttl: 60)
+    member.node.holdsCommitted = true
+    for _ in 0..<200 { try cluster.propose(.put(PutRequest(key: [1]))) }
+    pass(seconds: 10) {
+      member.node.holdsCommitted = false
+      member.beginTurn(now: cluster.now)
+      _ = member.advance(now: cluster.now)
+      _ = member.applyNext(now: cluster.now)
+      member.pauseApplying(now: cluster.now)
+      member.node.holdsCommitted = true
+    }
+    #expect(!member.isCurrent && member.followsLeader && member.reachesLeader)
+    pass(seconds: 4)
+    #expect(!member.followsLeader && member.reachesLeader)
+    #expect(cluster.ask(at: place) == .alive(ttl: 60, grantedTTL: 60))
+    cluster.drops = { $0.from == member.id.rawValue }
+    pass(seconds: 4)
+    #expect(!member.reachesLeader)
   }
 
   @Test func `a renewal after the deadline succeeds if the revocation has not begun`() throws {
