@@ -91,6 +91,8 @@ extension Limits.Lease {
   static var listedLeases: Int { 5_000 }
   /// Batches of renewals that wait for the leader. With two, one lost reply does not hold up all renewals.
   static var batchesUnderWay: Int { 2 }
+  /// While the leader answers others, a renewal holds up later replies of its stream for at most this long: a quarter of the shortest usual TTL.
+  static var orderTime: TimeSpan { .milliseconds(500) }
   /// Memory of a renewal that waits for the leader. It counts for the client's connection.
   static var waitingRenewalBytes: Int { 112 }
 }

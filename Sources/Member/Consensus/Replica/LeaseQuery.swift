@@ -19,13 +19,16 @@ package enum LeaseAnswer: Equatable, Sendable {
   case gone
   /// No leader has answered, or the answer depends on an entry that is not applied yet. Ask again.
   case unknown
+  /// The leader has not applied the grant at this index yet, and will start the full TTL when it does. Only between replicas: the one that
+  /// has asked turns it into `alive` or `unknown`.
+  case awaitsGrant(index: UInt64)
 
   /// The TTL in the response to a keep-alive, which is 0 for a lease that is gone. Nil while there is no answer.
   package var renewedTTL: Int64? {
     switch self {
     case .alive(let ttl, _): ttl
     case .gone: 0
-    case .unknown: nil
+    case .unknown, .awaitsGrant: nil
     }
   }
 
@@ -55,13 +58,22 @@ extension [LeaseAnswer] {
         case .alive(let ttl, let grantedTTL): [ttl, grantedTTL]
         case .gone: [0, 0]
         case .unknown: [0, -1]
+        // Release 0.6.0 reads any negative number as `unknown`.
+        case .awaitsGrant(let index): [Int64(bitPattern: index), -2]
         }
       })
   }
 
   init?(decoding bytes: Bytes) {
     guard let pairs = LeaseBatch.decodePairs(bytes) else { return nil }
-    self = pairs.map { $1 > 0 ? .alive(ttl: $0, grantedTTL: $1) : $1 == 0 ? .gone : .unknown }
+    self = pairs.map { first, second in
+      switch second {
+      case 1...: .alive(ttl: first, grantedTTL: second)
+      case 0: .gone
+      case -2: .awaitsGrant(index: UInt64(bitPattern: first))
+      default: .unknown
+      }
+    }
   }
 }
 

@@ -82,8 +82,8 @@ extension Replica {
     // every lease by an election timeout. Any delay beyond that is deducted, in whole seconds.
     let excess: TimeSpan = now - round.began - options.electionTimeout
     let seconds: Int64 = excess > .zero ? (excess.nanoseconds - 1) / 1_000_000_000 + 1 : 0
-    finish(
-      round.calls, with: seconds == 0 ? answers(round) : answers(round)?.map { $0.deducting(seconds: seconds) })
+    let completed: [LeaseAnswer] = zip(answers(round) ?? [], round.queries).map { completing($0, about: $1.id) }
+    finish(round.calls, with: seconds == 0 ? completed : completed.map { $0.deducting(seconds: seconds) })
   }
 
   private func finish(_ calls: [LeaseRound.Call], with answers: [LeaseAnswer]?) {

@@ -15,6 +15,9 @@ import EtcdWire
 //    undone by such an entry, and a second revocation could hit a new lease with the same ID.
 // 3. A renewal is reported only when no member has a checkpoint of the lease, from which the next leader would continue.
 //
+// A lease gets its first deadline when the leader applies its grant, or the first entry of the term. Until then, a renewal has nothing to
+// move and need not wait, because the full TTL is still ahead.
+//
 // For example, a lease has 15 of 900 seconds left at its checkpoint. A renewal moves the deadline, proposes a checkpoint of 0, and is
 // answered with `unknown`. The member that asked tries again, and gets 900 seconds once that entry is applied.
 
@@ -40,7 +43,6 @@ extension Replica {
     guard isLeader, !lessor.isPrimary else { return }
     lessor.promote(now: now, extension: options.electionTimeout)
     leases.contact = QuorumContact(since: now)
-    leases.unapplied = UnappliedLeaseEntries()
   }
 
   func tickLeases(now: Instant) {
@@ -81,23 +83,35 @@ extension Replica {
 
   /// Answers queries as the leader. A quorum must have confirmed the leadership after they were made, unless this is the only voter.
   package func answer(_ queries: [LeaseQuery], now: Instant) -> [LeaseAnswer] {
-    guard isLeader, lessor.isPrimary else { return queries.map { _ in .unknown } }
+    guard isLeader, node.log.term(at: node.log.committed) == node.term else {
+      return queries.map { _ in .unknown }
+    }
     leases.unapplied.update(from: node.log)
     var cleared: [LeaseCheckpoint] = []
     let answers: [LeaseAnswer] = queries.map { query in
       if query.renews { lessor.renew(query.id, now: now) }
       guard let lease: LeaseState = lessor.state(of: query.id, now: now) else {
-        return leases.unapplied.isBeingGranted(query.id) ? .unknown : .gone
+        guard let grant: UInt64 = leases.unapplied.lastGrant(of: query.id) else { return .gone }
+        return query.renews && !leases.unapplied.isBeingChanged(query.id)
+          ? .awaitsGrant(index: grant) : .unknown
       }
       if leases.unapplied.isBeingChanged(query.id) { return .unknown }
       if query.renews, lessor.mayHaveCheckpoint(query.id) {
         cleared.append(LeaseCheckpoint(id: query.id.rawValue, remainingTTL: 0))
         return .unknown
       }
-      return .alive(ttl: lease.remaining, grantedTTL: lease.grantedTTL)
+      if lessor.isPrimary { return .alive(ttl: lease.remaining, grantedTTL: lease.grantedTTL) }
+      return query.renews ? .alive(ttl: lease.grantedTTL, grantedTTL: lease.grantedTTL) : .unknown
     }
     checkpoint(cleared, now: now)
     return answers
+  }
+
+  /// Resolves `awaitsGrant`. Only a member that has applied the grant knows whether it has succeeded.
+  func completing(_ answer: LeaseAnswer, about lease: LeaseID) -> LeaseAnswer {
+    guard case .awaitsGrant(let index) = answer else { return answer }
+    guard index <= node.log.applied, let ttl = lessor.requestedTTL(of: lease), ttl > 0 else { return .unknown }
+    return .alive(ttl: ttl, grantedTTL: ttl)
   }
 
   // MARK: Checkpoints

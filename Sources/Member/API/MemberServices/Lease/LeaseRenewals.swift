@@ -114,6 +114,10 @@ final class LeaseRenewals {
     }
     if unanswered.count < renewals.count { lastAnswer = loop.now }
     // A lease whose answer has to wait must not delay the others.
+    for renewal in unanswered
+    where lastAnswer >= renewal.since && loop.now - renewal.since >= Limits.Lease.orderTime {
+      renewal.caller?.setAside(ticket: renewal.ticket)
+    }
     let blocksOthers: Bool = unanswered.count == renewals.count && !proposer.canAskLeader
     if !blocksOthers { underWay -= 1 }
     if !unanswered.isEmpty {

@@ -10,12 +10,13 @@ import EtcdWire
 /// As etcd 3.4: lease/leasehttp/http.go.
 struct PeerLeaseHandler {
   unowned let proposer: any Proposer
+  unowned let status: any ReplicaStatus
   let state: StateMachine
 
   static let paths: [String] = ["/leases", "/leases/internal", LeaseBatch.path]
 
   func handle(_ exchange: Exchange, _ body: Bytes) {
-    guard state.lessor.isPrimary else { return refuseAsFollower(exchange) }
+    guard status.isLeader else { return refuseAsFollower(exchange) }
     switch exchange.path {
     case "/leases": renew(exchange, body)
     case LeaseBatch.path: renewBatch(exchange, body)

@@ -31,7 +31,7 @@ package final class PeerPortHandler: ExchangeHandler {
     self.network = network
     self.changes = changes
     self.hash = hash
-    leases = PeerLeaseHandler(proposer: member.proposer, state: member.stateMachine)
+    leases = PeerLeaseHandler(proposer: member.proposer, status: member.status, state: member.stateMachine)
     pushReceiver = PushReceiver(network, member, destination)
     network.pushReceiver = pushReceiver
     self.pages = pages

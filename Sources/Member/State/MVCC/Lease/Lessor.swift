@@ -176,6 +176,9 @@ package final class Lessor {
 
   package func exists(_ id: LeaseID) -> Bool { leases[id] != nil }
 
+  /// The TTL of the grant, before this member has raised it to its own minimum. No leader gives the lease less.
+  package func requestedTTL(of id: LeaseID) -> Int64? { leases[id]?.row.ttl }
+
   // MARK: Leadership
 
   /// This member leads from now on. Every lease gets its full (or checkpointed) time and `extension`, the election

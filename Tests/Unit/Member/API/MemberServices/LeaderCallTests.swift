@@ -1,7 +1,9 @@
 import EtcdBase
+import EtcdEvent
 import EtcdInterfaces
 import EtcdMemoryNetwork
 import EtcdMonitoring
+import EtcdPlatform
 import EtcdReplica
 import EtcdStateMachine
 import EtcdWire
@@ -47,6 +49,20 @@ import Testing
       bench.endTurn()
     }
     #expect(ttls == ["10", "20"])
+  }
+
+  @Test func `a renewal that keeps waiting lets the later replies of its stream pass`() {
+    replica.leaderLevel = .fifth
+    post("/v3/lease/keepalive", 1, 2)
+    replica.leaseQueries.popLast()?.done([.unknown, .alive(ttl: 20, grantedTTL: 20)])
+    replica.repeatCalls()
+    System.sleep(for: Limits.Lease.orderTime)
+    bench.loop.advanceNow()
+    replica.leaseQueries.popLast()?.done([.unknown])
+    #expect(ttls == ["20"])
+    replica.repeatCalls()
+    replica.leaseQueries.popLast()?.done([.alive(ttl: 10, grantedTTL: 10)])
+    #expect(ttls == ["10"])
   }
 
   @Test func `renewals share one request to a leader of an earlier release`() throws {

@@ -171,11 +171,44 @@ extension ThreeReplicas {
     #expect(cluster.ask(at: 0) == .gone)
   }
 
-  @Test func `a lease whose grant the leader has not applied is not reported as gone`() throws {
+  @Test func `a lease whose grant the leader has not applied is renewed where it is applied`() throws {
     let cluster = ThreeReplicas()
     cluster[0].node.holdsCommitted = true
     let caller = try cluster.propose(.leaseGrant(LeaseGrantRequest(ttl: 9, id: 5)), at: 1)
-    #expect(caller.results.count == 1 && cluster.ask(at: 1) == .unknown)
+    #expect(caller.results.count == 1 && cluster.ask(at: 0) == .unknown)
+    cluster.pass(seconds: 20)
+    #expect(cluster.ask(at: 1) == .alive(ttl: 9, grantedTTL: 9))
+    cluster[0].node.holdsCommitted = false
+    cluster.pass(seconds: 8.9)
+    #expect(cluster.hasLease)
+  }
+
+  @Test func `an unapplied grant renews no lease that it has not created, or that is being revoked`() throws {
+    let cluster = ThreeReplicas()
+    try cluster.grant(ttl: 60)
+    cluster[2].node.holdsCommitted = true
+    try cluster.propose(.leaseRevoke(LeaseRevokeRequest(id: 5)))
+    cluster[0].node.holdsCommitted = true
+    try cluster.grant(ttl: .max)
+    #expect(cluster.ask(at: 1) == .unknown && cluster.ask(at: 2) == .unknown)
+    try cluster.grant(ttl: 9)
+    cluster[1].node.holdsCommitted = true
+    try cluster.propose(.leaseRevoke(LeaseRevokeRequest(id: 5)))
+    #expect(cluster.hasLease && cluster.ask(at: 1) == .unknown)
+  }
+
+  @Test(arguments: [true, false])
+  func `a new leader renews a lease before it has applied its backlog`(isRevoked: Bool) throws {
+    let cluster = ThreeReplicas()
+    try cluster.grant(ttl: 3)
+    cluster[1].node.holdsCommitted = true
+    if isRevoked { try cluster.propose(.leaseRevoke(LeaseRevokeRequest(id: 5))) }
+    cluster.elect(1)
+    cluster.pass(seconds: 10)
+    #expect(cluster[1].isLeader && cluster.ask(at: 2) == (isRevoked ? .unknown : .alive(ttl: 3, grantedTTL: 3)))
+    cluster[1].node.holdsCommitted = false
+    cluster.pass(seconds: 3)
+    #expect(cluster.hasLease != isRevoked)
   }
 
   /// The first revocation is the client's, or the leader's own, which it retries after three seconds.
