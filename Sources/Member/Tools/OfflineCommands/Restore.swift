@@ -33,21 +33,20 @@ struct Restore {
   let members: [MemberRecord]
   private let disk: any Disk = localDisk.value
 
-  /// - Parameter standardBump: used unless the flags say something else.
-  init(path: String, _ flags: FlagValues, standardBump: Int64 = 0) throws(Failure) {
+  init(path: String, _ flags: FlagValues) throws(Failure) {
     self.path = path
     name = flags.text("name")
     dataDirectory = Self.dataDirectory(flags)
     let wal = flags.text("wal-dir")
     walDirectory = wal.isEmpty ? DataDirectory(dataDirectory).wal : wal
     skipsHash = flags.bool("skip-hash-check") || flags.bool("salvage")
-    let given = flags.integer("bump-revision")
-    if given < 0 { throw .badArguments("--bump-revision must not be negative") }
-    let isStandard = standardBump > 0 && !flags.isChanged("bump-revision")
-    if !isStandard, flags.bool("mark-compacted") != (given > 0), standardBump == 0 || given == 0 {
-      throw .badArguments("--mark-compacted belongs to --bump-revision: give both or neither")
+    // A constant, so that members that are restored separately agree.
+    bump = flags.isChanged("bump-revision") ? flags.integer("bump-revision") : Limits.Backup.skippedRevisions
+    if bump < 0 { throw .badArguments("--bump-revision must not be negative") }
+    if flags.isChanged("mark-compacted"), flags.bool("mark-compacted") != (bump > 0) {
+      throw .badArguments(
+        "--mark-compacted belongs to the revision bump: for neither, give only --bump-revision 0")
     }
-    bump = isStandard ? standardBump : given
     let cluster = try Restore.cluster(flags, name)
     let token = flags.text("initial-cluster-token")
     members = cluster.members.map { name, urls in
@@ -85,7 +84,8 @@ struct Restore {
     LogLines.info("snapshot/restore", text, details)
   }
 
-  func run() throws(Failure) {
+  /// - Parameter isFromBackups: the caller has chosen the bump from the backups, which Go etcd's tools cannot read.
+  func run(isFromBackups: Bool = false) throws(Failure) {
     try refuseUsedDirectories()
     let target = DataDirectory(dataDirectory, wal: walDirectory)
     let details = [
@@ -100,6 +100,11 @@ struct Restore {
     let (bumped, isTooLarge) = revision.addingReportingOverflow(bump)
     if isTooLarge || bumped > Int64(Limits.Raft.index) {
       throw .badArguments("--bump-revision \(bump) is too large for revision \(revision)")
+    }
+    // The amount is added to the newest row, as in Go etcd. A compaction may have removed later deletions.
+    if bump > 0, bumped < taken {
+      throw .badArguments(
+        "--bump-revision \(bump) is too small: it must be at least \(taken - revision) for this snapshot")
     }
     let v2: V2TreeCopy? = try Failure.describing { try file.v2Tree() }
     let branch: Branch = Branch(
@@ -122,6 +127,27 @@ struct Restore {
     let continues = bump > 0 ? [("next-revision", "\(bumped + 1)")] : []
     let parent: [(String, String)] = branch.parent.map { [("parent-history", $0.name)] } ?? []
     Self.log("restored snapshot", details + [("v2-keys", "\(v2?.keyCount ?? 0)")] + continues + parent)
+    // `etcdctl cluster restore` shows its own plan.
+    guard firstRevision == nil else { return }
+    Output.errorLine(Self.outcome(from: taken, to: bump > 0 ? bumped : nil))
+    if bump > 0, !isFromBackups { Output.errorLine(Self.advice(bump: bump)) }
+  }
+
+  private static func outcome(from taken: Int64, to bumped: Int64?) -> String {
+    guard let bumped else {
+      return
+        "The revision was not bumped. Revisions after \(taken) will be reused, so clients that resume a watch may miss changes."
+    }
+    return
+      "Bumped the revision from \(taken) to \(bumped) and marked it as compacted, so clients that resume a watch must read the keys again."
+  }
+
+  private static func advice(bump: Int64) -> String {
+    """
+    Restore all members with the same amount. With Go etcd's tools, pass: --bump-revision \(bump) --mark-compacted
+    If the restored cluster has served clients and you restore this file a second time, give all members a larger amount, such as \
+    --bump-revision \(bump + Limits.Backup.skippedRevisions).
+    """
   }
 
   /// Reads the result back, because a member is about to give up its data for it.

@@ -37,10 +37,13 @@ extension Command {
         "salvage",
         "The file is a member's store, possibly damaged: restore what passes its checksums, and list what was dropped"
       ),
-      .integer("bump-revision", "Amount to add to the latest revision, so that no revision is reused"),
+      .integer(
+        "bump-revision",
+        "Amount to add to the latest revision, so that no revision is reused. 0 keeps the revision, as Go etcd does (default: 1000000000, or more with --from)"
+      ),
       .bool(
         "mark-compacted",
-        "Mark everything up to the bumped revision as compacted (use with --bump-revision)"),
+        "Mark everything up to the bumped revision as compacted (default: true, unless --bump-revision is 0)"),
       .integer("initial-memory-map-size", "Has no effect: the store is not bbolt"),
       .text(
         "from",

@@ -44,7 +44,7 @@ struct MomentRestore {
 
   func run() throws(Failure) {
     let image = scratch + "/moment.db"
-    var restore = try Restore(path: image, invocation.flags, standardBump: Limits.Backup.skippedRevisions)
+    var restore = try Restore(path: image, invocation.flags)
     try restore.refuseUsedDirectories()
     defer { try? disk.removeTree(scratch) }
     try Failure.describing {
@@ -52,7 +52,7 @@ struct MomentRestore {
       try disk.makeDirectories(scratch)
       try makeSnapshot(image, for: &restore)
     }
-    try restore.run()
+    try restore.run(isFromBackups: true)
     try? disk.removeTree(scratch)
     try makeDurable(parentPath(of: scratch))
   }
