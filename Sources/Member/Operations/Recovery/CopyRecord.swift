@@ -27,6 +27,8 @@ package struct CopyRecord: Equatable, Sendable {
   package var isIndependent: Bool
   /// A hash of the data with which this directory was restored. Snapshots with equal revisions may still differ, for example by a lease.
   package var restoredContent: UInt64?
+  /// Nil unless the cluster began with a restore.
+  package var restoredStart: RestoredStart?
 
   package init(directory: RandomID, isNew: Bool, claim: Claim) {
     self.directory = directory
@@ -97,6 +99,7 @@ package struct CopyRecord: Equatable, Sendable {
     }
     (lineage, participants, hasServed, isIndependent) = (LogLineage(), [:], false, true)
     restoredContent = nil
+    restoredStart = nil
   }
 
   /// Records the revision bump of a forced start. If a restore or an earlier bump began the branch, its branch point stays.
@@ -132,6 +135,7 @@ extension CopyRecord {
     hasServed = json["hasServed"]?.bool ?? false
     isIndependent = json["isIndependent"]?.bool ?? false
     restoredContent = json["restoredContent"]?.uint64
+    restoredStart = json["restoredStart"].flatMap { RestoredStart(json: $0) }
   }
 
   package var json: JSONValue {
@@ -143,7 +147,7 @@ extension CopyRecord {
       "isBootstrapping": claim == .bootstrapping ? .bool(true) : nil, "directory": directory.json,
       "isNew": .bool(isNew), "log": lineage.json, "participants": .object(members),
       "hasServed": .bool(hasServed), "isIndependent": .bool(isIndependent),
-      "restoredContent": restoredContent.map { .integer($0) },
+      "restoredContent": restoredContent.map { .integer($0) }, "restoredStart": restoredStart?.json,
     ])
   }
 }

@@ -46,6 +46,8 @@ package final class HistoryKeeper {
   private var heard: [MemberID: CopyStatement] = [:]
   /// Peers that state nothing: Go etcd and earlier releases.
   private var silentPeers: [MemberID: SilentPeer] = [:]
+  /// For those of `RestoredStart.unverified` that have told their revisions.
+  private var bumpChecks: [MemberID: BumpCheck] = [:]
   /// The newest request for a vote from each such peer that had to be asked first.
   private var heldVotes: [MemberID: RaftMessage] = [:]
   private var unconfirmedLeader: MemberID?
@@ -266,8 +268,13 @@ package final class HistoryKeeper {
       change { $0.lineage.complete(through: installation.index, from: theirs.lineage) }
     }
     if current == nil, let history = theirs.history, !mine.hasTakenPart || theirs.participants[own] != nil {
-      change { $0.claim = .known(history) }
+      change {
+        $0.claim = .known(history)
+        $0.restoredStart = $0.restoredStart ?? theirs.restoredStart
+      }
     }
+    // The statements have agreed on the first revision.
+    if statement.isRestored || statement.isWitness { noteVerified(peer) }
     // With a history on one side only, it is not settled yet that the peer belongs here.
     if !statement.isBlank, current == nil && !isBlank || record.sharesHistory(with: theirs) {
       change { $0.participants[peer] = theirs.directory }
@@ -280,16 +287,18 @@ package final class HistoryKeeper {
   /// - Parameter isNewLink: the peer may be another process than before.
   package func met(silent peer: MemberID, isNewLink: Bool) {
     heard[peer] = nil
-    if isNewLink || silentPeers[peer] == nil { silentPeers[peer] = .unchecked }
+    guard isNewLink || silentPeers[peer] == nil else { return }
+    silentPeers[peer] = .unchecked
+    bumpChecks[peer] = nil
   }
 
   /// Whether the owner must ask this peer for its members, and report with `heard(fromSilent:published:)`.
   package func mustAsk(silent peer: MemberID) -> Bool {
     guard let check = silentPeers[peer], check == .unchecked || check == .toAsk else { return false }
-    return isUnproven(peer) || (isBlank ? check == .toAsk : hasPublished)
+    return isUnproven(peer) || (isBlank ? check == .toAsk : isPublished(own))
   }
 
-  private var hasPublished: Bool { state.membership[own]?.clientURLs.isEmpty == false }
+  private func isPublished(_ id: MemberID) -> Bool { state.membership[id]?.clientURLs.isEmpty == false }
 
   /// Client URLs enter the membership when a member first serves, so they show whether it has taken part in the peer's history. Their
   /// absence is never final: the peer may be lagging.
@@ -356,6 +365,67 @@ package final class HistoryKeeper {
   /// A leader without statements in whose cluster this member has never served, as far as that leader has told.
   package var foreignLeader: MemberID? { unconfirmedLeader.flatMap { mustAsk(silent: $0) ? $0 : nil } }
 
+  // MARK: Revision bumps
+
+  /// Whether the owner must ask this peer for its revisions, and report with `heard(revision:compactRevision:from:)`. Until a check has
+  /// passed, the peer's messages are ignored.
+  package func isBumpUnverified(of peer: MemberID) -> Bool {
+    guard record.restoredStart?.unverified.contains(peer) == true, releases.role(of: peer) != .witness,
+      !state.membership.isRemoved(peer)
+    else {
+      return false
+    }
+    // A peer whose directory first ran under Go etcd makes statements that name no restore.
+    return silentPeers[peer] != nil || heard[peer]?.isBlank == false
+  }
+
+  /// Whether the peer has told its revisions since its link was opened.
+  package func knowsRevisions(of peer: MemberID) -> Bool { bumpChecks[peer] != nil }
+
+  package func heard(revision: Int64, compactRevision: Int64, from peer: MemberID) {
+    guard isBumpUnverified(of: peer), let start = record.restoredStart else { return }
+    let check = BumpCheck(
+      revision: revision, compactRevision: compactRevision, against: start, earlier: bumpChecks[peer])
+    bumpChecks[peer] = check
+    if check.isPassed { noteVerified(peer) }
+  }
+
+  /// Peers that were restored with another bump, or from another snapshot. Their messages are ignored.
+  package var peersWithOtherBump: [MemberID] {
+    bumpChecks.filter { peer, check in
+      guard isBumpUnverified(of: peer), !isUnrestored(peer) else { return false }
+      // A follower never shows the length of its log. But only one that has served can have a reason to be ahead.
+      return check.isRefuted || check.isAhead && !isPublished(peer) && !claimsToHaveServed(peer)
+    }.keys.sorted()
+  }
+
+  private func claimsToHaveServed(_ peer: MemberID) -> Bool {
+    switch silentPeers[peer] {
+    case .checked(let published)?: published.contains(peer)
+    case .provisional?: false
+    default: true
+    }
+  }
+
+  private func admitsBump(of message: RaftMessage) -> Bool {
+    let sender = MemberID(message.from)
+    guard isBumpUnverified(of: sender) else { return true }
+    guard var check = bumpChecks[sender] else { return false }
+    // This member's own log shows that the peer has served in this timeline, which explains its compactions.
+    let hasServed = check.isAhead && !check.isRefuted && isPublished(sender)
+    let isAdmitted = hasServed || check.admits(message)
+    bumpChecks[sender] = check
+    if hasServed || check.isPassed { noteVerified(sender) }
+    return isAdmitted
+  }
+
+  private func noteVerified(_ peer: MemberID) {
+    bumpChecks[peer] = nil
+    change { $0.restoredStart?.unverified.removeAll { $0 == peer } }
+  }
+
+  // MARK: Conflicts
+
   /// The member has lost its data, or so many voters hold another history that it can never reach a quorum.
   package var mustStop: Bool { expectedBy != nil || !disputes.isEmpty && isOutnumbered }
 
@@ -390,10 +460,9 @@ package final class HistoryKeeper {
   private func screen(_ message: RaftMessage, term: UInt64, lastIndex: UInt64) -> Bool {
     let sender = MemberID(message.from)
     if expectedBy != nil || !disputes.isEmpty && disputes[sender] != nil { return false }
-    if !silentPeers.isEmpty, !admits(silent: message) {
-      if message.type == .vote || message.type == .preVote, mustAsk(silent: sender) {
-        heldVotes[sender] = message
-      }
+    guard silentPeers.isEmpty || admits(silent: message), admitsBump(of: message) else {
+      let awaitsAnswer = mustAsk(silent: sender) || isBumpUnverified(of: sender) && !knowsRevisions(of: sender)
+      if awaitsAnswer, [.vote, .preVote].contains(message.type) { heldVotes[sender] = message }
       return false
     }
     if let leader = forkedLeader, leader.id == sender, leader.term == message.term { return false }

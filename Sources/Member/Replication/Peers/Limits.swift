@@ -6,6 +6,13 @@ extension Limits.Diagnosis {
   static var firstStatusDelay: TimeSpan { .milliseconds(100) }
 }
 
+extension Limits.History {
+  /// For a peer's revisions. Go etcd reads its whole store before it replies.
+  static var revisionsTimeout: TimeSpan { .seconds(60) }
+  /// Between two requests for the revisions of a peer whose bump is not verified.
+  static var revisionsInterval: TimeSpan { .seconds(5) }
+}
+
 extension Limits.Peer {
   /// Between two rounds of asking the other members for their member lists, which anyone with a server certificate can cause.
   static var memberListInterval: TimeSpan { .milliseconds(500) }

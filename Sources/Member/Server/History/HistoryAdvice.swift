@@ -89,6 +89,16 @@ struct HistoryAdvice {
   var notices: [Notice] {
     disputes.filter { $0.value.conflict != .missingData(replica.id) }.map(notice)
       + [forkedLeader].compactMap(\.self) + keeper.unrestoredPeers.map(notice(ofUnrestored:))
+      + keeper.peersWithOtherBump.map(notice(ofOtherBump:))
+  }
+
+  private func notice(ofOtherBump peer: MemberID) -> Notice {
+    let other = title(peer)
+    let remedies: [Remedy] = [
+      .when(.keeping([name]), .restoreSameBackup(other)), .when(.keeping([other]), .restoreSameBackup(name)),
+    ]
+    return Notice(
+      subject: "\(peer.hex) bump", finding: finding(.otherBump(other, own: ownCopy), about: other, remedies))
   }
 
   private func notice(ofUnrestored peer: MemberID) -> Notice {

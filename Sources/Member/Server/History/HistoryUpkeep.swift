@@ -108,7 +108,7 @@ final class HistoryUpkeep {
     if let since = foreignSince, now - since < Limits.History.replyTimeout { return }
     guard
       !keeper.disputes.isEmpty || keeper.forkedLeader != nil || foreignSince != nil
-        || !keeper.unrestoredPeers.isEmpty
+        || !keeper.unrestoredPeers.isEmpty || !keeper.peersWithOtherBump.isEmpty
     else {
       return reported = nil
     }

@@ -48,6 +48,10 @@ extension Bootstrap {
     if lastTerm <= 1, record.branch?.origin == .restored, record.restoredContent == nil {
       record.restoredContent = state.contentHash()
     }
+    if lastTerm <= 1, record.branch?.origin == .restored, record.restoredStart == nil, let snapshot {
+      record.restoredStart = RestoredStart(
+        revision: state.store.currentRevision, compactRevision: state.store.compactRevision, snapshot.metadata)
+    }
     return record
   }
 

@@ -29,6 +29,7 @@ package enum HistoryCondition: Hashable, Sendable {
   case emptyWitness(directory: String, candidate: String)
   case emptyPeer(String)
   case unrestoredPeer(String, own: Copy)
+  case otherBump(String, own: Copy)
   case foreignPeer(Copy, own: Copy, isFork: Bool)
   case foreignLeader(String, own: Copy, isFork: Bool)
 }

@@ -20,6 +20,9 @@ extension Renderer {
     case .unrestoredPeer(let peer, let own):
       "member \(peer) holds another history, so it is refused: it still has its data from before the restore, and runs Go etcd or an "
         + "earlier release, which cannot detect that. \(text(of: [own]))"
+    case .otherBump(let peer, let own):
+      "member \(peer) holds another history, so it is refused: it was not restored from the same snapshot with the same --bump-revision, "
+        + "and would give other revisions to the same writes. \(text(of: [own]))"
     case .foreignPeer(let peer, let own, let isFork):
       "member \(peer.member) holds another history, so it is refused: \(cause(isFork: isFork)). \(text(of: [peer, own]))"
     case .foreignLeader(let leader, let own, let isFork):

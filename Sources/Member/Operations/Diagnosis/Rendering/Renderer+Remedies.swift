@@ -153,7 +153,7 @@ extension Renderer {
     case .restoreSameBackup(let member):
       if usesJoin { return step(running: .rejoin(member)) }
       text =
-        "move the data directory of \(member) aside, restore the same snapshot or backup for it as for the others, and start it"
+        "move the data directory of \(member) aside, restore the same snapshot or backup for it as for the others, with the same --bump-revision, and start it"
     case .resetWitness(let member):
       text =
         "move the data directory of the witness \(member) aside, and start the witness again. It holds no keys"

@@ -8,6 +8,8 @@ package struct PeerHash {
   package var compactRevision: Int64
   /// The revision that was hashed. 0 where the member does not tell it.
   package var revision: Int64
+  /// The member's revision when it replied.
+  package var currentRevision: Int64
 
   /// The request for the hash at a revision.
   package static func page(revision: Int64, timeout: TimeSpan) -> PeerPage {
@@ -22,6 +24,7 @@ package struct PeerHash {
     self.hash = hash
     compactRevision = json["compact_revision"]?.int64 ?? 0
     revision = json["hash_revision"]?.int64 ?? 0
+    currentRevision = json["header"]?["revision"]?.int64 ?? 0
   }
 
   /// Only hashes with the same compact revision can be compared.

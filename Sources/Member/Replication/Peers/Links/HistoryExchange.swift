@@ -19,6 +19,8 @@ package final class HistoryExchange {
   private var told: [MemberID: UInt64] = [:]
   /// Since when a peer without statements has been asked whether this member has taken part before.
   private var silent: [MemberID: Instant] = [:]
+  /// When to ask a peer for its revisions again.
+  private var revisionsDue: [MemberID: Instant] = [:]
   private var underWay: Set<MemberID> = []
 
   init(_ transport: PeerTransport, _ replica: Replica) {
@@ -69,6 +71,7 @@ package final class HistoryExchange {
   /// A peer that was refused does not become acceptable by being rolled back to a release without statements.
   private func admits(silent peer: MemberID, isNewLink: Bool) -> Bool {
     if transport.peers[peer] != nil { keeper.met(silent: peer, isNewLink: isNewLink) }
+    if isNewLink { revisionsDue[peer] = nil }
     // At once, so that no election has to wait for the answer.
     if isNewLink, keeper.mustAsk(silent: peer) { transport.dialer.loop.post { [weak self] in self?.step() } }
     return keeper.disputes[peer] == nil
@@ -89,6 +92,8 @@ package final class HistoryExchange {
     for (id, peer) in transport.peers where !underWay.contains(id) {
       if keeper.mustAsk(silent: id), peer.hasStream {
         askForMembers(id)
+      } else if peer.hasStream, areRevisionsDue(id) {
+        askForRevisions(id)
       } else if peer.isActive, keeper.statement(of: id) != nil, told[id] != keeper.edition {
         askForStatement(id)
       }
@@ -131,8 +136,37 @@ package final class HistoryExchange {
       silent[id] = nil
       keeper.heard(
         fromSilent: id, published: members.map { Set($0.filter { !$0.clientURLs.isEmpty }.map(\.id)) })
-      if let vote = keeper.takeHeldVote(of: id) { transport.input.receive(vote, from: id) }
+      if areRevisionsDue(id) { askForRevisions(id) } else { passHeldVote(of: id) }
     }
+  }
+
+  private func areRevisionsDue(_ id: MemberID) -> Bool {
+    let now = transport.dialer.loop.now
+    return keeper.isBumpUnverified(of: id) && now >= revisionsDue[id] ?? now
+  }
+
+  /// Only the reply with a hash shows the revisions of Go etcd on its peer port. At a negative revision, no row is hashed.
+  private func askForRevisions(_ id: MemberID) {
+    underWay.insert(id)
+    let page = PeerHash.page(revision: -1, timeout: Limits.History.revisionsTimeout)
+    transport.fetch(page, from: id) { [unowned self] reply in
+      underWay.remove(id)
+      revisionsDue[id] = transport.dialer.loop.now + Limits.History.revisionsInterval
+      switch reply.outcome.read(PeerHash.init) {
+      case .answered(let hash):
+        keeper.heard(revision: hash.currentRevision, compactRevision: hash.compactRevision, from: id)
+        passHeldVote(of: id)
+      case .noAnswer(let reason), .refused(_, let reason), .notUnderstood(let reason):
+        transport.log(
+          .warning,
+          "peer \(id.hex) is ignored until its revisions show that it was restored with the same revision bump: \(reason)"
+        )
+      }
+    }
+  }
+
+  private func passHeldVote(of id: MemberID) {
+    if let vote = keeper.takeHeldVote(of: id) { transport.input.receive(vote, from: id) }
   }
 
   private func warnOfSkippedCheck(_ id: MemberID, _ reason: String) {

@@ -178,6 +178,47 @@ import Testing
     #expect(admits(2) && !admits(3) && keeper.unrestoredPeers == [MemberID(3)] && !keeper.mustStop)
   }
 
+  /// A member that was restored with a bump to revision 1005, whose peer 2 runs Go etcd and has told these revisions.
+  private func bumpedKeeper(peerAt revision: Int64, compacted: Int64) -> HistoryKeeper {
+    let member = Member(1, .branching(Branch(origin: .restored, parent: nil, revision: 5, firstRevision: 1005)))
+    var record = member.keeper.record
+    record.restoredStart = RestoredStart(
+      revision: 1005, compactRevision: 1005,
+      SnapshotMetadata(confState: ConfState(voters: [1, 2, 3]), index: 3))
+    #expect(CopyRecord(json: record.json) == record)
+    let keeper = HistoryKeeper(
+      record, own: MemberID(1), member.state, member.releases, start: LogPoint(index: 3, term: 1), lastTerm: 1,
+      edition: 0)
+    keeper.met(silent: MemberID(2), isNewLink: true)
+    keeper.heard(fromSilent: MemberID(2), published: [MemberID(2)])
+    #expect(!keeper.admits(RaftMessage(type: .heartbeat, to: 1, from: 2, term: 2), term: 1, lastIndex: 3))
+    keeper.heard(revision: revision, compactRevision: compacted, from: MemberID(2))
+    return keeper
+  }
+
+  /// The peer's log has 20 entries after the restore.
+  @Test(arguments: [
+    (1005, 1005, true), (1015, 1005, true), (1015, 1012, true), (5, -1, false), (1010, 1000, false),
+    (2005, 2005, false), (1030, 1020, false),
+  ])
+  func `a leader without statements is followed only if it was restored with the same bump`(
+    revision: Int64, compacted: Int64, isSame: Bool
+  ) {
+    let keeper = bumpedKeeper(peerAt: revision, compacted: compacted)
+    let append = RaftMessage(type: .app, to: 1, from: 2, term: 2, logTerm: 1, index: 3, commit: 23)
+    #expect(keeper.admits(append, term: 1, lastIndex: 3) == isSame)
+    #expect(keeper.peersWithOtherBump == (isSame ? [] : [MemberID(2)]))
+  }
+
+  @Test(arguments: [0, 3]) func `an empty peer may join a restored cluster only with an empty log`(
+    lastIndex: UInt64
+  ) {
+    let keeper = bumpedKeeper(peerAt: 1, compacted: -1)
+    let reply = RaftMessage(
+      type: .appResp, to: 1, from: 2, term: 2, index: 9, reject: true, rejectHint: lastIndex)
+    #expect(keeper.admits(reply, term: 2, lastIndex: 9) == (lastIndex == 0))
+  }
+
   @Test func `an empty witness votes only in a new cluster, or for the only member with data`() {
     let keeper = Member(3, .bootstrapping, role: .witness).keeper
     func votes(logTerm: UInt64, ownTerm: UInt64) -> Bool {
