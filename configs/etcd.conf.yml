@@ -566,8 +566,9 @@ experimental-warning-unary-request-duration: 300000000
 force-new-cluster: false
 
 # With --force-new-cluster: add this amount to the revision and compact all earlier revisions, so
-# that resuming watchers are canceled. As in OpenShift's etcd.
-force-new-cluster-bump-amount: 0
+# that resuming watchers are canceled. 'auto' adds 1000000000 if other voters are dropped, and 0
+# adds nothing. As in OpenShift's etcd.
+force-new-cluster-bump-amount: 'auto'
 
 # Disable fsync. Acknowledged writes can be lost if the machine crashes.
 unsafe-no-fsync: false

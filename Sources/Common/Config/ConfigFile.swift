@@ -165,7 +165,9 @@ struct ConfigFile {
       text = list
     // A text in 3.4, a list since 3.5.
     case ("[]string", .string(let word)) where flag.file.tlsKey != nil: text = word
-    case ("string", .number(let number)) where flag.file == .proxy: text = number
+    case ("string", .number(let number))
+    where flag.file == .proxy || flag.name == "force-new-cluster-bump-amount":
+      text = number
     // YAML reads unquoted `on` and `off` as booleans. etcd 3.4 refuses them; we accept them.
     case ("string", .bool(let value)) where flag.file == .proxy: text = value ? "on" : "off"
     case ("string", _), ("bool", _), ("[]string", _): throw Self.mismatch(value.typeName, field + goType)

@@ -93,7 +93,8 @@ package struct Settings: CommonFlagOwner {
   package var v2Deprecation = ""
   package var v2v3Prefix = ""
   package var forceNewCluster = false
-  package var forceNewClusterBump: Int64 = 0
+  /// As given: `auto` or a number. Use `forceNewClusterBump` instead.
+  package var forceNewClusterBumpText: String = "auto"
   package var joinsNextVersion = false
   package var autoCompactionMode = ""
   package var autoCompactionRetention = ""
@@ -198,6 +199,8 @@ extension Settings {
   package var isNewCluster: Bool { initialClusterState == "new" }
   /// Store size at which writes are refused. Nil: no quota.
   package var quotaBytes: Int64? { backendQuota(given: quotaBackendBytes) }
+  /// Nil for `auto`.
+  package var forceNewClusterBump: Int64? { Int64(forceNewClusterBumpText) }
   /// The backend commits a batch after this time or this many changes. As etcd 3.4: mvcc/backend.
   package var backendBatch: (interval: TimeSpan, limit: Int) {
     (

@@ -169,10 +169,11 @@ extension ConfigReader {
   }
 
   private mutating func checkBump() throws(ConfigFailure) {
-    let amount = settings.forceNewClusterBump
-    guard (0...Limits.History.revisionBump).contains(amount) else {
+    let text = settings.forceNewClusterBumpText
+    if text == "auto" { return }
+    guard let amount = settings.forceNewClusterBump, (0...Limits.History.revisionBump).contains(amount) else {
       throw .verifying(
-        "--force-new-cluster-bump-amount must be between 0 and \(Limits.History.revisionBump) (set to \(amount))"
+        "--force-new-cluster-bump-amount must be between 0 and \(Limits.History.revisionBump), or auto (set to \(text))"
       )
     }
     if amount > 0, !settings.forceNewCluster {

@@ -408,8 +408,8 @@ extension MemberFlag {
       "force-new-cluster", .bool(\.forceNewCluster), "false", .unsafe,
       "Disaster recovery only: restart as a one-member cluster. Writes held only by other members are lost."),
     MemberFlag(
-      "force-new-cluster-bump-amount", .int64(\.forceNewClusterBump), "0", .unsafe,
-      "With --force-new-cluster: add this amount to the revision and compact all earlier revisions, so that resuming watchers are canceled. As in OpenShift's etcd."
+      "force-new-cluster-bump-amount", .text(\.forceNewClusterBumpText), "auto", .unsafe,
+      "With --force-new-cluster: add this amount to the revision and compact all earlier revisions, so that resuming watchers are canceled. 'auto' adds 1000000000 if other voters are dropped, and 0 adds nothing. As in OpenShift's etcd."
     ),
     MemberFlag(
       "unsafe-no-fsync", .bool(\.skipsSync), "false", .unsafe,

@@ -6,8 +6,8 @@ import EtcdWire
 /// Disaster recovery after the majority is lost: makes a one-member cluster from one member's data.
 ///
 /// Appends the removal of all other members to the log, as if the cluster had committed it. Entries that are not known to be
-/// committed stay, because the lost leader may have acknowledged them; 3.4 drops them. Use it (`--force-new-cluster`) only if
-/// the others are gone for good: one that comes back would form a second cluster with the same id.
+/// committed are committed, because the lost leader may have acknowledged them; 3.4 drops them. Use it (`--force-new-cluster`) only
+/// if the others are gone for good: one that comes back would form a second cluster with the same id.
 /// As etcd 3.4: etcdserver/raft.go, restartAsStandaloneNode and createConfigChangeEnts.
 package struct ForcedCluster {
   /// The log's entries and state afterwards.
@@ -28,8 +28,10 @@ package struct ForcedCluster {
     var voters = Set(confState.voters)
     var learners = Set(confState.learners)
     for change in Self.changes(in: entries) { Self.follow(change, &voters, &learners) }
-    if voters == [id.rawValue], learners.isEmpty { return }
+    // Also if the log already ends with this member alone: Raft needs the others to commit their removal.
     self.state.commit = max(state.commit, entries.last?.index ?? 0)
+    // A torn write may have lost the term of the last entries.
+    self.state.term = max(state.term, entries.last?.term ?? 1)
     // First, so that there is always a voter.
     let isKnown = voters.contains(id.rawValue)
     if !isKnown { addVoter(id, isPromotion: learners.contains(id.rawValue)) }
@@ -45,6 +47,29 @@ package struct ForcedCluster {
 
   private mutating func addVoter(_ id: MemberID, isPromotion: Bool) {
     append(.addNode, id.rawValue, MemberRecord(id: id, peerURLs: []).changeContext(isPromotion: isPromotion))
+  }
+
+  /// The indexes of the uncommitted changes that would remove this member or give it other peer URLs. A forced start skips them. Changes of
+  /// other members stay, because later entries may refer to those members, and all of them are removed in the end.
+  package static func abandonedChanges(of id: MemberID, in entries: [Entry], committed: UInt64) -> [UInt64] {
+    entries.filter { entry in
+      guard entry.index > committed, let change = change(in: entry) else { return false }
+      return change.nodeID == id.rawValue && [.removeNode, .updateNode].contains(change.type)
+    }.map(\.index)
+  }
+
+  /// The log with empty entries at these indexes.
+  package static func skipping(_ indexes: [UInt64], in entries: [Entry]) -> [Entry] {
+    entries.map { indexes.contains($0.index) ? Entry(term: $0.term, index: $0.index) : $0 }
+  }
+
+  /// The members that the cluster may have: an uncommitted addition or promotion may have been committed elsewhere, and an uncommitted
+  /// removal may not.
+  package static func possibleMembership(
+    of clusterID: ClusterID, _ snapshot: RaftSnapshot?, _ entries: [Entry], committed: UInt64
+  ) throws(V2RecoveryError) -> ClusterMembership {
+    let kept = entries.filter { $0.index <= committed || change(in: $0)?.type != .removeNode }
+    return try membership(of: clusterID, snapshot, kept)
   }
 
   /// The members with their addresses, as of the end of the log.
@@ -84,8 +109,10 @@ package struct ForcedCluster {
     return end
   }
 
-  private static func changes(in entries: [Entry]) -> [ConfChange] {
-    entries.compactMap { $0.type == .confChange ? try? ConfChange(decoding: $0.data ?? []) : nil }
+  private static func changes(in entries: [Entry]) -> [ConfChange] { entries.compactMap(change(in:)) }
+
+  private static func change(in entry: Entry) -> ConfChange? {
+    entry.type == .confChange ? try? ConfChange(decoding: entry.data ?? []) : nil
   }
 
   private static func follow(_ change: ConfChange, _ voters: inout Set<UInt64>, _ learners: inout Set<UInt64>) {

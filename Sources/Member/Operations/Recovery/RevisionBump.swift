@@ -5,7 +5,12 @@ import EtcdDisk
 
 /// The revision bump of a forced start that is not complete yet.
 package struct RevisionBump {
+  /// 0 if the start only has entries to skip.
   package let amount: Int64
+  /// See `ForcedCluster.abandonedChanges`. The WAL keeps these entries until a snapshot replaces it, and soon counts them as committed.
+  package var skipped: [UInt64] = []
+  /// The store is saved as a `PreBumpCopy` first.
+  package var keepsCopy: Bool = false
   /// The revision at the end of the log. Nil until the log is applied.
   package var branchPoint: Int64?
 
@@ -33,10 +38,15 @@ extension RevisionBump {
     guard let amount = json["amount"]?.int64 else { return nil }
     self.init(amount: amount)
     branchPoint = json["branchPoint"]?.int64
-    guard amount > 0, fits(after: branchPoint ?? 0) else { return nil }
+    skipped = (json["skipped"]?.array ?? []).compactMap(\.uint64)
+    keepsCopy = json["keepsCopy"]?.bool ?? false
+    guard fits(after: branchPoint ?? 0) else { return nil }
   }
 
   package var json: JSONValue {
-    JSONValue(["amount": .integer(amount), "branchPoint": branchPoint.map { .integer($0) }])
+    JSONValue([
+      "amount": .integer(amount), "branchPoint": branchPoint.map { .integer($0) },
+      "skipped": .array(skipped.map { .integer($0) }), "keepsCopy": .bool(keepsCopy),
+    ])
   }
 }

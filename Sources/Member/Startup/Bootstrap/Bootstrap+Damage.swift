@@ -71,7 +71,9 @@ extension Bootstrap {
 
   /// `--force-new-cluster` declares this copy to be the only one. If the store does not open because of damage, it is replaced by what can
   /// still be read. A store in which only values are damaged opens, and goes on refusing them. True if the store was replaced.
-  func salvageStore(of id: MemberID, in clusterID: ClusterID, _ snapshot: RaftSnapshot?, _ entries: [Entry])
+  func salvageStore(
+    of id: MemberID, in clusterID: ClusterID, _ snapshot: RaftSnapshot?, _ contents: WALContents
+  )
     throws -> Bool
   {
     guard try engine.hasStore(at: storePath) else { return false }
@@ -84,7 +86,9 @@ extension Bootstrap {
       reason = error
     }
     // If the flag is refused afterwards, the damage would return to its cluster with valid checksums.
-    let membership: ClusterMembership = try ForcedCluster.membership(of: clusterID, snapshot, entries)
+    let membership: ClusterMembership = try ForcedCluster.possibleMembership(
+      of: clusterID, snapshot, ForcedCluster.skipping(pendingBump?.skipped ?? [], in: contents.entries),
+      committed: contents.state.commit)
     guard !membership.isRemoved(id) else { throw reason }
     try refuseWhileOthersReply(membership.members.filter { $0.id != id }, clusterID)
     let salvage: Salvage = try engine.salvage(path: storePath)

@@ -29,7 +29,9 @@ extension Bootstrap {
     _ log: OpenedLog, _ entries: inout [Entry], _ state: inout HardState, _ backend: any DurableStore,
     _ stateMachine: StateMachine, _ copy: inout CopyRecord
   ) throws -> RevisionBump? {
-    let membership = try ForcedCluster.membership(of: log.clusterID, log.snapshot, entries)
+    if let skipped = pendingBump?.skipped { entries = ForcedCluster.skipping(skipped, in: entries) }
+    let membership = try ForcedCluster.possibleMembership(
+      of: log.clusterID, log.snapshot, entries, committed: state.commit)
     let others = membership.members.filter { $0.id != log.id }
     guard isForced else {
       warnOfIgnoredFlag(others)
@@ -41,18 +43,19 @@ extension Bootstrap {
           + renderer.advice(.forceFromCopy))
     }
     try refuseWhileOthersReply(others, log.clusterID)
-    let bump = try beginBump(stateMachine, entries)
+    let end: UInt64 = entries.last?.index ?? log.snapshot?.metadata.index ?? 0
+    let bump = try beginBump(
+      stateMachine, entries, dropsVoters: others.contains { !$0.isLearner },
+      skipped: ForcedCluster.abandonedChanges(of: log.id, in: entries, committed: state.commit))
+    entries = ForcedCluster.skipping(bump?.skipped ?? [], in: entries)
     let confState = log.snapshot?.metadata.confState ?? ConfState()
     let urls = settings.advertisePeerURLs.map(\.text)
-    let end: UInt64 = entries.last?.index ?? log.snapshot?.metadata.index ?? 0
     if backend.consistentIndex > end {
       // The log has lost entries, or is a backup of 3.4, which leaves some out. New entries up to the store's index would be skipped as
       // applied.
       backend.renumber(consistentIndex: end)
       state.commit = max(state.commit, end)
     }
-    // The snapshot after a bump needs a term, and must be committed. A single member would commit its last entries only once it runs.
-    if bump != nil { (state.term, state.commit) = (max(state.term, entries.last?.term ?? 1), end) }
     let forced = ForcedCluster(of: log.id, confState, entries, state, peerURLs: urls)
     self.log(
       .warning,
@@ -85,11 +88,11 @@ extension Bootstrap {
   var forceMarker: ForceMarker { ForceMarker(disk, directory) }
 
   func checkRecovery(isUsed: Bool) throws(BootstrapError) {
-    guard recoveryBump != nil else { return }
+    guard let recoveryBump else { return }
     guard isUsed, !settings.isWitness else {
       throw .refused("cannot recover the cluster from \(directory.path), which holds no keys")
     }
-    try checkBump(after: 0)
+    try check(bump: recoveryBump, after: 0)
   }
 
   func warnOfIgnoredFlag(_ others: [MemberRecord]) {

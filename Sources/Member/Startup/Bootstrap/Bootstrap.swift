@@ -199,7 +199,7 @@ package struct Bootstrap {
         LogField("local-member-id", id.hex), LogField("commit-index", contents.state.commit)))
     try check(contents, behind: snapshot?.metadata)
     let isSalvaged: Bool =
-      try mayForce && isForced && salvageStore(of: id, in: clusterID, snapshot, contents.entries)
+      try mayForce && isForced && salvageStore(of: id, in: clusterID, snapshot, contents)
     try installReceivedStore(files.snapshots, position)
     let (store, stateMachine) = try openStateMachine(clusterID: clusterID, snapshot: snapshot)
     let stored = store.consistentIndex

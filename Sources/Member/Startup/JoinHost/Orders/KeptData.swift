@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdBootstrap
 import EtcdDisk
 import EtcdJoin
 import EtcdJoinSecret
@@ -8,7 +9,7 @@ import EtcdWAL
 import EtcdWire
 import Glibc
 
-/// Lists and deletes the copies in a data directory: data that was set aside, and the quarantine. It blocks on the disk.
+/// Lists and deletes the copies in a data directory: data that was set aside, the quarantine, and snapshots of forced starts. It blocks on the disk.
 struct KeptData {
   private let disk: any Disk = localDisk.value
   private let directory: DataDirectory
@@ -27,6 +28,7 @@ struct KeptData {
           "quarantine." + $0.stamp, $0.files + [quarantine.notePath($0.stamp)],
           store: directory.snap + "/db" + Quarantine.suffix($0.stamp))
       }
+      + PreBumpCopy.paths(disk, directory).map { copy(lastPart(of: $0), [$0], store: $0) }
   }
 
   /// How far each copy that was set aside reaches.
@@ -44,7 +46,7 @@ struct KeptData {
     }
   }
 
-  /// Nil for a copy in the quarantine.
+  /// Nil for a copy that has only a store.
   func walDirectory(ofCopy name: String) -> String? {
     JoinFiles(disk, directory).copies.first { lastPart(of: $0) == name }.map { place(of: $0).wal }
   }

@@ -61,9 +61,11 @@ package final class SnapshotWriter {
   }
 
   /// Writes the whole image to a new file and makes it durable. Replaces a file at `path`.
-  package func write(to path: String, withDigest: Bool) throws(SnapshotError) {
+  package func write(to path: String, on disk: any Disk = localDisk.value, withDigest: Bool)
+    throws(SnapshotError)
+  {
     let file: any DiskFile = try writing("create") { () throws(DiskError) in
-      let file = try localDisk.value.open(path, .create)
+      let file = try disk.open(path, .create)
       try file.truncate(to: 0)
       return file
     }

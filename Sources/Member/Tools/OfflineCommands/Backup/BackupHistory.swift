@@ -166,7 +166,12 @@ package final class BackupHistory {
 
   /// Whether the backups have every change up to a revision, given that they end at `end`.
   package func reaches(_ revision: Int64, endingAt end: Int64) -> Bool {
-    listed?.skippingBumps(revision) ?? revision <= end
+    if let listed { return listed.skippingBumps(revision) <= end }
+    // A snapshot file that ends at the branch point lacks nothing of the revisions that a bump has skipped.
+    guard let own: History = cluster?.history, case .past(let branchPoint) = kinship,
+      own.ancestors.first?.revision == branchPoint, revision <= own.firstRevision
+    else { return revision <= end }
+    return min(revision, branchPoint) <= end
   }
 
   /// Reads from the open state. Nil if the reply would have more than `byteLimit`.

@@ -63,6 +63,13 @@ import Testing
     #expect(forced.appended.map(\.index) == [21, 22, 23])
   }
 
+  @Test func `the uncommitted removal of the last other member is committed, with the entries after it`() {
+    let forced = ForcedCluster(
+      of: MemberID(1), ConfState(voters: [1, 2]), [Self.entry(11, .removeNode, 2), Entry(term: 3, index: 12)],
+      HardState(term: 3, vote: 1, commit: 10))
+    #expect(forced.appended.isEmpty && forced.state.commit == 12)
+  }
+
   @Test func `a member that is alone stays as it is`() {
     let forced = ForcedCluster(
       of: MemberID(1), ConfState(voters: [1]), [Entry(term: 1, index: 5)],
