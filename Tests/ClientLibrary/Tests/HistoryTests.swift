@@ -40,8 +40,8 @@ extension Faults {
         try FileManager.default.removeItem(atPath: cluster.directory + "/m0")
         let flags =
           "--name m0 --data-dir \(cluster.directory)/m0 --initial-cluster m0=\(peer) --initial-advertise-peer-urls \(peer)"
-        try #require(
-          try await shell("\(Deployment.etcdctl) snapshot restore \(cluster.directory)/backup \(flags)"))
+        let restore = "\(Deployment.etcdctl) snapshot restore \(cluster.directory)/backup --bump-revision 0"
+        try #require(try await shell("\(restore) \(flags)"))
         try await cluster.members[0].start()
         #expect(try await etcd.get("key")?.value == "saved")
         await expectError(.historyChanged) { try await events.next() }

@@ -1,4 +1,4 @@
-"""--force-new-cluster-bump-amount, as watchers, proxies, backups and later members see it.
+"""The revision bump of --force-new-cluster, as watchers, proxies, backups and later members see it.
 
 usage: forced_bumps.py [part ...]
 """
@@ -6,10 +6,11 @@ import glob
 import json
 import os
 
-from support.clusters import PATIENT_ETCDCTL, Cluster
+from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.damage import flip_text, store_path
 from support.fronts import Watch, proxy
 from support.lib import GO, NEWER, OURCTL, OURS, Client, Score, Server, free_port, message, need, need_newer, run, scratch, until
+from support.mounts import may_mount, mounted
 
 need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
@@ -59,6 +60,49 @@ def learner(score):
     score.equal("the history", (history["origin"], history["ancestors"][0]["revision"], history["firstRevision"]), ("forced", last, last + AMOUNT))
     force(cluster, survivor)
     score.equal("flags that were left in place do not bump again", put(survivor, b"new"), last + AMOUNT + 1)
+
+
+def by_default(score):
+    """The operator has first tried to remove the lost member, or the survivor."""
+    for removes_itself in (False, True):
+        cluster = Cluster([OURS] * 2, [*STEADY, "--strict-reconfig-check=false"])
+        survivor = cluster.leader()
+        lost, = (member for member in cluster.members if member is not survivor)
+        put(survivor, b"kept")
+        put(survivor, b"deleted", b"b")
+        last = survivor.call("KV/DeleteRange", key=b"b").header.revision
+        target = (survivor if removes_itself else lost).member_id
+        lost.kill()
+        assert Client(survivor.endpoint).attempt("Cluster/MemberRemove", ID=target, timeout=1)[0] == "error"
+        survivor.kill()
+        survivor.flags = ["--force-new-cluster"]
+        survivor.start()
+        score.equal("the survivor serves after one bump", put(survivor, b"new"), last + 10 ** 9 + 1)
+        score.check("a resuming watch is canceled", is_canceled(survivor, last + 1))
+        copy = "%s/member/before-bump.%d.db" % (survivor.data, last)
+        code, out, err = run([OURCTL, "--endpoints", survivor.endpoint, "undelete", "b", "--from", copy], env=PATIENT_ETCDCTL)
+        score.check("undelete reads the copy", code == 0 and read(survivor)[1] == [b"new", b"deleted"] and copy in survivor.tail(1000), out + err)
+        for flags in (survivor.flags, [], survivor.flags):
+            survivor.kill()
+            survivor.flags = flags
+            survivor.start()
+        score.equal("a single member is not bumped", read(survivor)[0], last + 10 ** 9 + 2)
+        survivor.kill()
+
+
+def no_room_for_the_copy(score):
+    if not may_mount():
+        return
+    with mounted(150) as place:
+        cluster = Cluster([OURS] * 2, STEADY, places={0: place + "/data"})
+        survivor = cluster.members[0]
+        last = put(survivor, b"kept")
+        cluster.kill()
+        survivor.flags = ["--force-new-cluster"]
+        survivor.start()
+        score.equal("the start bumps without a copy", (read(survivor), glob.glob(survivor.data + "/member/before-bump*")), ((last + 10 ** 9, [b"kept"]), []))
+        score.check("and says so", "without a copy: the disk has no room" in survivor.tail(1000), survivor.tail())
+        survivor.kill()
 
 
 def joiners(score):
@@ -112,10 +156,14 @@ def settings(score):
         server = Server(OURS, flags=["--force-new-cluster", "%s=%d" % (FLAG, amount)], wait=False)
         score.check("%d is refused" % amount, server.process.wait(40) == 1 and FLAG + " must be between" in server.tail()
                     and not os.path.exists(server.data), server.tail())
+    file = scratch("etcd.yml")
+    with open(file, "w") as out:
+        out.write("force-new-cluster-bump-amount: 1000000000\n")
+    score.equal("a configuration file may hold a number", run([OURS, "--config-file", file, "--check-config"])[0], 0)
     server = Server(OURS, env=dict(os.environ, ETCD_FORCE_NEW_CLUSTER_BUMP_AMOUNT="5"))
     server.stop()
     server.start()
     score.check("the amount alone only gets a warning", read(server)[0] == 1 and FLAG + " is ignored" in server.tail(1000), server.tail())
 
 
-Score("forced_bumps").run([learner, joiners, backups, settings])
+Score("forced_bumps").run([learner, by_default, no_room_for_the_copy, joiners, backups, settings])

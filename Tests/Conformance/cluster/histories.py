@@ -11,7 +11,7 @@ from pathlib import Path
 
 from support.clusters import STEADY, Cluster, ClusterMember, put_many
 from support.damage import flip_text, store_path
-from support.lib import GO, OURS, OURCTL, OURUTL, Client, Score, Server, need, run, scratch, until
+from support.lib import GO, NEWER, NEWERUTL, OURS, OURCTL, OURUTL, Client, Score, Server, need, need_newer, run, scratch, until
 from support.remedies import proves
 from support.witnesses import WitnessCluster, facts, log_of
 
@@ -57,10 +57,10 @@ def save(member):
     return path
 
 
-def restore(path, *members):
+def restore(path, *members, flags=(), tool=OURUTL):
     for member in members:
         empty(member)
-        code, _, errors = run([OURUTL, "snapshot", "restore", path, "--data-dir", member.data, "--name", member.name,
+        code, _, errors = run([tool, "snapshot", "restore", path, *flags, "--data-dir", member.data, "--name", member.name,
                                "--initial-cluster", member.cluster.initial, "--initial-cluster-token", "conformance",
                                "--initial-advertise-peer-urls", member.peer_url])
         assert code == 0, errors
@@ -224,7 +224,7 @@ def old_wal_after_a_restore(score):
     member = Server(GO, flags=["--enable-v2"])
     member.stop()
     shutil.rmtree(member.data)
-    assert run([OURUTL, "snapshot", "restore", path, "--data-dir", member.data])[0] == 0
+    assert run([OURUTL, "snapshot", "restore", path, "--bump-revision=0", "--data-dir", member.data])[0] == 0
     member.start()
     urllib.request.urlopen(urllib.request.Request(member.url + "/v2/keys/two", b"value=kept", method="PUT"), timeout=30).close()
     member.stop()
@@ -297,6 +297,52 @@ def unrestored_go_member(score):
     score.equal("and keep the restored state", [(count(member, b"old/"), count(member, b"later/")) for member in restored], [(50, 0)] * 2)
     code, out, _ = doctor(*restored)
     score.check("the doctor names it", code == 1 and "still has its data from before the restore" in out, out)
+
+
+def put_revision(member):
+    """None if the member does not serve."""
+    outcome = Client(member.endpoint).attempt("KV/Put", key=b"k", timeout=1)
+    return outcome[1].header.revision if outcome[0] == "ok" else None
+
+
+def go_member_with_another_bump(score):
+    need_newer()
+    cluster = filled(Cluster([OURS, OURS, NEWER], STEADY))
+    *ours, go = cluster.members
+    path = save(ours[0])
+    restore(path, *cluster.members)
+    restore(path, go, tool=NEWERUTL)
+    go.start(wait=False)
+    start(*ours)
+    score.check("a Go member without the bump is refused", until(lambda: "with the same --bump-revision" in log_of(ours[0]), 30), ours[0].tail())
+    score.equal("and does not serve", [put_revision(member) for member in (ours[0], go)], [10 ** 9 + 53, None])
+    ours[0].call("KV/Compact", revision=10 ** 9 + 53)
+    restore(path, go, tool=NEWERUTL, flags=["--bump-revision=2000000000", "--mark-compacted"])
+    go.start(wait=False)
+    score.check("nor does it with a larger bump", not until(lambda: put_revision(go), 6))
+    score.check("the doctor names it", "with the same --bump-revision" in doctor(*ours)[1], doctor(*ours)[1])
+    restore(path, go, tool=NEWERUTL, flags=["--bump-revision=1000000000", "--mark-compacted"])
+    start(go)
+    score.equal("with the printed flags it joins", put_revision(go), 10 ** 9 + 54)
+
+
+def go_majority_with_another_bump(score):
+    """The Go members have compacted since their restore, which looks like a larger bump."""
+    cluster = filled(Cluster([OURS, GO, GO], STEADY))
+    late, *others = cluster.members
+    path = save(late)
+    restore(path, *cluster.members)
+    start(*others)
+    others[0].call("KV/Compact", revision=others[0].call("KV/Put", key=b"k").header.revision)
+    for amount in (0, 10 ** 9 - 100, 10 ** 9 + 100):
+        restore(path, late, flags=["--bump-revision=%d" % amount])
+        before = len(log_of(late))
+        late.start(wait=False)
+        score.check("a bump of %d is refused" % amount,
+                    until(lambda before=before: "with the same --bump-revision" in log_of(late)[before:], 30) and not put_revision(late), late.tail())
+    restore(path, late)
+    start(late)
+    score.equal("with their bump the member joins", put_revision(late), 10 ** 9 + 54)
 
 
 def forced_minority(score):
@@ -464,4 +510,5 @@ def rebuilt_in_place(score):
 
 Score("histories").run([identity, emptied_majority, late_objection, strangers_of_go, unrestored_go_member, forced_minority, rolled_back_majority, restores,
                         witness_unknown_to_candidate, separate_volumes, old_wal_after_a_restore, snapshots_of_one_revision, majority_without_logs,
-                        witness_of_a_single_member, second_cluster, rebuilt_in_place, quarantine, crash, lagging_source, stranger_as_source])
+                        witness_of_a_single_member, second_cluster, rebuilt_in_place, quarantine, crash, lagging_source, stranger_as_source,
+                        go_member_with_another_bump, go_majority_with_another_bump])

@@ -338,7 +338,8 @@ def forced(score):
             for member in cluster.members:
                 member.kill()
             left.binary = OURS
-            left.flags = ["--force-new-cluster"]
+            # Without a bump, the hash stays comparable, and a new member replays the forced log.
+            left.flags = ["--force-new-cluster", "--force-new-cluster-bump-amount=0"]
             left.start()
             score.equal("%s: it holds what it held" % name, left.call("Maintenance/HashKV").hash, expected["m1"][0])
             score.equal("%s: it is alone" % name, len(left.call("Cluster/MemberList").members), 1)

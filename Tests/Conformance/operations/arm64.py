@@ -149,7 +149,7 @@ def restore(score: Score, writer: str, etcd: str, etcdctl: str, etcdutl: str) ->
     for source in ([snapshot], ["--from", folder]):
         data = scratch("restored")
         tool(etcdutl, "snapshot", "restore", *source, "--data-dir", data)
-        # A restore from a backup compacts the history.
+        # A restore compacts the history.
         score.equal(f"{etcdutl} restores {source[-1]}", state(Server(etcd, data=data))[0], expected[0])
 
 

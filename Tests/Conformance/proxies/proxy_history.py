@@ -86,7 +86,9 @@ def snapshot_of(member):
     assert code == 0, error
 
     def restore():
-        code, _, error = run([OURCTL if member.binary == OURS else GOCTL, "snapshot", "restore", snapshot, "--name", member.name,
+        # Reused revisions are the harder case for a proxy.
+        tool = [OURCTL, "snapshot", "restore", "--bump-revision=0"] if member.binary == OURS else [GOCTL, "snapshot", "restore"]
+        code, _, error = run([*tool, snapshot, "--name", member.name,
                               "--data-dir", member.data, "--initial-cluster", "%s=%s" % (member.name, peer),
                               "--initial-advertise-peer-urls", peer], env=ENV)
         assert code == 0, error

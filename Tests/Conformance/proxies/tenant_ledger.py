@@ -135,7 +135,7 @@ def compaction(score):
     score.equal("the measured record follows", other.measure([b"/a/"])[1][0][3], at[5])
     snapshot, data = scratch("snapshot"), scratch("data")
     assert run([OURCTL, "--endpoints", cluster.members[0].endpoint, "snapshot", "save", snapshot])[0] == 0
-    assert run([OURCTL, "snapshot", "restore", snapshot, "--data-dir", data])[0] == 0
+    assert run([OURCTL, "snapshot", "restore", snapshot, "--bump-revision=0", "--data-dir", data])[0] == 0
     compacted_after(b"/a/", one.put(b"/a/k"))
     score.equal("a restore has the record of its snapshot", Ledger(Server(OURS, data, FAST).endpoint).measure([b"/a/"])[1][0][3], at[5])
     one.put(b"\0tenants/003/a/@%019d" % 10 ** 9)

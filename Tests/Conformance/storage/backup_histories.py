@@ -121,7 +121,8 @@ def snapshots(score):
     server = twin()
     revision, own = put(server, "1"), history(server)
     file = save(server)
-    score.equal("a restore records its parent", branch(restored(file)), {"origin": "restored", "parent": own, "revision": revision, "firstRevision": revision})
+    score.equal("a restore records its parent", branch(restored(file)),
+                {"origin": "restored", "parent": own, "revision": revision, "firstRevision": revision + 10 ** 9})
     data = restored(file, "--bump-revision", "500", "--mark-compacted")
     child = twin(data=data)
     found = history(child)

@@ -103,7 +103,7 @@ def copied_store(score):
     score.check("status of a copied store", until(is_copied), copy)
     server.kill()
     data, peer = scratch("restored"), free_port()
-    words = [OURCTL, "snapshot", "restore", copy, "--data-dir", data, "--name", "r1", "--initial-cluster",
+    words = [OURCTL, "snapshot", "restore", copy, "--bump-revision=0", "--data-dir", data, "--name", "r1", "--initial-cluster",
              "r1=http://127.0.0.1:%d" % peer, "--initial-advertise-peer-urls", "http://127.0.0.1:%d" % peer]
     code, out, err = run(words, env=V3)
     score.check("a copied store has no hash", code == 1 and "--skip-hash-check" in err, err)

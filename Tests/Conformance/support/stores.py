@@ -46,8 +46,11 @@ def state(client):
 
 
 def restore(ctl, file, name, *flags):
+    """Keeps the revisions, as Go's tools do, so that the result can be compared with its source."""
     data = scratch("restored")
     peer = free_port()
+    if ctl in (OURCTL, OURUTL):
+        flags = ("--bump-revision=0", *flags)
     code, out, err = run([ctl, "snapshot", "restore", file, "--data-dir", data, "--name", name,
                           "--initial-cluster", "%s=http://127.0.0.1:%d" % (name, peer),
                           "--initial-advertise-peer-urls", "http://127.0.0.1:%d" % peer, *flags], env=V3)

@@ -51,6 +51,7 @@ CLUSTERS = [
     *each("takeovers", "without_the_name missing_majority rival_restores damaged_record witness going_back under_load"),
     "ended_alarms", "system_trust", *each("distant_members", "follower_commits near_member returning_streams equally_near"),
     *each("witness", "clients changes"), "leader_priority highest", *each("histories", "restores second_cluster old_wal_after_a_restore"), "peer_handshakes",
+    "histories go_member_with_another_bump", "forced_bumps by_default",
     "phases no_quorum", "large_stores cold_restart"]
 
 TOOLS = [

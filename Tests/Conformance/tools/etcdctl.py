@@ -26,6 +26,7 @@ def normalise(text):
     # Why an endpoint could not be used: the original does not say.
     text = re.sub(r"^  (member )?\S+: [^\n]*\)\n", "", text, flags=re.M)
     text = re.sub(r'^\{"level":"info".*"finished defragmenting directory".*\n', "", text, flags=re.M)  # since 3.5
+    text = re.sub(r"^The revision was not bumped\..*\n", "", text, flags=re.M)
     text = re.sub(r"took = [0-9.a-zµ]+", "took = TIME", text)
     text = re.sub(r"\"took\":\"[^\"]+\"", '"took":"TIME"', text)
     text = re.sub(r"[0-9.]+ [kMG]?B\b", "SIZE", text)
@@ -134,6 +135,8 @@ def perform(ctl, place, step):
     env = {k: place.words(v) for k, v in (env or {}).items()}
     if "--endpoints" not in text and "ETCDCTL_ENDPOINTS" not in env:
         arguments = ["--endpoints", place.server.endpoint] + arguments
+    if ctl == OURCTL and text.startswith("snapshot restore") and step in SCRIPT:
+        arguments.append("--bump-revision=0")
     began = time.time()
     try:
         done = subprocess.run([ctl] + arguments, input=(given or "").encode(), capture_output=True, timeout=60,

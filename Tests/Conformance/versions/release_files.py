@@ -212,8 +212,8 @@ def files(score):
         expected.pop("cluster", None)
         for store in ("/snapshot.db", "/data/member/snap/db"):
             score.equal(name + ": the hash of " + store, json.loads(succeed(OURUTL, "hashkv", place + store, "-w", "json"))["hash"], expected["hash"])
-        for source in ([place + "/snapshot.db"], ["--from", place + "/backups", "--bump-revision", "0"]):
-            score.equal("%s: restored from %s" % (name, source), content(restored(*source)), expected)
+        for source in ([place + "/snapshot.db"], ["--from", place + "/backups"]):
+            score.equal("%s: restored from %s" % (name, source), content(restored(*source, "--bump-revision", "0")), expected)
         server = Server(OURS, data=place + "/data", flags=["--backup-dir", place + "/backups"])
         front = proxy(OURS, server.endpoint, "--mirror", "all", "--data-dir", place + "/mirror")
         score.check(name + ": the mirror is kept", until(lambda: "the mirror continues" in front.tail()), front.tail())

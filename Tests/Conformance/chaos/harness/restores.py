@@ -17,7 +17,7 @@ def restore_snapshot(cluster, random, bumps=True, **options):
     cluster.write_many(source, 40)
     cluster.hold(3)
     log = finish_timeline(cluster, random)
-    flags = ["--bump-revision", 10**6, "--mark-compacted"] if bumps else []
+    flags = ["--bump-revision", 10**6, "--mark-compacted"] if bumps else ["--bump-revision", 0]
     restore(cluster, random, log, revision, [cluster.utl, "snapshot", "restore", path, *flags], **options)
 
 

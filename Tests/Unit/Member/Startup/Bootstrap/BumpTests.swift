@@ -56,7 +56,8 @@ private final class Survivor {
     (settings.name, settings.dataDirectory) = ("a", "/data")
     settings.advertisePeerURLs = [try EndpointURL(parsing: "http://127.0.0.1:2380")]
     settings.initialCluster = "a=http://127.0.0.1:2380"
-    (settings.forceNewCluster, settings.forceNewClusterBumpText) = (flag != nil, flag ?? "auto")
+    settings.forceNewCluster = flag != nil
+    settings.forceNewClusterBumpText = flag ?? "auto"
     var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
     bootstrap.walOptions.segmentBytes = 8192
     bootstrap.recoveryBump = recovery
