@@ -186,11 +186,11 @@ private let unmarshal = "error unmarshaling JSON: while decoding JSON: json: can
   }
 
   @Test(arguments: [
-    ("<<: [*a]", "x=1 y=1"), ("<<: [*a, *b]", "x=1 y=1 z=2"), ("<<: [*b, {x: 3, y: 3}]", "x=3 y=2 z=2"),
-    ("y: 0, <<: [*a, *b], z: 0", "x=1 y=0 z=0"), ("<<: *a, x: 0", "x=0 y=1"), ("<<: []", ""),
+    ("<<: [*a]", "w=1 x=1"), ("<<: [*a, *b]", "w=1 x=1 z=2"), ("<<: [*b, {x: 3, w: 3}]", "w=2 x=3 z=2"),
+    ("w: 0, <<: [*a, *b], z: 0", "w=0 x=1 z=0"), ("<<: *a, x: 0", "w=1 x=0"), ("<<: []", ""),
   ])
   func `own keys override merged maps, and earlier maps later ones`(map: String, expected: String) throws {
-    let file = "a: &a {x: 1, y: 1}\nb: &b {y: 2, z: 2}\nc: {\(map)}"
+    let file = "a: &a {x: 1, w: 1}\nb: &b {w: 2, z: 2}\nc: {\(map)}"
     let pairs: [JSONValue.Member] = try #require(try YAMLDocument.read(strictly: file.bytes).root["c"]?.members)
     #expect(pairs.map { "\($0.name)=\($0.value.int64 ?? -1)" }.sorted().joined(separator: " ") == expected)
   }

@@ -143,7 +143,8 @@ import Testing
   @Test(arguments: [false, true], [false, true])
   func `unsent output and unread input survive a move`(isSecure: Bool, isToThread: Bool) throws {
     let pair = try Pair(isSecure: isSecure)
-    let (near, far) = (pair.near, pair.far)
+    let near: End = pair.near
+    let far: End = pair.far
     if !isToThread { near.move(to: pair.thread) }
     for end in [near, far] {
       end.socket.pauseReading()
