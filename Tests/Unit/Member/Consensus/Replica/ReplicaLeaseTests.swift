@@ -120,7 +120,7 @@ extension ThreeReplicas {
     }
     try cluster.grant(ttl: 60)
     member.node.holdsCommitted = true
-    for _ in 0..<200 { try cluster.propose(.put(PutRequest(key: [1]))) }
+    for _ in 0..<200 { try cluster.propose(.put(PutRequest(key: [1])), at: 2) }
     pass(seconds: 10) {
       member.node.holdsCommitted = false
       member.beginTurn(now: cluster.now)
