@@ -4,17 +4,17 @@ usage: distant_members.py [CASE ...]
 """
 import collections
 import contextlib
-import time
 
 from support.clusters import STEADY, ClusterMember
 from support.failovers import total
 from support.faults import Faults
 from support.fronts import Watch
-from support.lib import GO, OURS, Client, Score, message, need, until
+from support.lib import GO, OURS, Client, Score, need, until
 from support.own_releases import ETCD_050
 from support.zoned import ZonedCluster, renewer
 
 MODES: dict[str, list[str]] = {"plain": [], "sharing": ["--share"], "mirror": ["--mirror", "all"]}
+LEADER: list[tuple[str, str]] = [("hasleader", "true")]
 
 
 def zones(round_trip: float, binaries: tuple[str, ...] = (OURS, OURS, OURS)) -> contextlib.closing[ZonedCluster]:
@@ -58,7 +58,7 @@ def follower_commits(score: Score) -> None:
 
 
 def hanging_follower(score: Score) -> None:
-    """The other follower is down, so the leader cannot commit a write that it has reported."""
+    """The other follower is down, so the leader cannot commit a write that it has reported. No member stays current, but a quorum responds."""
     with zones(0.05) as cluster:
         leader, follower, other = cluster.members
         faults = Faults()
@@ -67,15 +67,25 @@ def hanging_follower(score: Score) -> None:
         follower.start()
         cluster.lead(leader)
         client = Client(leader.endpoint)
-        assert until(lambda: is_ahead(Client(follower.endpoint), client))
-        lease = client.call("Lease/LeaseGrant", TTL=60).ID
+        servers = {"the leader": leader, "the follower": follower, **{f"a {mode} proxy": cluster.start_proxy([leader], flags) for mode, flags in MODES.items()}}
+        clients = {name: Client(server.endpoint) for name, server in servers.items()}
+        # A sharing proxy answers a known lease by itself, so each stream has a lease of its own.
+        leases = {name: [client.call("Lease/LeaseGrant", TTL=600).ID for _ in range(2)] for name in servers}
+        streams = {name: renewer(clients[name], leases[name][0], 120, LEADER) for name in servers}
         other.stop()
+        assert until(lambda: is_ahead(clients["the follower"], client))
         faults.set("hang", 1)
         client.attempt("KV/Put", key=b"k", timeout=1)
         score.check("reads at the leader time out", until(lambda: client.attempt("KV/Range", key=b"k")[0] == "error"))
-        time.sleep(3)
-        renewals = client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=lease)]), timeout=20, metadata=[("hasleader", "true")])
-        score.equal("it still renews leases for Go's client", next(renewals).TTL, 60)
+        for name, at in ("the leader", client), ("the follower", clients["the follower"]):
+            score.check(f"{name} refuses a read that requires a leader",
+                        until(lambda at=at: "no leader" in str(at.attempt("KV/Range", key=b"k", timeout=1, metadata=LEADER))))
+        score.equal("the leader serves a serializable one", client.attempt("KV/Range", key=b"k", serializable=True, metadata=LEADER)[0], "ok")
+        watch = Watch(servers["a sharing proxy"].endpoint, metadata=LEADER)
+        score.check("the sharing proxy has lost its leader", "no leader" in str(watch.next(30)))
+        for name, renew in streams.items():
+            score.equal(f"{name} renews a lease on an open stream", renew().TTL, 600)
+            score.equal(f"{name} renews one on a new stream", renewer(clients[name], leases[name][1], 20, LEADER)().TTL, 600)
 
 
 def beside_other_releases(score: Score) -> None:

@@ -57,10 +57,10 @@ class ZonedCluster(Cluster):
             process.kill()
 
 
-def renewer(client: Client, lease: int, timeout: float | None = None) -> Callable[[], object]:
+def renewer(client: Client, lease: int, timeout: float | None = None, metadata: Iterable[tuple[str, str]] = ()) -> Callable[[], object]:
     """Returns a function that renews the lease on one stream, and returns the response."""
     requests: queue.SimpleQueue = queue.SimpleQueue()
-    responses = client.stream("Lease/LeaseKeepAlive", iter(requests.get, None), timeout=timeout)
+    responses = client.stream("Lease/LeaseKeepAlive", iter(requests.get, None), timeout=timeout, metadata=list(metadata))
 
     def renew() -> object:
         requests.put(message("LeaseKeepAliveRequest")(ID=lease))
