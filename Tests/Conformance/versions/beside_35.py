@@ -133,7 +133,7 @@ def permissions(score):
         dice = random.Random(seed)
         cluster = Cluster([OURS, go], flags=STEADY + ["--bcrypt-cost", "4"])
         clients = [Client(member.endpoint) for member in cluster.members]
-        users = ["USER%d" % number for number in range(8)]
+        users = ["user%d" % number for number in range(8)]
         for user in users:
             add_random_user(clients[0], user, dice)
         clients[0].call("Auth/UserAdd", name="root", password="pw")
