@@ -27,6 +27,7 @@ WHOLE = [
     "proxy_certificates", "deployments", "watch_history", "formats_of_38", "false_alarms", "repair_restarts", "stop_checks", "hidden_faults",
     "reference_pages", "runner", "peer_handshakes", "chaos checkers", "release_stages", "release_volumes", "config_examples",
     "credential_files", "auth_apply", "join_certificates", "join_proxies", "forced_bumps", "stop_signals", "scratch_cleanup",
+    "lost_locks", "current_snapshots",
     "main_path", "system_packages", "retried_calls", "stale_members", "freed_memory"]
 
 
@@ -113,7 +114,8 @@ WAITING_BUDGETS = [
     "srv_records grpcproxy httpproxy", "http_proxy v2 failures slow_calls drain", "migration from_34 from_35 leaders", "recovery majority paused",
     "hanging_disks leader leader_beside_witness", "hanging_disks follower_beside_witness silent_behind_gateway", "console cost", "peer_links probes",
     "failing_disks", "night", "v2 ttl", "http_pages HTTP-17 MET-01", "followers swallowed_snapshot", "mirror outage", "tcp_gateway choice service",
-    "etcdctl_cluster causes", "undelete accident", "slow_disks sweep", "slow_disks other_clusters equally_bad", "tracing slow_collector"]
+    "etcdctl_cluster causes", "undelete accident", "slow_disks sweep", "slow_disks other_clusters equally_bad", "tracing slow_collector",
+    "lost_locks outage"]
 # These measure latency or throughput, and run one at a time.
 BUDGETS = [
     "bad_clients", "crowded_ports", "witness losses costs", "auth guessing load", "range_streams cost", "console million", "writes_once stalled ends",

@@ -226,6 +226,7 @@ PAGES = [
 SINCE_35 = ["member list --hex -w json"]
 
 EXTRA_HELP = [
+    r"--ttl=10\s+timeout for session",
     r"^\t(auth )?apply\b", r"^\t(tenant list|register|follow)\b",
     r"--(max-(request|recv)-bytes|auth-jwt-token|encryption-key-file|initial-memory-map-size)=", r"--(allow-unencrypted|salvage|stream|witness|yes)\[", r"^\s+--consistency=",
     r"--(count-only|(min|max)-(create|mod)-rev|progress-notify|range|bump-revision|mark-compacted|dest-user|dest-password|max-txn-ops|from|at|revision|s3-[a-z-]+)\b",
