@@ -10,6 +10,9 @@ import GRPCCore
 extension Etcd.Maintenance {
   /// Downloads a snapshot of a member's store, in the format of `etcdctl snapshot save`.
   ///
+  /// The snapshot has that member's state, which lacks acknowledged writes if the member lags or is cut off from the cluster. For backups,
+  /// prefer `etcdctl snapshot save`, which fails in that case.
+  ///
   /// The timeout applies only until the first chunk. The checksum is verified at the end, so the data is a usable snapshot only if the
   /// iteration finishes without an error.
   public func snapshot(of endpoint: String) -> some AsyncSequence<Etcd.Bytes, any Error> & Sendable {

@@ -75,7 +75,8 @@ extension Renderer {
         "check whether the volume is frozen, detached or read-only. The member catches up automatically when its disk works again"
     case .saveRemovedFiles:
       text =
-        "if the log says that a file was removed, do not restart the member. Save a snapshot, then put the file back or replace the member"
+        "if the log says that a file was removed, do not restart the member. Save its state with `etcdctl snapshot save --consistency=s`, "
+        + "then put the file back or replace the member"
     case .fasterDisk(let isWitness):
       text =
         "put \(isWitness ? "--data-dir" : "--wal-dir") on a faster disk, or on one that nothing else writes to"
