@@ -121,7 +121,8 @@ def alone(score):
     disarm(member)
     refuses_the_value(score, "after a restart", member, revision)
 
-    score.equal("no previous key-value", code(member, "KV/Put", key=b"precious", value=b"new", prev_kv=True), DATA_LOSS)
+    outcome = attempt(member, "KV/Put", key=b"precious", value=b"new", prev_kv=True)
+    score.check("no previous key-value, but the put says that it was applied", outcome[1] == 2 and "the request was applied" in outcome[2], outcome)
     reply = watched(member, key=b"precious", start_revision=revision + 1, prev_kv=True)
     score.equal("nor in a watch", (reply.canceled, len(reply.events)), (True, 0))
     member.call("KV/Compact", revision=member.call("KV/Put", key=b"precious", value=b"newer").header.revision, physical=True)
