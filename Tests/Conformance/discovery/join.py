@@ -263,6 +263,12 @@ def lost_majority(score):
     c.start("--force-new-cluster")
     await_voters([a, b, c])
     score.equal("after a forced start, the others join", a.must("get", "key"), "key\nvalue\n")
+    secret = "--join-secret-file=" + SECRET
+    copy = re.search(r"before-bump\.\d+\.db", a.must("cluster", "set-aside", "list", secret))[0]
+    plan = c.ctl("cluster", "restore", "--set-aside", copy, secret)[1]
+    score.check("the snapshot from before its bump can be restored", "--confirm" in plan.splitlines()[-1], plan)
+    a.must("cluster", "set-aside", "delete", c.name, copy, "--confirm", secret)
+    score.check("and deleted", copy not in a.must("cluster", "set-aside", "list", secret))
 
 
 def all_volumes(score):
