@@ -36,6 +36,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   private(set) var appliedIndex: UInt64 = 4
   var committedIndex: UInt64 { appliedIndex }
   var memberCount = 1
+  let hasBacklog: Bool = false
   var refusesWrites = false
   var requestTimeout = TimeSpan.seconds(7)
   var leaderLevel = ProtocolLevel.none

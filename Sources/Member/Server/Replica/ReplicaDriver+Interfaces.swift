@@ -35,6 +35,7 @@ extension ReplicaDriver: ReplicaStatus {
   var term: UInt64 { replica.node.term }
   var committedIndex: UInt64 { replica.node.log.committed }
   var appliedIndex: UInt64 { replica.node.log.applied }
+  var hasBacklog: Bool { appliedIndex < committedIndex }
   var memberCount: Int { replica.stateMachine.membership.count }
 
   func header() -> ResponseHeader {

@@ -7,13 +7,15 @@ package protocol ServerStatus: AnyObject {
   func refusal(of exchange: Exchange, _ method: EtcdWire.Method) -> RPCStatus?
   /// Members of the cluster, with and without a vote.
   var memberCount: Int { get }
+  /// Committed entries wait to be applied.
+  var hasBacklog: Bool { get }
   /// The header of a reply, with the newest revision.
   func header() -> ResponseHeader
 }
 
 extension ServerStatus {
-  /// True if the client of this call may know of entries that are not applied here yet.
-  package func mayLag(behind call: ServerCall) -> Bool { memberCount > 1 && !call.isConfirmed }
+  /// True if entries that were committed before this call may not be applied here yet.
+  package func mayLag(behind call: ServerCall) -> Bool { (memberCount > 1 || hasBacklog) && !call.isConfirmed }
 
   /// The header of a reply with the revision of its own request; zero means the newest one.
   /// As etcd 3.4: api/v3rpc/header.go.

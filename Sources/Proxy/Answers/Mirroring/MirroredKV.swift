@@ -198,6 +198,7 @@ extension MirroredKV: RequestHandling, ServerStatus, ReadAccounting {
     broken("a write reached the mirror")
   }
   package var memberCount: Int { 1 }
+  package var hasBacklog: Bool { false }
   package func refusal(of exchange: Exchange, _ method: EtcdWire.Method) -> RPCStatus? { nil }
   package func header() -> ResponseHeader { host.header }
   package func record(_ query: ReadQuery, bytes: Int, took: TimeSpan) {}

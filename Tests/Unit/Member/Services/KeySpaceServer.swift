@@ -48,6 +48,7 @@ final class KeySpaceServer: ServerStatus, RequestHandling, ReadAccounting {
 
   func refusal(of exchange: Exchange, _ method: EtcdWire.Method) -> RPCStatus? { nil }
   let memberCount = 1
+  let hasBacklog = false
   func header() -> ResponseHeader { ResponseHeader(revision: store.currentRevision) }
   func propose(_ body: InternalRaftRequest.Body, for call: ServerCall) throws(RPCStatus) { throw .noLeader }
   func read(_ query: ReadQuery, for call: ServerCall) { responder.serve(query, for: call) }
