@@ -18,6 +18,14 @@ final class RaftChecker {
     var state: HardState = HardState()
     var checkedIndex: UInt64 = 0
     var proposedIndex: UInt64 = 0
+    /// The last entry that it was seen to have on disk.
+    var stored: Position = Position(index: 0, term: 0)
+    var voters: [UInt64] = []
+  }
+
+  private struct Position: Hashable {
+    let index: UInt64
+    let term: UInt64
   }
 
   private var leaders: [UInt64: UInt64] = [:]
@@ -25,13 +33,15 @@ final class RaftChecker {
   private var committed: [Entry] = []
   /// The entries of leaders, by index. One turn can commit an entry and drop it from the log.
   private var proposed: [UInt64: Entry] = [:]
+  /// The members that have had an entry on disk before it was committed.
+  private var copies: [Position: Set<UInt64>] = [:]
   private var promises: [UInt64: Promise] = [:]
   private var views: [UInt64: View] = [:]
 
   /// A member has opened its data.
   func started(_ host: MemberHost, _ replica: Replica) {
     let node = replica.node
-    views[node.id] = View(state: node.hardState)
+    views[node.id] = View(state: node.hardState, voters: replica.confState.voters)
     guard let promise = promises[node.id] else { return }
     expect(
       node.term >= promise.term,
@@ -62,6 +72,8 @@ final class RaftChecker {
     view.state = state
     if replica.isLeader { checkLeader(host, replica) }
     view.proposedIndex = replica.isLeader ? noteProposed(replica, after: view.proposedIndex) : 0
+    view.stored = noteStored(replica, after: view.stored)
+    view.voters = replica.confState.voters
     if state.commit > view.checkedIndex {
       checkCommitted(host, replica, after: exchange(&view.checkedIndex, with: state.commit))
     }
@@ -80,6 +92,17 @@ final class RaftChecker {
       proposed[entry.index] = entry
     }
     return last
+  }
+
+  private func noteStored(_ replica: Replica, after noted: Position) -> Position {
+    let log = replica.node.log
+    let last = min(replica.node.stableIndex, log.lastIndex)
+    let isIntact = log.term(at: noted.index) == noted.term
+    let first = max(isIntact ? noted.index : 0, UInt64(committed.count)) + 1
+    for index in stride(from: first, through: last, by: 1) {
+      copies[Position(index: index, term: log.term(at: index)), default: []].insert(replica.id.rawValue)
+    }
+    return Position(index: last, term: log.term(at: last))
   }
 
   private func checkLeader(_ host: MemberHost, _ replica: Replica) {
@@ -129,26 +152,23 @@ final class RaftChecker {
         expect(
           entry.index == committed.count + 1 && (entry.term == 1 || !host.isWitness),
           "only \(host.name) has committed \(entry.index)")
+        if entry.term > 1 { checkCopies(of: entry, host, replica) }
+        // A leader can commit an entry and step down in one turn.
         let formerTerm = views[replica.id.rawValue]?.state.term ?? 0
-        if !replica.isLeader, leaders[formerTerm] == replica.id.rawValue, entry.term <= formerTerm {
-          checkLastCommit(of: entry, host, replica)
-        } else {
-          checkOwnCommit(of: entry.index, host, replica)
-        }
+        let hasCommittedAsLeader = leaders[formerTerm] == replica.id.rawValue && entry.term <= formerTerm
+        if !hasCommittedAsLeader { checkOwnCommit(of: entry.index, host, replica) }
         commit(entry)
       }
     }
   }
 
-  /// A leader can commit an entry and step down in one turn. No majority of the voters may lack that entry.
-  private func checkLastCommit(of entry: Entry, _ host: MemberHost, _ replica: Replica) {
-    let voters = replica.confState.voters
-    let lacking = voters.compactMap { world.member(withID: $0)?.replica?.node }.count { node in
-      node.log.firstIndex <= entry.index && node.log.term(at: entry.index) != entry.term
-    }
+  /// A majority of the voters must have written an entry to disk before anybody commits it. The same turn may have changed the voters.
+  private func checkCopies(of entry: Entry, _ host: MemberHost, _ replica: Replica) {
+    let holders = copies[Position(index: entry.index, term: entry.term)] ?? []
+    let configurations = [views[replica.id.rawValue]?.voters ?? [], replica.confState.voters]
     expect(
-      voters.count - lacking > voters.count / 2,
-      "\(host.name) commits entry \(entry.index) as it steps down, although \(lacking) voters lack it")
+      configurations.contains { $0.count(where: holders.contains) > $0.count / 2 },
+      "\(host.name) commits entry \(entry.index), which only \(holders.count) members have on disk")
   }
 
   /// A follower that commits an entry before its leader must form a quorum with it, and both must have the entry on disk.
@@ -168,6 +188,7 @@ final class RaftChecker {
   }
 
   private func commit(_ entry: Entry) {
+    copies[Position(index: entry.index, term: entry.term)] = nil
     committed.append(entry)
     truth.append(entry)
   }
