@@ -22,7 +22,7 @@ final class AccidentTraffic {
   }
 
   func write() {
-    let caller = Caller("the writer")
+    let caller = Caller("the writer", user: "root")
     for number in 1... where isWriting {
       caller.wait(atMost: chance.span(upTo: .milliseconds(300)))
       guard let host = chance.pick(world.members.filter { !$0.isWitness && $0.isRunning }),
@@ -32,9 +32,7 @@ final class AccidentTraffic {
       if chance.oneIn(15) {
         let request = CompactionRequest(revision: replica.stateMachine.store.currentRevision)
         let _: (Reply<CompactionResponse>, _) = caller.call("KV/Compact", request, timeout: .seconds(1))
-      } else if (caller.call(
-        "KV/Put", PutRequest(key: Keys.random(), value: "\(number)".bytes), timeout: .seconds(1)
-      ).0 as Reply<PutResponse>).value != nil {
+      } else if put(number, with: caller) {
         lastAcknowledgement = now
         lastLeader = world.members.first {
           $0.isLeader && $0.id == replica.node.lead && $0.replica?.node.term == replica.node.term
@@ -44,8 +42,34 @@ final class AccidentTraffic {
     }
   }
 
+  private func put(_ number: Int, with caller: Caller) -> Bool {
+    let (reply, _): (Reply<PutResponse>, _) = caller.call(
+      "KV/Put", PutRequest(key: Keys.random(), value: "\(number)".bytes), timeout: .seconds(1))
+    if reply.failure?.needsToken == true { caller.authenticate(timeout: .seconds(1)) }
+    return reply.value != nil
+  }
+
+  /// Accidents can take back any of these steps.
+  func keepAuthenticationEnabled() {
+    let caller = Caller("the administrator")
+    func send(_ method: String, _ request: some WireMessage) {
+      let _: (Reply<AuthEnableResponse>, _) = caller.call("Auth/" + method, request, timeout: .seconds(1))
+    }
+    while isWriting {
+      caller.wait(atMost: chance.span(upTo: .seconds(4)))
+      guard isWriting, let leader = lastLeader, leader.replica?.stateMachine.auth.isEnabled == false else {
+        continue
+      }
+      caller.use(leader)
+      send("UserAdd", AuthUserAddRequest(name: "root", password: "root"))
+      send("UserGrantRole", AuthUserGrantRoleRequest(user: "root", role: "root"))
+      send("AuthEnable", AuthEnableRequest())
+      counts.add("attempts to enable authentication")
+    }
+  }
+
   func read() {
-    let caller = Caller("the reader") { $0 is ProxyHost }
+    let caller = Caller("the reader", user: "root") { $0 is ProxyHost }
     while true {
       caller.wait(atMost: chance.span(upTo: .milliseconds(300)))
       if read(with: caller, isSerializable: chance.oneIn(2)) == nil { caller.failOver() }
@@ -57,6 +81,7 @@ final class AccidentTraffic {
     var request = WriteTree.everything
     request.serializable = isSerializable
     let (reply, attempt): (Reply<RangeResponse>, _) = caller.call("KV/Range", request)
+    if reply.failure?.needsToken == true { caller.authenticate() }
     guard let response = reply.value else { return nil }
     let tip = writes.place(of: response.kvs, servedBy: "\(attempt)")
     expect(
@@ -73,7 +98,7 @@ final class AccidentTraffic {
     }
     expect(isServing, "there is no cluster after a recovery:\n\(world.summary)")
     isWriting = false
-    let caller = Caller("the final check")
+    let caller = Caller("the final check", user: "root")
     if let leader = lastLeader?.replica { world.noteLeader(leader) }
     for proxy in world.proxies {
       proxy.restartIfOutdated()

@@ -17,7 +17,7 @@ import EtcdWire
 final class Accidents {
   private let writes: WriteTree = WriteTree()
   private lazy var traffic: AccidentTraffic = AccidentTraffic(writes)
-  private lazy var caller: Caller = Caller("the operator") { $0 is MemberHost }
+  private lazy var caller: Caller = Caller("the operator", user: "root") { $0 is MemberHost }
   /// The machines that the operator takes for the cluster.
   private var cluster: [MemberHost] = world.members
   /// VM snapshots, each of all machines at one time.
@@ -29,6 +29,7 @@ final class Accidents {
 
   func play(until end: Instant) {
     world.clientProcess.spawn(traffic.write)
+    if world.plan.usesAuthentication { world.operatorProcess.spawn(traffic.keepAuthenticationEnabled) }
     if !world.proxies.isEmpty { world.clientProcess.spawn(traffic.read) }
     world.operatorProcess.spawn { world.nemesis.strike(until: end) }
     while now < end {
@@ -48,7 +49,7 @@ final class Accidents {
     if now - traffic.lastAcknowledgement > .seconds(15), chance.oneIn(2) { return recover() }
     let some = Array(cluster.shuffled(using: &chance).prefix(1 + chance.below(cluster.count)))
     let host = chance.pick(cluster.filter { !$0.isWitness && $0.replica?.history.current != nil })
-    switch (chance.below(16), host) {
+    switch (chance.below(18), host) {
     case (0...2, _): images = images.suffix(2) + [takeImage()]
     case (3, let host?): saveSnapshot(of: host)
     case (4, _): replaceVolumes(of: some, "emptied") { _ in DiskContent(directories: ["/var"]) }
@@ -69,6 +70,7 @@ final class Accidents {
         other.damageStore()
       }
     case (11...12, let host?): revert(watching: host)
+    case (13...14, _): shrink()
     default: grow()
     }
   }
@@ -115,6 +117,7 @@ final class Accidents {
 
   private func saveSnapshot(of host: MemberHost) {
     caller.use(host)
+    if world.plan.usesAuthentication { caller.authenticate(timeout: .seconds(1)) }
     guard let revision = host.replica?.stateMachine.store.currentRevision,
       !snapshots.contains(where: { $0.revision == revision }),
       let file = caller.saveSnapshot(), host.replica?.stateMachine.store.currentRevision == revision
@@ -137,11 +140,14 @@ final class Accidents {
     machine.drive.content = DiskContent(directories: ["/var"])
     let files = MemoryDisk(machine.drive.content)
     files.put("/var/snapshot", file)
-    let words = [
-      "snapshot", "restore", "/var/snapshot", "--name", host.name, "--data-dir", host.directory.path,
-      "--initial-advertise-peer-urls", host.peerURL,
-      "--initial-cluster", MemberHost.initialCluster(of: cluster),
-    ]
+    // Members that are restored with different amounts must not serve together.
+    let bump = chance.oneIn(4) ? ["--bump-revision", "0"] : []
+    let words =
+      [
+        "snapshot", "restore", "/var/snapshot", "--name", host.name, "--data-dir", host.directory.path,
+        "--initial-advertise-peer-urls", host.peerURL,
+        "--initial-cluster", MemberHost.initialCluster(of: cluster),
+      ] + bump
     SimulatedProcess(on: machine).spawn {
       expect(
         CommandLineRun.run(words.map { Argument($0) }, root: UtilityTable.root) == 0,
@@ -158,6 +164,28 @@ final class Accidents {
     counts.add("forced")
     host.isForced = true
     for other in cluster { other.kill(losesPower: false, downFor: other === host ? .zero : .seconds(3)) }
+    guard poll(atMost: .seconds(2), until: { !host.isForced }), let process = host.process else { return }
+    var isDisturbed: Bool { host.process !== process || !host.keepsRunning || !host.machine.drive.isHealthy }
+    expect(
+      poll(atMost: world.plan.electionTimeout * 5) { isDisturbed || host.isLeader },
+      "\(host.name) was forced, but does not lead:\n\(world.summary)")
+  }
+
+  /// Removes a member. If the others have just failed, the removal cannot commit, and the operator forces a new cluster.
+  private func shrink() {
+    guard let leader = traffic.lastLeader, leader.isLeader,
+      let id = chance.pick(cluster.filter { $0 !== leader })?.id
+    else { return }
+    caller.use(leader)
+    if world.plan.usesAuthentication { caller.authenticate(timeout: .seconds(1)) }
+    let losesQuorum = chance.oneIn(2)
+    for other in cluster where losesQuorum && other !== leader {
+      other.kill(losesPower: true, downFor: .seconds(4))
+    }
+    let (reply, _): (Reply<MemberRemoveResponse>, _) = caller.call(
+      "Cluster/MemberRemove", MemberRemoveRequest(id: id), timeout: .milliseconds(500))
+    if reply.value != nil { counts.add("shrunk") }
+    if losesQuorum { force(leader) }
   }
 
   private func grow() {
@@ -166,6 +194,7 @@ final class Accidents {
     }
     let added = world.addMember(isWitness: false)
     caller.use(leader)
+    if world.plan.usesAuthentication { caller.authenticate(timeout: .seconds(1)) }
     guard
       caller.insist("Cluster/MemberAdd", MemberAddRequest(peerURLs: [added.peerURL]), attempts: 1)
         as MemberAddResponse? != nil

@@ -1,7 +1,9 @@
 import EtcdBase
 import EtcdMVCC
 import EtcdMemoryStore
+import EtcdRaft
 import EtcdRecovery
+import EtcdReplica
 import EtcdWire
 
 /// All histories of a run with accidents, as a tree of writes.
@@ -28,6 +30,8 @@ final class WriteTree {
 
   /// By number. Zero is the empty store.
   private var writes: [Int: Write] = [0: Write(parent: 0, depth: 0, values: [:])]
+  /// The revision of each write, by its number and by the leader and term under which a member has applied it.
+  private var revisions: [[UInt64]: Int64] = [:]
   private var copies: [String: Copy] = [:]
   /// The places that stores have left or were at when their processes ended, for reads that were in progress then.
   private var left: [(tip: Int, time: Instant)] = []
@@ -98,6 +102,9 @@ final class WriteTree {
         parent == nil || writes[tip]?.parent == parent,
         "\(host.name) mixes two histories: it applies write \(tip) after \(parent ?? 0)")
       parent = place(of: pairs, servedBy: host.name)
+      guard let node = host.replica?.node, node.lead != 0 else { continue }
+      let known = revisions.updateValue(revision, forKey: [UInt64(tip), node.lead, node.term]) ?? revision
+      expect(known == revision, "\(host.name) gives write \(tip) revision \(revision), and a peer \(known)")
     }
     copies[host.name] = Copy(
       tip: parent ?? copy.tip, revision: store.currentRevision, keptCount: copy.keptCount)

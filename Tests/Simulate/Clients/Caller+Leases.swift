@@ -19,6 +19,7 @@ extension Caller {
       let granted = window.first { truth.steps[$0].state.leases[response.id]?.grantIndex ?? 0 > attempt.floor }
       truth.leases.promised(response.id, ttl: response.ttl, to: attempt, in: (granted ?? 0)...window.upperBound)
     case .failure(let failure):
+      if id != 0 { truth.leases.grantFailed(id, with: failure, attempt) }
       truth.checkRefusal(failure, of: attempt, in: window) { state throws(State.Refusal) in
         if state.leases[id] != nil { throw .leaseExists }
       }

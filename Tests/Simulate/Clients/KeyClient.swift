@@ -29,6 +29,9 @@ final class KeyClient {
     if chance.oneIn(150), !traits.isIsolated {
       return caller.compact(at: max(1, truth.state.revision - Int64(chance.below(30))))
     }
+    if chance.oneIn(150), !traits.isIsolated, !traits.isReadOnly, !traits.usesLeasing {
+      return raceWithCompaction()
+    }
     if chance.oneIn(40), !traits.usesLeasing {
       return caller.stream(
         RangeRequest(
@@ -54,4 +57,15 @@ final class KeyClient {
     return reply.failure
   }
 
+  /// The transaction reads a revision that exists when it arrives, and is compacted before it is applied.
+  private func raceWithCompaction() -> Failure? {
+    let revision = truth.state.revision
+    let compaction = caller.start("KV/Compact", CompactionRequest(revision: revision), timeout: .seconds(5))
+    defer { compaction.cancel() }
+    let operations: [RequestOp.Request] = [
+      .requestRange(RangeRequest(key: Keys.random(), revision: revision - 1)),
+      .requestPut(PutRequest(key: Keys.random(), value: Values.next())),
+    ]
+    return caller.run(TxnRequest(success: operations.map { RequestOp(request: $0) })).failure
+  }
 }

@@ -18,9 +18,12 @@ enum Values {
   private static var count: Int = 0
 
   static func next() -> Bytes {
-    count += 1
     let odds = world.proxies.contains(where: \.traits.limitsResponses) ? 4 : 30
-    let padding = chance.oneIn(odds) ? chance.below(world.plan.longestValue) : 0
+    return next(padding: chance.oneIn(odds) ? chance.below(world.plan.longestValue) : 0)
+  }
+
+  static func next(padding: Int) -> Bytes {
+    count += 1
     return [mark] + "\(count)".bytes + Bytes(repeating: UInt8(ascii: "."), count: padding)
   }
 }

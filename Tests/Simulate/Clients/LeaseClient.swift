@@ -14,6 +14,7 @@ final class LeaseClient {
 
   init(_ name: String, number: Int) {
     caller = Caller(name, user: "root") { !$0.traits.isReadOnly && !$0.traits.isIsolated }
+    caller.isGoClient = !chance.oneIn(4)
     ownID = chance.oneIn(2) ? Int64(number + 1) : 0
   }
 

@@ -29,6 +29,17 @@ final class PipeliningClient {
     caller.disconnect()
   }
 
+  /// Sends puts at a fixed rate, however slowly they are executed. It gives up on each after a short time.
+  func flood(_ host: ServerHost, every interval: TimeSpan, valueBytes: Int, until end: Instant) {
+    caller.use(host)
+    while now < end {
+      if collectFailures().contains(where: \.needsToken) { caller.authenticate() }
+      put(Values.next(padding: valueBytes), timeout: interval * 15)
+      caller.wait(atMost: interval)
+    }
+    caller.disconnect()
+  }
+
   private func send() {
     let timeout = chance.oneIn(2) ? chance.span(upTo: .milliseconds(chance.among(20, 2_000))) : .seconds(15)
     let key = Keys.random()
@@ -46,14 +57,17 @@ final class PipeliningClient {
         let response = reply.map { TxnResponse($0.header, .responseRange($0)) }
         truth.check(TxnRequest(only: .requestRange(RangeRequest(key: key))), response, of: stream.attempt)
       }
-    default:
-      let value = Values.next()
-      let stream = caller.start("KV/Put", PutRequest(key: caller.local(key), value: value), timeout: timeout)
-      expectReply(to: stream) { (reply: Reply<PutResponse>) in
-        let response = reply.map { TxnResponse($0.header, .responsePut($0)) }
-        truth.check(
-          TxnRequest(only: .requestPut(PutRequest(key: key, value: value))), response, of: stream.attempt)
-      }
+    default: put(Values.next(), timeout: timeout)
+    }
+  }
+
+  private func put(_ value: Bytes, timeout: TimeSpan) {
+    let key = Keys.random()
+    let stream = caller.start("KV/Put", PutRequest(key: caller.local(key), value: value), timeout: timeout)
+    expectReply(to: stream) { (reply: Reply<PutResponse>) in
+      let response = reply.map { TxnResponse($0.header, .responsePut($0)) }
+      truth.check(
+        TxnRequest(only: .requestPut(PutRequest(key: key, value: value))), response, of: stream.attempt)
     }
   }
 

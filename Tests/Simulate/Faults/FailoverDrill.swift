@@ -17,7 +17,7 @@ struct FailoverDrill {
 
   static var isPossible: Bool {
     !world.hasManyHistories && !proxies.isEmpty && world.members.count >= 3 && !world.plan.hasWitness
-      && !world.plan.hasPriorities
+      && !world.plan.hasPriorities && !world.plan.changesMembers
       && !world.plan.faults.isEmpty && SteadyFaults.isDecidable && isCalm
   }
 

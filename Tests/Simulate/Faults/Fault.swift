@@ -10,7 +10,7 @@ enum Fault: CaseIterable {
   case lateNames, failingNames, partialNames
   // Processes
   case kill, killLeader, powerCut, powerCutOfLeader, powerCutOfAll, killDuringSync, restartLoop, gracefulStop
-  case pause, pauseLeader, migratedLeader, reload
+  case pause, pauseLeader, migratedLeader, reload, slowProcessor
   // Disks
   case slowDisk, slowDisks, hangingDisk, ioError, ioErrorAtStart, fullDisk, bitRot, lostLog, damagedStore,
     emptiedProxy
@@ -18,5 +18,7 @@ enum Fault: CaseIterable {
   case drift, wallClockJump
 
   /// Some kinds of requests may work under it while others fail.
-  var isPartial: Bool { [.slowNetwork, .slowLink, .refusedLeader, .muteMember].contains(self) }
+  var isPartial: Bool {
+    [.slowNetwork, .slowLink, .narrowLink, .refusedLeader, .muteMember, .slowDisk, .slowDisks].contains(self)
+  }
 }

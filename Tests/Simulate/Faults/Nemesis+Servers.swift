@@ -23,6 +23,10 @@ extension Nemesis {
       let peers = world.members.map(\.machine)
       let reconnect = fabric.impair(both(.blackHole, [leader.machine], peers, port: 2380))
       pause(leader) { self.later(within: .seconds(1), reconnect) }
+    case .slowProcessor:
+      let machine = chance.among(member, leader).machine
+      machine.slowApplyTime = chance.span(upTo: .milliseconds(100))
+      later(within: .seconds(30)) { machine.slowApplyTime = nil }
     case .reload: return chance.pick(world.proxies)?.reload() != nil
     case .emptiedProxy:
       guard let proxy = chance.pick(world.proxies) else { return false }

@@ -12,6 +12,9 @@ final class Nemesis {
   /// No fault is in effect.
   var isIdle: Bool { pending.isEmpty }
 
+  /// The faults do not change until a liveness check has ended.
+  var isSteady: Bool { postponed != nil }
+
   func strike(until end: Instant) {
     // Other faults mostly keep the liveness check from deciding, so the runs with the fewest faults begin with a partial fault alone.
     var isOpening =

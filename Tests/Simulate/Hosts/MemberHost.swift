@@ -9,6 +9,7 @@ import EtcdRecovery
 import EtcdReplica
 import EtcdServer
 import EtcdStateMachine
+import EtcdWire
 
 /// The machine of a member. Between two turns of the member's loop, the checkers read its `Replica`.
 final class MemberHost: ServerHost {
@@ -49,6 +50,8 @@ final class MemberHost: ServerHost {
       "/var/etcd", wal: isWitness ? "" : world.plan.memberOptions["wal-dir"] ?? "", isWitness: isWitness)
   }
   var isLeader: Bool { isRunning && replica?.isLeader == true }
+  /// It has applied the entry that makes it a voter, and is no witness.
+  var isDataVoter: Bool { !isWitness && replica?.confState.voters.contains { $0 == id } == true }
   /// Some member has applied its removal.
   var isRemoved: Bool {
     (world.removedIDs + (replica?.stateMachine.membership.removed.map(\.rawValue) ?? [])).contains { $0 == id }

@@ -54,10 +54,13 @@ final class ProxyHost: ServerHost {
       world.hasManyHistories || !line.contains("the history has changed"), "\(name) wrongly concludes: \(line)")
   }
 
-  /// A proxy cannot find a cluster if all the members that it has known are gone.
-  func restartIfOutdated() {
-    if configuredMembers.map(\.name) != world.listedMembers.filter({ !$0.isWitness }).map(\.name) { stop() }
+  /// The members have changed since it was configured.
+  var isOutdated: Bool {
+    configuredMembers.map(\.name) != world.listedMembers.filter({ !$0.isWitness }).map(\.name)
   }
+
+  /// A proxy cannot find a cluster if all the members that it has known are gone.
+  func restartIfOutdated() { if isOutdated { stop() } }
 
   /// A proxy gives up its cluster if a reload replaces all its endpoints, and none of the new ones responds.
   private var reachesKnownCluster: Bool {

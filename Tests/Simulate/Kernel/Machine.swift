@@ -21,6 +21,10 @@ final class Machine {
   let longestBusyTurn: TimeSpan = chance.among(.microseconds(30), .milliseconds(2), .milliseconds(10))
   /// On average, a thread is preempted before one of this many reads of a socket.
   let readsPerPreemption: Int = chance.among(30, 1_000, 100_000)
+  /// The time that it takes to apply one entry, unless the machine is short of CPU.
+  let usualApplyTime: TimeSpan = chance.among(.zero, .zero, .microseconds(50), .microseconds(300))
+  /// Nil unless the machine is short of CPU.
+  var slowApplyTime: TimeSpan?
   /// Added to the time that packets to and from its peers travel.
   var distance: TimeSpan = .zero
   /// Packets between machines in different zones take `Fabric.zoneDelay` longer. A machine without a zone is near all others.
@@ -38,6 +42,7 @@ final class Machine {
     fabric.machines.append(self)
   }
 
+  var applyTime: TimeSpan { slowApplyTime ?? usualApplyTime }
   var ip: Bytes { [10, 0, 0, UInt8(number + 1)] }
   var hostName: String { name + ".test" }
 

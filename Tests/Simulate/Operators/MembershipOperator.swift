@@ -17,7 +17,7 @@ final class MembershipOperator {
     while world.hasTraffic, !world.nemesis.isHealed {
       for host in world.listedMembers where host.starts == 0 { host.start() }
       caller.wait(atMost: chance.span(upTo: .seconds(4)))
-      guard chance.oneIn(2), !world.nemesis.isHealed,
+      guard chance.oneIn(2), !world.nemesis.isHealed, !world.nemesis.isSteady,
         let records = world.leader?.replica?.stateMachine.membership.members
       else { continue }
       caller.failOver()

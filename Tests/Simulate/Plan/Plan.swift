@@ -54,6 +54,8 @@ struct Plan {
   /// Nil unless the members run with `--join`.
   var join: JoinPlan?
 
+  /// Before the first fault, clients write more than the members or their links can handle.
+  var beginsWithOverload: Bool = chance.oneIn(4)
   var faults: [Fault] = Plan.drawFaults()
   /// The mean time between two faults.
   var faultPause: TimeSpan = .seconds(chance.among(1, 3, 8))
@@ -114,6 +116,7 @@ struct Plan {
     proxyCount = 0
     heartbeatInterval = .milliseconds(100)
     faults = []
+    beginsWithOverload = false
     hasWitness = false
     hasPriorities = false
     hasGoMembers = false
@@ -136,12 +139,13 @@ struct Plan {
     mirrorsAll = true
     hasGoMembers = false
     changesMembers = false
-    usesAuthentication = false
+    hasTenants = false
     hasV2Users = false
     usesLeasing = false
     if memberCount == 3, !hasWitness, chance.oneIn(4) { memberCount = 2 }
     memberOptions.keep(
-      only: "snapshot-count", "snapshot-catchup-entries", "pre-vote", "max-wals", "max-snapshots")
+      only: "snapshot-count", "snapshot-catchup-entries", "pre-vote", "max-wals", "max-snapshots", "bcrypt-cost"
+    )
     knobs[.watchResponseBytes] = nil
     faults.removeAll { [.lostLog, .damagedStore, .bitRot].contains($0) }
     faultPause = .seconds(chance.among(6, 15, 30))

@@ -17,6 +17,8 @@ final class LeaseTruth {
   private var recent: [(id: Int64, grantIndex: Int, promise: Promise)] = []
   /// By ID: the revocations that clients have sent, and that may still be executed.
   private var pendingRevocations: [Int64: Int] = [:]
+  /// The IDs of grants whose outcome is unknown.
+  private var doubtfulGrants: Set<Int64> = []
   /// Periods in which certainly no quorum existed, without the part that may count against a lease.
   private var outages: [Range<Instant>] = []
 
@@ -33,6 +35,14 @@ final class LeaseTruth {
   func noteOutage(_ period: Range<Instant>) {
     if outages.last?.lowerBound == period.lowerBound { outages.removeLast() }
     outages.append(period)
+  }
+
+  /// - Parameter id: only one client grants it.
+  func grantFailed(_ id: Int64, with failure: Failure, _ attempt: Attempt) {
+    if !failure.isDefinite { doubtfulGrants.insert(id) }
+    expect(
+      doubtfulGrants.contains(id) || truth.state.leases[id]?.grantIndex ?? 0 <= attempt.floor,
+      "\(attempt) was granted lease \(id), but has a definite error: \(failure)")
   }
 
   /// A grant or a renewal has succeeded.

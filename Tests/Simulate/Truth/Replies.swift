@@ -84,7 +84,9 @@ extension Truth {
   }
 
   private func check(_ txn: TxnRequest, _ failure: Failure, of attempt: Attempt) {
-    if failure.meansUnexecuted { refuse(txn.putValues, because: "\(attempt): \(failure)") }
+    say("\(attempt): the request was \(shown(txn))")
+    if failure.isDefinite { refuse(txn.putValues, because: "\(attempt): \(failure)") }
+    if failure.meansApplied { counts.add("applied writes without a response") }
     let window = window(
       of: attempt, mayBeStale: txn.mayBeStale || txn.onlyReads && attempt.endpoint.traits.staleLimit != nil)
     checkRefusal(failure, of: attempt, in: window, isPermitted: { $0.permits(attempt.user, txn) }) {

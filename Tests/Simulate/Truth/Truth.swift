@@ -41,9 +41,7 @@ final class Truth {
   /// Clients never use a value twice, so a write can be recognized by it.
   func refuse(_ values: [Bytes], because error: String) {
     for value in values where !value.isEmpty {
-      expect(
-        !writtenValues.contains(value),
-        "a write was executed, but its error means that it can be sent again: \(error)")
+      expect(!writtenValues.contains(value), "a write was executed, but has a definite error: \(error)")
       refusedValues[value] = error
     }
   }
@@ -88,7 +86,7 @@ final class Truth {
       expect(
         isCurrent || header.username.isEmpty || !LockClient.isCleanup(txn),
         "the cleanup of a canceled call is refused, because users have changed")
-      guard isCurrent, state.permits(header.username, txn), state.fullMembers.isEmpty || txn.putValues.isEmpty,
+      guard isCurrent, state.permits(header.username, txn), !state.lacksSpace(for: txn),
         let (_, events) = try? state.run(state.writingPart(of: txn), past: pairs(atRevision:))
       else { return [] }
       noteWrites(of: txn.putValues.filter { value in events.contains { $0.kv?.value == value } })
@@ -148,7 +146,7 @@ final class Truth {
         writtenValues.insert(value).inserted,
         "the write of \(String(utf8: value.prefix(20))) was executed twice")
       if let error = refusedValues[value] {
-        finding("a write was executed after an error that means that it can be sent again: \(error)")
+        finding("a write was executed after a definite error: \(error)")
       }
     }
   }

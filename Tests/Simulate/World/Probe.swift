@@ -39,6 +39,16 @@ struct Probe {
     }
   }
 
+  /// A put, or a deletion if the store is full.
+  func change() -> String? {
+    var failure = run { .requestPut(PutRequest(key: Keys.random(), value: Values.next())) }.failure
+    if failure?.message == Failure.noSpace {
+      counts.add("liveness checks of a full store")
+      failure = run { .requestDeleteRange(DeleteRangeRequest(key: Keys.random())) }.failure
+    }
+    return failure.map { "fails a write: \($0)" }
+  }
+
   /// Lease IDs are never negative, so a reply says that the lease is gone. Only the leader can say that.
   func renewal() -> String? {
     var stream: Stream?

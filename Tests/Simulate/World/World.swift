@@ -91,7 +91,7 @@ final class World {
   }
 
   private func play(_ scene: Scene?, for span: TimeSpan) {
-    let end = now + span
+    var end = now + span
     if let accidents { return accidents.play(until: end) }
     if let restores { return restores.play(until: end) }
     if let discovery { return discovery.play(until: end) }
@@ -109,6 +109,10 @@ final class World {
     if let scene {
       Director(scene).play(until: end)
     } else {
+      if plan.beginsWithOverload {
+        OverloadDrill().run()
+        end = now + span
+      }
       startOperators()
       nemesis.strike(until: end)
     }

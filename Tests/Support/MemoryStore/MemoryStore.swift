@@ -44,6 +44,8 @@ package final class MemoryStore: DurableStore {
     /// Blocks until the commit in progress is complete. A store that is closing does not wait for disk space.
     func awaitCommit(isClosing: Bool)
     func close()
+    /// Blocks for as long as it takes to apply an entry.
+    func awaitProcessor()
   }
 
   package var committer: (any Committer)?
@@ -141,6 +143,7 @@ package final class MemoryStore: DurableStore {
     set {
       invariant(newValue >= consistentIndex, "consistent index \(newValue) below \(consistentIndex)")
       guard newValue > consistentIndex else { return }
+      committer?.awaitProcessor()
       write(.put(.meta, key: MetaKey.consistentIndex.bytes, value: MetaKey.encode(newValue)))
     }
   }

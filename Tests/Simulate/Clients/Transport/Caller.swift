@@ -10,6 +10,8 @@ final class Caller: ChannelOwner {
   /// The user to authenticate as when an endpoint demands it.
   var user: String? { didSet { if user != oldValue { token = nil } } }
   var requiresLeader: Bool = false
+  /// Go's clientv3 names its API version in every call, and always requires a leader for renewals.
+  var isGoClient: Bool = true
   var connectTimeout: TimeSpan = .seconds(2)
   private(set) var endpoint: ServerHost
   private let accepts: (ServerHost) -> Bool
@@ -82,7 +84,9 @@ final class Caller: ChannelOwner {
     let stream = Stream(Attempt(by: name, at: endpoint, token: token, timeout: timeout), isGRPC: true)
     var metadata = HeaderList()
     if let token { metadata.add("token", token.text) }
-    if requiresLeader { metadata.add("hasleader", "true") }
+    if isGoClient { metadata.add("client-api-version", "3.5") }
+    let isGoRenewal = isGoClient && method == "Lease/LeaseKeepAlive"
+    if requiresLeader || isGoRenewal { metadata.add("hasleader", "true") }
     stream.call = channel?.open(
       method.hasPrefix("/") ? method : "/etcdserverpb." + method, timeout: timeout, metadata: metadata, stream)
     if stream.call == nil { stream.end(Failure(.unsent)) }
@@ -202,7 +206,7 @@ final class Caller: ChannelOwner {
       "Auth/Authenticate", AuthenticateRequest(name: user, password: password ?? user), timeout: timeout)
     guard case .success(let response) = reply else { return false }
     let staleSeconds = response.header?.staleSeconds ?? 0
-    if staleSeconds > 0 {
+    if staleSeconds > 0, !world.hasManyHistories {
       truth.checkOfflineLogin(of: user, staleSeconds: staleSeconds, attempt)
       if password == nil, chance.oneIn(3) {
         expect(!authenticate(password: "wrong", timeout: timeout), "\(endpoint.name) accepts a wrong password")

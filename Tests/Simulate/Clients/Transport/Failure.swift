@@ -16,6 +16,7 @@ struct Failure: Error, CustomStringConvertible {
   static let userEmpty: String = "etcdserver: user name is empty"
   static let invalidToken: String = "etcdserver: invalid auth token"
   static let oldToken: String = "etcdserver: revision of auth store is old"
+  static let noSpace: String = "etcdserver: mvcc: database space exceeded"
   static let noLeader: String = "etcdserver: no leader"
   static let tooLargeToWatch: String =
     "etcdserver: the changes of one revision are too large to be watched at once"
@@ -44,6 +45,17 @@ struct Failure: Error, CustomStringConvertible {
         Self.oldToken, Self.permissionDenied, Self.userEmpty, Self.invalidToken, Self.noLeader, Self.readOnly,
       ].contains(message)
   }
+
+  /// The manual says that a write with this error has no effect.
+  var isDefinite: Bool {
+    guard case .status(let code) = cause, !meansUnexecuted else { return meansUnexecuted }
+    let mayBeAboutResponse =
+      world.plan.usesLeasing && message.hasPrefix("grpc: received message larger than max")
+    return ![1, 4, 14].contains(code) && !meansApplied && !mayBeAboutResponse
+  }
+
+  /// The error says that the write has been applied, and that only its response is missing.
+  var meansApplied: Bool { message.hasPrefix("etcdserver: the request was applied") }
 
   var needsToken: Bool {
     [Self.userEmpty, Self.invalidToken, Self.oldToken].contains(message)

@@ -27,6 +27,8 @@ final class Impairment {
     case loss(percent: Int)
     case bandwidth(bytesPerSecond: Int)
 
+    var isNarrow: Bool { if case .bandwidth = self { true } else { false } }
+
     var delays: Bool {
       switch self {
       case .blackHole, .refusal, .resets: false

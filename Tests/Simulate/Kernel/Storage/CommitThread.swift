@@ -48,4 +48,6 @@ final class CommitThread: MemoryStore.Committer {
   }
 
   func close() { file.close() }
+
+  func awaitProcessor() { sleep(SimulatedThread.current.process.machine.applyTime) }
 }

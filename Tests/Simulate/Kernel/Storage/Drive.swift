@@ -19,7 +19,10 @@ final class Drive {
   private(set) var syncsInProgress: Int = 0
   private let syncTime: TimeSpan = chance.among(.microseconds(100), .milliseconds(1), .milliseconds(5))
 
-  var isHealthy: Bool { slowness == 1 && !isHanging && !isFull && freeBytes == 1 << 40 && failure == nil }
+  var longestSync: TimeSpan { syncTime * 2 * slowness }
+  /// It may be slow.
+  var isWorking: Bool { !isHanging && !isFull && freeBytes == 1 << 40 && failure == nil }
+  var isHealthy: Bool { slowness == 1 && isWorking }
 
   func heal() {
     slowness = 1

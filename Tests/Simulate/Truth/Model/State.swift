@@ -63,6 +63,13 @@ struct State {
     return (response, events)
   }
 
+  /// The NOSPACE alarm stops puts. At cluster version 3.4 it overlooks nested ones: see docs/go-etcd.md.
+  func lacksSpace(for txn: TxnRequest) -> Bool {
+    guard !fullMembers.isEmpty, !txn.putValues.isEmpty else { return false }
+    return !clusterVersion.hasPrefix("3.4")
+      || (txn.success + txn.failure).contains { if case .requestPut = $0.request { true } else { false } }
+  }
+
   /// The part of a transaction that decides its writes. Below cluster version 3.7, a range that fails does not stop them, unless it is
   /// nested or the cluster has one member.
   func writingPart(of txn: TxnRequest) -> TxnRequest {
