@@ -59,7 +59,7 @@ def follower_commits(score: Score) -> None:
 
 def hanging_follower(score: Score) -> None:
     """The other follower is down, so the leader cannot commit a write that it has reported. No member stays current, but a quorum responds."""
-    with zones(0.05) as cluster:
+    with zones(0.3) as cluster:
         leader, follower, other = cluster.members
         faults = Faults()
         follower.stop()
