@@ -123,5 +123,19 @@ def signals(score: Score) -> None:
     os.write(keyboard, b"typed\ntyped\n")
     score.equal("the command reads its terminal, and gets Ctrl-C once", (first + holder.process.stdout.read(), holder.end()[0]), ("interrupted\ntyped\n", 0))
 
+    holder = Holder(server, "lock", "sent", "--", "sh", "-c", "echo $PPID; exec sleep 30",
+                    wrapper=("setsid", "--ctty", "--wait", "env", "--default-signal"), stdin=pty.openpty()[1])
+    os.kill(int(holder.lines[0]), signal.SIGINT)
+    score.equal("on a terminal, SIGINT from a process is passed on", holder.end(), (255, "Error: signal: interrupt"))
+
+    neighbor: str = '(sleep 0.5; (sleep 30 >&- 2>&- & echo $!)) & exec "$@"'
+    holder = Holder(server, "lock", "neighbor", "--", "sh", "-c", "sleep 1; (sleep 100 >&- 2>&- & echo $!); exec sleep 100",
+                    wrapper=("sh", "-c", neighbor, "sh"), lines=2)
+    holder.process.terminate()
+    holder.end()
+    score.equal("of two adopted orphans, only the command's is stopped", len(holder.survivors()), 1)
+    for process in holder.survivors():
+        os.kill(int(process), signal.SIGKILL)
+
 
 Score("lost_locks").run([removed, outage, signals])
