@@ -38,8 +38,17 @@ struct BumpCheck {
   var isAhead: Bool { if case .sameIfLogHas = verdict { true } else { false } }
 
   /// Whether Raft may see a message. While the verdict is open, only heartbeats pass, because Raft sends no entries without them.
-  mutating func admits(_ message: RaftMessage) -> Bool {
+  ///
+  /// - Parameters:
+  ///   - lastIndex: the end of this member's log.
+  ///   - hasServed: that log shows that the peer has served in this timeline.
+  mutating func admits(_ message: RaftMessage, lastIndex: UInt64, hasServed: Bool) -> Bool {
     switch (verdict, message.type) {
+    case (.sameIfLogHas(let entries), _) where hasServed && !isRefuted && hasEntries(entries, upTo: lastIndex):
+      decide(isSame: true)
+    // Only a leader gets this response, and it has every entry that the peer has applied.
+    case (.sameIfLogHas(let entries), .heartbeatResp) where !hasEntries(entries, upTo: lastIndex):
+      decide(isSame: false)
     case (.sameIfLogHas, .heartbeat), (.sameIfLogIsEmpty, .heartbeatResp): return true
     case (.sameIfLogHas(let entries), .app): decide(isSame: hasEntries(entries, upTo: message.commit))
     case (.sameIfLogHas(let entries), .vote), (.sameIfLogHas(let entries), .preVote):

@@ -407,15 +407,13 @@ package final class HistoryKeeper {
     }
   }
 
-  private func admitsBump(of message: RaftMessage) -> Bool {
+  private func admitsBump(of message: RaftMessage, lastIndex: UInt64) -> Bool {
     let sender = MemberID(message.from)
     guard isBumpUnverified(of: sender) else { return true }
     guard var check = bumpChecks[sender] else { return false }
-    // This member's own log shows that the peer has served in this timeline, which explains its compactions.
-    let hasServed = check.isAhead && !check.isRefuted && isPublished(sender)
-    let isAdmitted = hasServed || check.admits(message)
+    let isAdmitted = check.admits(message, lastIndex: lastIndex, hasServed: isPublished(sender))
     bumpChecks[sender] = check
-    if hasServed || check.isPassed { noteVerified(sender) }
+    if check.isPassed { noteVerified(sender) }
     return isAdmitted
   }
 
@@ -460,7 +458,7 @@ package final class HistoryKeeper {
   private func screen(_ message: RaftMessage, term: UInt64, lastIndex: UInt64) -> Bool {
     let sender = MemberID(message.from)
     if expectedBy != nil || !disputes.isEmpty && disputes[sender] != nil { return false }
-    guard silentPeers.isEmpty || admits(silent: message), admitsBump(of: message) else {
+    guard silentPeers.isEmpty || admits(silent: message), admitsBump(of: message, lastIndex: lastIndex) else {
       let awaitsAnswer = mustAsk(silent: sender) || isBumpUnverified(of: sender) && !knowsRevisions(of: sender)
       if awaitsAnswer, [.vote, .preVote].contains(message.type) { heldVotes[sender] = message }
       return false

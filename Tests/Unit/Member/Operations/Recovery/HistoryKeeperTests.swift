@@ -1,8 +1,9 @@
 import EtcdBase
-import EtcdRecovery
 import EtcdStateMachine
 import EtcdWire
 import Testing
+
+@testable import EtcdRecovery
 
 @Suite struct HistoryKeeperTests {
   @Test func `the first identity in the log wins`() {
@@ -208,6 +209,17 @@ import Testing
     let append = RaftMessage(type: .app, to: 1, from: 2, term: 2, logTerm: 1, index: 3, commit: 23)
     #expect(keeper.admits(append, term: 1, lastIndex: 3) == isSame)
     #expect(keeper.peersWithOtherBump == (isSame ? [] : [MemberID(2)]))
+  }
+
+  @Test(arguments: [(1015, true), (2005, false)])
+  func `a follower that has served is admitted only if the log explains its revision`(
+    revision: Int64, isSame: Bool
+  ) {
+    let start = RestoredStart(revision: 1005, compactRevision: 1005, SnapshotMetadata(index: 3))
+    var check = BumpCheck(revision: revision, compactRevision: revision, against: start)
+    let isAdmitted = check.admits(
+      RaftMessage(type: .heartbeatResp, to: 1, from: 2, term: 2), lastIndex: 23, hasServed: true)
+    #expect(isAdmitted == isSame && check.isRefuted != isSame)
   }
 
   @Test(arguments: [0, 3]) func `an empty peer may join a restored cluster only with an empty log`(
