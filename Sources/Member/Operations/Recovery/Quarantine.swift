@@ -115,7 +115,7 @@ package struct Quarantine {
   package func restoreCommand(_ stamp: String) -> String { Self.salvageCommand(storePath + Self.suffix(stamp)) }
 
   package static func salvageCommand(_ store: String) -> String {
-    "etcdutl snapshot restore \(shellQuoted(store)) --salvage --data-dir recovered.etcd"
+    "etcdutl snapshot restore \(shellQuoted(store)) --salvage --bump-revision 0 --data-dir recovered.etcd"
   }
 
   /// Removes the oldest damaged copies of this history that exceed the bounds, but never the one named `newest`. Returns their stamps.

@@ -217,7 +217,7 @@ extension Renderer {
         "pass the names of the running members to `etcdctl cluster rejoin` with --force, and restart this member"
     case .readCopy(let path):
       text =
-        "to read those keys and write them again, restore \(path)/member/snap/db with `etcdutl snapshot restore` and its flag --salvage, "
+        "to read those keys and write them again, restore \(path)/member/snap/db with `etcdutl snapshot restore` and its flags --salvage and --bump-revision 0, "
         + "and start a separate etcd on the result"
     case .addDropped(let name, let urls, let isWitness):
       return Finding.Step(
