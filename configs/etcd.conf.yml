@@ -566,7 +566,7 @@ experimental-warning-unary-request-duration: 300000000
 force-new-cluster: false
 
 # With --force-new-cluster: add this amount to the revision and compact all earlier revisions, so
-# that resuming watchers are canceled. 'auto' adds 1000000000 if other voters are dropped, and 0
+# that resuming watchers are canceled. 'auto' adds 100000000 if other voters are dropped, and 0
 # adds nothing. As in OpenShift's etcd.
 force-new-cluster-bump-amount: 'auto'
 

@@ -77,7 +77,7 @@ def by_default(score):
         survivor.kill()
         survivor.flags = ["--force-new-cluster"]
         survivor.start()
-        score.equal("the survivor serves after one bump", put(survivor, b"new"), last + 10 ** 9 + 1)
+        score.equal("the survivor serves after one bump", put(survivor, b"new"), last + 10 ** 8 + 1)
         score.check("a resuming watch is canceled", is_canceled(survivor, last + 1))
         copy = "%s/member/before-bump.%d.db" % (survivor.data, last)
         code, out, err = run([OURCTL, "--endpoints", survivor.endpoint, "undelete", "b", "--from", copy], env=PATIENT_ETCDCTL)
@@ -86,7 +86,7 @@ def by_default(score):
             survivor.kill()
             survivor.flags = flags
             survivor.start()
-        score.equal("a single member is not bumped", read(survivor)[0], last + 10 ** 9 + 2)
+        score.equal("a single member is not bumped", read(survivor)[0], last + 10 ** 8 + 2)
         survivor.kill()
 
 
@@ -100,7 +100,7 @@ def no_room_for_the_copy(score):
         cluster.kill()
         survivor.flags = ["--force-new-cluster"]
         survivor.start()
-        score.equal("the start bumps without a copy", (read(survivor), glob.glob(survivor.data + "/member/before-bump*")), ((last + 10 ** 9, [b"kept"]), []))
+        score.equal("the start bumps without a copy", (read(survivor), glob.glob(survivor.data + "/member/before-bump*")), ((last + 10 ** 8, [b"kept"]), []))
         score.check("and says so", "without a copy: the disk has no room" in survivor.tail(1000), survivor.tail())
         survivor.kill()
 

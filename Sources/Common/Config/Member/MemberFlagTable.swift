@@ -409,7 +409,7 @@ extension MemberFlag {
       "Disaster recovery only: restart as a one-member cluster. Writes held only by other members are lost."),
     MemberFlag(
       "force-new-cluster-bump-amount", .text(\.forceNewClusterBumpText), "auto", .unsafe,
-      "With --force-new-cluster: add this amount to the revision and compact all earlier revisions, so that resuming watchers are canceled. 'auto' adds 1000000000 if other voters are dropped, and 0 adds nothing. As in OpenShift's etcd."
+      "With --force-new-cluster: add this amount to the revision and compact all earlier revisions, so that resuming watchers are canceled. 'auto' adds 100000000 if other voters are dropped, and 0 adds nothing. As in OpenShift's etcd."
     ),
     MemberFlag(
       "unsafe-no-fsync", .bool(\.skipsSync), "false", .unsafe,

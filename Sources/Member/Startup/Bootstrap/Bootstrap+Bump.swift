@@ -26,6 +26,9 @@ import EtcdWire
 // A start that skips entries takes the same steps with an amount of 0, because only a snapshot can drop an entry from the middle of the log.
 
 extension Bootstrap {
+  /// Far more than a survivor can lag, but less than a restore adds: restoring an earlier snapshot afterwards must not reuse these revisions.
+  private static let forcedBump: Int64 = Limits.Backup.skippedRevisions / 10
+
   var bumpFile: RecordFile { RevisionBump.file(disk, directory) }
   /// That of an interrupted start.
   var pendingBump: RevisionBump? { bumpFile.read().flatMap { RevisionBump(json: $0) } }
@@ -34,7 +37,7 @@ extension Bootstrap {
   private func requestedBump(dropsVoters: Bool) -> Int64 {
     if let recoveryBump { return recoveryBump }
     guard settings.forceNewCluster else { return 0 }
-    return settings.forceNewClusterBump ?? (dropsVoters ? Limits.Backup.skippedRevisions : 0)
+    return settings.forceNewClusterBump ?? (dropsVoters ? Self.forcedBump : 0)
   }
 
   func check(bump amount: Int64, after revision: Int64) throws(BootstrapError) {

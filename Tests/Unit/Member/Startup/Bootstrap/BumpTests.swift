@@ -108,7 +108,7 @@ private final class Survivor {
       let isComplete = (try? survivor.open(flag: "auto", crashAfter: step)) != nil
       var random = SeededRandom(seed: UInt64(step))
       survivor.disk = survivor.disk.afterPowerCut(&random)
-      expectBump(try survivor.open(flag: "auto"), to: 1_000_000_003, "step \(step)")
+      expectBump(try survivor.open(flag: "auto"), to: 100_000_003, "step \(step)")
       #expect(survivor.copies == ["/data/member/before-bump.3.db"], "step \(step)")
       #expect(try survivor.disk.names(in: "/data/member").allSatisfy { !$0.hasSuffix(".db.part") })
       if isComplete { return }
@@ -127,7 +127,7 @@ private final class Survivor {
 
   @Test func `a member whose removal has not committed is still asked, and counts as a dropped voter`() throws {
     let survivor = try Survivor { _ in ConfChange(type: .removeNode, nodeID: 7) }
-    expectBump(try survivor.open(flag: "auto"), to: 1_000_000_003)
+    expectBump(try survivor.open(flag: "auto"), to: 100_000_003)
     #expect(survivor.located.map(\.id) == [MemberID(7)])
   }
 
