@@ -112,7 +112,7 @@ extension Member {
     if entry.isFirstOfTerm, let time: Int64 = driver.replica.proveCurrent(before: entry.entry) {
       noteCurrent(through: entry.entry.index - 1, asOf: time)
     }
-    backups?.applied(entry.entry)
+    backups?.applied(entry)
     if entry.entry.isCompaction { checks.applied(compaction: entry) }
     if let verdict = entry.applied.change, verdict.isAccepted {
       changed(verdict.change, leavesOneVoter: entry.leavesOneVoter)

@@ -1,6 +1,6 @@
 """Backups, restores and `undelete` when a location holds more than one history, or a damaged file.
 
-usage: backup_histories.py [part] ...   only some of the parts; `bucket` and `releases` run only when they are named
+usage: backup_histories.py [part] ...   only some of the parts; `bucket`, `releases` and `empty_ranges` run only when they are named
 """
 import glob
 import json
@@ -8,7 +8,7 @@ import os
 import shutil
 
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
-from support.lib import GO, GOCTL, OURCTL, OURS, OURUTL, Client, Score, Server, free_port, need, run, scratch, until
+from support.lib import GO, GOCTL, OURCTL, OURS, OURUTL, Client, Score, Server, free_port, message, need, run, scratch, until
 from support.object_store import ObjectStore
 from support.own_releases import EARLIER, EARLIER_CTL, EARLIER_RELEASE
 
@@ -419,4 +419,46 @@ def releases(score):
         score.equal("its tool restores %s %s" % (source, err), get(twin(data=data, binary=EARLIER)), ["2"])
 
 
-Score("backup_histories").run([snapshots, twins, unknown, timelines, members, forks, folders, deletions], also={"bucket": bucket, "releases": releases})
+def send_empty_range(server):
+    """Sends a put beside an empty range that Go etcd denies, as a user with three prefixes. Returns whether it was applied."""
+    client = Client(server.endpoint)
+    put(server, "before")
+    for user in ("root", "app"):
+        client.call("Auth/UserAdd", name=user, password="pw")
+        client.call("Auth/RoleAdd", name=user)
+        client.call("Auth/UserGrantRole", user=user, role=user)
+    for key, end in ((b"a", b"b"), (b"b", b"c"), (b"c", b"d")):
+        client.call("Auth/RoleGrantPermission", name="app", perm=dict(permType=2, key=key, range_end=end))
+    client.call("Auth/AuthEnable")
+    app, root = ((("token", client.call("Auth/Authenticate", name=user, password="pw").token),) for user in ("app", "root"))
+    operations = [dict(request_put=dict(key=b"a", value=b"after")), dict(request_delete_range=dict(key=b"c1", range_end=b"a"))]
+    outcome = client.attempt("KV/Txn", message("TxnRequest")(success=operations), metadata=app)[0]
+    client.call("Auth/AuthDisable", metadata=root)
+    return outcome == "ok"
+
+
+def empty_ranges(score):
+    """A replay applies a transaction with an empty range only if the member that made the backup has applied it."""
+    if not os.path.exists(EARLIER):
+        return print("SKIPPED: the last release is not built")
+    place = new_place()
+    server = twin(place, binary=EARLIER)
+    expected = "after" if send_empty_range(server) else "before"
+    server.stop()
+    score.equal("a backup of the last release", value_of("--from", place), [expected])
+
+    place = new_place()
+    cluster = Cluster([OURS, GO], flags=STEADY)
+    ours, go = cluster.members
+    ours.stop()
+    ours.flags += ["--backup-dir", place]
+    ours.start()
+    wait_for_backup(ours, place)
+    score.check("the Go member proposes it, and denies it", not send_empty_range(go))
+    assert until(lambda: Client(ours.endpoint).attempt("KV/Range", key=b"a")[0] == "ok"), ours.tail()
+    ours.stop()
+    score.equal("a backup beside that member", value_of("--from", place), ["before"])
+
+
+Score("backup_histories").run([snapshots, twins, unknown, timelines, members, forks, folders, deletions],
+                              also={"bucket": bucket, "releases": releases, "empty_ranges": empty_ranges})

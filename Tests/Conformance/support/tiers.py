@@ -62,7 +62,7 @@ TOOLS = [
     "deployments local_cluster", "config_examples coverage readonly_proxy", "helm_chart package templates tenants", "release_stages", "scratch_cleanup",
     *each("agents", "checked_service takeover supervised_service followed_file prefix_file outages secured_proxy"), "guides service_discovery"]
 
-RELEASES = ["release_files", "backup_histories releases", "migration users", "beside_35", "data_exchange snapshots killed"]
+RELEASES = ["release_files", "backup_histories releases empty_ranges", "migration users", "beside_35", "data_exchange snapshots killed"]
 
 FAULTS = [
     # Killed and paused processes.

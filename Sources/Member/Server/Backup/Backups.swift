@@ -111,7 +111,11 @@ final class Backups {
 
   // MARK: Entries
 
-  func applied(_ entry: Entry) { batch.add(entry) }
+  /// A denied request has changed nothing. It is saved as an empty entry, so that a replay need not reach the same verdict.
+  func applied(_ applied: AppliedEntry) {
+    guard case .failed(.permissionDenied) = applied.applied.result else { return batch.add(applied.entry) }
+    batch.add(Entry(term: applied.entry.term, index: applied.entry.index))
+  }
 
   /// The entries since the last call were applied together: no client has seen one without the others.
   func finishedApplying() {

@@ -17,7 +17,9 @@ extension AuthStore {
     let intervals = access == .read ? permissions.read : permissions.write
     if !intervals.contains(key: key, rangeEnd: rangeEnd) { throw .permissionDenied }
     let isEmpty: Bool = !rangeEnd.isEmpty && rangeEnd != RangeEnd.open && compareBytes(rangeEnd, key) <= 0
-    if isEmpty, !tree(of: Key(caller.user), access).permits(emptyRangeFrom: key, to: rangeEnd) {
+    if isEmpty, !trustsEmptyRanges,
+      !tree(of: Key(caller.user), access).permits(emptyRangeFrom: key, to: rangeEnd)
+    {
       throw .permissionDenied
     }
   }

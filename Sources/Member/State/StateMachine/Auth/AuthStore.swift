@@ -48,6 +48,8 @@ package final class AuthStore {
   var users: [Key: User] = [:]
   var roles: [Key: AuthRole] = [:]
   package var tokens: SimpleTokens
+  /// Set for the replay of a backup, which has only the entries that `PermissionTree` has allowed, or that a member without it has applied.
+  package var trustsEmptyRanges: Bool = false
   let tokenKind: TokenKind
   private let membership: ClusterMembership
   let hashPassword: PasswordHasher

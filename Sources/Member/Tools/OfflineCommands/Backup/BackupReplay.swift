@@ -52,6 +52,7 @@ final class BackupReplay {
     state = StateMachine(
       backend: backend, v2: tree, membership: membership,
       options: StateMachine.Options(quota: Quota(quotaBackendBytes: -1), seed: 0))
+    state.auth.trustsEmptyRanges = true
     last = backend.consistentIndex
   }
 
