@@ -69,7 +69,7 @@ extension RPCStatus {
   var dependsOnState: Bool {
     [
       .permissionDenied, .userEmpty, .userNotFound, .forwardedRoot, .invalidAuthToken, .authOldRevision,
-      .futureRevision, .compacted, .replyTooLarge, .badLeaderTransferee,
+      .futureRevision, .compacted, .replyTooLarge, .badLeaderTransferee, .leaseNotFound, .keyNotFound,
     ].contains(self)
   }
 }
