@@ -55,7 +55,7 @@ final class Accidents {
     case (4, _): replaceVolumes(of: some, "emptied") { _ in DiskContent(directories: ["/var"]) }
     case (5...6, _):
       if let image = chance.pick(images) { replaceVolumes(of: some, "rolled back") { image[$0.name]?.copy() } }
-    case (7, _): restore(some)
+    case (7, _): restore(some, mixesBumps: chance.oneIn(3))
     case (8, let host?): force(host)
     case (9, let host?) where host.canRepair:
       counts.add("damaged")
@@ -125,23 +125,26 @@ final class Accidents {
     snapshots.append((revision, file))
   }
 
-  private func restore(_ hosts: [MemberHost]) {
+  /// - Parameter mixesBumps: only some members get a revision bump, and they must not serve together with the others.
+  private func restore(_ hosts: [MemberHost], mixesBumps: Bool = false) {
     guard let file = chance.pick(snapshots)?.file else { return }
+    let bumps = !chance.oneIn(3)
     let volumes = hosts.map {
-      $0.isWitness ? DiskContent(directories: ["/var"]) : volume(restoring: file, for: $0)
+      $0.isWitness
+        ? DiskContent(directories: ["/var"])
+        : volume(restoring: file, for: $0, bumps: mixesBumps ? chance.oneIn(2) : bumps)
     }
     for host in hosts { host.founders = cluster }
     replaceVolumes(of: hosts, "restored") { host in hosts.firstIndex { $0 === host }.map { volumes[$0] } }
   }
 
   /// Runs `etcdutl snapshot restore` on the operator's machine.
-  private func volume(restoring file: Bytes, for host: MemberHost) -> DiskContent {
+  private func volume(restoring file: Bytes, for host: MemberHost, bumps: Bool) -> DiskContent {
     let machine = world.operatorProcess.machine
     machine.drive.content = DiskContent(directories: ["/var"])
     let files = MemoryDisk(machine.drive.content)
     files.put("/var/snapshot", file)
-    // Members that are restored with different amounts must not serve together.
-    let bump = chance.oneIn(4) ? ["--bump-revision", "0"] : []
+    let bump = bumps ? [] : ["--bump-revision", "0"]
     let words =
       [
         "snapshot", "restore", "/var/snapshot", "--name", host.name, "--data-dir", host.directory.path,
@@ -220,6 +223,13 @@ final class Accidents {
 
   func started(_ host: MemberHost, _ replica: Replica) {
     if !host.isWitness { writes.started(host, replica.stateMachine.store) }
+  }
+
+  /// A store is about to commit. A forced start applies its log before there is a replica to observe.
+  func willCommit(_ store: MemoryStore, on machine: Machine) {
+    if world.members.contains(where: { $0.machine === machine && $0.replica == nil }) {
+      writes.noteRows(of: store)
+    }
   }
 
   func observe(_ host: MemberHost, _ replica: Replica, hasNewStore: Bool) {

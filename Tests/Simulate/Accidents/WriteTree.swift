@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdMVCC
 import EtcdMemoryStore
@@ -108,6 +109,22 @@ final class WriteTree {
     }
     copies[host.name] = Copy(
       tip: parent ?? copy.tip, revision: store.currentRevision, keptCount: copy.keptCount)
+  }
+
+  /// Adds the writes that no member has applied before. The row before such a write is its parent.
+  func noteRows(of store: MemoryStore) {
+    var parent = 0
+    store.scanRows(from: Revision(main: 0), through: Revision(main: .max)) { _, _, record in
+      guard let pair = try? KeyValue(decoding: Bytes(record)), let number = Int(String(utf8: pair.value)) else {
+        return true
+      }
+      if writes[number] == nil, let former = writes[parent] {
+        writes[number] = Write(
+          parent: parent, depth: former.depth + 1, values: former.values.merging([pair.key: pair.value]) { $1 })
+      }
+      parent = number
+      return true
+    }
   }
 
   private func note(_ host: MemberHost, _ store: Store) -> (former: Copy?, new: Copy) {

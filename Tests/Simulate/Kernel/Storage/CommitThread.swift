@@ -18,6 +18,7 @@ final class CommitThread: MemoryStore.Committer {
   }
 
   func begin(_ writes: [MemoryStore.Write], of store: MemoryStore) {
+    world.accidents?.willCommit(store, on: SimulatedThread.current.process.machine)
     let record = StoreJournal.record(of: writes)
     thread = SimulatedThread.current.process.spawn { [self] in
       while let error = append(record) {
