@@ -29,9 +29,12 @@ struct OverloadDrill {
     let lease = caller.grant(ttl: 5).value
     let end = now + Self.duration
     let relieve = restrict()
+    // A follower's heartbeat responses queue behind its proposals, so the leader must have a quorum without it.
+    let voters = world.members.filter(\.isDataVoter)
+    let flooded = chance.pick(voters.count >= 3 ? voters + [leader] : []) ?? leader
     world.clientProcess.spawn {
       PipeliningClient("the flood").flood(
-        leader, every: TimeSpan(nanoseconds: Self.put.time.nanoseconds / 2), valueBytes: Self.put.bytes,
+        flooded, every: TimeSpan(nanoseconds: Self.put.time.nanoseconds / 2), valueBytes: Self.put.bytes,
         until: end)
     }
     if let lease { probe(leader, renewing: lease, until: end) }

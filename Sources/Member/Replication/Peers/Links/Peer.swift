@@ -38,6 +38,8 @@ final class Peer {
   var transferRetries: RetrySchedule = RetrySchedule()
   /// It has refused a direct state transfer as unknown, so the next snapshot goes as a bbolt image.
   var needsImage: Bool = false
+  /// The requests of the latest lease queries on the stream.
+  private var leaseQueries: [Bytes] = []
 
   init(_ id: MemberID, urls: [EndpointURL], _ transport: PeerTransport) {
     self.id = id
@@ -216,11 +218,22 @@ final class Peer {
     if !disputes.isEmpty, disputes[id] != nil { return lost(LinkObstacle.otherHistoryText) }
     if let writer = (message.type == .app ? writers[.append] : nil) ?? writers[.message] {
       if !writer.send(message, transport, to: id) { overflowed() }
+      if message.type == .readIndex, message.context != nil { postIfRepeated(leaseQuery: message) }
     } else if isRejecting {
       // No POST: it would be rejected like the streams, ten times a second.
       lost(lastFailure)
     } else if !pipeline.send(message) {
       overflowed()
+    }
+  }
+
+  /// On a narrow link, forwarded proposals can queue on the stream for longer than a TTL. A POST has a connection of its own.
+  private func postIfRepeated(leaseQuery message: RaftMessage) {
+    guard let request: Bytes = message.entries.first?.data else { return }
+    if !leaseQueries.contains(request) {
+      leaseQueries = leaseQueries.suffix(Limits.Peer.notedLeaseQueries - 1) + [request]
+    } else if !pipeline.isBusy {
+      _ = pipeline.send(message)
     }
   }
 

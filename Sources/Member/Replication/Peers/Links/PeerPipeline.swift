@@ -24,6 +24,9 @@ final class PeerPipeline {
     self.failed = failed
   }
 
+  /// A further message would have to wait.
+  var isBusy: Bool { underWay.count >= Limits.Peer.concurrentPosts }
+
   /// Returns false if too many messages wait already.
   func send(_ message: RaftMessage) -> Bool {
     guard waiting.count < Limits.Peer.waitingPosts else { return false }
