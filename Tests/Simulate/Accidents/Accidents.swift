@@ -167,7 +167,8 @@ final class Accidents {
     counts.add("forced")
     host.isForced = true
     for other in cluster { other.kill(losesPower: false, downFor: other === host ? .zero : .seconds(3)) }
-    guard poll(atMost: .seconds(2), until: { !host.isForced }), let process = host.process else { return }
+    guard poll(atMost: .seconds(2), until: { !host.isForced }), !host.ignoresForce, let process = host.process
+    else { return }
     var isDisturbed: Bool { host.process !== process || !host.keepsRunning || !host.machine.drive.isHealthy }
     expect(
       poll(atMost: world.plan.electionTimeout * 5) { isDisturbed || host.isLeader },

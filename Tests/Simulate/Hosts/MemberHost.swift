@@ -29,6 +29,8 @@ final class MemberHost: ServerHost {
   var hasLostLog: Bool = false
   /// The next start has `--force-new-cluster`.
   var isForced: Bool = false
+  /// This process ignores that flag, as the manual says it does if the previous start had it too.
+  private(set) var ignoresForce: Bool = false
   private var backend: (any Backend)?
   private var roles: RoleChecker = RoleChecker()
   private var hasCheckedStore: Bool = false
@@ -106,7 +108,13 @@ final class MemberHost: ServerHost {
     world.restores == nil ? !hasHadEntries || isRemoved || isDamaged || world.accidents != nil : isWitness
   }
 
+  override func log(_ line: String) {
+    super.log(line)
+    ignoresForce = ignoresForce || line.contains("--force-new-cluster is ignored: the previous start")
+  }
+
   override func prepare() {
+    ignoresForce = false
     let thread = SimulatedThread.current
     observeReplica.value = { [self] replica in
       self.replica = replica
