@@ -182,7 +182,7 @@ final class Accidents {
     else { return }
     caller.use(leader)
     if world.plan.usesAuthentication { caller.authenticate(timeout: .seconds(1)) }
-    let losesQuorum = chance.oneIn(2)
+    let losesQuorum = cluster.count == 2 || chance.oneIn(3)
     for other in cluster where losesQuorum && other !== leader {
       other.kill(losesPower: true, downFor: .seconds(4))
     }
