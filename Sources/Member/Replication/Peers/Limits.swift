@@ -38,9 +38,9 @@ extension Limits.Peer {
   /// Without a stream, messages are posted one by one: at the same time, and waiting. As etcd 3.4:
   /// rafthttp/pipeline.go, connPerPipeline and pipelineBufSize.
   static var concurrentPosts: Int { 4 }
+  static var waitingPosts: Int { 64 }
   /// Lease queries whose repetition is recognized. A few batches of renewals are under way at a time, and other queries come between them.
   static var notedLeaseQueries: Int { 64 }
-  static var waitingPosts: Int { 64 }
   /// Interval between probes of a link. As etcd 3.4: rafthttp/probing_status.go, proberInterval.
   package static var probeInterval: TimeSpan { .seconds(4) }
   /// Interval between reports about the probes, if they succeed and if they fail.
