@@ -22,11 +22,7 @@ struct OverloadDrill {
     chance.oneIn(world.plan.hasZones ? 4 : 1) ? chance.among(.processors, .processors, .links) : .links
 
   func run() {
-    // After a power failure, the peers' connections stay half-open until they time out.
-    let isCalm = poll(atMost: .seconds(30)) {
-      world.nemesis.isIdle && world.isUndisturbed(for: .seconds(3))
-        && world.members.allSatisfy { $0.starts <= 1 || now - $0.startedAt > .seconds(10) }
-    }
+    let isCalm = poll(atMost: .seconds(20)) { world.nemesis.isIdle && world.isUndisturbed(for: .seconds(3)) }
     guard isCalm, let leader = world.leader else { return }
     say("an overload of the \(bottleneck) begins")
     caller.use(leader)

@@ -19,8 +19,12 @@ final class Peer {
   private(set) var readers: [PeerStreamKind: PeerStreamReader] = [:]
   private var writers: [PeerStreamKind: PeerStreamWriter] = [:]
   private lazy var pipeline: PeerPipeline = PeerPipeline(transport, to: id, url: { [unowned self] in url }) {
-    [unowned self] in lost($0)
+    [unowned self] reason in
+    hasPostFailed = true
+    lost(reason)
   }
+  /// Since the peer last opened a stream.
+  private var hasPostFailed: Bool = false
   private(set) lazy var probe: PeerProbe = PeerProbe(self)
   /// When this member's streams to it became active; nil while none is open.
   private(set) var activeSince: Instant?
@@ -100,6 +104,7 @@ final class Peer {
   func attach(_ exchange: Exchange, _ kind: PeerStreamKind) {
     writers[kind]?.close()
     writers[kind] = PeerStreamWriter(kind, exchange)
+    hasPostFailed = false
     logStream(.info, "established", "stream \(kind.name) writer")
     // The peer has passed this member's checks, so it may have been repaired.
     retrySoon()
@@ -216,7 +221,7 @@ final class Peer {
   func send(_ message: RaftMessage) {
     let disputes = transport.input.replica.history.disputes
     if !disputes.isEmpty, disputes[id] != nil { return lost(LinkObstacle.otherHistoryText) }
-    if let writer = (message.type == .app ? writers[.append] : nil) ?? writers[.message] {
+    if let writer = writer(for: message) {
       if !writer.send(message, transport, to: id) { overflowed() }
       if message.type == .readIndex, message.context != nil { postIfRepeated(leaseQuery: message) }
     } else if isRejecting {
@@ -225,6 +230,14 @@ final class Peer {
     } else if !pipeline.send(message) {
       overflowed()
     }
+  }
+
+  /// On a saturated link, entries would delay the heartbeats behind them until the follower gives up its leader. So unlike in Go etcd,
+  /// they use the stream of the heartbeats only as a last resort.
+  private func writer(for message: RaftMessage) -> PeerStreamWriter? {
+    guard message.type == .app else { return writers[.message] }
+    if let writer = writers[.append] { return writer }
+    return hasPostFailed || isRejecting ? writers[.message] : nil
   }
 
   /// On a narrow link, forwarded proposals can queue on the stream for longer than a TTL. A POST has a connection of its own.
