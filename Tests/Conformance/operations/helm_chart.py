@@ -15,7 +15,7 @@ from cryptography import x509
 from support import alerts, charts
 from support.charts import Release, helm, packed, render
 from support.lib import ROOT, Score, run, scratch, until
-from support.own_releases import RELEASE_040
+from support.own_releases import LAST_RELEASE
 
 EVERYTHING = yaml.safe_load("""
 image: {registry: registry.example.com, pullSecrets: [pull]}
@@ -60,7 +60,7 @@ BAD_VALUES = {
     "identity.allowRoot=true": "needs identity.proxyCommonName", "identity.proxyCommonName=root": "name of a user",
     "proxies.readonly.enabled=true,proxies.readonly.forwardIdentity=true": "needs identity.proxyCommonName",
     "tracing.enabled=true": "needs tracing.address", "tracing.address=http://collector:4317": "address",
-    "tracing.samplesPerMillion=1000001": "samplesPerMillion"}
+    "tracing.samplesPerMillion=1000001": "samplesPerMillion", "proxies.readonly.extraArgs={--proxy-namespace=a/}": "to extraFlags"}
 # Changes to the manual's example of tenants.
 BAD_TENANTS = {
     "tenancy.enabled=false": "needs tenancy.enabled", "proxies.readwrite.enabled=false": "needs an enabled proxy",
@@ -133,10 +133,9 @@ def pod_settings(score, objects):
                 {"startupProbe": None, "readinessProbe": 7})
     score.equal("the members have the service account", objects["ServiceAccount", pod["serviceAccountName"]]["metadata"]["annotations"], {"role": "backups"})
     score.check("peers are identified by name alone", "--peer-skip-client-san-verification" in member["args"])
-    for value, flag, first in (("extraFlags", "--share", "proxy"), ("extraArgs", "--proxy-share", "--proxy=readonly")):
-        rendered = render(None, "--set=proxies.readonly.enabled=true,proxies.readonly.%s={%s}" % (value, flag))
-        words = pod_templates(rendered)["etcd-readonly"]["spec"]["containers"][0]["args"]
-        score.equal(value + " go to their own command", (words[0], words[-1]), (first, flag))
+    rendered = render({"proxies": {"readonly": {"enabled": True, "extraFlags": ["--share"], "extraArgs": []}}})
+    words = pod_templates(rendered)["etcd-readonly"]["spec"]["containers"][0]["args"]
+    score.equal("extraFlags go to etcd proxy, also beside an empty extraArgs", (words[0], words[-1]), ("proxy", "--share"))
     score.equal("unless the values say otherwise", str(pods("--set=extraArgs={--peer-skip-client-san-verification=false}")).count("skip-client-san"), 1)
     for setting, registry in {"registry=": "all.example", "registry=own.example": "own.example", "repository=own.example/etcd": "own.example"}.items():
         found = pods("--set=global.imageRegistry=all.example,global.imagePullSecrets={pull},image." + setting)
@@ -146,7 +145,6 @@ def pod_settings(score, objects):
                           "global.compatibility.openshift.adaptSecurityContext=disabled": 65532}.items():
         found = pods("--api-versions=security.openshift.io/v1", "--set=" + setting)
         score.equal("the user on OpenShift with " + setting, {each["securityContext"].get("runAsUser") for each in found}, {user})
-    score.check("the hook passes no flag that release 0.4 rejects", not re.search("--atomic|--if-exists|--rolling", str(pods("--set=image.tag=custom"))))
 
 
 def tenants(score):
@@ -269,9 +267,8 @@ def bootstrap_job(score, release):
 
 
 def update_strategy(score, release):
-    """The chart of 0.4.0 left the strategy to the API server's defaults, which server-side apply cannot remove before it owns them."""
-    for side, kinds in (("true", ["RollingUpdate", "OnDelete", "RollingUpdate"]), ("false", ["OnDelete", "RollingUpdate"])):
-        release.must("install", "etcd", charts.of_commit(RELEASE_040), "--no-hooks")
+    for side, kinds in (("true", ["OnDelete", "RollingUpdate", "OnDelete"]), ("false", ["OnDelete", "RollingUpdate"])):
+        release.must("install", "etcd", charts.of_commit(LAST_RELEASE), "--no-hooks")
         for kind in kinds:
             release.apply("upgrade", "--set=updateStrategy.type=" + kind, "--server-side=" + side)
             score.equal("the strategy changes", release.objects("statefulsets", "apps/v1")["etcd"]["spec"]["updateStrategy"]["type"], kind)

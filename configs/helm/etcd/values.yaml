@@ -171,8 +171,6 @@ proxies:
     readinessProbe: {}
     # Further flags of `etcd proxy`.
     extraFlags: []
-    # Flags of the older command `etcd --proxy`, which then runs instead. It does not serve /kv/.
-    extraArgs: []
     podAnnotations: {}
     resources:
       requests: {cpu: 50m, memory: 64Mi}

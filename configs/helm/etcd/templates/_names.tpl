@@ -25,7 +25,7 @@ https://{{ include "etcd.fullname" . }}.{{ include "etcd.domain" . }}:2379
 {{- end }}
 
 {{- define "etcd.serviceAccountName" -}}
-{{- $account := .Values.serviceAccount | default dict }}
+{{- $account := .Values.serviceAccount }}
 {{- $account.name | default (empty $account.create | ternary "default" (include "etcd.fullname" .)) }}
 {{- end }}
 

@@ -13,9 +13,8 @@ spec:
   {{- /* Service links would add ETCD_* variables, which etcd reads as settings. */}}
   enableServiceLinks: false
   automountServiceAccountToken: false
-  {{- $account := $.Values.serviceAccount | default dict }}
   {{- /* The resize hook may run before the chart has created the account. */}}
-  {{- if not (and $account.create (eq (index . 1) "resize")) }}
+  {{- if not (and $.Values.serviceAccount.create (eq (index . 1) "resize")) }}
   serviceAccountName: {{ include "etcd.serviceAccountName" $ | quote }}
   {{- end }}
   {{- /* All names are fully qualified, so they need not go through the search domains first. */}}
@@ -192,9 +191,9 @@ readinessProbe:
     - {name: root, mountPath: /etc/etcd/root, readOnly: true}
 {{- end }}
 
-{{/* Arguments: the endpoint, and a dictionary of variables. */}}
+{{/* Arguments: the endpoint, and a list of further flags. */}}
 {{- define "etcd.resizeContainer" -}}
 {{- $ := first . }}
-{{- include "etcd.etcdctl" (list $ "resize" (last .) "cluster" "resize" (toString $.Values.replicaCount) "--require-order"
-  (print "--wait=" $.Values.jobs.timeoutSeconds "s") "--command-timeout=30s" (print "--endpoints=" (index . 1))) }}
+{{- include "etcd.etcdctl" (concat (list $ "resize" dict "cluster" "resize" (toString $.Values.replicaCount) "--require-order"
+  (print "--wait=" $.Values.jobs.timeoutSeconds "s") "--command-timeout=30s" (print "--endpoints=" (index . 1))) (last .)) }}
 {{- end }}

@@ -11,9 +11,6 @@
   {{- end }}
 {{- end }}
 {{- range $kind, $proxy := .Values.proxies }}
-  {{- if and $proxy.extraArgs $proxy.extraFlags }}
-    {{- fail (printf "proxies.%s has both extraArgs and extraFlags, which belong to different commands. Use extraFlags" $kind) }}
-  {{- end }}
   {{- if and .enabled .forwardIdentity (not (and $name .requireClientCertificate)) }}
     {{- fail (printf "proxies.%s.forwardIdentity needs identity.proxyCommonName and requireClientCertificate=true" $kind) }}
   {{- end }}

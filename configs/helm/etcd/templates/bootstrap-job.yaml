@@ -16,7 +16,7 @@ an earlier installation may have another one.
     {{- if .Values.auth.rbac.create }}
     {{- include "etcd.usersContainer" (list $ $endpoint) | nindent 4 }}
     {{- end }}
-  containers: {{- include "etcd.resizeContainer" (list $ $endpoint dict) | nindent 4 }}
+  containers: {{- include "etcd.resizeContainer" (list $ $endpoint list) | nindent 4 }}
   volumes:
     {{- include "etcd.joinVolume" . | nindent 4 }}
     {{- include "etcd.tlsVolumes" (list $ "root") | trim | nindent 4 }}

@@ -23,13 +23,11 @@ spec:
   {{- /* With the default policy, the second pod would wait for the first to become ready. */}}
   podManagementPolicy: Parallel
   updateStrategy:
-    {{- if eq (toString (.Values.updateStrategy).type) "OnDelete" }}
+    {{- if eq .Values.updateStrategy.type "OnDelete" }}
     type: OnDelete
-    {{- /* The API server may have added this field as a default, and rejects it with this type. */}}
-    rollingUpdate: null
     {{- else }}
     type: RollingUpdate
-    rollingUpdate: {partition: {{ ((.Values.updateStrategy).rollingUpdate).partition | int }}}
+    rollingUpdate: {partition: {{ (.Values.updateStrategy.rollingUpdate).partition | int }}}
     {{- end }}
   minReadySeconds: {{ .Values.minReadySeconds }}
   selector:

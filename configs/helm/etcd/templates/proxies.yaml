@@ -27,13 +27,6 @@ spec:
           {{- include "etcd.container" (list $ $proxy) | nindent 10 }}
           command: [etcd]
           args:
-            {{- /* The flags in extraArgs are those of `etcd --proxy`, so they keep that command. */}}
-            {{- $prefix := empty .extraArgs | ternary "--" "--proxy-" }}
-            {{- if .extraArgs }}
-            - --proxy={{ eq $kind "readonly" | ternary "readonly" "on" }}
-            - --listen-client-urls=https://0.0.0.0:2379
-            - --listen-metrics-urls=http://0.0.0.0:2381
-            {{- else }}
             - proxy
             - --readonly={{ eq $kind "readonly" }}
             - --listen-addr={{ .requireClientCertificate | ternary "" "https://" }}0.0.0.0:2379
@@ -41,10 +34,9 @@ spec:
             - --cert=/etc/etcd/proxy/tls.crt
             - --key=/etc/etcd/proxy/tls.key
             - --cacert=/etc/etcd/proxy/ca.crt
-            {{- end }}
             {{- include "etcd.serverArgs" $ | nindent 12 }}
-            - {{ $prefix }}advertise-self
-            - {{ $prefix }}drain-delay=5s
+            - --advertise-self
+            - --drain-delay=5s
             - --cert-file=/etc/etcd/proxy/tls.crt
             - --key-file=/etc/etcd/proxy/tls.key
             {{- if .requireClientCertificate }}
@@ -52,29 +44,25 @@ spec:
             - --trusted-ca-file=/etc/etcd/proxy/ca.crt
             {{- end }}
             {{- if .mirror.enabled }}
-            - {{ print $prefix "mirror=" (join "," .mirror.prefixes | default "all") | include "etcd.literal" }}
-            - {{ $prefix }}stale={{ .mirror.stale }}
+            - {{ print "--mirror=" (join "," .mirror.prefixes | default "all") | include "etcd.literal" }}
+            - --stale={{ .mirror.stale }}
             {{- end }}
             {{- if .forwardIdentity }}
-            - {{ $prefix }}forward-identity
+            - --forward-identity
             {{- end }}
             {{- if $.Values.tenancy.enabled }}
-            - {{ $prefix }}tenants-file=/etc/etcd/tenants/tenants.yaml
+            - --tenants-file=/etc/etcd/tenants/tenants.yaml
             {{- end }}
             {{- if $.Values.tracing.enabled }}
             {{- include "etcd.tracingArgs" (list $ (print "-" $kind)) | nindent 12 }}
             {{- end }}
-            {{- range .extraArgs | default .extraFlags }}
+            {{- range .extraFlags }}
             - {{ quote . }}
             {{- end }}
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
-            {{- if .extraArgs }}
-            {{- /* Without --trusted-ca-file, this CA verifies the members. */}}
-            - {name: SSL_CERT_FILE, value: /etc/etcd/proxy/ca.crt}
-            {{- end }}
             {{- if and .mirror.enabled $.Values.auth.rbac.create }}
             - name: MIRROR_PASSWORD
               valueFrom:

@@ -4,11 +4,8 @@ It runs even if replicaCount is unchanged, because a failed upgrade may have lef
 
 A rollback runs the hook as it was rendered at the time, and Argo CD renders it without lookups, so the job itself must find out whether the
 release exists. Members cannot start without the ConfigMap with the size, so there is nothing to protect until that has been created.
-
-The image may be of release 0.4, which ignores these variables but would reject the flags.
 */ -}}
-{{- $options := dict "ETCDCTL_IF_EXISTS" "/etc/etcd/release/size" "ETCDCTL_ATOMIC" true
-  "ETCDCTL_ROLLING_UPDATE" (ne (toString (.Values.updateStrategy).type) "OnDelete") -}}
+{{- $flags := list "--if-exists=/etc/etcd/release/size" "--atomic" (print "--rolling-update=" (ne .Values.updateStrategy.type "OnDelete")) -}}
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -23,7 +20,7 @@ spec:
   template:
     {{- include "etcd.pod" (list $ "resize" .Values.jobs) | nindent 4 }}
       restartPolicy: Never
-      containers: {{- include "etcd.resizeContainer" (list $ (include "etcd.clientURL" .) $options) | nindent 8 }}
+      containers: {{- include "etcd.resizeContainer" (list $ (include "etcd.clientURL" .) $flags) | nindent 8 }}
             - {name: release, mountPath: /etc/etcd/release, readOnly: true}
       volumes:
         - name: root

@@ -4,6 +4,13 @@
   {{- fail (printf "%q is not a valid name for a Service: set fullnameOverride" $name) }}
 {{- end }}
 
+{{- /* The schema lets this value through, because `--reuse-values` carries over an empty one. */}}
+{{- range $kind, $proxy := .Values.proxies }}
+  {{- if .extraArgs }}
+    {{- fail (printf "proxies.%s.extraArgs has been removed. Move its flags to extraFlags, with their names in `etcd proxy --help`" $kind) }}
+  {{- end }}
+{{- end }}
+
 {{- include "etcd.validateIdentity" . }}
 {{- if .Values.tenancy.enabled }}
   {{- include "etcd.validateTenancy" . }}
@@ -78,7 +85,7 @@
   {{- /* The hook shrinks the cluster before the API server sees the other changes, and no hook runs if it rejects them. */}}
   {{- $shrinks := and .status.readyReplicas (lt (int $.Values.replicaCount) (int .spec.replicas)) }}
   {{- $changesSettings := ne (dig "metadata" "annotations" "checksum/settings" "" .) (include "etcd.settingsChecksum" $) }}
-  {{- $changesVolumes := not (has (dig "metadata" "annotations" "checksum/volumes" "" .) (list "" (include "etcd.volumesChecksum" $))) }}
+  {{- $changesVolumes := ne (dig "metadata" "annotations" "checksum/volumes" "" .) (include "etcd.volumesChecksum" $) }}
   {{- if and $shrinks (or $changesVolumes (and $.Values.shrinkSeparately $changesSettings)) }}
     {{- fail (printf "lower replicaCount in an upgrade of its own, so that a failure of the other changes cannot leave a smaller cluster. First upgrade with replicaCount=%d" (int .spec.replicas)) }}
   {{- end }}
