@@ -49,13 +49,12 @@ groups:
           summary: "{{ $labels.instance }} has no leader."
           description: The member has been unable to serve writes or linearizable reads for one minute.
 
-      # last_over_time bridges the failed scrapes of a process that keeps restarting. Go etcd and earlier releases export no phase.
+      # last_over_time bridges the failed scrapes of a process that keeps restarting. Go etcd exports no phase.
       - alert: etcdNoMemberServing
         expr: |
           max by (job) (
             last_over_time(etcd_server_phase{job=~".*etcd.*",phase="serving"}[2m])
             or on (job, instance) etcd_server_has_leader{job=~".*etcd.*"}
-            or on (job, instance) 1 - etcd_join_waiting{job=~".*etcd.*"}
           ) == 0
         for: 3m
         labels: {severity: critical}

@@ -146,17 +146,6 @@ tests:
         expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         exp_samples: []
 
-  - name: waiting processes of release 0.3.0 are an outage
-    interval: 1m
-    input_series:
-      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
-      - {series: 'etcd_join_waiting{job="etcd",instance="m1"}', values: 1x20}
-    promql_expr_test:
-      - eval_time: 20m
-        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        exp_samples:
-          - {labels: '{alertname="etcdNoMemberServing"}', value: 1}
-
   - name: all members are down
     interval: 1m
     input_series:
