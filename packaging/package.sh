@@ -52,10 +52,9 @@ deb() {
   for file in etcd:etcd etcd-proxy:proxy etcd-grpc-proxy:proxy; do
     cat "packaging/debian/${file#*:}.service.d.conf" >> "$root/lib/systemd/system/${file%:*}.service"
   done
-  install -D -m 0755 -t "$root/usr/share/etcd-swift" packaging/debian/{member-settings,check-service}
+  install -D -m 0755 -t "$root/usr/share/etcd-swift" packaging/debian/{check-service,runs-other-etcd,service-process}
   install -D -m 0644 packaging/debian/lintian-overrides "$root/usr/share/lintian/overrides/etcd-swift"
   install -D -m 0644 -t "$root/usr/share/etcd-swift/default" packaging/default/*
-  install -m 0644 configs/systemd/unfiltered.conf "$root/usr/share/etcd-swift"
   documents "$root/usr"
   python3 packaging/changelog.py "$version" $revision | gzip -9n > "$root/usr/share/doc/etcd-swift/changelog.Debian.gz"
   gzip -9n < CHANGELOG.md > "$root/usr/share/doc/etcd-swift/changelog.gz"
@@ -66,7 +65,7 @@ deb() {
   sed -e "s/@VERSION@/$version-$revision/; s/@ETCD_VERSION@/$etcd_version/g; s/@ARCHITECTURE@/$architecture/; s/@LIBRARIES@/$libraries/" \
     -e "s/@SIZE@/$(du -sk "$root" | cut -f1)/" packaging/debian/control > "$root/DEBIAN/control"
   (cd "$root" && find lib usr -type f -print0 | sort -z | xargs -0 md5sum) > "$root/DEBIAN/md5sums"
-  for file in postinst prerm postrm; do install -m 0755 packaging/debian/$file "$root/DEBIAN/$file"; done
+  for file in preinst postinst prerm postrm; do install -m 0755 packaging/debian/$file "$root/DEBIAN/$file"; done
   dpkg-deb --root-owner-group --build "$root" "$dist/etcd-swift_$version-${revision}_$architecture.deb"
 }
 
@@ -106,12 +105,9 @@ archive() {
   install -D -m 0644 packaging/archive/sysusers.conf "$root/lib/sysusers.d/etcd-swift.conf"
   install -m 0644 packaging/archive/etcd-user.service "$root/lib/systemd/system"
   install -D -m 0755 packaging/archive/generator "$root/lib/systemd/system-generators/etcd-swift"
-  install -D -m 0644 -t "$root/share/etcd-swift" packaging/archive/user.conf configs/systemd/unfiltered.conf
+  install -D -m 0644 -t "$root/share/etcd-swift" packaging/archive/user.conf
   for service in "$root"/lib/systemd/system/{etcd,etcd-proxy,etcd-grpc-proxy}.service; do
     cat packaging/archive/user.conf >> "$service"
-    # Unpacking deletes nothing, so the drop-ins of releases before 0.6.0 are overwritten.
-    mkdir "$service.d"
-    echo '# Intentionally empty.' | tee "$service.d/archive.conf" > "$service.d/00-unfiltered.conf"
   done
   if [ -n "$static" ]; then
     install -m 0755 "$static"/{etcd,etcdctl,etcdutl} "$root/bin"

@@ -102,6 +102,7 @@ package func runMember(
     }
     let start: MemberStart = try bootstrap.openOrRepair(found: restartReason?.damage)
     if !settings.join.isOn { try joinFiles.removeRecord() }
+    DirectoryRecord.write(member: settings.directory.member, wal: settings.directory.wal, main)
     if case .crash? = restartReason {
       reportCrash(restartReason?.text ?? "", isRepaired: start.isRepaired, main)
     }

@@ -43,10 +43,10 @@ def reboot(machine):
     machine.start()
 
 
-def life(machine, kept="true", first=INSTALL, after_installation="true"):
+def life(machine, kept="true", after_installation="true"):
     """The member has the keys, or gets them after the installation. `kept` is a command whose output must not change."""
     before, has_keys = machine.must(kept), machine.run("command -v etcd")[0] == 0
-    apt(machine, first)
+    apt(machine, INSTALL)
     machine.must(after_installation)
     if not has_keys:
         machine.must(FILL)
@@ -106,6 +106,13 @@ def wrapper():
                  "systemctl daemon-reload; systemctl reenable etcd; systemctl restart etcd; " + FILL)
     apt(machine, INSTALL)
     serves(machine, "the installation")
+    machine.must("sed -i 's/^exec //' /opt/run; systemctl restart etcd")
+    assert until(lambda: machine.run("etcdctl endpoint health")[0] == 0)
+    before = machine.must(MAIN_PID)
+    said = machine.must(f"apt-get -y {UPGRADE} 2>&1")
+    score.check("an upgrade asks the member behind the wrapper", machine.must(MAIN_PID) != before, said)
+    assert until(lambda: machine.run("etcdctl endpoint health")[0] == 0)
+    machine.must("sed -i 's,^/usr,exec &,' /opt/run")
     apt(machine, "install etcd-server etcd-client")
     serves(machine, "the return to Go etcd", is_ours=False)
 
@@ -147,35 +154,61 @@ def provide(machine, commit):
     return "install ./earlier.deb"
 
 
-def release_050(commit=own_releases.RELEASE_050):
+def last_release():
+    """It has left the sandbox off, and keeps the data behind a link, as after an upgrade from an older package."""
     machine = Machine(1)
-    life(machine, first=provide(machine, commit))
-
-
-def release_040():
-    release_050(own_releases.RELEASE_040)
-
-
-def affected_by_050():
-    """Its drop-in has changed the user of an own unit, so the member has failed after a reboot."""
-    machine = with_own_unit()
-    before = machine.must(UNIT_SETTINGS)
-    apt(machine, provide(machine, own_releases.RELEASE_050))
-    reboot(machine)
-    score.check("0.5.0 cannot start the member", machine.run("systemctl is-active etcd")[0] != 0)
-    apt(machine, INSTALL)
-    serves(machine, "the upgrade")
-    score.equal("the unit has its own settings again", machine.must(UNIT_SETTINGS), before)
-
-
-def copied_unit():
-    """A copy of the unit of 0.5.0 relies on that release's drop-in for its user, its name and its directory."""
-    machine = Machine(1)
-    apt(machine, provide(machine, own_releases.RELEASE_050))
-    machine.must("sed '/ETCD_DATA_DIR/d; s,^ExecStart=.*,ExecStart=etcd --data-dir /var/lib/etcd,' /lib/systemd/system/etcd.service "
-                 "> /etc/systemd/system/etcd.service; "
+    machine.must("mkdir /var/lib/etcd-swift; ln -s etcd-swift /var/lib/etcd")
+    apt(machine, provide(machine, own_releases.LAST_RELEASE))
+    machine.must("install -D /usr/share/etcd-swift/unfiltered.conf /etc/systemd/system/etcd.service.d/00-unfiltered.conf; "
                  "systemctl daemon-reload; systemctl restart etcd; " + FILL)
-    life(machine, "systemctl show -p User etcd")
+    sandbox = f"grep -c '^Seccomp:.2' /proc/$({MAIN_PID})/status || true"
+    score.equal("the sandbox is off at first", machine.must(sandbox), "0\n")
+    for step, words in {"the upgrade": INSTALL, "the rollback": "install --allow-downgrades ./earlier.deb"}.items():
+        apt(machine, words)
+        serves(machine, step)
+        score.equal(f"the sandbox is on after {step}", machine.must(sandbox), "1\n")
+    life(machine, "readlink /var/lib/etcd")
+
+
+def too_old():
+    machine = Machine(1)
+    apt(machine, INSTALL)
+    machine.must("sed -i '/^Package: etcd-swift$/,/^$/s/^Version: .*/Version: 0.5.0-1/' /var/lib/dpkg/status; " + FILL)
+    code, out, err = machine.run("apt-get -y " + INSTALL)
+    score.check("an upgrade from 0.5.0 is refused", code != 0 and "Install etcd-swift 0.6.0 first" in out + err, out + err)
+    serves(machine, "the refusal")
+
+
+RECORD = "/var/cache/etcd-swift/directories"
+# systemd accepts indentation, trailing blanks, CRLF and continued lines. The service's working directory is /.
+UNUSUAL_SETTINGS = '  ETCD_WAL_DIR="/srv/my wal" \r\nDAEMON_ARGS="--name m \\\n  --data-dir srv/data"\n'
+
+
+def stopped_member():
+    """A removal converts what the member has recorded, and nothing else."""
+    machine = Machine(1)
+    apt(machine, INSTALL)
+    machine.must("chown etcd /srv; cat > /etc/default/etcd; systemctl restart etcd; " + FILL, input=UNUSUAL_SETTINGS)
+    stores = "cksum /srv/*/member/snap/db /var/lib/etcd/default/member/snap/db"
+    for title, change in {
+            "no record": "rm " + RECORD,
+            "a record that is a pipe": f"rm {RECORD}; runuser -u etcd mkfifo {RECORD}",
+            "a replaced directory": "mv /srv/data /srv/old; cp -a /srv/old /srv/data",
+            "a record of another user's data": f"chown -R root /srv/old; stat -c '%i %n' /srv/old/member '/srv/my wal' > {RECORD}",
+            "a later start that failed": "mkdir -p /data/etcd; echo DAEMON_ARGS=--unknown > /data/etcd/etcd.conf; "
+                                         "systemctl start etcd; systemctl stop etcd; rm /data/etcd/etcd.conf"}.items():
+        before = machine.must(f"systemctl stop etcd; {change}; {stores}")
+        said = apt(machine, "remove etcd-swift")
+        score.check(f"with {title}, the removal converts nothing and prints the command",
+                    machine.must(stores) == before and "etcdutl migrate --data-dir" in said, said)
+        apt(machine, INSTALL)
+        serves(machine, title)
+    machine.must("systemctl disable --now etcd")
+    reboot(machine)
+    said = apt(machine, "install etcd-server etcd-client")
+    score.check("the recorded data is converted", "/srv/data for Go" in said and "3.4 can start" in said, said)
+    machine.must("systemctl start etcd")
+    serves(machine, "the return to Go etcd", is_ours=False)
 
 
 CHECK = "/usr/share/etcd-swift/check-service etcd"
@@ -191,7 +224,7 @@ SupplementaryGroups=staff
 BindReadOnlyPaths=/etc/hidden:/mnt
 AmbientCapabilities=CAP_NET_BIND_SERVICE
 ExecStart=
-ExecStart=/usr/bin/etcd grpc-proxy start --listen-addr 127.0.0.1:379 --namespace "a b/" --advertise-self --config-file /mnt/proxy.yml
+ExecStart=/usr/bin/etcd proxy --listen-addr 127.0.0.1:379 --namespace "a b/" --namespace-isolation --advertise-self --config-file /mnt/proxy.yml
 """
 
 
@@ -202,17 +235,19 @@ def changed_defaults():
     machine.must("set -e; " + REFUSED_MEMBER)
     machine.must("mkdir /etc/hidden; echo 'endpoints: [127.0.0.1:2379]' | install -m 040 -g staff /dev/stdin /etc/hidden/proxy.yml; " + FILL)
     restart_with(machine, CONFINED_PROXY, ["etcd-grpc-proxy"])
-    machine.must("systemctl start etcd-proxy etcd-gateway")
+    machine.must("echo GATEWAY_FLAGS=--threads=1 > /etc/default/etcd-gateway; systemctl start etcd-proxy etcd-gateway")
 
     def outdated():
         return [name for name in SERVICES if machine.must(f"readlink /proc/$(systemctl show -p MainPID --value {name})/exe") != "/usr/bin/etcd\n"]
 
     said = machine.must(f"apt-get -y {INSTALL} 2>&1")
-    score.equal("only the affected services keep the old program", outdated(), ["etcd", "etcd-proxy"])
+    score.equal("only the affected services keep the old program", outdated(), ["etcd", "etcd-proxy", "etcd-gateway"])
     score.check("the package gives the member's reason", re.search("(?s)client-cert-auth.*etcd.service still runs", said), said)
     score.check("and names the proxy's setting", re.search("advertise-self from false to true.*\\s+etcd-proxy.service still runs", said), said)
+    score.check("and the successor of a removed flag", "etcd proxy --tcp --threads" in said, said)
     score.check("it prints no other settings", "confidential" not in said, said)
-    said = machine.must("sed -i /client-transport/d '/srv/my settings'; systemctl restart etcd-proxy; dpkg-reconfigure etcd-swift 2>&1")
+    said = machine.must("sed -i /client-transport/d '/srv/my settings'; rm /etc/default/etcd-gateway; "
+                        "systemctl restart etcd-proxy etcd-gateway; dpkg-reconfigure etcd-swift 2>&1")
     score.check("proxies that already run this release pass the check", "still runs" not in said, said)
     score.equal("after the remedies, all run the new program", outdated(), [])
     serves(machine, "the upgrade")
@@ -274,5 +309,5 @@ def needed_member_with_tls():
 
 if "--list" not in sys.argv:
     within(prepare)
-score.run([fresh, debian, own_unit, wrapper, linked, mounted, release_040, release_050, affected_by_050, copied_unit, changed_defaults,
+score.run([fresh, debian, own_unit, wrapper, linked, mounted, last_release, too_old, stopped_member, changed_defaults,
            surroundings, needed_member, needed_member_with_tls])

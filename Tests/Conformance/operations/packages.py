@@ -225,10 +225,7 @@ def part_archive():
     machine.must(FILL)
     holds(machine, "the member of the archive serves", VERSION)
     mode = "grep ^Seccomp: /proc/$(systemctl show --value -p MainPID etcd)/status"
-    score.equal("its filter is off", machine.must(mode), "Seccomp:\t0\n")
-    machine.must("for unit in /etc/systemd/system/etcd{,-proxy}.service.d; do mkdir -p $unit; ln -s /dev/null $unit/00-unfiltered.conf; done; "
-                 "systemctl daemon-reload; systemctl restart etcd")
-    score.equal("until the drop-in is masked", machine.must(mode), "Seccomp:\t2\n")
+    score.equal("its filter is on", machine.must(mode), "Seccomp:\t2\n")
     fronts(machine)
     root = scratch("empty")
     os.makedirs(root + "/etc")
@@ -279,8 +276,7 @@ def alone(root, title, words, env={}):
 OLDER_PROXIES = """endpoints=10.77.0.1:2379,10.77.0.2:2379,10.77.0.3:2379
 echo GATEWAY_FLAGS=--listen-addr 0.0.0.0:23790 --endpoints $endpoints > /etc/default/etcd-gateway
 echo GRPC_PROXY_FLAGS=--listen-addr 0.0.0.0:23792 --advertise-client-url 10.77.0.1:23792 --endpoints $endpoints \
-  --cert{,-file}=/etc/etcd/proxy.pem --key{,-file}=/etc/etcd/proxy-key.pem --{cacert,trusted-ca-file}=/etc/etcd/ca.pem \
-  --mirror all --mirror-user mirror:third-secret > /etc/default/etcd-grpc-proxy
+  --cert{,-file}=/etc/etcd/proxy.pem --key{,-file}=/etc/etcd/proxy-key.pem --{cacert,trusted-ca-file}=/etc/etcd/ca.pem > /etc/default/etcd-grpc-proxy
 printf '%s\n' ETCD_PROXY=on ETCD_LISTEN_CLIENT_URLS=https://0.0.0.0:23791 \
   ETCD_INITIAL_CLUSTER=m1=https://10.77.0.1:2380,m2=https://10.77.0.2:2380,m3=https://10.77.0.3:2380 \
   ETCD_{CERT_FILE=/etc/etcd/proxy.pem,KEY_FILE=/etc/etcd/proxy-key.pem,TRUSTED_CA_FILE=/etc/etcd/ca.pem} \
@@ -356,7 +352,7 @@ class Operator(Workstation):
             self.serves(member["clientURLs"][0])
 
     def use_older_proxies(self):
-        """Starts the three older commands where the guide starts `etcd proxy`, which earlier releases lack."""
+        """Starts Go etcd's three proxy commands where the guide starts `etcd proxy`."""
         self.proxy_ports = [23790, 23791, 23792]
         self.edits += [("echo PROXY_ARGS=.*", OLDER_PROXIES), ("restart etcd-proxy", "restart " + " ".join(SERVICES[1:]))]
 
