@@ -17,19 +17,6 @@ package enum InstalledProgram {
   /// edit during the upgrade cannot break it. Only the main thread uses this.
   nonisolated(unsafe) static var pinnedFiles: [String: Bytes] = [:]
 
-  /// The installed file when it was last known to unblock SIGTERM and SIGINT at its start. Releases before 0.4.0 do not, and could never
-  /// be stopped if they inherited these signals blocked. Only the main thread uses this.
-  private nonisolated(unsafe) static var unblockingFile: [Int]?
-
-  private static var fileIdentity: [Int] {
-    var file = stat()
-    _ = name.contains("/") ? stat(name, &file) : stat(cshim_program_path(), &file)
-    return [Int(truncatingIfNeeded: file.st_ino), file.st_mtim.tv_sec, file.st_size]
-  }
-
-  /// Call it when the release of the installed binary is known.
-  static func noteRelease(isEarlier: Bool) { unblockingFile = isEarlier ? nil : fileIdentity }
-
   package static var name: String { ProcessArguments.texts.first ?? "" }
 
   /// Replaces this program, and passes on the arguments, the kept sockets and the `PipedFiles`. Returns only on failure, with the error.
@@ -42,7 +29,7 @@ package enum InstalledProgram {
     }
     let arguments = execList(ProcessArguments.words)
     guard let program = arguments[0] else { return ENOENT }
-    let stopSignal = cshim_stop_prepare_exec(unblockingFile == fileIdentity ? 1 : 0)
+    let stopSignal = cshim_stop_prepare_exec()
     if stopSignal != 0 { cshim_stop_exit(stopSignal) }
     defer { cshim_stop_at_once() }
     execvp(program, arguments)

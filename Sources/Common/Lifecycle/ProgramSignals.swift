@@ -35,7 +35,6 @@ package final class ProgramSignals {
   /// Call it first thing, before any thread starts.
   package static func prepareProcess() {
     cshim_stop_at_once()
-    InstalledProgram.noteRelease(isEarlier: false)
     PipedFiles.adopt()
     Upgrade.takeEnvironment()
     _ = BridgeChannel.toParent

@@ -77,8 +77,7 @@ package struct ReloadCommand {
 
   private func requestUnconfirmed() -> Outcome {
     let text =
-      "sent SIGHUP to process \(id), but cannot read the result: it runs a release before 0.5.0, "
-      + "or this user may not read /proc/\(id)/fd. Check its log"
+      "sent SIGHUP to process \(id), but cannot read the result: this user may not read /proc/\(id)/fd. Check its log"
     return send(SIGHUP) ?? (.unconfirmed, text)
   }
 

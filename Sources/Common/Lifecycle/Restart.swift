@@ -17,7 +17,7 @@ package enum Restart {
   package enum Reason: Equatable {
     /// The code found stored data that breaks a rule.
     case damage(String)
-    /// A memory fault or an abort, which either a damaged page or a bug can cause. The signal is 0 if the previous program did not record it.
+    /// A memory fault or an abort, which either a damaged page or a bug can cause.
     case crash(signal: Int32)
 
     package var damage: String? { if case .damage(let text) = self { text } else { nil } }
@@ -26,7 +26,6 @@ package enum Restart {
     package var text: String {
       switch self {
       case .damage(let text): text
-      case .crash(0): "the member crashed"
       case .crash(let signal):
         "the member crashed with signal \(signal) (\(signalText(signal)))"
       }
@@ -36,8 +35,7 @@ package enum Restart {
       if let signal: Int32 = crash.flatMap({ Int32($0) }) {
         self = .crash(signal: signal)
       } else if let damage {
-        // Release cb27cf38 reports every crash with this text.
-        self = damage.hasPrefix("a memory fault ended the member") ? .crash(signal: 0) : .damage(damage)
+        self = .damage(damage)
       } else {
         return nil
       }

@@ -34,7 +34,7 @@ package enum StopInquiryCommand {
     guard let path = ReloadTarget(id, recordName: StopInquiry.recordName)?.recordPath else {
       return (
         .cannotAsk,
-        "process \(id) is not a running member of release 0.6.0 or later, or this user may not read /proc/\(id)/fd"
+        "process \(id) is not a running member, or this user may not read /proc/\(id)/fd"
       )
     }
     let deadline = ContinuousClock.now + .nanoseconds(Limits.StopInquiry.timeout.nanoseconds)

@@ -39,7 +39,6 @@ final class Upgrade {
   private var bridge: BridgeProcess?
   /// The signals that have arrived since the upgrade read the configuration. The next program must get them too.
   private var pending: Set<Int32> = []
-  private var isForEarlierRelease: Bool = false
 
   init(_ loop: EventLoop, _ configuration: LiveConfiguration, log: Log) {
     (self.loop, self.configuration, self.log) = (loop, configuration, log)
@@ -93,7 +92,7 @@ final class Upgrade {
   /// Call it after the loop has stopped, with the signals blocked.
   func finish() {
     guard case .draining = phase else { return cancel() }
-    if !isForEarlierRelease { setenv(Self.variable, String(bridge?.process.id ?? 0), 1) }
+    setenv(Self.variable, String(bridge?.process.id ?? 0), 1)
     for signal in pending { raise(signal) }
   }
 
@@ -103,7 +102,6 @@ final class Upgrade {
     switch outcome {
     case .refused(let reason): return refuse(reason)
     case .passed: if proxy != nil { return startBridge() }
-    case .passedForEarlierRelease: isForEarlierRelease = true
     }
     ListeningSockets.keep()
     drain(isUrgent: false)

@@ -8,9 +8,6 @@ import Glibc
 final class UpgradeCheck {
   enum Outcome {
     case passed
-    /// A rollback to a release before 0.4.0. Such a binary cannot be a bridge, and its `--check-config` would report the ports of the
-    /// running proxy as in use. It has therefore only parsed the flags, and this program has validated the configuration.
-    case passedForEarlierRelease
     case refused(String)
   }
 
@@ -31,7 +28,7 @@ final class UpgradeCheck {
       guard self.done != nil else { return }
       if case .conflict(let reason) = finding.verdict { return finish(.refused(reason)) }
       InstalledProgram.pinnedFiles = finding.files
-      run(["--version".bytes]) { [self] in check(withVersion: $0, finding.verdict) }
+      run(["--version".bytes]) { [self] in check(withVersion: $0) }
     }
   }
 
@@ -40,21 +37,20 @@ final class UpgradeCheck {
     child?.send(SIGKILL)
   }
 
-  private func check(withVersion lines: [Substring], _ ownVerdict: ConfigurationChecks.Verdict) {
+  private func check(withVersion lines: [Substring]) {
     let label = "etcd-swift Version: "
     guard let release = lines.first(where: { $0.hasPrefix(label) })?.dropFirst(label.count) else {
       return finish(
         .refused("\(InstalledProgram.name) is not etcd-swift, so it cannot take over the listening sockets"))
     }
-    let isEarlier = ["0.1.", "0.2.", "0.3."].contains(where: release.hasPrefix)
-    InstalledProgram.noteRelease(isEarlier: isEarlier)
-    guard isEarlier else {
-      // Within one release, an upgrade needs no comparison, and therefore no access to /proc.
-      let variables = release == projectVersion ? [UpgradeComparison.variable: ""] : [:]
-      return run(Self.arguments(adding: "--check-config"), variables: variables) { [self] _ in finish(.passed) }
+    if ["0.1.", "0.2.", "0.3.", "0.4.", "0.5."].contains(where: release.hasPrefix) {
+      return finish(
+        .refused(
+          "\(InstalledProgram.name) is etcd-swift \(release), and a rollback in place needs 0.6.0 or later"))
     }
-    if case .invalid(let reason) = ownVerdict { return finish(.refused(reason)) }
-    run(Self.arguments(adding: "--help")) { [self] _ in finish(.passedForEarlierRelease) }
+    // Within one release, an upgrade needs no comparison, and therefore no access to /proc.
+    let variables = release == projectVersion ? [UpgradeComparison.variable: ""] : [:]
+    run(Self.arguments(adding: "--check-config"), variables: variables) { [self] _ in finish(.passed) }
   }
 
   static func arguments(adding flag: String) -> [Bytes] {

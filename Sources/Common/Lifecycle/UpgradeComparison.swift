@@ -37,7 +37,7 @@ package enum UpgradeComparison {
       if found.isEmpty { return nil }
       return "etcd-swift \(projectVersion) would change \(found.joined(separator: ", and ")). "
         + "Read the upgrade steps in the changelog first, because clients can be affected. To accept the change, restart the proxy. "
-        + "Otherwise, set the former values explicitly (with the prefix proxy- for `etcd --proxy`)"
+        + "Otherwise, set the former values explicitly, which needs `etcd proxy`"
     } catch {
       return "cannot compare the settings with those of the running proxy: \(error). "
         + "Follow the upgrade steps in the changelog, and restart the proxy"

@@ -1,6 +1,6 @@
 """SIGTERM and SIGINT end a process at each step of a re-execution, also as PID 1. See stop_faults.c.
 
-usage: stop_signals.py [part ...]   `rollback` runs only when it is named
+usage: stop_signals.py [part ...]
 """
 import os
 import signal
@@ -9,7 +9,6 @@ import subprocess
 from support.clusters import PATIENT_ETCDCTL, Cluster
 from support.faults import Faults, library
 from support.lib import OURCTL, OURS, Client, Score, Server, free_port, need, run, scratch, until
-from support.own_releases import ETCD_030
 
 need(OURS, "our etcd")
 CONTAINER = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
@@ -23,9 +22,9 @@ if run(CONTAINER + ["true"])[0] != 0:
 class Target(Server):
     """Runs the command line that `words` returns for it."""
 
-    def __init__(self, prefix, words=Server.arguments, number=signal.SIGTERM, binary=OURS):
+    def __init__(self, prefix, words=Server.arguments, number=signal.SIGTERM):
         self.prefix, self.words, self.number, self.faults = prefix, words, number, Faults()
-        super().__init__(binary, wait=False)
+        super().__init__(OURS, wait=False)
 
     def arguments(self):
         return [*self.prefix, "env", "LD_PRELOAD=" + library("stop_faults"), "FAULTS=" + self.faults.folder, "STOP_SIGNAL=%d" % self.number,
@@ -107,20 +106,4 @@ def repair(score):
             target.check_end(score, "repair: " + step)
 
 
-def rollback(score):
-    """Release 0.3.0 never unblocks these signals, so it must not inherit them blocked."""
-    need(ETCD_030, "release 0.3.0")
-    link = scratch("etcd")
-    os.symlink(os.path.abspath(OURS), link)
-    target = Target(PREFIXES[-1], binary=link)
-    target.wait_ready()
-    os.remove(link)
-    os.symlink(ETCD_030, link)
-    target.send(signal.SIGUSR2)
-    assert until(lambda: "restarting member" in target.tail(200)), target.tail()
-    target.wait_ready()
-    target.send(signal.SIGTERM)
-    target.check_end(score, "after a rollback")
-
-
-Score("stop_signals").run([upgrade, lobby, removal, repair], also={"rollback": rollback})
+Score("stop_signals").run([upgrade, lobby, removal, repair])

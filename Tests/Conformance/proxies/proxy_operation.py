@@ -17,7 +17,7 @@ import subprocess
 import grpc
 from support.fronts import FrontProcess, fetch
 from support.lib import GO, OURS, Client, Score, Server, free_port, message, need, run, scratch, until, value
-from support.own_releases import EARLIER, ETCD_030, ETCD_040
+from support.own_releases import EARLIER
 from support.proxies import ask
 
 COMMANDS = {"http": [], "grpc": ["grpc-proxy", "start"], "gateway": ["gateway", "start"]}
@@ -234,9 +234,13 @@ def reload_endpoints(score):
 def refused_upgrades(score):
     member, dead = Server(OURS), Server(OURS)
     dead.kill()
+    old = pathlib.Path(scratch("etcd"))
+    old.write_text("#!/bin/sh\necho etcd-swift Version: 0.5.0\n")
+    old.chmod(0o755)
     for kind in COMMANDS:
         front = start(kind, member)
-        for program, words in (("/missing", "no such file"), (shutil.which("false"), "exit status 1"), (GO, "not etcd-swift")):
+        for program, words in (("/missing", "no such file"), (shutil.which("false"), "exit status 1"), (GO, "not etcd-swift"),
+                               (str(old), "needs 0.6.0 or later")):
             front.install(program)
             score.check("%s: %s" % (kind, words), re.search("upgrade refused.*" + words, front.send(signal.SIGUSR2)))
         front.install(OURS)
@@ -278,19 +282,6 @@ def changed_defaults(score):
             front.install(program)
             said = front.send(signal.SIGUSR2)
             score.check("a gRPC proxy that already hides the members is upgraded", "upgrade complete" in said, said)
-
-
-def release_030(score):
-    need(ETCD_030, "release 0.3.0")
-    member = Server(OURS)
-    front = start("http", member)
-    for program in (ETCD_030, OURS):
-        front.install(program)
-        front.send(signal.SIGUSR2, awaited="started listening")
-        score.equal("the same process serves with " + program, (os.path.samefile("/proc/%d/exe" % front.pid, program), front.put()), (True, 200))
-    front = start("grpc", member)
-    front.install(ETCD_030)
-    score.check("a release that lacks a flag does not take over", re.search("upgrade refused.*config-file", front.send(signal.SIGUSR2)))
 
 
 def listen_address(score):
@@ -482,13 +473,17 @@ def reload_other_processes(score):
     member = Server(GO)
     reports(score, "Go etcd, which SIGHUP would kill", reload(member.process.pid), 1, "not an etcd-swift")
     member.wait_ready()
-    for name, program, result in (("the last release", EARLIER, (0, "unchanged")), ("release 0.4.0", ETCD_040, (3, "cannot read the result"))):
-        need(program, name)
-        member = Server(program)
-        reports(score, name, reload(member.process.pid), *result)
-        score.check("gets the signal", until(lambda member=member: "received SIGHUP" in member.tail()), member.tail())
+    need(EARLIER, "the last release")
+    member = Server(EARLIER)
+    reports(score, "the last release", reload(member.process.pid), 0, "unchanged")
+    score.check("gets the signal", until(lambda: "received SIGHUP" in member.tail()), member.tail())
+    if os.geteuid() == 0:
+        member = Server(OURS)
+        code, _, err = run(["setpriv", "--bounding-set", "-sys_ptrace", OURS, "reload", str(member.process.pid)])
+        score.check("without access to /proc, the result is unknown", code == 3 and "cannot read the result" in err, err)
+        score.check("but the signal is sent", until(lambda: "received SIGHUP" in member.tail()), member.tail())
 
 
 Score("proxy_operation").run([check_config, reload_mode, reload_limits, reload_endpoints, refused_upgrades, listen_address, during_upgrade, supervised,
-                              probes, stop_during_upgrade, hung_endpoint, reload_timeout, earlier_release, changed_defaults, release_030, members,
+                              probes, stop_during_upgrade, hung_endpoint, reload_timeout, earlier_release, changed_defaults, members,
                               reload_command, reload_overlap, reload_other_processes])

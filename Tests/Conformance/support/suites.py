@@ -60,7 +60,7 @@ LONG = [
     "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
     "backup_checks long_snapshot", "slow_disks", "broken_links", "lost_leaders", "shrinking", "restore_times earlier_release",
-    "transfers earlier_release", "forwarded_identity earlier_release", "stop_signals rollback", "helm_chart package templates tenants",
+    "transfers earlier_release", "forwarded_identity earlier_release", "helm_chart package templates tenants",
     "console_tenants callers certificates"] + MATRIX
 
 # One of these runs per core. They measure memory, flood a port, or run several clusters.

@@ -88,7 +88,7 @@ static void execute(char *const *environment) {
   if (is_program_at_its_path()) execve(program_path, next_arguments, environment);
   syscall(SYS_execveat, program, "", next_arguments, environment, AT_EMPTY_PATH);
   // A seccomp filter may forbid execveat. Another version of the program is then better than none.
-  if (program_path != NULL && cshim_stop_prepare_exec(0) == 0) execve(program_path, next_arguments, environment);
+  if (program_path != NULL) execve(program_path, next_arguments, environment);
 }
 
 static void restart(char *const *environment, int crash_signal) {
@@ -98,7 +98,7 @@ static void restart(char *const *environment, int crash_signal) {
     crash_digits[0] = '0' + crash_signal / 10;
     crash_digits[1] = '0' + crash_signal % 10;
   }
-  int stop_signal = cshim_stop_prepare_exec(1);
+  int stop_signal = cshim_stop_prepare_exec();
   if (stop_signal == 0) execute(environment);
   // PID 1 would report success after a crash.
   else if (crash_signal == 0 || getpid() != 1) cshim_stop_exit(stop_signal);

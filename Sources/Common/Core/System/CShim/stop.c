@@ -80,10 +80,9 @@ static void park_main_thread(void) {
   for (int waited = 0; !is_parked && waited < PARK_WAIT_MILLISECONDS; waited++) sleep_briefly();
 }
 
-int cshim_stop_prepare_exec(int next_unblocks) {
+int cshim_stop_prepare_exec(void) {
   if (syscall(SYS_gettid) != getpid() && !must_park) park_main_thread();
   if (getpid() != 1) deliver_to(SIG_DFL);
-  else if (next_unblocks) change_mask(SIG_BLOCK);
-  else deliver_to(cshim_stop_exit);
+  else change_mask(SIG_BLOCK);
   return recorded;
 }

@@ -84,8 +84,8 @@ int cshim_find_place(uint64_t address, struct cshim_place *place);
 void cshim_stop_at_once(void);
 /// Leaves these signals to the event loop until it removes its handler. Block them before it installs that handler; this unblocks them.
 void cshim_stop_through_loop(void);
-/// Call it before exec. Returns the signal that forbids the exec, or 0. `next_unblocks`: the next program calls `cshim_stop_at_once`.
-int cshim_stop_prepare_exec(int next_unblocks);
+/// Call it before exec. Returns the signal that forbids the exec, or 0. The next program must call `cshim_stop_at_once`.
+int cshim_stop_prepare_exec(void);
 /// Ends the process by SIGTERM or SIGINT. PID 1 cannot, and exits with code 0.
 _Noreturn void cshim_stop_exit(int number);
 
