@@ -115,7 +115,7 @@ final class Cluster {
     autopilot.observe(view, cluster, now: world.now) { id in
       let seat = seats.first { $0.id == id }!
       var vitals = Autopilot.Vitals(isCaughtUp: isFit(seat), isHeard: follower(seat) != nil)
-      vitals.isEarlierRelease = follower(seat)?.isEarlierRelease == true
+      vitals.runsGoEtcd = follower(seat)?.runsGoEtcd == true
       return vitals
     }
     guard let decision = autopilot.decide(view, cluster) else { return }
@@ -193,7 +193,7 @@ final class Cluster {
 
   private func check(_ change: Autopilot.Change, size: ClusterSize) {
     world.expect(
-      !seats.contains { follower($0)?.isEarlierRelease == true }, "a change was made beside an earlier release")
+      !seats.contains { follower($0)?.runsGoEtcd == true }, "a change was made beside Go etcd")
     world.expect(
       size >= acknowledged.size || world.now - acknowledged.at <= Limits.Join.replyLifetime,
       "the leader acts on an outdated size")

@@ -5,15 +5,13 @@ import EtcdJoin
 struct Evidence {
   private let address: String
   private let clusterID: UInt64?
-  private let reportsAnswer: Bool
   /// Nil before the first lookup, and empty while it fails.
   private let named: [String]?
   private let isListDead: Bool
 
   init(_ machine: Machine) {
-    (address, clusterID, reportsAnswer) = (
-      machine.address, machine.volume.data?.cluster.id, machine.reportsAnswer
-    )
+    address = machine.address
+    clusterID = machine.volume.data?.cluster.id
     named = machine.process?.named
     isListDead = named?.allSatisfy { machine.process?.isDead($0, now: machine.world.now) == true } ?? false
   }
@@ -22,7 +20,6 @@ struct Evidence {
   func cannotRuleOut(_ other: Evidence, at url: String, isList: Bool) -> Bool {
     let isCopy = clusterID != nil && clusterID == other.clusterID
     let isListed = named?.contains(url) == true
-    guard other.reportsAnswer else { return isListed || isCopy || isList && other.clusterID == nil }
     guard let named, let theirs = other.named else { return isList && isListed }
     if isList {
       return isListed

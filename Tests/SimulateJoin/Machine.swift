@@ -29,11 +29,9 @@ final class Machine {
   var process: Process?
   var side = 0
   var dns: DNSFaults = DNSFaults()
-  /// False for release 0.3.0. Only its replies are modeled, not its decisions.
-  var reportsAnswer: Bool = true
   /// It has `--force-new-cluster`, and has not acted on it.
   var mayForce: Bool = false
-  var isEarlierRelease = false
+  var runsGoEtcd: Bool = false
   var startsAt = Instant(nanoseconds: 0)
   var pausedUntil = Instant(nanoseconds: 0)
   private var reason = ""
@@ -127,7 +125,6 @@ final class Machine {
     process.survey.heard(from: origin, now: world.now)
     process.survey.share(in: &own, now: world.now)
     own.removed = own.stage == .member && volume.data!.removed.contains(asker) ? asker : nil
-    if !reportsAnswer { own.answer = nil }
     return .present(own)
   }
 

@@ -8,7 +8,11 @@ extension Namespace {
     case 0: machine.kill(for: world.span(upTo: world.chance(70) ? 5 : 90))
     case 1: machine.pausedUntil = world.now + world.span(upTo: world.chance(70) ? 5 : 50)
     case 2: partition()
-    case 3...5: for machine in machines { (machine.side, machine.isEarlierRelease) = (0, false) }
+    case 3...5:
+      for machine in machines {
+        machine.side = 0
+        machine.runsGoEtcd = false
+      }
     case 6: disturbDNS()
     case 7: for machine in machines { machine.dns.hidden = [] }
     case 8, 10: wipe(machine)
@@ -21,15 +25,12 @@ extension Namespace {
       addMachine().volume = machine.volume
       world.note("\(machine.title) is cloned", counting: "clones")
     case 15: served?.resize(to: [2, 3, 3, 4, 5][world.random.below(5)], at: machine)
-    case 16: machine.isEarlierRelease = true
+    case 16: machine.runsGoEtcd = true
     // As by a member that was forced into a cluster of its own.
     case 17 where machine.view != nil: machine.start(wasRemoved: true)
     case 18 where world.chance(15): for machine in machines { wipe(machine, mayLoseQuorum: true) }
     case 18 where world.assumption == .completeDNS: wipeAllButStandbys()
-    case 19:
-      machine.kill(for: world.span(upTo: 3))
-      machine.reportsAnswer.toggle()
-      world.note("\(machine.title) changes from or to 0.3.0", counting: "release changes")
+    case 19: machine.kill(for: world.span(upTo: 3))
     default: break
     }
   }
@@ -115,10 +116,10 @@ extension Namespace {
 
   func heal() {
     for machine in machines {
-      (machine.side, machine.dns, machine.isEarlierRelease) = (0, DNSFaults(), false)
+      machine.side = 0
+      machine.dns = DNSFaults()
+      machine.runsGoEtcd = false
       (machine.pausedUntil, machine.startsAt) = (world.now, world.now)
-      // A process of 0.3.0 is admitted only if it is listed.
-      if world.naming != .allRecords { machine.reportsAnswer = true }
       // Its message asks the operator for a restart.
       if machine.presence?.stage == .sidelined { machine.kill(for: .zero) }
     }

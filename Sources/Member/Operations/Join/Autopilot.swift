@@ -26,8 +26,7 @@ package struct Autopilot {
     package var isCaughtUp: Bool
     /// It has responded within an election timeout.
     package var isHeard: Bool
-    /// Go etcd, or a release without `--join`.
-    package var isEarlierRelease: Bool = false
+    package var runsGoEtcd: Bool = false
     package var leaderPriority: Int = 1
 
     package init(isCaughtUp: Bool, isHeard: Bool) { (self.isCaughtUp, self.isHeard) = (isCaughtUp, isHeard) }
@@ -47,7 +46,7 @@ package struct Autopilot {
   }
 
   let replaceAfter: TimeSpan
-  /// Go etcd and earlier releases apply their own limit when they replay the log, so it holds for automatic changes too.
+  /// Go etcd applies its own limit when it replays the log, so it holds for automatic changes too.
   let maxLearners: Int
   /// Ordered by name.
   private(set) var members: [Watched] = []
@@ -118,7 +117,7 @@ package struct Autopilot {
 
   func reasonToPause(_ view: MemberView) -> String? {
     for member in members {
-      if member.vitals.isEarlierRelease { return "\(member.seat.title) runs Go etcd or an earlier release" }
+      if member.vitals.runsGoEtcd { return "\(member.seat.title) runs Go etcd" }
       // The address of an unreachable member may belong to any other program by now.
       if member.vitals.isHeard, !member.seat.isWitness, !member.seat.isUnmanaged,
         let reason = view.foreigners[member.seat.id]

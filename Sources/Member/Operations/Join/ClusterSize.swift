@@ -3,7 +3,7 @@ import EtcdDiagnosis
 
 /// The number of voters with data that the cluster should have.
 ///
-/// It is kept outside the store, so that Go etcd and earlier releases can still replay the log with the same result. Each member stores the
+/// It is kept outside the store, so that Go etcd can still replay the log with the same result. Each member stores the
 /// latest edition that it has seen. A resize is acknowledged when a majority has stored it, and the leader acts only on an edition that a
 /// majority reports, so it never acts on one that an acknowledged resize has replaced.
 package struct ClusterSize: Comparable, Sendable, JSONRecord {

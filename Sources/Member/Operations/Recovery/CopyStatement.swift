@@ -121,7 +121,7 @@ extension CopyStatement {
   /// The name of the header.
   package static let header: String = "x-etcd-copy"
 
-  /// Nil if the text is missing or is no statement, as from Go etcd and earlier releases.
+  /// Nil if the text is missing or is no statement, as from Go etcd.
   package init?(text: String?) {
     guard let text else { return nil }
     self.init(json: text.bytes)

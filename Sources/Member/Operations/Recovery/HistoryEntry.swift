@@ -3,8 +3,8 @@ import EtcdWire
 
 /// The log entry by which a cluster agrees on its history. The first one in the log wins.
 ///
-/// It is a request to list the alarms, with the history in a field that no release of etcd defines. So Go etcd and our earlier releases
-/// apply it without any effect.
+/// It is a request to list the alarms, with the history in a field that no release of etcd defines. So Go etcd applies it
+/// without any effect.
 package enum HistoryEntry {
   /// Field 10, `alarm`, which proposers write first.
   private static let firstByte: UInt8 = 10 << 3 | 2

@@ -44,7 +44,7 @@ package final class HistoryKeeper {
   private var lineageAtStart: LogLineage = LogLineage()
   /// The peers without a dispute.
   private var heard: [MemberID: CopyStatement] = [:]
-  /// Peers that state nothing: Go etcd and earlier releases.
+  /// Peers that state nothing, because they run Go etcd.
   private var silentPeers: [MemberID: SilentPeer] = [:]
   /// For those of `RestoredStart.unverified` that have told their revisions.
   private var bumpChecks: [MemberID: BumpCheck] = [:]

@@ -7,7 +7,7 @@ import EtcdWire
 /// *barrier*, an entry that was proposed after the member stopped, and committed without it. And the member must not have voted in a later
 /// term than the snapshot's. Its candidate would know that term, so no other voter may have a later one.
 package enum LostLog {
-  /// Changes nothing, on members of any release.
+  /// Changes nothing, also on Go members.
   package static let barrier: InternalRaftRequest.Body = .alarm(AlarmRequest(action: .get))
 
   /// The members that must tell their term, at any time after the member stopped. None where the barrier needed them all.

@@ -106,7 +106,7 @@ package struct Quarantine {
     let stamp = try admitStore(.unverified, reason: reason, history: history, unixSeconds: unixSeconds)
     log(
       .notice,
-      "\(reason), as is usual beside Go etcd or an earlier release. The old store is kept: see \(notePath(stamp))"
+      "\(reason), as is usual beside Go etcd. The old store is kept: see \(notePath(stamp))"
     )
   }
 

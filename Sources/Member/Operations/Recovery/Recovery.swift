@@ -1,7 +1,7 @@
 // Recovery: decides which copies of the data belong together, and when one may replace another. It does no I/O of its own.
 //
 // Fault model. Beyond crashes and partitions, any number of data directories may be emptied, rolled back to an earlier state, restored
-// from a snapshot, forced into a new cluster, or damaged on disk. Members may run Go etcd or an earlier release, which report no history.
+// from a snapshot, forced into a new cluster, or damaged on disk. Members may run Go etcd, which reports no history.
 // Members do not lie.
 //
 // Invariants:

@@ -5,8 +5,8 @@ import EtcdWire
 
 // Decides, step by step, whether and from whom a stopped member takes the state that replaces its own.
 //
-// Fault model: the member's store, its log, or both are unusable. Any peer may be down, lagging, damaged, of another history, or of a
-// release that can neither state its history nor verify what it sends. A peer may be replaced between two steps. The member may crash at
+// Fault model: the member's store, its log, or both are unusable. Any peer may be down, lagging, damaged, or of another history. One
+// that runs Go etcd can neither state its history nor verify what it sends. A peer may be replaced between two steps. The member may crash at
 // any step, and then begins again.
 //
 // Invariants, asserted where the state is adopted:
@@ -95,7 +95,7 @@ package struct RepairMachine {
   private mutating func take(_ reply: CallOutcome<CopyStatement>?, from member: MemberID) -> RepairObstacle? {
     switch reply {
     case nil: return .failed("it was not asked")
-    case .refused(404, _), .notUnderstood: return .earlierRelease
+    case .refused(404, _), .notUnderstood: return .goEtcd
     case .refused(_, let reason), .noAnswer(let reason): return .failed(reason)
     case .answered(let statement):
       guard statement.member == member, statement.cluster == own.cluster else {
@@ -182,7 +182,7 @@ package struct StateDemand: Equatable, Sendable {
 package enum RepairObstacle: Error, Equatable, Sendable, CustomStringConvertible {
   case conflict(HistoryConflict)
   case unknownHistory
-  case earlierRelease
+  case goEtcd
   /// It is sending its state to another member, which is worth waiting for.
   case busy
   case needsTerm(of: MemberID)
@@ -194,8 +194,7 @@ package enum RepairObstacle: Error, Equatable, Sendable, CustomStringConvertible
     case .conflict(.missingData): "its data directory is empty"
     case .conflict: "it holds another history"
     case .unknownHistory: "its history is unknown, so nothing shows that both copies belong together"
-    case .earlierRelease:
-      "it runs Go etcd or an earlier release, which cannot show that its copy is intact and of this history"
+    case .goEtcd: "it runs Go etcd, which cannot show that its copy is intact and of this history"
     case .busy: "it sends its state to another member"
     case .needsTerm(let voter): "a lost log needs the term of every voter, and member \(voter.hex) tells none"
     case .failed(let reason): reason

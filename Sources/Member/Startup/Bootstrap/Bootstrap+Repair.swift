@@ -191,7 +191,7 @@ extension Bootstrap {
       } catch {
         obstacle =
           switch error.kind {
-          case .notUnderstood: .earlierRelease
+          case .notUnderstood: .goEtcd
           case .noSpace: .failed("this member has no disk space for its store: \(error)")
           default: error.description == StateRequest.busy ? .busy : .failed(error.description)
           }
