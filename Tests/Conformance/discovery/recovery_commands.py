@@ -93,6 +93,7 @@ def several_survivors(score):
     for host in hosts[:3]:
         host.start()
     assert until(lambda: empty.ctl("cluster", "recover", KEY)[1].count("voter") == 2, PATIENCE_SECONDS)
+    await_lost_quorum(empty, KEY)
     text = refuses(score, "the most recent log is proposed", empty, ["cluster", "recover", KEY], "cluster recover m1")
     refuses(score, "another choice gets a warning", empty, ["cluster", "recover", "m0", KEY], "m1 has a more recent log")
     refuses(score, "an empty process is no survivor", empty, ["cluster", "recover", "m2", "--confirm", KEY], "m2 has no keys")
@@ -103,14 +104,14 @@ def several_survivors(score):
     score.equal("the running survivor rejoins", [value(host) for host in await_voters(hosts[:3])], ["latest"] * 3)
     for host in (lagging, best):
         host.kill()
-    run_last_line(empty, await_lost_quorum(empty, KEY))
+    run_last_line(empty, await_lost_quorum(empty, KEY, "--force"))
     gone.start()
     score.equal("so does a member that has missed two recoveries", value(await_voters([empty, gone])[1]), "latest")
 
 
-def at_once(command, *hosts):
+def at_once(words, *hosts):
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        return list(pool.map(lambda host: host.ctl("cluster", command, host.name, "--confirm", KEY), hosts))
+        return list(pool.map(lambda host: host.ctl("cluster", *words, host.name, "--confirm", KEY), hosts))
 
 
 def two_at_once(score):
@@ -118,18 +119,18 @@ def two_at_once(score):
     for host in lost:
         host.kill()
     for host in (a, b):
-        await_lost_quorum(host, KEY)
-    results = at_once("recover", a, b)
+        await_lost_quorum(host, KEY, "--force")
+    results = at_once(["recover", "--force"], a, b)
     score.check("at most one of two recoveries succeeds", any(code for code, _ in results), results)
     if all(code for code, _ in results):
-        a.must("cluster", "recover", "m0", "--confirm", KEY)
+        a.must("cluster", "recover", "m0", "--force", "--confirm", KEY)
     score.equal("the other survivor joins it", sum(len(host.copies()) for host in await_voters([a, b])), 1)
 
 
 def rejoins_at_once(score):
     fleet = Fleet()
     a, b, c = hosts = fleet.form()
-    results = at_once("rejoin", b, c)
+    results = at_once(["rejoin"], b, c)
     score.check("at most one of two members rejoins", any(code for code, _ in results), results)
     await_voters(hosts)
     standby, = fleet.add("m3")
@@ -143,7 +144,7 @@ def abandoned(score):
     a, b, c = hosts = Fleet().form()
     for host in (b, c):
         host.kill()
-    run_last_line(a, await_lost_quorum(a, KEY))
+    run_last_line(a, await_lost_quorum(a, KEY, "--force"))
     a.kill(signal.SIGTERM)
     for host in (b, c):
         host.start()
@@ -319,7 +320,9 @@ def standby_learner(score):
     assert until(lambda: learner.ctl("get", "key", "--consistency=s")[1] == "key\nlatest\n", PATIENCE_SECONDS)
     for host in hosts:
         host.kill()
-    learner.must("cluster", "recover", "far", "--confirm", "--user=root:secret")
+    recover = ["cluster", "recover", "far", "--confirm", "--user=root:secret"]
+    refuses(score, "a member without --join cannot stop the others", learner, recover, "yourself and add --force")
+    learner.must(*recover, "--force")
     learner.must("put", "other", "written")
     score.equal("the standby takes over", value(learner), "latest")
 

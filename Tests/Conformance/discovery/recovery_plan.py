@@ -13,8 +13,7 @@ import subprocess
 
 from support import faults, machines
 from support.fleet import PATIENCE_SECONDS, SECRET, Fleet, await_voters, enter
-from support.lib import Score, need, run, scratch, until
-from support.own_releases import ETCD_040, ETCDCTL_040
+from support.lib import Score, scratch, until
 
 KEY = "--join-secret-file=" + SECRET
 # Each step of a restore, by a rename that happens in it.
@@ -105,7 +104,7 @@ def blocked_return(score):
     c.kill()
     for day in "123":
         (b.volume / ("removed.2020010%sT000000Z" % day)).mkdir()
-    a.must(*printed(plan(a, "recover")))
+    a.must(*printed(plan(a, "recover", "--force")))
     b.start()
     score.check("the leader tells why a former member cannot join",
                 until(lambda: re.search("m1 has returned.*3 earlier copies", a.ctl("cluster", "status")[1]), PATIENCE_SECONDS))
@@ -191,25 +190,6 @@ def partition(score):
     score.equal("data that the operator has not seen gets a warning", a.must("cluster", "set-aside", "list", KEY).count("acknowledged writes"), 2)
 
 
-def release_040(score):
-    """That release restores in one step, and only while all members are empty. A restore cannot stop its member, which must be a minority."""
-    need(ETCDCTL_040, "etcdctl of release 0.4.0")
-    new, old, _ = hosts = Fleet().add("m0", "m1", "m2", starts=False)
-    old.command[0] = ETCD_040
-    for host in hosts:
-        host.start()
-    file = save(await_voters(hosts)[0])
-    released, confirmed = ["cluster", "restore", file, "--confirm", KEY], printed(plan(new, "restore", file))
-    score.check("the earlier etcdctl replaces no data", "there is data on" in run(new.inside([ETCDCTL_040, *released]))[2])
-    refuses(score, "nor does an earlier member", old, confirmed, "upgrade m1")
-    new.must(*confirmed)
-    score.equal("but it joins a restored one", value(await_voters(hosts)[1]), "saved")
-    for host, program in ((new, ETCDCTL_040), (old, "etcdctl")):
-        host.must("cluster", "rejoin", "m0", "m1", "m2", "--force", "--confirm", KEY)
-        code, _, err = run(host.inside([program, *released]))
-        score.check("%s is restored by the other release" % host, code == 0 and {value(host) for host in await_voters(hosts)} == {"saved"}, err)
-
-
 class Interrupter:
     def __init__(self, size, *flags):
         self.pattern, self.reached = pathlib.Path(scratch("pattern")), pathlib.Path(scratch("reached"))
@@ -269,7 +249,7 @@ def killed_recovery(score):
     for pattern in ("*/pending-bump", "*/snap/*.snap"):
         seen = state(await_voters([a, b])[0])[0]
         b.wipe()
-        command = printed(plan(a, "recover"))
+        command = printed(plan(a, "recover", "--force"))
         refuses(score, "another history is not recovered", a, [*command, "--replace-history=1/2"], "the confirmation is for history")
         cluster.interrupt(command, pattern, [a])
         a.must(*command)
@@ -280,4 +260,4 @@ def killed_recovery(score):
 if __name__ == "__main__":
     enter()
     Score("recovery_plan").run([running_cluster, impossible, another_cluster, partition, killed_command, killed_only_member, killed_one_of_three,
-                                killed_recovery, blocked_return, release_040])
+                                killed_recovery, blocked_return])

@@ -13,8 +13,7 @@ import threading
 
 from support import machines
 from support.fleet import JOIN, PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
-from support.lib import Client, Score, need, run, scratch, until
-from support.own_releases import ETCD_050
+from support.lib import Client, Score, run, scratch, until
 
 KEY = "--join-secret-file=" + SECRET
 
@@ -80,7 +79,7 @@ def missing_majority(score):
     score.check("paused members prevent a recovery", refuses(a, ["recover", "m0", "--confirm"], "m1 and m2 accept connections"))
     for host in (b, c):
         host.kill()
-    score.check("a recovery needs a majority on request", refuses(a, ["recover", "m0", "--confirm", "--force=false"], "cannot stop m1 and m2"))
+    score.check("a recovery needs a majority too", refuses(a, ["recover", "m0", "--confirm"], "cannot stop m1 and m2"))
     score.equal("none of this has changed anything", a.copies(), [])
     text = plan(a, "restore", file, "--force")
     score.check("a forced plan warns", "(m1 and m2) may be alive" in text, text)
@@ -149,24 +148,6 @@ def damaged_record(score):
     c.start()
     await_voters([a, b, c])
     score.equal("the advice works, and the member keeps its data", c.copies(), [])
-
-
-def release_050(score):
-    """That release does not stop for a restore."""
-    need(ETCD_050, "release 0.5.0")
-    a, b, c = hosts = Fleet().add("m0", "m1", "m2", starts=False)
-    b.command[0] = c.command[0] = ETCD_050
-    for host in hosts:
-        host.start()
-    file = save(await_voters(hosts)[0])
-    score.check("a majority of the earlier release is refused", refuses(a, ["restore", file], "Upgrade m1 and m2"))
-    score.check("and so is its restore", refuses(b, ["restore", file], "Upgrade m1"))
-    b.kill(signal.SIGTERM)
-    b.command[0] = a.command[0]
-    b.start()
-    await_voters(hosts)
-    confirm(a, plan(a, "restore", file))
-    score.equal("a minority joins the restored cluster", {value(host) for host in await_voters(hosts)}, {"saved"})
 
 
 def witness(score):
@@ -268,5 +249,5 @@ def twenty_under_load(score):
 
 if __name__ == "__main__":
     enter()
-    Score("takeovers").run([without_the_name, missing_majority, rival_restores, empty_majority, damaged_record, release_050, witness, going_back,
-                            under_load, twenty_under_load])
+    Score("takeovers").run([without_the_name, missing_majority, rival_restores, empty_majority, damaged_record, witness, going_back, under_load,
+                            twenty_under_load])

@@ -127,9 +127,11 @@ class Host:
         return found[1]
 
     def follow(self, command):
-        """Runs a command as printed. If it only shows a plan, runs the confirmation in that plan too."""
+        """Runs a command as printed. If it only shows a plan, runs the confirmation in that plan too. A recovery is forced if it asks for that."""
         if re.search("cluster (recover|restore)", command) and "--confirm" not in command:
             code, text = self.ctl(*shlex.split(command)[1:])
+            if "cluster recover" in command and "yourself and add --force" in text:
+                code, text = self.ctl(*shlex.split(command)[1:], "--force")
             assert code != 0 and (printed := re.findall(r"(?m)^ +(.*etcdctl .*--confirm.*)$", text)), text
             # The confirmation may begin with variables.
             code, out, err = run(self.inside(["env", *shlex.split(printed[-1]), "--dial-timeout=30s", "--command-timeout=60s"]))

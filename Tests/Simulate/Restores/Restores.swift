@@ -111,7 +111,7 @@ final class Restores {
       switch chance.below(5) {
       case 0, 1:
         if chance.oneIn(2), !world.nemesis.isHealed { isolate(host) }
-        run(["recover", "--force=false"], at: host)
+        run(["recover"], at: host)
       case 2 where copy != nil: run(["restore", "--set-aside=\(copy ?? "")"], at: host)
       default: run(["restore", Self.snapshotPath], at: host)
       }
@@ -149,7 +149,7 @@ final class Restores {
     var shown = Etcdctl(["cluster"] + words, at: host)
     if shown.contains("--force"), shown.confirmation == nil, plan.usesForce {
       timelines.isForced = true
-      shown = Etcdctl(["cluster"] + words.filter { $0 != "--force=false" } + ["--force"], at: host)
+      shown = Etcdctl(["cluster"] + words + ["--force"], at: host)
     }
     guard let confirmation = shown.confirmation, confirmation[1] == words[0] else {
       counts.add("refused plans")

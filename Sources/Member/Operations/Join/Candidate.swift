@@ -109,7 +109,7 @@ package struct Candidate {
         ).line)
     }
     record.note(membershipOf: leader)
-    record.dropped = leader.dropped ?? []
+    record.dropped = leader.dropped
     (wanted, record.addresses) = (cluster, leader.seats.flatMap(\.peerURLs).sorted())
     if leader.seat(record.id) != nil {
       record.membership = InitialMembership(cluster: cluster.id, seats: leader.seats, isNewCluster: false)

@@ -62,7 +62,7 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
     note(membershipOf: view.own)
     if superseded.contains(history) { ticket = nil }
     if let leader = view.leader, !view.own.leads, leader.cluster == cluster {
-      dropped = leader.dropped ?? dropped
+      dropped = leader.dropped
     }
     dropped.removeAll { former in view.own.seats.contains { $0.takesPlace(of: former) } }
     let inherited = view.leader.flatMap { $0.cluster == cluster ? $0.superseded : nil } ?? []

@@ -33,7 +33,7 @@ enum Relation {
   case confirmed
   /// One of them has no answer, and is in that of the other. Or one has moved, and only its own answer shows that yet.
   case presumed
-  /// Neither has an answer, or the other is not listed and runs 0.3.0, which reports none.
+  /// Neither has an answer.
   case unknown
   /// Only one is in the answer of the other. One of the answers is outdated, or still pending.
   case disputed
@@ -46,7 +46,7 @@ enum Relation {
 extension NameAnswer {
   /// For a DNS name or a discovery token.
   func relation(of other: Presence, to own: Presence) -> Relation {
-    guard let theirs = other.answer else { return lists(other) ? .confirmed : .unknown }
+    let theirs = other.answer ?? NameAnswer()
     if isPending || theirs.isPending { return .disputed }
     if addresses == theirs.addresses { return addresses.isEmpty ? .unknown : .confirmed }
     return switch (lists(other), theirs.lists(own)) {
@@ -64,9 +64,7 @@ extension NameAnswer {
   ///   - linked: the result of `processes(linkedTo:among:)`.
   ///   - listsData: a process with data replies at one of these URLs.
   func relation(of other: Presence, to own: Presence, linked: Set<UInt64>, listsData: Bool) -> Relation {
-    guard let theirs = other.answer else {
-      return lists(other) || other.stage == .empty ? .confirmed : .unknown
-    }
+    let theirs = other.answer ?? NameAnswer()
     guard linked.contains(other.process) else {
       if isPending || theirs.isPending { return .disputed }
       if addresses == theirs.addresses {

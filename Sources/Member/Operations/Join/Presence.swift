@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdDiagnosis
 
 /// What a process with `--join` reports about itself on its peer port: its status, and what the decisions of `--join` need
-/// beyond that. Before 0.5.0, the status had only the name, the ID, the activity, the end of the log and `isStoreDamaged`.
+/// beyond that.
 @dynamicMemberLookup
 package struct Presence: Equatable, Sendable {
   package enum Stage: String, Sendable, JSONConvertible {
@@ -27,7 +27,7 @@ package struct Presence: Equatable, Sendable {
   package var process: UInt64 = 0
   /// The addresses that this process has found under the name or has reached.
   package var addresses: [String] = []
-  /// Nil from 0.3.0, and without `--join`.
+  /// Nil without `--join`.
   package var answer: NameAnswer?
   package var clientURLs: [String] = []
   /// How the advice of this process calls `etcdctl`. It is not sent to others.
@@ -45,11 +45,9 @@ package struct Presence: Equatable, Sendable {
   package var knownCluster: String?
   /// Why it must not bootstrap, whatever the operator allows.
   package var veto: String?
-  /// It is carrying out `etcdctl cluster restore`.
-  package var isRestoring: Bool = false
 
   // Takeovers
-  /// False for releases before 0.6.0, without `--join`, and for data whose history is unknown.
+  /// False without `--join`, and for data whose history is unknown.
   package var canPledge: Bool = false
   /// The takeover that this process announces.
   package var takeover: Takeover?
@@ -58,8 +56,8 @@ package struct Presence: Equatable, Sendable {
   /// See `JoinRecord.ticket`.
   package var ticket: UInt64?
   package var known: KnownMembership?
-  /// See `JoinRecord.dropped`. Nil from releases before 0.6.0.
-  package var dropped: [Seat]?
+  /// See `JoinRecord.dropped`.
+  package var dropped: [Seat] = []
 
   // Processes with data
   package var seats: [Seat] = []
@@ -184,7 +182,6 @@ extension Presence: JSONRecord {
       JSONField("removed", \.removed),
       JSONField("plan", \.plan), JSONField("lineage", \.lineage), JSONField("answer", \.answer),
       JSONField("clientURLs", \.clientURLs),
-      JSONField("isRestoring", \.isRestoring),
       JSONField("revision", \.revision),
       JSONField("isForcing", \.isForcing),
       JSONField("superseded", \.superseded), JSONField("receipt", \.receipt),

@@ -18,6 +18,15 @@ package struct Survey {
     /// A process with another `--join` name, secret or token.
     case rejected(String)
 
+    /// From a reply whose signature is valid. A release before 0.6.0 would not stop for a takeover, and does not say whether it can.
+    package init(presence json: JSONValue) {
+      if json["canPledge"] != nil, let presence = Presence(json: json) {
+        self = .present(presence)
+      } else {
+        self = .foreign("it runs a release before 0.6.0, and must be upgraded")
+      }
+    }
+
     /// Why the process at this address does not take part.
     var foreignReason: String? {
       switch self {

@@ -192,7 +192,7 @@ final class Lobby {
 
   private var presence: Presence? {
     guard var own = presenceOfMachine else { return nil }
-    (own.activity, own.isRestoring) = (waiting.reason, restorer.isInstalling)
+    own.activity = waiting.reason
     if own.stage != .empty { (own.superseded, own.receipt) = (record.superseded, record.receipt) }
     own.ticket = record.ticket
     own.known = record.known
@@ -230,9 +230,7 @@ final class Lobby {
     guard dispatcher?.isLeaving == false else { return }
     isStandby = false
     do {
-      if let takeover = presence.flatMap({ surveyor.survey.takeover(naming: $0, now: loop.clock) }),
-        !restorer.isInstalling
-      {
+      if let takeover = presence.flatMap({ surveyor.survey.takeover(naming: $0, now: loop.clock) }) {
         try store(takeover)
         machine = .pledged(PledgeCheck(stoppedPresence, now: loop.clock))
       }

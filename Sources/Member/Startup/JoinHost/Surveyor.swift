@@ -91,9 +91,9 @@ final class Surveyor {
     case .refused(_, let reason): return .foreign(ClusterEvent.printable(reason))
     case .answered(let body):
       guard credentials.verifies(try? result.get().headers[Self.signatureField], of: body, replyingTo: request),
-        let presence = (try? JSONValue(parsing: body)).flatMap({ Presence(json: $0) })
+        let json = try? JSONValue(parsing: body)
       else { return .foreign("its reply has no valid signature") }
-      return .present(presence)
+      return Survey.Reply(presence: json)
     }
   }
 

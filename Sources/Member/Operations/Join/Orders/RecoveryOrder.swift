@@ -15,23 +15,20 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
 
   package enum Action: String, Sendable, JSONConvertible {
     case inspect, listCopies, deleteCopy, recover, rejoin, upload
-    /// Of release 0.4.0: `prepare` and `install` in one order, and only while all processes are empty.
-    case restore
-    /// Release 0.4.0 refuses these actions, whereas it would ignore a new field.
     case surveyCopies, surveyBackups, prepare, discard, install
 
     package var changesData: Bool { ![.inspect, .listCopies, .surveyCopies, .surveyBackups].contains(self) }
   }
 
-  /// Nil for an action of a later release.
+  /// Nil for an action that this release does not know.
   package var action: Action?
   /// The `Presence.process` that must carry it out, so that the order cannot hit a process that has restarted or taken over the address.
   package var process: UInt64?
   /// Without it, the process only reports whether it would refuse.
   package var isConfirmed: Bool = false
   package var isForced: Bool = false
-  /// A recovery must leave no old quorum. Earlier releases always go ahead without the lost members, so that remains the default.
-  package var needsMajority: Bool = false
+  /// A recovery must leave no old quorum. It takes the place of `isForced`, which release 0.6.0 neither sets nor reads for a recovery.
+  package var needsMajority: Bool = true
   /// The command makes several members rejoin. The first ones must not return to the cluster that the last ones are about to leave.
   package var leavesCluster: Bool = false
   package var bump: Int64?
@@ -150,8 +147,7 @@ package struct RestoreReport: Sendable, JSONRecord {
   /// Of the new timeline.
   package var firstRevision: Int64 = 0
   package var keys: Int64 = 0
-  /// Nil from releases before 0.6.0.
-  package var v2Keys: Int64?
+  package var v2Keys: Int64 = 0
   /// The names of the alarms that the data contains.
   package var alarms: [String] = []
   package var storeBytes: Int64 = 0

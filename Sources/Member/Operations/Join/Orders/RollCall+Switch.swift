@@ -13,7 +13,10 @@ extension RollCall {
   }
 
   package func refusalToInstall(replacing confirmed: [String]) -> String? {
-    guard !confirmed.isEmpty else { return refusalToRestore }
+    if confirmed.isEmpty, !survivors.isEmpty {
+      return
+        "only a cluster without data can be restored, and there is data on \(ClusterFacts.list(survivors.map(\.name)))"
+    }
     guard confirmed == histories else { return Self.mismatch(confirmed, found: histories) }
     // Such a member would keep serving the old data.
     if let other = survivors.first(where: {
@@ -21,7 +24,7 @@ extension RollCall {
         && ($0.answer == nil || $0.cluster?.history == nil)
     }) {
       return
-        "\(other.name) would not join the restored cluster, because it is still starting, or runs without --join or with a release before 0.4.0"
+        "\(other.name) would not join the restored cluster, because it is still starting, or runs without --join or with a release before 0.6.0"
     }
     return doubt
   }
@@ -38,10 +41,9 @@ extension RollCall {
 
   /// Who could still form a quorum after a takeover by this process.
   package func unstoppable(isRestore: Bool) -> [String] {
-    // The coordinator of an earlier release stops nobody but itself.
-    let stopped = [own] + (canTakeOver ? participants(isRestore: isRestore) : [])
+    let stopped = [own] + participants(isRestore: isRestore)
     var fence = fence
-    // Releases before 0.6.0 send none.
+    // Without `--join`, there is no survey from which the fence could have learned the membership.
     fence.learn(from: all)
     return fence.missing(stopped: stopped, running: all.filter { !stopped.contains($0) })
   }
@@ -54,15 +56,8 @@ extension RollCall {
       return "an earlier command may already have begun a new timeline on \(ClusterFacts.list(absent)). "
         + "Bring that member back, or stop its machine yourself and add --force"
     }
-    // An earlier release does not pass on what the others say about takeovers.
-    let outdated = all.filter {
-      $0.answer != nil && (canTakeOver ? missing.contains($0.name) && $0.dropped == nil : $0 == own)
-    }
-    let remedy =
-      outdated.isEmpty
-      ? "Bring back a majority of the voters"
-      : "Upgrade \(ClusterFacts.list(outdated.map(\.name))) to release 0.6.0 or later"
-    return Self.text(missing: missing) + ". \(remedy), or stop those machines yourself and add --force"
+    return Self.text(missing: missing)
+      + ". Bring back a majority of the voters, or stop those machines yourself and add --force"
   }
 
   static func text(missing: [String]) -> String {
@@ -84,7 +79,7 @@ extension RollCall {
   /// The members that do not join a new timeline by themselves.
   package var dropped: [Seat] {
     let present = fence.memberships.flatMap(\.seats).filter { $0.isWitness || $0.isUnmanaged }
-    return (present + all.flatMap { $0.dropped ?? [] }).reduce(into: []) { found, seat in
+    return (present + all.flatMap(\.dropped)).reduce(into: []) { found, seat in
       if !found.contains(where: { $0.takesPlace(of: seat) }) { found.append(seat) }
     }
   }

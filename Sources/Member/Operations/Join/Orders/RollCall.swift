@@ -7,10 +7,10 @@ package struct RollCall: Sendable, JSONRecord {
   package var others: [Presence] = []
   /// Why a process with data may be missing from `others` although it is running.
   package var doubt: String?
-  /// The process can survey and prepare. False from 0.4.0.
-  package var canPlan: Bool = false
-  /// The process announces a `Takeover` before it switches. False before 0.6.0, and without `--join`.
-  var canTakeOver: Bool = false
+  /// Only `etcdctl` 0.6.0 reads it, and cannot restore without it.
+  private var canPlan: Bool = true
+  /// The process announces a `Takeover` before it switches. False without `--join`.
+  private var canTakeOver: Bool = false
   package private(set) var fence: Fence = Fence()
   /// The addresses at which a process accepts connections and does not reply.
   var frozen: [String] = []
@@ -20,7 +20,6 @@ package struct RollCall: Sendable, JSONRecord {
   /// - Parameter survey: nil without `--join`.
   package init(_ own: Presence, _ survey: Survey?, now: Instant) {
     self.own = own
-    canPlan = true
     guard let survey else { return }
     survey.share(in: &self.own, now: now)
     let sightings = survey.sightings(now: now)
@@ -68,6 +67,9 @@ package struct RollCall: Sendable, JSONRecord {
       if let reason = reply.foreignReason { doubt = "\(address) may have data: \(reason)" }
     }
   }
+
+  /// The process runs a release before 0.6.0, which would begin a timeline without stopping the other members.
+  package var isTooOld: Bool { own.answer != nil && !canTakeOver }
 
   /// Ordered by name.
   package var all: [Presence] { ([own] + others).sorted { precedes($0.name, $1.name) } }
@@ -123,13 +125,6 @@ package struct RollCall: Sendable, JSONRecord {
       return "\(other.name) was started with --force-new-cluster. Take that flag out first"
     }
     return doubt
-  }
-
-  package var refusalToRestore: String? {
-    if let other = all.first(where: \.isRestoring) { return "\(other.name) is being restored already" }
-    guard !survivors.isEmpty else { return doubt }
-    return
-      "only a cluster without data can be restored, and there is data on \(ClusterFacts.list(survivors.map(\.name)))"
   }
 
   /// - Parameter hazard: of stopping this process, if it is a member that has a leader.

@@ -138,7 +138,7 @@ final class OrderDispatcher {
         $0.sources = try backup.listSources(names: names, wallNanoseconds: wall)
       }
     case .upload: done(withRestorer(order) { try $0.receive(payload, order) })
-    case .prepare, .restore:
+    case .prepare:
       done(withRestorer(order) { try $0.start(order, firstRevision: firstRevision(order)) })
     case .discard: done(withRestorer(order) { try $0.discard(order) })
     case .install: install(order, done)
@@ -154,11 +154,6 @@ final class OrderDispatcher {
     guard recoveries == 0, taker.roll.own.takeover == nil else {
       return RecoveryReply(refusal: "the member is carrying out another command")
     }
-    // The orders of release 0.4.0 never replace data.
-    if order.ticket == nil || order.action == .restore, let refusal = taker.roll.refusalToRestore {
-      if !restorer.isInstalling { try? restorer.discard(order) }
-      return RecoveryReply(refusal: refusal)
-    }
     do { try work(restorer) } catch { return RecoveryReply(refusal: "\(error)") }
     return RecoveryReply()
   }
@@ -170,9 +165,7 @@ final class OrderDispatcher {
     judge(order) { [unowned self] roll, _ in
       guard let restorer else { return "only a process with --join can be restored" }
       if let refusal = roll.refusalToInstall(replacing: order.replaces) { return refusal }
-      if !order.isForced, let refusal = roll.refusalToTakeOver(isRestore: true) {
-        return refusal + " (which needs etcdctl 0.6.0 or later)"
-      }
+      if !order.isForced, let refusal = roll.refusalToTakeOver(isRestore: true) { return refusal }
       let ticket = System.random(in: 1...UInt64.max)
       handover.takeover = OrderedTakeover(roll, ticket: ticket, isRestore: true, isForced: order.isForced)
       do { try restorer.seal(order, roll, ticket: ticket) } catch { return "\(error)" }
@@ -248,9 +241,8 @@ final class OrderDispatcher {
       guard refusal == nil, order.action != .rejoin || roll.own.provesQuorum && !order.isForced else {
         return decide(refusal)
       }
-      // The lobby of 0.3.0 would reply as if it were restarting.
-      let others = roll.survivors.filter { $0 != roll.own && ($0.answer != nil || $0.stage == .member) }
-      let empty = roll.others.filter { $0.stage == .empty && $0.answer != nil && order.action != .rejoin }
+      let others = roll.survivors.filter { $0 != roll.own }
+      let empty = roll.others.filter { $0.stage == .empty && order.action != .rejoin }
       relay.findRecovery(among: (others + empty)[...], decide)
     }
   }

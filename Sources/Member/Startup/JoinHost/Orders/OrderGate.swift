@@ -34,7 +34,7 @@ struct OrderGate {
 
   mutating func renewChallenge() { challenge = hex(secureRandomBytes(16)) }
 
-  /// False if the request was refused. Go's proxy and that of 0.3.0 forward any path, under their own certificate.
+  /// False if the request was refused. Go's proxy forwards any path, under its own certificate.
   func isDirect(_ exchange: Exchange, isPeerPort: Bool) -> Bool {
     guard isPeerPort || exchange.isOnClientPort else {
       PlainText.notFound(exchange)

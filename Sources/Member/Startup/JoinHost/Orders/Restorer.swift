@@ -39,8 +39,6 @@ package final class Restorer {
     let watchdog: Timer
     var uploadedBytes: Int64 = 0
     var child: UInt64?
-    /// For `RecoveryOrder.Action.restore`.
-    var installsAtOnce: Bool = false
   }
 
   private let settings: Settings
@@ -54,8 +52,6 @@ package final class Restorer {
   /// The functions that kill them. It includes those that were killed, until they are reaped.
   private var children: [UInt64: () -> Void] = [:]
   private var report: RestoreReport?
-  /// The warnings of a successful restore would be lost with this stage, so it lasts until `etcdctl` has had time to fetch them.
-  private var lingersUntil: Instant = Instant(nanoseconds: 0)
 
   /// True in the child, which must then run its arguments as a command of `etcdutl`.
   package static func enterChild() -> Bool {
@@ -73,15 +69,13 @@ package final class Restorer {
     prepared = PreparedData(settings.directory)
   }
 
-  var isInstalling: Bool { job?.installsAtOnce == true || loop.now < lingersUntil }
-  var isBusy: Bool { job != nil || isInstalling }
+  var isBusy: Bool { job != nil }
   private var preparedHistory: HistoryFile { HistoryFile(disk, member: prepared.directory.member) }
   private var snapshotPath: String { prepared.scratch + "/snapshot.db" }
 
   /// Nil while the child is running.
   func deliverReport(for order: RecoveryOrder) throws -> RestoreReport? {
     if order.ticket != nil, report?.hasFailed != true { try resume(order) }
-    lingersUntil = min(lingersUntil, loop.now + Limits.Join.busyInterval)
     return report
   }
 
@@ -141,7 +135,6 @@ package final class Restorer {
       if job?.child == key { finish(failure: failure, errors) }
     }
     job?.child = key
-    job?.installsAtOnce = order.action == .restore
   }
 
   /// The last checks before the switch. It adds the record of what the prepared member replaces.
@@ -154,8 +147,7 @@ package final class Restorer {
       throw JoinFailure("the cluster has passed the revision of the prepared data. Run the command again")
     }
     if roll.own.stage != .empty { try JoinFiles(disk, settings.directory).checkRoomForCopy() }
-    branch.replaced = roll.replacedTimelines(
-      shown: order.shownRevisions.isEmpty ? roll.revisions : order.shownRevisions)
+    branch.replaced = roll.replacedTimelines(shown: order.shownRevisions)
     try preparedHistory.write(branch: branch)
     var record = roll.recordOfRestore(member: report.member, receipt: order.receipt)
     record.ticket = ticket
@@ -164,16 +156,15 @@ package final class Restorer {
   }
 
   private func begin(_ order: RecoveryOrder) throws {
-    guard !isInstalling else { throw JoinFailure("\(settings.name) is being restored already") }
     cleanUp()
     report = nil
     try disk.makeDirectories(prepared.scratch)
     let watchdog = Timer(loop, every: Limits.Join.restoreSpaceInterval) { [unowned self] in supervise() }
-    job = Job(ticket: order.ticket ?? order.upload, heardAt: loop.now, watchdog: watchdog)
+    job = Job(ticket: order.ticket, heardAt: loop.now, watchdog: watchdog)
   }
 
   private func resume(_ order: RecoveryOrder) throws {
-    guard let job, job.ticket == order.ticket ?? order.upload else {
+    guard let job, job.ticket == order.ticket else {
       throw JoinFailure("the restore was interrupted, or another one has replaced it. Run the command again")
     }
     self.job?.heardAt = loop.now
@@ -187,7 +178,7 @@ package final class Restorer {
   }
 
   private func supervise() {
-    guard let job, !job.installsAtOnce else { return }
+    guard let job else { return }
     defer { withExtendedLifetime(job) {} }
     guard loop.now - job.heardAt < Limits.Join.uploadSilence else { return cleanUp() }
     guard job.child != nil, report == nil else { return }
@@ -241,11 +232,10 @@ package final class Restorer {
     do {
       if let failure { throw JoinFailure(failure) }
       try verify(&result, lines.compactMap { try? JSONValue(parsing: $0.bytes) })
-      if job?.installsAtOnce == true { try installAtOnce() }
     } catch {
       result.hasFailed = true
       if failure == nil || result.messages.isEmpty { result.messages = ["\(error)"] }
-      if prepared.isCommitted { stop() } else { cleanUp() }
+      cleanUp()
     }
     report = result
   }
@@ -261,7 +251,7 @@ package final class Restorer {
     result.firstRevision = branch.firstRevision
     result.lastChange = field("last-change")
     result.keys = keys
-    result.v2Keys = field("v2-keys").flatMap { Int64($0) }
+    result.v2Keys = field("v2-keys").flatMap { Int64($0) } ?? 0
     result.alarms = field("alarms")?.split(separator: ",").map(String.init) ?? []
     result.quotaBytes = backendQuota(given: settings.quotaBackendBytes)
     result.member = member
@@ -269,16 +259,6 @@ package final class Restorer {
     try disk.removeTree(snapshotPath)
     // The first start converts the store into a second file.
     try checkSpace(for: result.storeBytes)
-  }
-
-  private func installAtOnce() throws {
-    guard !JoinFiles(disk, settings.directory).hasData else {
-      throw JoinFailure("data has appeared in \(settings.dataDirectory)")
-    }
-    try prepared.commit(unixSeconds: loop.wallSeconds, log: log)
-    try prepared.install()
-    lingersUntil = loop.now + Limits.Join.consentTime
-    cleanUp()
   }
 
   /// Of the log records, an operator needs only the one that tells how far the backups reach.

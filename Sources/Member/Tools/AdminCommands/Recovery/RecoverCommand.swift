@@ -25,22 +25,16 @@ func recoverCluster(_ invocation: Invocation) throws(Failure) {
   var order = RecoveryOrder(.recover, for: chosen)
   order.bump = bump
   order.receipt = receipt
-  order.needsMajority =
-    invocation.flags.isChanged("force") ? !invocation.flags.bool("force") : session.stopsAllOthers(for: chosen)
+  // The majority is checked last, because that refusal suggests `--force`.
+  order.needsMajority = false
   if session.isConfirmed { try session.requireRoute(to: chosen) }
   if session.takesOrders(chosen) { try session.client.send(order) }
   let plan = RecoveryPlan(session)
   plan.showSources()
   try plan.requireSpace(toRecover: chosen)
-  if !invocation.flags.bool("force"), let refusal = session.roll.refusalForFrozenVoters {
-    throw Failure(.error, refusal)
-  }
-  try plan.refuseIfOthersAreAlive()
-  if order.needsMajority, !chosen.canPledge {
-    throw Failure(
-      .error,
-      "\(chosen.name) cannot stop the other members, because it runs without --join or with a release before 0.6.0"
-    )
+  if !invocation.flags.bool("force") {
+    order.needsMajority = true
+    try requireMajority(for: order, on: chosen, plan, session)
   }
   plan.show(recovering: chosen)
   guard session.isConfirmed else { throw try proposal(chosen, named: name, plan, session) }
@@ -50,11 +44,19 @@ func recoverCluster(_ invocation: Invocation) throws(Failure) {
   try session.reportNewTimeline(of: chosen, verb: "Recovered")
 }
 
-extension RecoverySession {
-  /// The plan names nobody as missing, so the recovery must not go ahead without a majority.
-  fileprivate func stopsAllOthers(for chosen: Presence) -> Bool {
-    chosen.canPledge && roll.unstoppable(isRestore: false).isEmpty
+/// Evidence that the missing members are running comes first, so that the operator has seen it before forcing the recovery.
+private func requireMajority(
+  for order: RecoveryOrder, on chosen: Presence, _ plan: RecoveryPlan, _ session: RecoverySession
+) throws(Failure) {
+  if let refusal = session.roll.refusalForFrozenVoters { throw Failure(.error, refusal) }
+  try plan.refuseIfOthersAreAlive()
+  guard chosen.canPledge else {
+    throw Failure(
+      .error,
+      "\(chosen.name) cannot stop the other members, because it runs without --join or its history is unknown. "
+        + "Stop their machines yourself and add --force")
   }
+  try session.client.send(order)
 }
 
 /// The recommended command comes last.
@@ -62,10 +64,8 @@ private func proposal(_ chosen: Presence, named name: String?, _ plan: RecoveryP
   throws(Failure) -> Failure
 {
   let purpose = "continue with the data of \(chosen.name), and lose any writes that have not reached it"
-  let isStrict = !session.invocation.flags.isChanged("force") && session.stopsAllOthers(for: chosen)
   let command = try session.command(
-    ["recover", name ?? chosen.name, session.confirmation(of: [chosen.historyLabel])]
-      + (isStrict ? ["--force=false"] : []),
+    ["recover", name ?? chosen.name, session.confirmation(of: [chosen.historyLabel])],
     keeping: ["bump-revision", "force"],
     at: session.takesOrders(chosen) || chosen.clientURLs.isEmpty ? nil : chosen.clientURLs)
   guard name == nil, session.roll.own.answer != nil, let source = plan.bestSource(aheadOf: chosen) else {

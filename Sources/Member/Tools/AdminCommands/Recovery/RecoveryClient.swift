@@ -82,7 +82,7 @@ struct RecoveryClient {
       "\(endpoint): \(reason). Give --join-secret-file, or --user root at a member with data, or a peer certificate at a peer URL"
     case .refused(_, let reason), .noAnswer(let reason): "\(endpoint): \(reason)"
     case .notUnderstood:
-      "\(endpoint) does not know this command: it is a proxy, Go etcd, or a release before 0.4.0"
+      "\(endpoint) does not know this command: it is a proxy, Go etcd, or a release before 0.6.0"
     }
   }
 

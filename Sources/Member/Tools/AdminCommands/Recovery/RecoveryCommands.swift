@@ -9,7 +9,7 @@ extension Command {
       long: """
         Shows the members that can be reached, and what each has. With a name and --confirm, that member becomes the only voter of a
         new timeline, and writes that had not reached it are lost. With --join, the other members set their data aside and rejoin.
-        The command refuses while a quorum exists, or while unreachable members still write backups.
+        The command refuses while a quorum exists. A majority of the voters must stop for it, or it needs --force.
         """, flags: planFlags, run: recoverCluster),
     Command(
       use: "restore [FILE]", short: "Restores a cluster from its backups or from a snapshot",
@@ -67,8 +67,6 @@ extension Command {
         "replace-history", "Proceed only if the members have this history, as a run without --confirm prints it"
       ),
       .bool(
-        "force",
-        "Proceed even if former members may keep running. With --force=false, a recovery too needs a majority of them to stop"
-      ),
+        "force", "Proceed even if a majority of the former members cannot be stopped, and may keep running"),
     ]
 }

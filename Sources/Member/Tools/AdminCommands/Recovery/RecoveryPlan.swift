@@ -17,12 +17,6 @@ struct RecoveryPlan {
   /// Surveys the sources. One that cannot be read causes only a warning, because it may be part of the disaster.
   init(_ session: RecoverySession) {
     self.session = session
-    guard roll.canPlan else {
-      Output.errorLine(
-        "Warning: \(roll.own.name) runs release 0.4.0, which cannot check the sources or the result in advance."
-      )
-      return
-    }
     do { backups = try listBackups() } catch {
       Output.errorLine("Warning: the backups cannot be listed, and may be more recent: \(error.text)")
     }
@@ -164,13 +158,11 @@ struct RecoveryPlan {
   func show(restoring report: RestoreReport, from title: String, copy: String?) {
     Output.errorLine(
       "Result:   revision \(report.revision) of history \(report.history ?? "unknown")\(Self.count(report.keys))"
-        + (report.v2Keys.map { ", \($0) v2 \($0 == 1 ? "key" : "keys")" } ?? "")
+        + ", \(report.v2Keys) v2 \(report.v2Keys == 1 ? "key" : "keys")"
         + (report.lastChange.map { ", last changed at \($0)" } ?? ""))
     let quota = report.quotaBytes.map { " of a quota of \(sizeText($0))" } ?? ""
     Output.errorLine("Size:     \(sizeText(report.storeBytes))\(quota)")
-    if report.v2Keys != nil {
-      Output.errorLine("Alarms:   \(report.alarms.isEmpty ? "none" : ClusterFacts.list(report.alarms))")
-    }
+    Output.errorLine("Alarms:   \(report.alarms.isEmpty ? "none" : ClusterFacts.list(report.alarms))")
     if report.firstRevision > report.revision {
       Output.errorLine(
         "Revision: jumps from \(report.revision) to \(session.isConfirmed ? "" : "about ")\(report.firstRevision), which cannot be undone"

@@ -56,6 +56,11 @@ struct RecoverySession {
         reasons.append(client.explain(outcome))
         continue
       }
+      guard !roll.isTooOld else {
+        reasons.append(
+          "\(endpoint) runs a release before 0.6.0. Upgrade it, or use the etcdctl of that release")
+        continue
+      }
       if name == nil || name == roll.own.name { return (client, roll) }
       first = first ?? (client, roll)
     }
@@ -127,7 +132,7 @@ struct RecoverySession {
     guard !takesOrders(process) else { return }
     throw Failure(
       .error,
-      "\(roll.own.name) cannot pass the command on to \(process.name), which runs without --join, with another secret, or with a release before 0.4.0. "
+      "\(roll.own.name) cannot pass the command on to \(process.name), which runs without --join, with another secret, or with a release before 0.6.0. "
         + "Name that member in --endpoints, after upgrading it if necessary")
   }
 
@@ -151,19 +156,13 @@ struct RecoverySession {
 
   /// Polls until `check` returns nil instead of what it is waiting for. The endpoint may restart meanwhile.
   func wait(_ check: (CallOutcome<RecoveryReply>) throws(Failure) -> String?) throws(Failure) {
-    var deadline = invocation.loop.clock + invocation.flags.duration("wait")
+    let deadline = invocation.loop.clock + invocation.flags.duration("wait")
     let progress = Progress()
     defer { progress.clear() }
     while true {
       invocation.loop.pause(Limits.Join.busyInterval * 2)
       let outcome = try client.attempt(RecoveryOrder(.inspect))
       guard let reason = try check(outcome) else { return }
-      // A restore takes as long as its data needs.
-      if case .answered(let reply) = outcome, reply.roll?.own.isRestoring == true,
-        !invocation.flags.isChanged("wait")
-      {
-        deadline = invocation.loop.clock + invocation.flags.duration("wait")
-      }
       guard invocation.loop.clock < deadline else {
         throw Failure(
           .error,
@@ -175,13 +174,8 @@ struct RecoverySession {
 
   /// Waits until the process serves a new timeline, and prints the result.
   ///
-  /// - Parameters:
-  ///   - receipt: shows the success if the new timeline does not accept the credentials.
-  ///   - observe: sees each reply.
-  func reportNewTimeline(
-    of former: Presence, verb: String, receipt: String? = nil,
-    observe: (RecoveryReply) throws(Failure) -> Void = { _ in }
-  ) throws(Failure) {
+  /// - Parameter receipt: shows the success if the new timeline does not accept the credentials.
+  func reportNewTimeline(of former: Presence, verb: String, receipt: String? = nil) throws(Failure) {
     var member = former
     var restartedAt: Instant?
     var isLockedOut = false
@@ -193,7 +187,6 @@ struct RecoverySession {
         return nil
       }
       guard case .answered(let reply) = outcome else { return client.explain(outcome) }
-      try observe(reply)
       guard let found = reply.roll?.all.first(where: { $0.peerURLs == former.peerURLs }) else {
         return "\(former.name) is restarting"
       }

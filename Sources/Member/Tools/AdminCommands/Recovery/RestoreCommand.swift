@@ -33,7 +33,6 @@ func restoreCluster(_ invocation: Invocation) throws(Failure) {
   try session.checkConfirmation(against: roll.histories)
   order.process = roll.own.process
   let plan = RecoveryPlan(session)
-  guard roll.canPlan else { return try restoreUnplanned(order, input, session) }
   if let refusal = roll.refusalToInstall(replacing: roll.histories) { throw Failure(.error, refusal) }
   plan.showSources()
   try plan.refuseIfOthersAreAlive()
@@ -57,7 +56,6 @@ private func prepareAndSwitch(
   _ order: inout RecoveryOrder, _ input: SnapshotInput?, _ plan: RecoveryPlan, _ session: RecoverySession
 ) throws(Failure) {
   let roll = session.roll
-  order.action = .prepare
   try start(&order, input, session)
   var report = try awaitReport(order, session)
   try check(report, session)
@@ -77,28 +75,7 @@ private func prepareAndSwitch(
   try session.client.send(order)
 }
 
-/// A member of release 0.4.0 restores in one step, and only while all members are empty.
-private func restoreUnplanned(_ request: RecoveryOrder, _ input: SnapshotInput?, _ session: RecoverySession)
-  throws(Failure)
-{
-  if let refusal = session.roll.refusalToRestore {
-    let advice =
-      ". To replace that data, upgrade \(session.roll.own.name), or name an upgraded member in --endpoints"
-    throw Failure(.error, refusal + (session.roll.survivors.isEmpty ? "" : advice))
-  }
-  var order = request
-  guard session.isConfirmed else {
-    try session.client.send(order)
-    throw try proposal(order, session)
-  }
-  try start(&order, input, session)
-  var hasWarned = false
-  try session.reportNewTimeline(of: session.roll.own, verb: "Restored") { reply throws(Failure) in
-    if let report = reply.restore, !exchange(&hasWarned, with: true) { try check(report, session) }
-  }
-}
-
-private func proposal(_ order: RecoveryOrder, _ session: RecoverySession, adding flags: [String] = [])
+private func proposal(_ order: RecoveryOrder, _ session: RecoverySession, adding flags: [String])
   throws(Failure) -> Failure
 {
   let roll = session.roll
@@ -158,7 +135,7 @@ private func check(_ report: RestoreReport, _ session: RecoverySession) throws(F
 }
 
 private func restoreOrder(_ invocation: Invocation) throws(Failure) -> RecoveryOrder {
-  var order = RecoveryOrder(.restore)
+  var order = RecoveryOrder(.prepare)
   (order.bump, order.copy) = (try invocation.revisionBump(), invocation.givenText("set-aside"))
   order.upload = invocation.arguments.isEmpty ? nil : System.random(in: 1 ... .max)
   for name in RecoveryOrder.restoreOptions { order.options[name] = invocation.givenText(name) }

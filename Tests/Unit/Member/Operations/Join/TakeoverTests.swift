@@ -42,9 +42,10 @@ import Testing
   @Test func `a majority must be able to stop`() {
     #expect(roll(member(1), member(2)).unstoppable(isRestore: true) == [])
     #expect(roll(member(1)).unstoppable(isRestore: true) == ["m2", "m3"])
-    var earlier = member(2)
-    earlier.canPledge = false
-    #expect(roll(member(1), earlier).refusalToTakeOver(isRestore: true)?.contains("Upgrade m2") == true)
+    var unmanaged = member(2)
+    unmanaged.canPledge = false
+    #expect(
+      roll(member(1), unmanaged).refusalToTakeOver(isRestore: true)?.contains("cannot stop m2 and m3") == true)
   }
 
   @Test func `a machine without its volume counts as stopped, and a silent one does not`() {
@@ -123,19 +124,27 @@ import Testing
     }
   }
 
-  @Test func `empty machines of an earlier release do not count as stopped`() {
-    var own = empty(1)
-    own.size = ClusterSize(3)
-    var earlier = [empty(2), empty(3)]
-    for index in earlier.indices { earlier[index].canPledge = false }
-    let refusal = roll(own, earlier[0], earlier[1]).refusalToTakeOver(isRestore: true)
-    #expect(refusal?.contains("Upgrade m2 and m3") == true)
+  @Test func `a process that cannot tell whether it would pledge takes no part`() {
+    let current = empty(2).json
+    let old = JSONValue.object((current.members ?? []).filter { $0.name != "canPledge" })
+    #expect(Survey.Reply(presence: current) == .present(empty(2)))
+    let survey = Survey(of: empty(1), replies: ["b": Survey.Reply(presence: old)], now: start)
+    var roll = RollCall(empty(1), survey, now: start)
+    roll.allowForForeigners(in: survey, now: start)
+    #expect(roll.unstoppable(isRestore: true) == ["b", "c"])
+    #expect(roll.refusalToInstall(replacing: [])?.contains("a release before 0.6.0") == true)
+  }
 
-    // The roll call of a coordinator without `--join`, or of an earlier release, has no fence.
-    var unfenced = RollCall()
-    unfenced.own = empty(1)
-    unfenced.others = earlier
-    #expect(unfenced.unstoppable(isRestore: true) == [])
+  @Test func `a coordinator that announces no takeover is too old`() {
+    let current = roll(member(1)).json
+    let old = JSONValue.object((current.members ?? []).filter { $0.name != "canTakeOver" })
+    #expect(RollCall(json: current)?.isTooOld == false && RollCall(json: old)?.isTooOld == true)
+    // The etcdctl of the last release requires it.
+    #expect(current["canPlan"]?.bool == true)
+  }
+
+  @Test func `an order to recover needs a majority unless it says otherwise`() {
+    #expect(RecoveryOrder.read(#"{"action":"recover"}"#.bytes)?.order.needsMajority == true)
   }
 
   @Test func `a silent address is unidentified only if no membership is known`() {
