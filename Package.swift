@@ -7,7 +7,7 @@ import PackageDescription
 // MARK: Modules
 
 let common: [Target] = [
-  cModule("Common/Core/System/CShim"),
+  cModule("Common/Core/System/CShim", uses: "COpenSSL"),
   cModule("Common/Core/System/CLibcurl"),
   system("Common/Core/System/CLibevent", pkgConfig: "libevent_core", apt: "libevent-dev"),
   system("Common/Core/System/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
@@ -359,8 +359,10 @@ func program(_ path: String, uses: String...) -> Target {
     name: prefixed(path), dependencies: dependencies(uses), path: "Sources/" + path, swiftSettings: settings())
 }
 
-func cModule(_ path: String) -> Target {
-  .target(name: prefixed(path), path: "Sources/" + path, cSettings: [.define("_GNU_SOURCE")])
+func cModule(_ path: String, uses: String...) -> Target {
+  .target(
+    name: prefixed(path), dependencies: dependencies(uses), path: "Sources/" + path,
+    cSettings: [.define("_GNU_SOURCE")])
 }
 
 /// `pkgConfig` is nil where the headers lie in the usual place: then a program is linked with the library only if one of its

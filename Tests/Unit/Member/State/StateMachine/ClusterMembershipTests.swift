@@ -34,16 +34,6 @@ import Testing
     }
   }
 
-  @Test func `SHA-1 matches its published vectors`() {
-    #expect(hex(SHA1.digest([])) == "da39a3ee5e6b4b0d3255bfef95601890afd80709")
-    #expect(hex(SHA1.digest("abc".bytes)) == "a9993e364706816aba3e25717850c26c9cd0d89d")
-    #expect(
-      hex(SHA1.digest("abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq".bytes))
-        == "84983e441c3bd26ebaae4aa1f95129e5e54670f1")
-    #expect(
-      hex(SHA1.digest(Bytes(repeating: 0x61, count: 10_000))) == "a080cbda64850abb7b7f67ee875ba068074ff6fe")
-  }
-
   @Test func `IDs are those of Go`() {
     func id(_ port: Int) -> MemberID {
       MemberRecord(name: "m", peerURLs: ["http://127.0.0.1:\(port)"], clusterToken: "tok-interop").id

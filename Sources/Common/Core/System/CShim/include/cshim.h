@@ -11,6 +11,8 @@
 uint32_t cshim_crc32c(uint32_t crc, const void *bytes, size_t count);
 /// The table version, for comparison in tests.
 uint32_t cshim_crc32c_table(uint32_t crc, const void *bytes, size_t count);
+/// OpenSSL's SHA-1. `digest` has room for 20 bytes.
+void cshim_sha1(const void *bytes, size_t count, uint8_t *digest);
 
 int cshim_accept4(int fd, struct sockaddr *address, socklen_t *length);   // non-blocking, close-on-exec
 int cshim_eventfd(void);                                                  // non-blocking, close-on-exec
