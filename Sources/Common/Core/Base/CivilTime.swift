@@ -1,12 +1,6 @@
 /// Date and time of day in the proleptic Gregorian calendar, for logs, HTTP and the v2 API.
 package struct CivilTime: Hashable, Sendable {
-  package let year: Int
-  /// 1 to 12.
-  package let month: Int
-  /// 1 to 31.
-  package let day: Int
-  /// 0 is Sunday.
-  package let weekday: Int
+  package let date: CalendarDate
   package let hour: Int
   package let minute: Int
   package let second: Int
@@ -20,34 +14,16 @@ package struct CivilTime: Hashable, Sendable {
     self.init(unixSeconds: seconds + offsetSeconds, nanosecond: rest < 0 ? rest + 1_000_000_000 : rest)
   }
 
+  /// A time outside the years 0 to 9999 is clamped, because no format has room for it.
   package init(unixSeconds: Int, nanosecond: Int = 0) {
-    let days = floored(unixSeconds, by: 86_400)
-    let rest = unixSeconds - days * 86_400
-    // Years that begin in March put the leap day at the end of a year. An era is 400 years (H. Hinnant's algorithm).
-    let shifted = days + 719_468
-    let era = floored(shifted, by: 146_097)
-    let dayOfEra = shifted - era * 146_097
-    let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-    let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-    let marchMonth = (5 * dayOfYear + 2) / 153
-    month = marchMonth < 10 ? marchMonth + 3 : marchMonth - 9
-    year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
-    day = dayOfYear - (153 * marchMonth + 2) / 5 + 1
-    // The first of January 1970 was a Thursday.
-    weekday = days + 4 - floored(days + 4, by: 7) * 7
+    let seconds = min(max(unixSeconds, -62_167_219_200), 253_402_300_799)
+    let days = floored(seconds, by: 86_400)
+    let rest = seconds - days * 86_400
+    date = CalendarDate(days: Int32(days))
     hour = rest / 3_600
     minute = rest / 60 % 60
     second = rest % 60
     self.nanosecond = nanosecond
-  }
-
-  /// The days from 1 January 1970 to this date. Days beyond the end of a month continue in the next one: 31 April is 1 May.
-  package static func days(year: Int, month: Int, day: Int) -> Int {
-    let year = month <= 2 ? year - 1 : year
-    let era = floored(year, by: 400)
-    let yearOfEra = year - era * 400
-    let dayOfYear = (153 * (month > 2 ? month - 3 : month + 9) + 2) / 5 + day - 1
-    return era * 146_097 + yearOfEra * 365 + yearOfEra / 4 - yearOfEra / 100 + dayOfYear - 719_468
   }
 
   /// Appends `2026-11-23T09:25:40.117`, without a zone.
@@ -71,11 +47,11 @@ package struct CivilTime: Hashable, Sendable {
 
   /// Appends `2026-11-23`.
   package func appendDate(to out: inout Bytes) {
-    out.append(digits: year, width: 4)
+    out.append(digits: date.year, width: 4)
     out.append(0x2D)
-    out.append(digits: month, width: 2)
+    out.append(digits: date.month, width: 2)
     out.append(0x2D)
-    out.append(digits: day, width: 2)
+    out.append(digits: date.day, width: 2)
   }
 
   /// Appends `09:25:40`.
@@ -99,9 +75,4 @@ extension Bytes {
       divisor /= 10
     }
   }
-}
-
-/// Integer division that rounds down.
-private func floored(_ value: Int, by unit: Int) -> Int {
-  value >= 0 ? value / unit : -((-(value + 1)) / unit) - 1
 }

@@ -15,7 +15,7 @@ package enum PipedFiles {
   private static let contents: Mutex<[String: Bytes]> = Mutex([:])
   /// Regular files as they were when an upgrade checked them. Each replaces only the first read, so a reload sees the file itself.
   private static let pinned: Mutex<[String: Bytes]> = Mutex([:])
-  /// Begins the line of a pinned file. It is not base64, so earlier releases skip the line.
+  /// Begins the line of a pinned file. It is not base64.
   private static let pinMark: String = "!"
 
   /// Reads any file as `BlockingIO.read(file:limit:)` does. A regular file is read anew each time.

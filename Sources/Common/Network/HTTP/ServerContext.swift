@@ -78,9 +78,9 @@ package enum HTTPDate {
   /// `Mon, 02 Jan 2006 15:04:05 GMT`.
   package static func text(unixSeconds: Int64) -> String {
     let time = CivilTime(unixSeconds: Int(unixSeconds))
-    var out = "\(days[time.weekday]), ".bytes
-    out.append(digits: time.day, width: 2)
-    out += " \(months[time.month - 1]) \(time.year) ".utf8
+    var out = "\(days[time.date.weekday]), ".bytes
+    out.append(digits: time.date.day, width: 2)
+    out += " \(months[time.date.month - 1]) \(time.date.year) ".utf8
     time.appendClock(to: &out)
     out += " GMT".utf8
     return String(utf8: out)

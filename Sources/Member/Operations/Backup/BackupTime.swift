@@ -32,18 +32,12 @@ package struct BackupTime: Hashable, Comparable, Sendable {
 
   /// Nil if `name` is no such time.
   package init?(name: some StringProtocol) {
-    let text = Bytes(name.utf8)
-    guard text.count == 19, text[8] == UInt8(ascii: "T"), text[18] == UInt8(ascii: "Z") else { return nil }
-    func number(_ range: Range<Int>) -> Int? {
-      text[range].allSatisfy { (0x30...0x39).contains($0) } ? Int(String(utf8: text[range])) : nil
-    }
-    guard let year = number(0..<4), let month = number(4..<6), let day = number(6..<8),
-      let hour = number(9..<11),
-      let minute = number(11..<13), let second = number(13..<15), let thousandth = number(15..<18),
-      (1...12).contains(month), (1...31).contains(day), hour < 24, minute < 60, second < 61
+    var text = Bytes(name.utf8)
+    guard text.count == 19, text[8] == UInt8(ascii: "T"), text[18] == UInt8(ascii: "Z"),
+      text[15..<18].allSatisfy({ (0x30...0x39).contains($0) })
     else { return nil }
-    let days = CivilTime.days(year: year, month: month, day: day)
-    let seconds = Int64(days) * 86_400 + Int64(hour * 3_600 + minute * 60 + second)
-    milliseconds = seconds * 1_000 + Int64(thousandth)
+    for (place, mark) in zip([4, 7, 13, 16, 19], "--::.".utf8) { text.insert(mark, at: place) }
+    guard let time = Timestamp(String(utf8: text)) else { return nil }
+    milliseconds = Int64(time.seconds * 1_000 + time.nanosecond / 1_000_000)
   }
 }

@@ -3,27 +3,9 @@ import Glibc
 
 /// Reads times and ages as people type them.
 package enum TypedTime {
-  /// Nanoseconds since 1970 of a time such as `2026-12-01T03:00:00.25Z`, `2026-12-01 03:00 +0000` or `2026-12-01 03:00 UTC`.
-  ///
-  /// - Parameter allowsLocal: a time without a zone is in this machine's zone. Otherwise it is refused.
-  package static func nanoseconds(_ text: String, allowsLocal: Bool) -> Int64? {
-    var rest: ArraySlice<UInt8> = text.uppercased().bytes[...]
-    guard let year: Int = rest.takeNumber(4), rest.skip("-"), let month: Int = rest.takeNumber(2),
-      rest.skip("-"),
-      let day: Int = rest.takeNumber(2), rest.skip("T") || rest.skip(" "), let hour: Int = rest.takeNumber(2),
-      rest.skip(":"),
-      let minute: Int = rest.takeNumber(2), let second: Int = rest.skip(":") ? rest.takeNumber(2) : 0,
-      let fraction: Int = rest.skip(".") || rest.skip(",") ? rest.takeFraction() : 0,
-      (1...12).contains(month), day >= 1, hour < 24, minute < 60, second <= 60
-    else { return nil }
-    let days: Int = CivilTime.days(year: year, month: month, day: day)
-    guard days < CivilTime.days(year: year + month / 12, month: month % 12 + 1, day: 1) else { return nil }
-    let civil: Int = days * 86_400 + hour * 3_600 + minute * 60 + second
-    _ = rest.skip(" ")
-    guard let offset: Int = rest.isEmpty ? (allowsLocal ? localOffset(of: civil) : nil) : zoneOffset(rest)
-    else { return nil }
-    let (scaled, isLarge): (Int64, Bool) = Int64(civil - offset).multipliedReportingOverflow(by: 1_000_000_000)
-    return isLarge || scaled > .max - 1_000_000_000 ? (civil < 0 ? .min : .max) : scaled + Int64(fraction)
+  /// Nanoseconds since 1970 of a `Timestamp`. A time without a zone is in this machine's zone.
+  package static func nanoseconds(_ text: String) -> Int64? {
+    Timestamp(text, localOffset: localOffset)?.nanoseconds
   }
 
   /// An age such as `10m`, `1d`, `1d12h` or `2h ago`.
@@ -42,45 +24,15 @@ package enum TypedTime {
     return days * 24 + more
   }
 
-  /// `Z`, `UTC`, `+01`, `+0100` or `+01:00`, in seconds.
-  private static func zoneOffset(_ text: ArraySlice<UInt8>) -> Int? {
-    if ["Z", "UTC", "GMT"].contains(where: { text.elementsEqual($0.utf8) }) { return 0 }
-    var rest: ArraySlice<UInt8> = text
-    guard let sign: Int = rest.skip("+") ? 1 : rest.skip("-") ? -1 : nil, let hours: Int = rest.takeNumber(2),
-      let minutes: Int = rest.skip(":") || !rest.isEmpty ? rest.takeNumber(2) : 0, rest.isEmpty, hours < 24,
-      minutes < 60
-    else { return nil }
-    return sign * (hours * 3_600 + minutes * 60)
-  }
-
-  private static func localOffset(of civil: Int) -> Int {
-    var (seconds, parts): (time_t, tm) = (civil, tm())
-    gmtime_r(&seconds, &parts)
+  private static func localOffset(of time: CivilTime) -> Int {
+    var parts: tm = tm()
+    parts.tm_year = Int32(time.date.year - 1900)
+    parts.tm_mon = Int32(time.date.month - 1)
+    parts.tm_mday = Int32(time.date.day)
+    parts.tm_hour = Int32(time.hour)
+    parts.tm_min = Int32(time.minute)
     parts.tm_isdst = -1
-    return civil - mktime(&parts)
-  }
-}
-
-extension ArraySlice<UInt8> {
-  fileprivate mutating func skip(_ character: Unicode.Scalar) -> Bool {
-    guard first == UInt8(ascii: character) else { return false }
-    removeFirst()
-    return true
-  }
-
-  private var digits: ArraySlice<UInt8> { prefix { (0x30...0x39).contains($0) } }
-
-  fileprivate mutating func takeNumber(_ length: Int) -> Int? {
-    guard digits.count >= length else { return nil }
-    defer { removeFirst(length) }
-    return prefix(length).reduce(0) { $0 * 10 + Int($1 - 0x30) }
-  }
-
-  /// In nanoseconds.
-  fileprivate mutating func takeFraction() -> Int? {
-    let found: ArraySlice<UInt8> = digits
-    guard !found.isEmpty else { return nil }
-    removeFirst(found.count)
-    return (found + Bytes(repeating: 0x30, count: 9)).prefix(9).reduce(0) { $0 * 10 + Int($1 - 0x30) }
+    var inUTC: tm = parts
+    return timegm(&inUTC) - mktime(&parts)
   }
 }

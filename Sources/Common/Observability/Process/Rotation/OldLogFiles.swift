@@ -15,7 +15,6 @@ struct OldLogFiles: Sendable {
   private let prefix: String
   private let suffix: String
   private let rotation: LogRotation
-  private static let timePattern = "0000-00-00T00-00-00.000"
 
   init(of path: String, _ rotation: LogRotation) {
     self.path = path
@@ -72,12 +71,9 @@ struct OldLogFiles: Sendable {
     var rest = name[...]
     if rest.hasSuffix(Gzip.suffix) { rest = rest.dropLast(Gzip.suffix.count) }
     guard rest.hasPrefix(prefix), rest.hasSuffix(suffix) else { return nil }
-    let time = rest.dropFirst(prefix.count).dropLast(suffix.count).utf8
-    let isTime =
-      time.count == Self.timePattern.utf8.count
-      && zip(time, Self.timePattern.utf8).allSatisfy { byte, wanted in
-        wanted == UInt8(ascii: "0") ? (0x30...0x39).contains(byte) : byte == wanted
-      }
-    return isTime ? String(Substring(time)) : nil
+    let time = String(rest.dropFirst(prefix.count).dropLast(suffix.count))
+    let text = time.prefix(10) + time.dropFirst(10).map { $0 == "-" ? ":" : $0 } + "Z"
+    guard let parsed = Timestamp(String(text)) else { return nil }
+    return stamp(WallTime(nanoseconds: parsed.nanoseconds)) == time ? time : nil
   }
 }

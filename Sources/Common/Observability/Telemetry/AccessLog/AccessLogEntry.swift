@@ -101,8 +101,8 @@ extension AccessLogEntry {
   private func appendTime(to out: inout Bytes) {
     let shown = CivilTime(nanoseconds: time)
     out += " [".utf8
-    out.append(digits: shown.day, width: 2)
-    out += "/\(HTTPDate.months[shown.month - 1])/\(shown.year):".utf8
+    out.append(digits: shown.date.day, width: 2)
+    out += "/\(HTTPDate.months[shown.date.month - 1])/\(shown.date.year):".utf8
     shown.appendClock(to: &out)
     out += " +0000] \"".utf8
   }

@@ -1,7 +1,6 @@
 import CEtcdShim
 import EtcdBase
 import EtcdPlatform
-import EtcdV2Tree
 import Glibc
 
 /// A program that prints keys, as AWS's tools define `credential_process`.
@@ -108,8 +107,7 @@ struct CredentialProcess {
       sessionToken: text("SessionToken", isNeeded: false))
     let time: String = try text("Expiration", isNeeded: false)
     if time.isEmpty { return keys }
-    // ISO 8601 also allows a zone without its colon.
-    keys.expiration = V2Time.nanoseconds(time) ?? V2Time.nanoseconds("\(time.dropLast(2)):\(time.suffix(2))")
+    keys.expiration = Timestamp(time)?.nanoseconds
     if keys.expiration == nil {
       throw failure("printed an Expiration that is no time such as 2026-12-01T03:00:00Z")
     }

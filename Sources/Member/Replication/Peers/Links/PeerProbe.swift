@@ -7,7 +7,6 @@ import EtcdReplica
 import EtcdStateMachine
 import EtcdTelemetry
 import EtcdTransport
-import EtcdV2Tree
 
 /// Asks another member for its status every few seconds, which also measures the round trip and the clock difference. Go etcd and
 /// earlier releases have no status, and report only their time.
@@ -108,7 +107,7 @@ final class PeerProbe {
     guard status != nil || json?["OK"]?.bool == true else {
       return .failure(PeerFetchFailure(text: "\(url) did not answer OK"))
     }
-    let clock = status?.clock?.nanoseconds ?? json?["Now"]?.string.flatMap { V2Time.nanoseconds($0) }
+    let clock = status?.clock?.nanoseconds ?? json?["Now"]?.string.flatMap { Timestamp($0)?.nanoseconds }
     times.replied(after: took, theirs: clock, ours: transport.dialer.loop.wallNanoseconds)
     return .success(status)
   }

@@ -149,7 +149,7 @@ private func restoreOrder(_ invocation: Invocation) throws(Failure) -> RecoveryO
     guard order.options["revision"] == nil else {
       throw .badArguments("--at and --revision exclude each other")
     }
-    guard unixNanoseconds(of: time) != nil else {
+    guard Timestamp(time) != nil else {
       throw .badArguments("--at \(time): a time such as 2026-12-01T03:00:00Z is expected")
     }
   }

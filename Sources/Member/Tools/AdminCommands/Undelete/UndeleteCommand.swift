@@ -160,7 +160,7 @@ struct UndeleteOptions {
       // The members know whole seconds for much longer than fractions.
       return age.nanoseconds % 1_000_000_000 == 0 ? time / 1_000_000_000 * 1_000_000_000 : time
     }
-    guard let time: Int64 = TypedTime.nanoseconds(text, allowsLocal: true), time >= 0 else {
+    guard let time: Int64 = TypedTime.nanoseconds(text), time >= 0 else {
       throw .badArguments(
         "--at \(text): a time such as 2026-12-01T03:00:00Z or 2026-12-01T04:00:00+01:00 is expected, or an age such as 10m"
       )

@@ -33,7 +33,7 @@ struct MomentRestore {
     case (false, false): return .newest
     case (false, true): return .revision(flags.integer("revision"))
     case (true, false):
-      guard let time = unixNanoseconds(of: flags.text("at")) else {
+      guard let time = Timestamp(flags.text("at"))?.nanoseconds else {
         throw .badArguments(
           "--at \(flags.text("at")): a time such as 2026-12-01T03:00:00Z or 2026-12-01T04:00:00+01:00 is expected"
         )
@@ -147,6 +147,3 @@ struct MomentRestore {
     return started
   }
 }
-
-/// Reads a time of `--at`, such as `2026-12-01T03:00:00Z`. It needs a zone: members are restored on machines whose zones may differ.
-package func unixNanoseconds(of time: String) -> Int64? { TypedTime.nanoseconds(time, allowsLocal: false) }

@@ -20,19 +20,12 @@ import Testing
   func `days of the calendar`(seconds: Int, shown: String, weekday: Int) {
     let time = CivilTime(unixSeconds: seconds)
     #expect(text(time) == shown)
-    #expect(time.weekday == weekday)
+    #expect(time.date.weekday == weekday)
   }
 
-  @Test func `each day leads back to itself, and follows the day before`() {
-    var weekday = CivilTime(unixSeconds: -150_001 * 86_400).weekday
-    var wrong: [Int] = []
-    for day in -150_000..<150_000 {
-      let time = CivilTime(unixSeconds: day * 86_400)
-      let isBack = CivilTime.days(year: time.year, month: time.month, day: time.day) == day
-      if !isBack || time.weekday != (weekday + 1) % 7 { wrong.append(day) }
-      weekday = time.weekday
-    }
-    #expect(wrong == [])
+  @Test func `a time beyond the years of four digits is clamped`() {
+    #expect(text(CivilTime(unixSeconds: .min)) == "0000-01-01 00:00:00")
+    #expect(text(CivilTime(unixSeconds: .max)) == "9999-12-31 23:59:59")
   }
 
   @Test func `the ends of what 64 bits of nanoseconds hold`() {

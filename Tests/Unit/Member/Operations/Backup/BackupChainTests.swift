@@ -19,6 +19,7 @@ private func entries(_ indices: ClosedRange<UInt64>, _ times: ClosedRange<Int64>
     let time = try #require(BackupTime(name: "20261201T030000123Z"))
     #expect(time.text == "2026-12-01T03:00:00.123Z")
     #expect(time.name == "20261201T030000123Z")
+    #expect(BackupTime(name: "20260231T030000123Z") == nil)
     let whole = BackupFile.snapshot(at: 0xa4c1, revision: 41203, taken: time)
     #expect(whole.name == "000000000000a4c1.r41203.20261201T030000123Z.db")
     let part = BackupFile.entries(0xa4c2...0xa5ff, revision: 41520, from: time, through: time + .seconds(10))

@@ -1,7 +1,6 @@
 import EtcdBase
 import EtcdDiagnosis
 import EtcdStateMachine
-import EtcdV2Tree
 import Testing
 
 @testable import EtcdPeers
@@ -25,12 +24,6 @@ import Testing
     #expect(times.clockDifference == .seconds(3_600) - .milliseconds(200))
     times.replied(after: .milliseconds(400), theirs: .min, ours: .max)
     #expect(times.clockDifference > Limits.Peer.clockDifference)
-  }
-
-  @Test func `Times of other members are read, whatever their zone`() {
-    #expect(V2Time.nanoseconds("1970-01-01T01:00:00.000000001+01:00") == 1)
-    #expect(V2Time.nanoseconds("1970-01-01T00:00:01Z") == 1_000_000_000)
-    #expect(V2Time.nanoseconds("yesterday") == nil)
   }
 
   @Test func `A heartbeat is late after two intervals`() {

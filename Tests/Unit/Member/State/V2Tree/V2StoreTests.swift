@@ -238,7 +238,7 @@ private let second: Int64 = 1_000_000_000
     #expect(V2Time.parse("2026-11-23T10:34:34+01:00") == V2Time.parse("2026-11-23T09:34:34Z"))
     #expect(V2Time.parse("0001-01-01T00:00:00Z") == .permanent)
     #expect(V2Time.parse("9999-12-31T00:00:00Z") == .at(.max))
-    for text in ["", "2026-11-23", "2026-13-01T00:00:00Z", "2026-11-23T09:34:34", "2026-11-23T09:34:34.Z"] {
+    for text in ["", "2026-11-23", "2026-02-31T00:00:00Z", "2026-11-23T09:34:34", "2026-11-23T09:34:34.Z"] {
       #expect(V2Time.parse(text) == nil)
     }
   }

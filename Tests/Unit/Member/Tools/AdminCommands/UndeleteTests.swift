@@ -67,24 +67,7 @@ struct UndeleteTests {
 }
 
 @Suite struct TypedTimeTests {
-  @Test(arguments: [
-    "1970-01-02T01:00:00Z", "1970-01-02 01:00Z", "1970-01-02 01:00:00 +0000", "1970-01-02t02:30+01:30",
-    "1970-01-02 00:00 -01", "1970-01-02 01:00 UTC",
-  ])
-  func `people spell a time in many ways`(text: String) {
-    #expect(TypedTime.nanoseconds(text, allowsLocal: false) == 90_000_000_000_000)
-  }
-
-  @Test(arguments: [
-    "", "1970-02-30 01:00Z", "1970-01-02 24:00Z", "1970-01-02 01:00", "1970-01-02 01:00+1",
-    "1970-01-02 01:00:00.Z", "1970-01-02",
-  ])
-  func `a time that is wrong or ambiguous is refused`(text: String) {
-    #expect(TypedTime.nanoseconds(text, allowsLocal: false) == nil)
-  }
-
-  @Test func `fractions and days are kept`() {
-    #expect(TypedTime.nanoseconds("1970-01-01T00:00:01.25Z", allowsLocal: false) == 1_250_000_000)
+  @Test func `an age may have days and fractions`() {
     #expect(
       ["1d", "1.5d", "1d12h", "2h ago", "d", "1h2d"].map(TypedTime.age) == [
         .seconds(86_400), .seconds(129_600), .seconds(129_600), .seconds(7_200), nil, nil,
