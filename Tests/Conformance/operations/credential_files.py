@@ -12,7 +12,8 @@ from pathlib import Path
 
 from support.clusters import PATIENT_ETCDCTL
 from support.fronts import FrontProcess, fetch
-from support.lib import OURCTL, OURS, ROOT, Score, Server, free_port, need, run, scratch, until
+from support.lib import OURCTL, OURS, ROOT, Client, Score, Server, free_port, need, run, scratch, until
+from support.own_releases import EARLIER
 
 need("/usr/bin/cfssl", "Debian's golang-cfssl")
 os.environ.update(PATIENT_ETCDCTL)
@@ -136,22 +137,61 @@ def marked_text(score: Score) -> None:
         front.kill()
 
 
-def marked_secrets(score: Score) -> None:
-    """Earlier releases use the mark as part of a secret, so a file without it must remain a different secret."""
-    peers: list[str] = [url("http"), url("http")]
+def marked_join_secrets(score: Score) -> None:
+    """The last release takes the mark for a part of the secret."""
+    need(EARLIER, "the last release")
     Path(plain := scratch("plain")).write_text("ab" * 32)
-    with_mark, without = (
-        FrontProcess([OURS, *member(url("http"), peer)[:-1], f"--name=m{number}", "--join=" + ",".join(peers), "--cluster-size=3",
-                      f"--join-secret-file={secret}"], 0, wait=False)
-        for number, (peer, secret) in enumerate(zip(peers, (marked("ab" * 32), plain))))
-    score.check("the mark in a join secret is named", until(lambda: MARK in with_mark.tail(100)), with_mark.tail())
-    score.check("and is part of the secret", until(lambda: "differs" in without.tail(100), 90) and MARK not in without.tail(100), without.tail())
-    server: Server = Server(OURS, flags=[f"--auth-token=jwt,sign-method=HS256,priv-key={marked('secret', 'utf-16-le')}"])
+    files: list[str] = [marked("ab" * 32 + "\n", encoding) for encoding in ("utf-8", "utf-16-le")]
+    for title, programs, secrets in (("a plain copy", [OURS] * 3, [plain, *files]),
+                                     ("the last release", [EARLIER, OURS, OURS], [files[1]] * 3)):
+        clients, peers = ([url("http") for _ in range(3)] for _ in range(2))
+        members: list[FrontProcess] = [
+            FrontProcess([program, *member(client, peer)[:-1], f"--name=m{number}", "--join=" + ",".join(peers), "--cluster-size=3",
+                          f"--join-secret-file={secret}"], 0, wait=False)
+            for number, (program, client, peer, secret) in enumerate(zip(programs, clients, peers, secrets))]
+        health: list[str] = [OURCTL, "--endpoints=" + ",".join(clients), "endpoint", "health"]
+        score.check(f"a join secret with a mark matches {title}", until(lambda health=health: run(health)[0] == 0, 90), members[0].tail())
+        for each in members:
+            each.kill()
+
+
+def marked_passwords(score: Score) -> None:
+    server: Server = Server(OURS, flags=["--bcrypt-cost=4", f"--auth-token=jwt,sign-method=HS256,priv-key={marked('secret', 'utf-16-le')}"])
     score.check("the mark in a JWT secret is named", f"UTF-16 {MARK}" in server.tail(200), server.tail())
+    ctl: list[str] = [OURCTL, f"--endpoints={server.endpoint}"]
+    password: str = marked("secret\n")
+    content: bytes = Path(password).read_bytes()
+    Path(file := scratch("users")).write_text(f"enabled: true\nusers: [{{name: root, roles: [root], password-file: {password}}}]")
+    run([*ctl, "auth", "apply", file])
+    root: list[str] = [*ctl, "--user=root:secret", "user"]
+    score.equal("root's password from a file can be typed", run([*root, "list"])[:2], (0, "root\n"))
+    run([*root, "add", "app", "--interactive=false"], input=content)
+    score.equal("so can one from standard input", run([*ctl, "--user=app:secret", "user", "get", "app"])[0], 0)
+    score.equal("the file authenticates", run([*ctl, "--user=root", "user", "list"], input=content)[0], 0)
     # Members refuse the zero bytes of UTF-16 in a password.
-    for encoding, expected in (("utf-8", 0), ("utf-16-le", 1)):
-        code, _, err = run([OURCTL, f"--endpoints={server.endpoint}", "user", "add", encoding, "--interactive=false"], input="\ufeffsecret\n".encode(encoding))
-        score.check(f"the mark in a password in {encoding} is named", code == expected and MARK in err, err)
+    code, _, err = run([*root, "add", "wide", "--interactive=false"], input="\ufeffsecret\n".encode("utf-16-le"))
+    score.check("UTF-16 on standard input is named", code == 1 and MARK in err, err)
+
+    client: Client = Client(server.endpoint)
+    token: str = client.call("Auth/Authenticate", name="root", password="secret").token
+    client.call("Auth/UserChangePassword", name="root", password="\ufeffsecret", metadata=[("token", token)])
+    score.equal("the file also matches a password that was stored with the mark", run([*ctl, "--user=root", "user", "list"], input=content)[0], 0)
+    code, _, err = run([*ctl, "auth", "apply", file])
+    score.check("auth apply names that mark", code == 0 and MARK in err, err)
+    score.equal("and keeps the password", run([*ctl, "--user=root:\ufeffsecret", "user", "list"])[0], 0)
 
 
-Score("credential_files").run([member_usages, http_proxy_usages, subcommand_usages, expiry, marked_text, marked_secrets])
+def marked_v2_passwords(score: Score) -> None:
+    server: Server = Server(OURS, flags=["--bcrypt-cost=4", "--enable-v2"])
+    ctl: list[str] = ["env", "ETCDCTL_API=2", OURCTL, f"--endpoints={server.endpoint}"]
+    content: bytes = "\ufeffsecret\r\n".encode()
+    run([*ctl, "user", "add", "root"], input=content)
+    run([*ctl, "user", "add", "old:\ufeffsecret"])
+    run([*ctl, "user", "grant", "old", "--roles=root"])
+    score.equal("authentication is enabled", run([*ctl, "auth", "enable"])[0], 0)
+    score.equal("the password can be typed, and the file matches with and without the mark",
+                [run([*ctl, f"--username={user}", "user", "list"], input=content)[0] for user in ("root:secret", "root", "old")], [0] * 3)
+
+
+Score("credential_files").run([
+    member_usages, http_proxy_usages, subcommand_usages, expiry, marked_text, marked_join_secrets, marked_passwords, marked_v2_passwords])

@@ -68,18 +68,23 @@ extension Client {
 
   private func signIn(
     with unary: Unary<AuthenticateRequest, AuthenticateResponse>, deadline: Instant?, requiresLeader: Bool,
-    _ done: @escaping (RPCFailure?) -> Void
+    password: String? = nil, _ done: @escaping (RPCFailure?) -> Void
   ) {
     guard settings.canSignIn else { return loop.post { done(nil) } }
     token = ""
-    let query = AuthenticateRequest(name: settings.user, password: settings.password)
+    let query = AuthenticateRequest(name: settings.user, password: password ?? settings.password)
     call(unary, query, deadline: deadline, requiresLeader: requiresLeader) {
       [weak self] result in
       switch result {
       case .success(let reply):
         self?.token = reply.token
         done(nil)
-      case .failure(let failure): done(failure.means(.authNotEnabled) ? nil : failure)
+      case .failure(let failure):
+        if failure.means(.authFailed), password == nil, let self, let marked = self.settings.markedPassword {
+          return self.signIn(
+            with: unary, deadline: deadline, requiresLeader: requiresLeader, password: marked, done)
+        }
+        done(failure.means(.authNotEnabled) ? nil : failure)
       }
     }
   }

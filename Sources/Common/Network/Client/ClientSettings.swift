@@ -16,6 +16,8 @@ package struct ClientSettings {
   /// Both empty: no authentication.
   package var user = ""
   package var password = ""
+  /// Tried if `password` is refused. See `Secret.markedBytes`.
+  package var markedPassword: String?
   /// Etcd's clients send nothing without a password, and a server knows them by their certificate or not at all.
   var canSignIn: Bool { !user.isEmpty && !password.isEmpty }
   /// The longest wait between attempts to connect to an endpoint.

@@ -24,6 +24,10 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
   private var fields: [Field] = []
 
   package init() {}
+  /// One field for each value.
+  package init(_ name: String, values: [String]) {
+    for value in values { add(name, value) }
+  }
   package init(dictionaryLiteral elements: (String, String)...) {
     for (name, value) in elements { add(name, value) }
   }

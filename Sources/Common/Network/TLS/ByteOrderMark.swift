@@ -1,9 +1,7 @@
 import EtcdBase
 
-/// The mark with which Windows tools start a text file. It is invisible in editors, so every reader of credentials deals with it here.
-///
-/// Files in a text format are decoded. A secret can be any bytes and must equal its copies, which Go etcd or an earlier release may read
-/// with the mark, so it stays unchanged and gets a warning.
+/// The mark with which Windows tools start a text file. It is invisible in editors, so every reader of credentials deals with it here:
+/// files in a text format, such as PEM, through `decode`, and single secrets through `Secret`.
 package enum ByteOrderMark: CaseIterable, Sendable {
   case utf8, utf16LittleEndian, utf16BigEndian
 
@@ -21,7 +19,7 @@ package enum ByteOrderMark: CaseIterable, Sendable {
     return Bytes(lines.map { $0.starts(with: mark) ? $0.dropFirst(mark.count) : $0 }.joined(separator: [0x0A]))
   }
 
-  /// - Parameter secret: what starts with this mark, such as `the join secret in FILE`.
+  /// - Parameter secret: what starts with this mark, such as `the JWT secret in FILE`.
   package func warning(about secret: String) -> String {
     "\(secret) starts with a \(self == .utf8 ? "UTF-8" : "UTF-16") byte order mark, which counts as part of it. "
       + "It will not match a copy that lacks the mark"

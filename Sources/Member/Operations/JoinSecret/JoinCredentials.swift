@@ -8,47 +8,49 @@ import EtcdTLS
 /// The key covers the secret, the cluster token and the DNS name. Clusters that share a CA or a secret therefore stay apart when one gets an
 /// address that the other had. Without a secret the key is public, and the peer certificates provide the authentication.
 package struct JoinCredentials {
-  private let key: Bytes
+  /// A secret with a byte order mark has two keys, and a message gets both signatures. The one that includes the mark comes first,
+  /// because a member of 0.6.0 has only that key, and checks only the first signature.
+  private let keys: [Bytes]
   /// Only TLS authenticates a reply.
   package let requiresTLS: Bool
 
-  package init(_ settings: Settings, log: Log = .silent) throws {
+  package init(_ settings: Settings) throws {
     requiresTLS = settings.join.secretFile.isEmpty
     let scope = ["etcd join", settings.initialClusterToken, settings.join.target?.dnsName ?? ""].joined(
       separator: "\n")
-    key = AuthenticatedCipher.derive(
-      from: requiresTLS ? [0] : try Self.secret(settings.join.secretFile, log), for: scope.bytes)
+    let secrets: [Bytes] = requiresTLS ? [[0]] : try Self.secrets(settings.join.secretFile)
+    keys = secrets.map { AuthenticatedCipher.derive(from: $0, for: scope.bytes) }
   }
 
   /// For recovery orders. Their key covers only the secret, because `etcdctl` has no other setting of the members.
   package init(forOrders secretFile: String) throws {
     requiresTLS = false
-    key = AuthenticatedCipher.derive(from: try Self.secret(secretFile, .silent), for: "etcd recovery".bytes)
+    keys = try Self.secrets(secretFile).map { AuthenticatedCipher.derive(from: $0, for: "etcd recovery".bytes) }
   }
 
-  private static func secret(_ path: String, _ log: Log) throws -> Bytes {
+  private static func secrets(_ path: String) throws -> [Bytes] {
     let bounds = Limits.Join.secretBytes
-    var (bytes, failure) = PipedFiles.read(path, limit: bounds.upperBound + 1)
+    let (content, failure) = PipedFiles.read(path, limit: bounds.upperBound + 1)
     if let failure { throw JoinFailure("--join-secret-file: \(failure)") }
-    if let mark = ByteOrderMark(startOf: bytes) {
-      log(.warning, mark.warning(about: "the join secret in \(path)"))
-    }
-    while let last = bytes.last, " \t\r\n".utf8.contains(last) { bytes.removeLast() }
-    guard bounds.contains(bytes.count) else {
+    let secret = Secret(content, ignoring: " \t\r\n")
+    let forms: [Bytes] = [secret.markedBytes, secret.bytes].compactMap { $0 }
+    guard bounds.contains(forms[0].count) else {
       throw JoinFailure(
         "--join-secret-file: \(path) must have \(bounds.lowerBound) to \(bounds.upperBound) bytes. Create it with `openssl rand -hex 32`"
       )
     }
-    return bytes
+    return forms.filter { bounds.contains($0.count) }
   }
 
   /// - Parameter request: for a reply, the request, whose nonce keeps an old reply from being replayed.
-  package func signature(of message: Bytes, replyingTo request: Bytes = []) -> String {
-    hex(AuthenticatedCipher.derive(from: key, for: "\(request.count) ".bytes + request + message))
+  package func signatures(of message: Bytes, replyingTo request: Bytes = []) -> [String] {
+    keys.map { hex(AuthenticatedCipher.derive(from: $0, for: "\(request.count) ".bytes + request + message)) }
   }
 
-  /// Compares hashes of the signatures, so the time that it takes reveals nothing about the right one.
-  package func verifies(_ given: String?, of message: Bytes, replyingTo request: Bytes = []) -> Bool {
-    signature(of: (given ?? "").bytes) == signature(of: signature(of: message, replyingTo: request).bytes)
+  /// Compares hashes of the signatures, so the time that it takes reveals nothing about the right ones.
+  package func verifies(_ given: [String], of message: Bytes, replyingTo request: Bytes = []) -> Bool {
+    func hash(_ signature: String) -> Bytes { AuthenticatedCipher.derive(from: keys[0], for: signature.bytes) }
+    let expected: [Bytes] = signatures(of: message, replyingTo: request).map(hash)
+    return given.prefix(2).contains { expected.contains(hash($0)) }
   }
 }

@@ -54,7 +54,7 @@ package final class JoinAgent {
     self.recorder = recorder
     memberStatus = status
     log = member.log.named("join")
-    surveyor = try Surveyor(member.settings, target, peers.transport.dialer, hasData: true, log: log)
+    surveyor = try Surveyor(member.settings, target, peers.transport.dialer, hasData: true)
     keeper = RecordKeeper(member, journal)
     setAside = SetAsideCopies(member.settings.directory, journal)
     pilot = AutopilotDriver(member, replica, observer, propose: propose) { [log] text in

@@ -72,7 +72,7 @@ final class Lobby {
     let dialer = PeerCall.Dialer(
       loop: loop, resolver: Resolver(loop), tls: tls.client, dialTimeout: Limits.Join.replyTimeout,
       source: settings.peerSource.flatMap { SocketAddress(literal: $0, port: 0) })
-    surveyor = try Surveyor(settings, target, dialer, hasData: false, log: log)
+    surveyor = try Surveyor(settings, target, dialer, hasData: false)
     backups = BackupVeto(settings)
     ports = WaitingPorts(settings, loop, log: log)
     phases = PhaseTracker(name: settings.name, isWitness: settings.isWitness)

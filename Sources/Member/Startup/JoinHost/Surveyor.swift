@@ -27,8 +27,8 @@ final class Surveyor {
   private let watcher: SRVWatcher
   private var fetches: [String: PeerFetch] = [:]
 
-  init(_ settings: Settings, _ target: JoinTarget, _ dialer: PeerCall.Dialer, hasData: Bool, log: Log) throws {
-    credentials = try JoinCredentials(settings, log: log)
+  init(_ settings: Settings, _ target: JoinTarget, _ dialer: PeerCall.Dialer, hasData: Bool) throws {
+    credentials = try JoinCredentials(settings)
     base = Presence(settings)
     name = target.dnsName
     let isURLList = if case .urls = target { true } else { false }
@@ -70,7 +70,7 @@ final class Surveyor {
     ]).serialized()
     let request = Request(
       "PUT", Self.path, authority: url.authority, scheme: url.scheme.rawValue,
-      headers: [Self.signatureField: credentials.signature(of: body)], body: .bytes(body))
+      headers: HeaderList(Self.signatureField, values: credentials.signatures(of: body)), body: .bytes(body))
     fetches[address] = PeerFetch(
       dialer, url, request, timeout: Limits.Join.replyTimeout, limit: Limits.Join.presenceBytes,
       reusesConnection: true
@@ -90,7 +90,8 @@ final class Surveyor {
     case .notUnderstood: return .foreign("it runs without --join, or this is not its peer port")
     case .refused(_, let reason): return .foreign(ClusterEvent.printable(reason))
     case .answered(let body):
-      guard credentials.verifies(try? result.get().headers[Self.signatureField], of: body, replyingTo: request),
+      let signatures = (try? result.get().headers.values(Self.signatureField)) ?? []
+      guard credentials.verifies(signatures, of: body, replyingTo: request),
         let json = try? JSONValue(parsing: body)
       else { return .foreign("its reply has no valid signature") }
       return Survey.Reply(presence: json)
@@ -103,7 +104,7 @@ final class Surveyor {
       method: .put,
       answer: .form(limit: Limits.Page.bodyBytes) { [unowned self] request, body in
         let exchange = request.exchange
-        guard credentials.verifies(exchange.headers[Self.signatureField], of: body),
+        guard credentials.verifies(exchange.headers.values(Self.signatureField), of: body),
           let json = try? JSONValue(parsing: body)
         else {
           return PlainText.reply(
@@ -115,12 +116,10 @@ final class Surveyor {
         }
         survey.share(in: &own, now: dialer.loop.now)
         let reply = own.json.serialized()
-        exchange.respond(
-          200,
-          [
-            "content-type": "application/json",
-            Self.signatureField: credentials.signature(of: reply, replyingTo: body),
-          ], body: reply)
+        var headers = HeaderList(
+          Self.signatureField, values: credentials.signatures(of: reply, replyingTo: body))
+        headers.add("content-type", "application/json")
+        exchange.respond(200, headers, body: reply)
       })
   }
 }

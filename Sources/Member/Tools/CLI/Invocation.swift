@@ -22,8 +22,9 @@ package final class Invocation {
   private var waitTimer: Timer?
   /// The result of `endpoints`. DNS is asked once per run.
   private var discovered: [String]?
+  private typealias Credentials = (name: String, password: String, markedPassword: String?)
   /// Kept, so that the password is asked for only once.
-  private var knownUser: (name: String, password: String)?
+  private var knownUser: Credentials?
 
   init(
     _ path: CommandPath, _ flags: FlagValues, _ arguments: [Argument], words: [Argument],
@@ -197,9 +198,9 @@ package final class Invocation {
       client.token = token
       return client
     }
-    let user: (name: String, password: String) = knownUser ?? credentials(prompt: "Password: ")
+    let user: Credentials = knownUser ?? credentials(prompt: "Password: ")
     knownUser = user
-    (settings.user, settings.password) = user
+    (settings.user, settings.password, settings.markedPassword) = user
     return try makeClient(settings)
   }
 
@@ -211,7 +212,7 @@ package final class Invocation {
       throw .badArguments("--\(flagPrefix)password needs --\(flagPrefix)user")
     }
     settings.tls = tls(flagPrefix)
-    (settings.user, settings.password) = credentials(flagPrefix, prompt: prompt)
+    (settings.user, settings.password, settings.markedPassword) = credentials(flagPrefix, prompt: prompt)
     return try signedIn(makeClient(settings))
   }
 
@@ -290,11 +291,13 @@ package final class Invocation {
   }
 
   /// Asks for the password if the flags have none.
-  private func credentials(_ prefix: String = "", prompt: String) -> (String, String) {
+  private func credentials(_ prefix: String = "", prompt: String) -> Credentials {
     let (user, password): (String, String) = (flags.text(prefix + "user"), flags.text(prefix + "password"))
-    if user.isEmpty { return ("", "") }
-    if !password.isEmpty { return (user, password) }
-    return user.cut(at: ":") ?? (user, Terminal.passwordToSignIn(prompt))
+    if user.isEmpty { return ("", "", nil) }
+    if !password.isEmpty { return (user, password, nil) }
+    if let (name, password) = user.cut(at: ":") { return (name, password, nil) }
+    let secret: Secret = Terminal.passwordToSignIn(prompt)
+    return (user, secret.text, secret.markedText)
   }
 }
 

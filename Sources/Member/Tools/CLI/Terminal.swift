@@ -22,6 +22,9 @@ package enum InputLine: Equatable {
     }
   }
 
+  /// The line as a password. Nil: no line could be read.
+  package var secret: Secret? { text.map { Secret($0.bytes, ignoring: "") } }
+
   /// Why there is no line; nil if there is one.
   package var problem: String? {
     switch self {
@@ -48,21 +51,20 @@ package enum Terminal {
     return line()
   }
 
-  /// Reads a password that may come from a file, and warns if it starts with a byte order mark.
+  /// Reads a password that may come from a file, and warns if that is in UTF-16, whose lines cannot be read one by one.
   package static func pipedPassword() -> InputLine {
     let line = line()
     let bytes = line.text?.bytes ?? []
     // Reading has replaced both bytes of a UTF-16 mark, which are not valid in UTF-8.
-    let isUTF16 = bytes.starts(with: "\u{FFFD}\u{FFFD}".utf8) && bytes.contains(0)
-    if let mark = isUTF16 ? .utf16LittleEndian : ByteOrderMark(startOf: bytes) {
-      Output.errorLine("warning: " + mark.warning(about: "the password"))
+    if bytes.starts(with: "\u{FFFD}\u{FFFD}".utf8), bytes.contains(0) {
+      Output.errorLine("warning: the password starts with a UTF-16 byte order mark. Save it as UTF-8")
     }
     return line
   }
 
   /// Reads the password of the user who runs the command. Without one, the requests go out without a user, as etcd's do: that is all
   /// right while authentication is off, and the server says so if it is on.
-  package static func passwordToSignIn(_ prompt: String) -> String { password(prompt).text ?? "" }
+  package static func passwordToSignIn(_ prompt: String) -> Secret { password(prompt).secret ?? Secret([]) }
 
   /// True if a person has typed this command, and can see a question and reply.
   /// A terminal alone is no evidence: `expect`, `ssh -t` and `docker exec -t` provide one too.

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdTLS
 
 /// `auth`, `user` and `role` of the v2 mode. As etcd 3.4: client/auth_user.go, auth_role.go.
 enum V2Auth {
@@ -77,7 +78,7 @@ enum V2Users {
   /// The server would create no user with an empty password, and would keep the old one without saying so.
   private static func newPassword() throws(V2Failure) -> String {
     let line = Terminal.password("New password: ")
-    guard let password = line.text, !password.isEmpty else {
+    guard let password = line.secret?.text, !password.isEmpty else {
       throw .plain("no password was given" + (line.problem.map { ": \($0)" } ?? ""))
     }
     return password

@@ -39,8 +39,8 @@ final class V2Client {
   var isDebugging = false
   /// Returns one line for each member that could not be reached: why, and what to do.
   var explain: (_ endpoints: [String]) -> [String] = { _ in [] }
-  /// `user:password`. Nil: no authentication.
-  var credentials: String?
+  /// `user:password`. The first is sent, and a second one replaces it if it is refused. Empty: no authentication.
+  var credentials: [String] = []
 
   init(_ dialer: PeerCall.Dialer, _ endpoints: [EndpointURL], headerTimeout: TimeSpan, totalTimeout: TimeSpan) {
     self.dialer = dialer
@@ -101,6 +101,9 @@ final class V2Client {
       let outcome = absence ?? send(query, to: member, limit: limit)
       if let limit, dialer.loop.clock >= limit { throw .deadline }
       switch outcome {
+      case .success(let reply) where reply.status == 401 && credentials.count > 1:
+        credentials.removeFirst()
+        return try perform(query)
       case .success(let reply) where reply.status / 100 != 5:
         pinned = place
         return reply
@@ -163,7 +166,9 @@ final class V2Client {
     // A readonly proxy then says where to write.
     if query.writes { request.headers.add("accept", "*/*") }
     if !query.contentType.isEmpty { request.headers.add("content-type", query.contentType) }
-    if let credentials { request.headers.add("authorization", "Basic \(Base64.encode(credentials.bytes))") }
+    if let login = credentials.first {
+      request.headers.add("authorization", "Basic \(Base64.encode(login.bytes))")
+    }
     if let body = query.body { request.body = .bytes(body) }
     return request
   }

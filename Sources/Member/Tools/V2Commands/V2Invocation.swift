@@ -140,10 +140,11 @@ struct V2Invocation {
     do throws(TLSError) { return try TLSContext(.client, settings) } catch { throw .plain("\(error)") }
   }
 
-  private func credentials() -> String? {
+  private func credentials() -> [String] {
     let user = setting("username")
-    if user.isEmpty { return nil }
-    if user.contains(":") { return user }
-    return "\(user):\(Terminal.passwordToSignIn("Password: "))"
+    if user.isEmpty { return [] }
+    if user.contains(":") { return [user] }
+    let password = Terminal.passwordToSignIn("Password: ")
+    return [password.text, password.markedText].compactMap { $0 }.map { "\(user):\($0)" }
   }
 }

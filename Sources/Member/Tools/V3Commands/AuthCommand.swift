@@ -3,6 +3,7 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdInternalClient
+import EtcdTLS
 import EtcdV3Support
 import EtcdWire
 
@@ -100,18 +101,20 @@ private func addUser(_ invocation: Invocation) throws(Failure) {
 private func newPassword(_ invocation: Invocation, _ user: String) throws(Failure) -> String {
   guard invocation.flags.bool("interactive") else { return try pipedPassword() }
   let first = Terminal.password("Password of \(user): ")
-  guard let password = first.text, !password.isEmpty else {
+  guard let password = first.secret?.text, !password.isEmpty else {
     throw .badArguments("empty password" + (first.problem.map { "\n  \($0)" } ?? ""))
   }
   let second = Terminal.password("Type password of \(user) again for confirmation: ")
-  if second.text != password { throw .badArguments("given passwords are different") }
+  if second.secret?.text != password { throw .badArguments("given passwords are different") }
   return password
 }
 
 /// The first word of a line. Without one, the program that should have written the password has failed.
 private func pipedPassword() throws(Failure) -> String {
   let line = Terminal.pipedPassword()
-  guard let text = line.text else { throw .badArguments("no password was given: \(line.problem ?? "")") }
+  guard let text = line.secret?.text else {
+    throw .badArguments("no password was given: \(line.problem ?? "")")
+  }
   guard let password = text.split(whereSeparator: \.isWhitespace).first else {
     throw .badArguments("empty password")
   }

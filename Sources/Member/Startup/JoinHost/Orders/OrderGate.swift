@@ -51,8 +51,9 @@ struct OrderGate {
     let exchange = request.exchange
     let hasCertificate = isPeerPort && verifiesPeers && exchange.connection?.certificateName != nil
     if hasCertificate, exchange.connection?.certificateNamesHosts == true || !needsHosts { return serve() }
-    if let credentials, let signature = exchange.headers[RecoveryOrder.signatureField] {
-      if credentials.verifies(signature, of: body, replyingTo: challenge.bytes) { return serve() }
+    let signatures = exchange.headers.values(RecoveryOrder.signatureField)
+    if let credentials, !signatures.isEmpty {
+      if credentials.verifies(signatures, of: body, replyingTo: challenge.bytes) { return serve() }
       return PlainText.reply(
         exchange, 403, "the join secret differs, or another recovery command ran at the same time\n")
     }

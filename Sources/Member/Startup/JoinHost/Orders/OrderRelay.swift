@@ -33,8 +33,8 @@ final class OrderRelay {
       guard case .answered(let first) = greeting, let challenge = first.challenge else {
         return finish(greeting)
       }
-      let signature = credentials?.signature(of: body, replyingTo: challenge.bytes)
-      fetch("PUT", signature.map { [RecoveryOrder.signatureField: $0] } ?? [:], body, target, finish)
+      let signatures = credentials?.signatures(of: body, replyingTo: challenge.bytes) ?? []
+      fetch("PUT", HeaderList(RecoveryOrder.signatureField, values: signatures), body, target, finish)
     }
   }
 

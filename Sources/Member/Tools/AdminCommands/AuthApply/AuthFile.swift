@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdTLS
 import EtcdWire
 
 /// The users and roles that `auth apply` establishes.
@@ -11,7 +12,7 @@ struct AuthFile {
   struct User {
     var name: AuthName
     /// Nil for a user who authenticates only with a certificate.
-    var password: String?
+    var password: Secret?
     var roles: [AuthName]
     /// The file and line of `roles`, for errors.
     var place: String
@@ -22,7 +23,7 @@ struct AuthFile {
   var roles: [Role] = []
   var users: [User] = []
 
-  func password(of name: AuthName) -> String? { users.first { $0.name == name }?.password }
+  func password(of name: AuthName) -> Secret? { users.first { $0.name == name }?.password }
 }
 
 /// The name of a user or role. Members compare names as bytes, whereas `String` treats two encodings of an accent as equal.

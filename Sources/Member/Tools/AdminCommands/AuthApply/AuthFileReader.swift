@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdTLS
 import EtcdWire
 
 /// Parses and validates the file of `auth apply`. Errors name the line, and never contain a password.
@@ -101,17 +102,17 @@ struct AuthFileReader {
     return user
   }
 
-  private func password(_ node: YAMLNode) throws(YAMLFailure) -> String {
+  private func password(_ node: YAMLNode) throws(YAMLFailure) -> Secret {
     let given = try node.text()
     let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
-    var (bytes, failure) = readFile(given.hasPrefix("/") ? given : directory + given)
+    let (content, failure) = readFile(given.hasPrefix("/") ? given : directory + given)
     if let failure { throw node.problem(failure) }
-    while let last = bytes.last, "\r\n".utf8.contains(last) { bytes.removeLast() }
-    guard (1...Self.passwordBytes).contains(bytes.count) else {
+    let password = Secret(content)
+    guard (1...Self.passwordBytes).contains(password.bytes.count) else {
       throw node.problem("the password in \(given) must have 1 to \(Self.passwordBytes) bytes")
     }
-    guard let password = String(validating: bytes, as: UTF8.self),
-      !bytes.contains(where: "\0\r\n".utf8.contains)
+    guard String(validating: password.bytes, as: UTF8.self) != nil,
+      !password.bytes.contains(where: "\0\r\n".utf8.contains)
     else {
       throw node.problem("the password in \(given) must be one line of UTF-8 text")
     }

@@ -27,9 +27,12 @@ final class AuthSession {
     (self.invocation, self.file, givenToken) = (invocation, file, given.token)
     let user = AuthName(given.settings.user)
     for name in user == .root ? [user] : [.root, user] {
-      if let password = file.password(of: name) { logins.append((name, password)) }
+      guard let password = file.password(of: name) else { continue }
+      logins.append((name, password.text))
+      if let marked = password.markedText { logins.append((name, marked)) }
     }
     if !given.settings.password.isEmpty { logins.append((user, given.settings.password)) }
+    if let marked = given.settings.markedPassword { logins.append((user, marked)) }
   }
 
   deinit { client.close() }
@@ -59,7 +62,7 @@ final class AuthSession {
         EtcdRPC.roleRevokePermission, .init(role: role.text, key: permission.key, rangeEnd: permission.rangeEnd)
       )
     case .addUser(let user):
-      let password = file.password(of: user)
+      let password = file.password(of: user)?.text
       try call(
         EtcdRPC.userAdd,
         .init(name: user.text, password: password ?? "", options: UserAddOptions(noPassword: password == nil)))
@@ -78,7 +81,9 @@ final class AuthSession {
   // MARK: Passwords
 
   private func setPassword(of user: AuthName) throws(RPCFailure) -> Bool {
-    guard let password = file.password(of: user) else { broken("the plan sets a password that the file lacks") }
+    guard let password = file.password(of: user)?.text else {
+      broken("the plan sets a password that the file lacks")
+    }
     do throws(RPCFailure) {
       try call(EtcdRPC.userChangePassword, .init(name: user.text, password: password))
     } catch {
@@ -95,7 +100,14 @@ final class AuthSession {
   /// Authenticating changes neither the auth revision nor other tokens.
   private func comparePassword(of user: AuthName) throws(RPCFailure) -> AuthState.Password {
     guard let password = file.password(of: user) else { return .unknown }
-    if try token(of: user, password) != nil { return .matches }
+    if try token(of: user, password.text) != nil { return .matches }
+    // Applications may send the content of the same file, so such a password is not changed.
+    if let marked = password.markedText, try token(of: user, marked) != nil {
+      Output.errorLine(
+        "warning: the stored password of \(user) includes the byte order mark of its file, so it cannot be typed. "
+          + "Set it again with `etcdctl user passwd`. `--user` reads the present one from standard input")
+      return .matches
+    }
     return passwordless.contains(user) ? .impossible : .differs
   }
 

@@ -40,10 +40,8 @@ struct RecoveryClient {
     let (greeting, body) = (try greet(), order.body(with: payload))
     guard case .answered(let first) = greeting else { return greeting }
     guard let challenge = first.challenge else { return .notUnderstood("its reply has no challenge") }
-    var headers = HeaderList()
-    if let credentials {
-      headers.add(RecoveryOrder.signatureField, credentials.signature(of: body, replyingTo: challenge.bytes))
-    }
+    let signatures = credentials?.signatures(of: body, replyingTo: challenge.bytes) ?? []
+    var headers = HeaderList(RecoveryOrder.signatureField, values: signatures)
     if !authorization.isEmpty { headers.add("authorization", authorization) }
     return try fetch("PUT", headers, body, timeout: Limits.Join.orderTimeout * 2)
   }
@@ -68,8 +66,9 @@ struct RecoveryClient {
       let greeting = try fetch("GET", RecoveryOrder.bootstrapPath, [:], nil, timeout: timeout)
       if case .noAnswer = greeting { return greeting }
       if case .answered(let json) = greeting, let challenge = RecoveryReply(json: json)?.challenge {
-        headers.add(
-          RecoveryOrder.signatureField, credentials.signature(of: target.bytes, replyingTo: challenge.bytes))
+        headers = HeaderList(
+          RecoveryOrder.signatureField,
+          values: credentials.signatures(of: target.bytes, replyingTo: challenge.bytes))
       }
     }
     return try fetch("PUT", target, headers, nil, timeout: timeout)

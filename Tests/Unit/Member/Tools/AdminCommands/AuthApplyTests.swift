@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdTLS
 import EtcdWire
 import Testing
 
@@ -15,7 +16,7 @@ import Testing
 
   private func read(_ text: String) throws(Failure) -> AuthFile {
     let files = [
-      "d/f": text, "d/good": " pass \r\n", "d/empty": "\n", "d/lines": "a\nb",
+      "d/f": text, "d/good": "\u{FEFF} pass \r\n", "d/empty": "\n", "d/lines": "a\nb",
       "d/long": String(repeating: "x", count: 73),
     ]
     return try AuthFileReader.read("d/f") { (files[$0]?.bytes ?? [], files[$0] == nil ? "no such file" : nil) }
@@ -61,8 +62,8 @@ import Testing
     #expect(failure?.text.hasPrefix("d/f: " + start) == true, "\(failure?.text ?? "")")
   }
 
-  @Test func `a password loses only its line ending`() throws {
-    #expect(try read(full).password(of: .root) == " pass ")
+  @Test func `a password loses only its byte order mark and its line ending`() throws {
+    #expect(try read(full).password(of: .root)?.text == " pass ")
   }
 
   @Test func `a run that stops after any step keeps root's access and can be completed`() throws {
