@@ -48,7 +48,7 @@ package enum PipedFiles {
   package static func adopt() {
     guard let descriptor: Int32 = ProcessEnvironment[variable].flatMap({ Int32($0) }) else { return }
     unsetenv(variable)
-    // A release that does not know the variable passes it on, and the number may name another file by now.
+    // The variable may have been inherited through another program, and the number may name another file by now.
     var first: Bytes = Bytes(repeating: 0, count: head.count)
     guard pread(descriptor, &first, head.count, 0) == head.count, first == head else { return }
     defer { close(descriptor) }

@@ -8,7 +8,7 @@ import EtcdTimes
 ///
 /// The name has the last applied entry, the revision and the time. It shows that the backups of an idle cluster are current, and reveals
 /// the loss of the newest files, which would leave no gap. The content has a hash to compare a restore with. A checkpoint is written only
-/// after all entries up to it are in the target. Earlier releases ignore the file.
+/// after all entries up to it are in the target.
 package struct BackupCheckpoint: Hashable, Comparable, Sendable {
   package var index: UInt64
   package var revision: Int64

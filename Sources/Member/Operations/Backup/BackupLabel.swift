@@ -6,7 +6,6 @@ import EtcdPlatform
 ///     0000000000000000.SYSTEM.TIMELINE.history
 ///
 /// The name is enough to tell histories apart in a listing, and sorts before all other files. The content is the whole `History` as JSON.
-/// Earlier releases ignore the file.
 package struct BackupLabel: Hashable, Sendable {
   package var system: RandomID
   package var timeline: RandomID

@@ -256,7 +256,7 @@ package final class BackupSpool {
     }
   }
 
-  /// Writes the proof as a mark without entries, which earlier releases pass over. A file begins with one, of time 0 if there is no proof.
+  /// Writes the proof as a mark without entries. A file begins with one, of time 0 if there is no proof.
   private func writeProof(after index: UInt64) {
     let valid: CommitTimes.Point? = proof.flatMap { $0.index <= index ? $0 : nil }
     guard open?.proven == nil || valid != nil && valid?.time != open?.proven else { return }

@@ -255,7 +255,7 @@ package final class BackupUploader {
   }
 
   /// Chooses a folder that no other member has, even if one with the same flags starts in the same millisecond. The name is kept in the
-  /// spool, where earlier releases find it too.
+  /// spool.
   private func beginChain(_ start: String) throws(BackupError) -> BackupChain {
     let name: String =
       "\(start)-\(hex16(System.random(in: 0...UInt64.max)).prefix(8))" + (keys?.current.folderSuffix ?? "")

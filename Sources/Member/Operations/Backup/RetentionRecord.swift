@@ -4,7 +4,7 @@ import EtcdBase
 ///
 ///     0000000000000000.MEMBER.MILLISECONDS.retention
 ///
-/// Only the name is read, which needs no encryption key. Earlier releases ignore the file.
+/// Only the name is read, which needs no encryption key.
 struct RetentionRecord: Hashable {
   let member: UInt64
   /// Zero: everything is kept.

@@ -2,7 +2,7 @@ import EtcdBase
 
 /// `member/snap/history`: the identity of a data directory and of the history in it, as JSON.
 ///
-/// Go etcd and earlier releases ignore the file, so a member can be rolled back. It lies beside the store, so that it goes wherever
+/// Go etcd ignores the file. It lies beside the store, so that it goes wherever
 /// an operator moves that.
 package struct HistoryFile {
   private let file: RecordFile

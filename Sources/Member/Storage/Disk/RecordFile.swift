@@ -5,7 +5,7 @@ package struct RecordFile {
   package enum Format {
     /// `{"record":VALUE,"crc":CRC32C}`. Use it for new files.
     case checksummed
-    /// For files that earlier releases read without a checksum.
+    /// For files that every release has written without a checksum.
     case plain
   }
 

@@ -8,7 +8,7 @@ import Glibc
 // from it instead of reading the whole store.
 //
 // It is only a cache. It is used only if its rows add up to the checksums in the store's newest commit, so an index that is stale, damaged
-// or from another store costs a full scan and nothing else. Earlier releases ignore it.
+// or from another store costs a full scan and nothing else.
 //
 // Format: the magic, then blocks. A block is its length (4 bytes), the CRC-32C of its content (4 bytes), and the content: the number of
 // deleted rows, their revisions, and then appended rows to the end. A row is its revision, its `RowChecksum`, and the length and bytes of its

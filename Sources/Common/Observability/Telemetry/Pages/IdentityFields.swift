@@ -4,7 +4,7 @@ import EtcdHTTP
 /// The header fields in which a proxy tells a member whose request it sends.
 ///
 /// The claim travels in `Proxy-Authorization`, because that field is hop-by-hop. Every etcd proxy removes it from its clients' requests,
-/// including Go's and those of earlier releases. A claim therefore always comes from the holder of the connection's certificate.
+/// including Go's. A claim therefore always comes from the holder of the connection's certificate.
 package enum IdentityFields {
   package static var claim: String { "proxy-authorization" }
   /// The claim of a request that a proxy or a member makes for itself.

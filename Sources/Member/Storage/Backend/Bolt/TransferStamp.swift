@@ -4,7 +4,7 @@ import EtcdWire
 /// Checksums of a store that one member sends to another, and of the raft snapshot that goes with it.
 ///
 /// Go etcd's transfer has no checksum, and no place for one. The stamp is therefore in the unused part of both meta pages of the bbolt
-/// image, which Go etcd and earlier releases ignore. bbolt writes a whole meta page with each commit, so a changed file has no stamp.
+/// image, which Go etcd ignores. bbolt writes a whole meta page with each commit, so a changed file has no stamp.
 package struct TransferStamp: Equatable {
   var content: UInt32
   var snapshot: UInt32

@@ -266,7 +266,7 @@ package final class BackupHistory {
     let catalog: BackupCatalog = BackupCatalog(all.filter { $0.label != nil || hasOwnID($0) }, in: target)
     let own: BackupLineage = catalog.lineage(of: history)
     if !own.files.isEmpty { return own }
-    // The members that write backups may run an earlier release. The keys then decide.
+    // The backups may be from a release that recorded no history. The keys then decide.
     if catalog.timelines.contains(where: { $0.label == nil }) {
       return try catalog.lineage(named: BackupTimeline.unknownName)
     }
