@@ -5,12 +5,12 @@
 # faults of DNS, and join-* in their own simulator.
 # Without a mutant, nothing may be found.
 #
-#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-190 MINUTES=1 SCRATCH=…
+#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-200 MINUTES=1 SCRATCH=…
 #   mutants.sh none       only the run without a mutant
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 seeds=${SEEDS:-1-600}
-scenes=${SCENES:-1-190}
+scenes=${SCENES:-1-200}
 minutes=${MINUTES:-1}
 scratch=$(realpath -m "${SCRATCH:-.build-mutants}")
 mutations=Tests/Simulate/Mutations

@@ -1,10 +1,7 @@
 import EtcdBase
-import EtcdStateMachine
 
 /// Forwards requests that only the leader can handle, to the leader's peer port.
 package protocol LeaderClient: AnyObject {
-  /// What the present leader understands.
-  var leaderLevel: ProtocolLevel { get }
   /// Makes one attempt. It ends without an answer if there is no leader, or as soon as the leader changes.
   func call(_ request: LeaderPost, _ done: @escaping (CallOutcome<Bytes>) -> Void)
   /// Calls back when another attempt is worth making: at a change of leader, or with the next tick.

@@ -75,7 +75,6 @@ extension Member {
   var facts: MemberFacts {
     var facts = MemberFacts()
     facts.clusterVersion = stateMachine.membership.version?.text ?? ""
-    facts.clusterProtocolLevel = Int64(context.proposer.releases.level.number)
     facts.revision = driver.isWitness ? 0 : stateMachine.store.currentRevision
     facts.compactRevision = driver.isWitness ? nil : stateMachine.store.compactRevision
     facts.backupTarget = settings.backup.target.isEmpty ? nil : settings.backup.target

@@ -149,9 +149,8 @@ final class Member {
     let peerPort: PeerPortHandler = PeerPortHandler(
       peers, changes: members, destination: destination,
       pages: pages.peers(
-        with: checks.pages.merging(housekeeping.defragmenter.pages) { $1 }.merging(join?.peerPages ?? [:]) {
-          $1
-        }.merging(orders.pages(isPeerPort: true)) { $1 })
+        with: checks.pages.merging(join?.peerPages ?? [:]) { $1 }.merging(orders.pages(isPeerPort: true)) { $1 }
+      )
     ) { [hashes] in hashes.add(at: $0, $1) }
     let joinPages = join?.clientPages(requireRoot: requests.authorizer.requireRoot) ?? [:]
     let clientPages = pages.client(

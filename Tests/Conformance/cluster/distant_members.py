@@ -9,8 +9,7 @@ from support.clusters import STEADY, ClusterMember
 from support.failovers import total
 from support.faults import Faults
 from support.fronts import Watch
-from support.lib import GO, OURS, Client, Score, need, until
-from support.own_releases import ETCD_050
+from support.lib import GO, OURS, Client, Score, until
 from support.zoned import ZonedCluster, renewer
 
 MODES: dict[str, list[str]] = {"plain": [], "sharing": ["--share"], "mirror": ["--mirror", "all"]}
@@ -88,12 +87,10 @@ def hanging_follower(score: Score) -> None:
             score.equal(f"{name} renews one on a new stream", renewer(clients[name], leases[name][1], 20, LEADER)().TTL, 600)
 
 
-def beside_other_releases(score: Score) -> None:
-    need(ETCD_050, "release 0.5.0")
-    for name, binary in ("Go etcd", GO), ("release 0.5.0", ETCD_050):
-        with zones(0.1, (OURS, OURS, binary)) as cluster:
-            leader, follower = (Client(member.endpoint) for member in cluster.members[:2])
-            score.check(f"beside {name}, the leader commits first", not any(is_ahead(follower, leader) for _ in range(8)))
+def beside_go(score: Score) -> None:
+    with zones(0.1, (OURS, OURS, GO)) as cluster:
+        leader, follower = (Client(member.endpoint) for member in cluster.members[:2])
+        score.check("beside Go etcd, the leader commits first", not any(is_ahead(follower, leader) for _ in range(8)))
 
 
 def answerers(client: Client, method: str, count: int = 12) -> collections.Counter[int]:
@@ -162,4 +159,4 @@ def weights(score: Score) -> None:
         score.check("weights outrank distance and leadership", until(lambda: answerers(client, "KV/Put")[cluster.members[1].member_id] >= 11))
 
 
-Score("distant_members").run([follower_commits, hanging_follower, beside_other_releases, near_member, returning_streams, equally_near, weights])
+Score("distant_members").run([follower_commits, hanging_follower, beside_go, near_member, returning_streams, equally_near, weights])

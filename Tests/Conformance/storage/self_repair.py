@@ -559,10 +559,17 @@ def requests(score):
     ours = "%x" % source.status().header.cluster_id
     running_id, stopped_id, own_id = running.member_id, stopped.member_id, source.member_id
 
-    def ask(body, cluster_id=ours, method="POST", path="/members/state"):
+    def statement(member):
+        with urllib.request.urlopen(member.peer_url + "/history", timeout=30) as reply:
+            return reply.read().decode().strip()
+
+    def ask(body, cluster_id=ours, method="POST", path="/members/state", sender=stopped_id):
+        headers = {"X-Etcd-Cluster-ID": cluster_id} if cluster_id else {}
         if isinstance(body, int):
             body = json.dumps({"member": body, "leastIndex": 1, "needsBarrier": False}).encode()
-        request = urllib.request.Request(source.peer_url + path, body, {"X-Etcd-Cluster-ID": cluster_id} if cluster_id else {}, method=method)
+        if sender:
+            headers["X-Etcd-Copy"] = statements[sender]
+        request = urllib.request.Request(source.peer_url + path, body, headers, method=method)
         try:
             with urllib.request.urlopen(request, timeout=30) as reply:
                 reply.read()
@@ -571,10 +578,14 @@ def requests(score):
             return error.code
     source.call("KV/Put", key=b"a")
     cluster.await_links()
-    score.equal("no state for a member that runs, for the source itself, or for a stranger", [ask(running_id), ask(own_id), ask(7)], [503] * 3)
+    assert until(lambda: all(json.loads(member.get("/status")).get("history") for member in cluster.members))
+    statements = {member.member_id: statement(member) for member in cluster.members}
+    score.equal("no state for a member that runs, for the source itself, or for a stranger",
+                [ask(running_id, sender=running_id), ask(own_id, sender=own_id), ask(7)], [503] * 3)
     stopped.stop()
     score.check("a stopped member gets it", until(lambda: ask(stopped_id) == 200))
     score.equal("not from another cluster, nor without one", [ask(stopped_id, "1"), ask(stopped_id, None)], [412, 412])
+    score.equal("not without a statement of its history", ask(stopped_id, sender=None), 412)
     score.equal("only by POST", ask(None, method="GET"), 405)
     for body in (b"", b"{", b"[]", b'{"member": -1}', b'{"member": %d, "leastIndex": 1e99, "needsBarrier": 3}' % stopped_id):
         score.equal("a bad body: %r" % body, ask(body), 400)

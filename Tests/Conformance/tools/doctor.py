@@ -45,7 +45,7 @@ class Doctor:
     def findings(self, subject=None):
         code, out, err = self.run("-w", "json")
         assert out, err
-        found = [finding for finding in json.loads(out)["findings"] if not finding["text"].startswith("one more failure")]
+        found = json.loads(out)["findings"]
         has_problem = any(finding["severity"] == "problem" for finding in found)
         assert code == has_problem, "exit code %d with %s" % (code, found)
         if subject:

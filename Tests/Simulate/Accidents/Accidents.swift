@@ -156,7 +156,7 @@ final class Accidents {
         CommandLineRun.run(words.map { Argument($0) }, root: UtilityTable.root) == 0,
         "a snapshot cannot be restored")
     }.join()
-    // The tools of Go etcd and of earlier releases record no history.
+    // The tools of Go etcd record no history.
     if chance.oneIn(3) { try? files.remove(HistoryFile(files, member: host.directory.member).path) }
     return machine.drive.content.copy()
   }

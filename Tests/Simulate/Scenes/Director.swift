@@ -40,6 +40,7 @@ final class Director {
     case .frozenLeader: try frozenLeader(leader)
     case .lostReadIndex: try lostReadIndex(leader, others[0])
     case .deadStreams: deadStreams(leader, others)
+    case .oldRelease: oldRelease(leader, others[0])
     case .savedSnapshot: try savedSnapshot()
     case .slowLeaderDisk: try slowLeaderDisk(leader, others[0], others[1])
     case .lostMachine, .returningMember: try lostMachine(leader, others[0])

@@ -40,6 +40,8 @@ enum Scene: CaseIterable {
   case outdatedMirror
   /// The leader's streams for entries are half-open, and its followers cannot connect to it to replace them.
   case deadStreams
+  /// A member reports protocol level 4, and must get no entries. It is then upgraded, and finds that level in `member/releases`.
+  case oldRelease
 
   /// The scene is the only fault.
   func arrange(_ plan: inout Plan) {
@@ -75,7 +77,7 @@ enum Scene: CaseIterable {
       plan.proxyCount = 1
       plan.mirrorsAll = true
     case .lostReadIndex, .slowLeaderDisk, .oddMember, .lostLog, .hangingDisk, .hangingDiskWithoutSuccessor,
-      .deadStreams:
+      .deadStreams, .oldRelease:
       break
     }
   }

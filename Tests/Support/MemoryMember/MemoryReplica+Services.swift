@@ -59,7 +59,7 @@ extension MemoryReplica: ClientRequests {
 
   func whenCompacted(_ done: @escaping () -> Void) { whenIdle(done) }
 
-  var canAskLeader: Bool { isLeader || leaderLevel >= .fifth }
+  var canAskLeader: Bool { isLeader || !hasGoLeader }
 
   func ask(_ queries: [LeaseQuery], _ done: @escaping ([LeaseAnswer]) -> Void) {
     if isLeader { done(queries.map { answer($0.id) }) } else { leaseQueries.append((queries, done)) }

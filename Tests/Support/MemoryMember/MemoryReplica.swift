@@ -39,7 +39,7 @@ final class MemoryReplica: ReplicaStatus, Proposer {
   let hasBacklog: Bool = false
   var refusesWrites = false
   var requestTimeout = TimeSpan.seconds(7)
-  var leaderLevel = ProtocolLevel.none
+  var hasGoLeader: Bool = true
   /// Requests to the leader, which the test answers.
   var leaderCalls: [(request: LeaderPost, done: (CallOutcome<Bytes>) -> Void)] = []
   var leaseQueries: [(queries: [LeaseQuery], done: ([LeaseAnswer]) -> Void)] = []

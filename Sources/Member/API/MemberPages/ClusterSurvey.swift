@@ -52,7 +52,6 @@ package final class ClusterSurvey: ClusterObserver {
       var facts = details()
       facts.status = status()
       facts.isDiskUnverified = replica.isDiskUnverified
-      facts.unfitVoters = replica.isLeader ? recentView.voters.filter { $0.standing != .fit }.map(\.id) : nil
       done(facts)
     }
   }

@@ -42,7 +42,7 @@ struct DiagnosisPages {
       pending -= 1
       guard pending == 0, !request.exchange.isClosed, var facts: ClusterFacts = found else { return }
       // A witness knows no users. It must not show to everybody what the others show only to root.
-      if survey.isWitness, facts.members.contains(where: { $0.facts?.mayNeedRoot == true }) {
+      if survey.isWitness, facts.members.contains(where: { $0.facts?.isAuthEnabled == true }) {
         return PlainText.reply(request.exchange, 403, "authentication is on, and a witness knows no users\n")
       }
       facts.events = events?.newest ?? []
@@ -62,9 +62,4 @@ struct DiagnosisPages {
   static func reply(_ request: PageRequest, _ json: JSONValue) {
     ConsolePages.reply(request.exchange, json.serialized() + "\n".bytes)
   }
-}
-
-extension MemberFacts {
-  /// Earlier releases do not tell it. Members of Go etcd have no clock here, and nothing else to hide.
-  fileprivate var mayNeedRoot: Bool { isAuthEnabled ?? (status.clock != nil) }
 }

@@ -89,6 +89,8 @@ extension Limits.Auth {
 extension Limits.Lease {
   /// Leases sorted on the loop for a list. Longer lists are sorted on a thread.
   static var listedLeases: Int { 5_000 }
+  /// Renewals in one batch, which then adds 128 KiB to a Raft message.
+  static var batchRenewals: Int { 8_192 }
   /// Batches of renewals that wait for the leader. With two, one lost reply does not hold up all renewals.
   static var batchesUnderWay: Int { 2 }
   /// While the leader answers others, a renewal holds up later replies of its stream for at most this long: a quarter of the shortest usual TTL.

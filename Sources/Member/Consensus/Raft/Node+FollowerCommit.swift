@@ -3,7 +3,7 @@ import EtcdWire
 
 // A follower that forms a quorum with its leader can commit without waiting for its acknowledgment to travel there and back.
 //
-// After each fsync, the leader reports its durable index in a MsgAppResp, which Go etcd and earlier releases ignore on a follower. The
+// After each fsync, the leader reports its durable index in a MsgAppResp, which Go etcd ignores on a follower. The
 // follower commits the lower of that index and its own durable one, if the entry there is of the current term.
 //
 // The entry is then committed in Raft's sense. Only this leader creates entries of its term, so both logs agree up to that entry. Both

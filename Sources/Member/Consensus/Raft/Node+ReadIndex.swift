@@ -121,15 +121,15 @@ extension Node {
   /// exactly as a heartbeat response would, so with three voters no heartbeats are needed. It proves nothing for other pending reads,
   /// which may have begun later.
   ///
-  /// `logTerm` has the sender's term when it made the request. Go etcd and earlier releases neither set nor read it.
+  /// `logTerm` has the sender's term when it made the request. Go etcd neither sets nor reads it.
   private func isConfirmedByItsSender(_ m: RaftMessage) -> Bool {
     m.logTerm == term && formsQuorum(with: m.from)
   }
 
   /// The context of a read that no client waits for. Those of clients have eight bytes.
   ///
-  /// - Parameter waitsForHeartbeat: the leader confirms it with its next regular heartbeats, instead of sending extra ones. Go etcd and
-  ///   earlier releases ignore that.
+  /// - Parameter waitsForHeartbeat: the leader confirms it with its next regular heartbeats, instead of sending extra ones. Go etcd
+  ///   ignores that.
   package static func probeContext(_ id: UInt64, waitsForHeartbeat: Bool) -> Bytes {
     Bytes(bigEndian: id) + [waitsForHeartbeat ? 1 : 0]
   }

@@ -52,8 +52,8 @@ package struct Node {
   package internal(set) var uncommittedBytes: Int = 0
   var reads = PendingReads()
 
-  /// Every member had the log through this index at the last heartbeat. Heartbeats carry it in `index`, which Go etcd and earlier releases
-  /// leave at 0. It only tells the owner which entries are not worth keeping in memory, so a wrong value costs at most a snapshot.
+  /// Every member had the log through this index at the last heartbeat. Heartbeats carry it in `index`, which Go etcd
+  /// leaves at 0. It only tells the owner which entries are not worth keeping in memory, so a wrong value costs at most a snapshot.
   package internal(set) var replicatedIndex: UInt64 = 0
 
   /// Set by the owner: as leader, this member lets its followers commit by themselves while `uncommittedBytes` is below this. See
@@ -73,7 +73,7 @@ package struct Node {
   /// The last term whose election a leader asked for, as far as this member has seen.
   package internal(set) var transferTerm: UInt64 = 0
 
-  /// Set by the owner. Heartbeat responses tell the leader, in `rejectHint`, which Go etcd and earlier releases ignore there.
+  /// Set by the owner. Heartbeat responses tell the leader, in `rejectHint`, which Go etcd ignores there.
   package var isUnfit: Bool = false
   /// Set by the owner: the others get their turn in an election first, as with `Candidacy.last`.
   package var campaignsLast: Bool = false

@@ -39,20 +39,20 @@ package enum LeaseAnswer: Equatable, Sendable {
   }
 }
 
-// Between members, each query and each answer is a pair of numbers in the encoding of `LeaseBatch`.
+// Between members, each query and each answer is a pair of big-endian numbers of eight bytes.
 
 extension [LeaseQuery] {
-  var encoded: Bytes { LeaseBatch.encode(flatMap { [$0.id.rawValue, $0.renews ? 1 : 0] }) }
+  var encoded: Bytes { encodeNumbers(flatMap { [$0.id.rawValue, $0.renews ? 1 : 0] }) }
 
   init?(decoding bytes: Bytes) {
-    guard let pairs = LeaseBatch.decodePairs(bytes) else { return nil }
+    guard let pairs = decodePairs(bytes) else { return nil }
     self = pairs.map { LeaseQuery(LeaseID($0), renews: $1 == 1) }
   }
 }
 
 extension [LeaseAnswer] {
   var encoded: Bytes {
-    LeaseBatch.encode(
+    encodeNumbers(
       flatMap { answer -> [Int64] in
         switch answer {
         case .alive(let ttl, let grantedTTL): [ttl, grantedTTL]
@@ -65,7 +65,7 @@ extension [LeaseAnswer] {
   }
 
   init?(decoding bytes: Bytes) {
-    guard let pairs = LeaseBatch.decodePairs(bytes) else { return nil }
+    guard let pairs = decodePairs(bytes) else { return nil }
     self = pairs.map { first, second in
       switch second {
       case 1...: .alive(ttl: first, grantedTTL: second)
@@ -77,9 +77,15 @@ extension [LeaseAnswer] {
   }
 }
 
-extension LeaseBatch {
-  fileprivate static func decodePairs(_ bytes: Bytes) -> [(Int64, Int64)]? {
-    guard let numbers = decode(bytes), numbers.count.isMultiple(of: 2) else { return nil }
-    return stride(from: 0, to: numbers.count, by: 2).map { (numbers[$0], numbers[$0 + 1]) }
+private func encodeNumbers(_ numbers: [Int64]) -> Bytes {
+  Bytes(encoding: 8 * numbers.count) { for number in numbers { $0.bigEndian(number) } }
+}
+
+private func decodePairs(_ bytes: Bytes) -> [(Int64, Int64)]? {
+  guard bytes.count.isMultiple(of: 16) else { return nil }
+  return bytes.withSpan { buffer in
+    stride(from: 0, to: buffer.count, by: 16).map {
+      (buffer.bigEndian(Int64.self, at: $0), buffer.bigEndian(Int64.self, at: $0 + 8))
+    }
   }
 }

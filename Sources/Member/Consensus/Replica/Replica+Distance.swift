@@ -20,7 +20,7 @@ extension Replica {
     let roundTrip: TimeSpan? = roundTripToQuorum.flatMap { $0 > Limits.RoundTrips.noise ? $0 : nil }
     reads.roundTrip = roundTrip
     timings.promptCommitTime =
-      releases.level >= .fifth ? roundTrip.map { $0 * Limits.Replica.promptCommitRoundTrips } : nil
+      releases.allRunSwift ? roundTrip.map { $0 * Limits.Replica.promptCommitRoundTrips } : nil
   }
 
   /// Bounds the entries that followers may commit by themselves, because reads wait for those. The leader times one commit after another.

@@ -62,7 +62,7 @@ extension Replica {
   /// members that cannot write, it would report that it is healthy while nothing commits.
   func confirmsReads(of leader: MemberID) -> Bool {
     let canWrite = !isStalled && impairment != .walHangs
-    return canWrite || releases.told[leader]?.level != ProtocolLevel.none
+    return canWrite || !releases.runsGo(leader)
   }
 
   /// - Parameters:

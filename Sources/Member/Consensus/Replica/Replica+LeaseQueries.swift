@@ -25,9 +25,9 @@ struct LeaseRound {
 }
 
 extension Replica {
-  /// False without a leader, and if it runs Go etcd or an earlier release. Those take lease requests only over HTTP.
+  /// False without a leader, and if it runs Go etcd, which takes lease requests only over HTTP.
   package var canAskLeader: Bool {
-    isLeader || releases.told[MemberID(node.lead)]?.level ?? .none >= .fifth
+    isLeader || releases.runsSwift(MemberID(node.lead))
   }
 
   /// Asks the leader. Within the request timeout, `ReplicaEvent.leasesAnswered` has an answer for each query.

@@ -30,9 +30,7 @@ extension Replica {
     )
     follower.needsStore = progress.state == .snapshot
     // An acknowledgement can wait for several fsyncs. A member that would report a hanging disk itself therefore gets more time.
-    let reportsHangs =
-      releases.told[follower.id]?.level ?? .none >= .third
-      && progress.ticksSinceContact <= options.electionTicks
+    let reportsHangs = releases.runsSwift(follower.id) && progress.ticksSinceContact <= options.electionTicks
     let patience = reportsHangs ? hangTicks * Limits.Fitness.commitStallFactor : options.electionTicks
     follower.keepsUp =
       !follower.needsStore && progress.catchUpIndex == nil && progress.silentTicks <= patience

@@ -56,9 +56,7 @@ extension Replica {
     }
     guard message.type == .app else { return message }
     message.entries = message.entries.map(\.forWitness)
-    guard message.isValid, releases.told[MemberID(message.from)]?.level ?? .none < .second else {
-      return message
-    }
+    guard message.isValid, !releases.runsSwift(MemberID(message.from)) else { return message }
     // An append of a new term passes Raft's checks first, so that a stranger cannot hold up the leader's. The leader sends its entries again.
     guard message.term == node.term else {
       message.entries.removeAll { [commit = message.commit] in $0.index > commit }

@@ -148,7 +148,7 @@ package final class Replica {
   /// The report may be false. A Go leader that is cut off renews leases without a quorum for up to two election timeouts, and its successor
   /// extends them by only one. So its followers must wait for the other one. A leader of ours confirms each renewal.
   package func reportGone(_ peer: MemberID) {
-    guard node.lead == peer.rawValue, releases.told[peer]?.level ?? .none >= .first else { return }
+    guard node.lead == peer.rawValue, releases.runsSwift(peer) else { return }
     node.leaderIsGone()
   }
 

@@ -12,7 +12,7 @@ package struct EventList {
   @discardableResult
   mutating func add(_ event: ClusterEvent) -> Bool {
     var event = event
-    // An earlier release passes on an event of a newer kind as `other`, but the ID still names the kind.
+    // A member passes on and stores an event of a kind that it does not know as `other`, but the ID still names the kind.
     if event.kind == .other, let kind = ClusterEvent.Kind(rawValue: String(event.id.prefix { $0 != "-" })) {
       event.kind = kind
     }

@@ -61,7 +61,7 @@ package final class PhaseTracker: Sendable {
 
   /// Adds the facts of the process to those of its replica.
   ///
-  /// Without a replica, the status has no member ID. Release 0.3.0 would count any response with the right ID as a working member.
+  /// Without a replica, the status has no member ID.
   package func status(of replica: MemberStatus = MemberStatus()) -> MemberStatus {
     let (state, now) = (state.withLock { $0 }, Self.clock)
     var status = replica

@@ -51,6 +51,12 @@ extension ClusterFacts {
     return Symptom(.differentVersions(groups, isMinor: isMinor), remedies: [.upgrade(isMinor: isMinor)])
   }
 
+  /// Such a member does not report that its upgraded peers refuse it, and `etcdctl` may reach only members like it.
+  func unsupportedRelease(of member: Member) -> Symptom? {
+    guard let level = member.facts?.protocolLevel, level < Threshold.oldestProtocolLevel else { return nil }
+    return member.symptom(.unsupportedRelease, .upgradeUnsupported)
+  }
+
   /// Go etcd 3.7 rejects a transaction with a failing range at any cluster version. The other members do so only from 3.7 on.
   func go37BelowItsVersion() -> Symptom? {
     func minor(_ version: String) -> Int? {

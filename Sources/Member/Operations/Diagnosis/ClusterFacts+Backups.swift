@@ -42,10 +42,7 @@ extension ClusterFacts {
     }
     // A member that does not work has nothing new to back up, and the finding about that says what to do.
     guard standing(of: member).isWorking else { return nil }
-    guard let backup = facts.backup else {
-      return member.symptom(.unreportedBackups(target: target), .testRestore)
-    }
-    guard let restorable = backup.restorable else {
+    guard let restorable = facts.backup?.restorable else {
       return member.symptom(.noBackup(target: target), .awaitBackup)
     }
     guard let age = facts.clock.map({ $0.seconds - restorable.seconds }), age > Threshold.lateBackup.seconds

@@ -41,6 +41,7 @@ extension ClusterFacts {
     let remedies: [Remedy?] =
       switch obstacle {
       case .certificate: [member.certificateRemedy(member.error)]
+      case .unsupportedRelease: [.upgradeUnsupported]
       case .otherHistory: [.readHistoryLog(member.title)]
       case .otherCluster where member.clientURLs.isEmpty && !member.isWitness:
         [.adoptClusterSettings(member.title)]

@@ -10,7 +10,9 @@ extension ClusterFacts {
     found += foreignEndpoints() + alarms() + hashes()
     for check in [space, diskSpace, diskSpeed] { found += members.compactMap(check) }
     found += members.flatMap(certificates) + clocks()
-    for check in [repair, quarantine, backups, unencryptedBackups] { found += members.compactMap(check) }
+    for check in [repair, quarantine, backups, unencryptedBackups, unsupportedRelease] {
+      found += members.compactMap(check)
+    }
     found +=
       [missingCompaction(), trimmedHistory(), difference(), versions(), go37BelowItsVersion()].compactMap(
         \.self) + joinPlan()
@@ -85,7 +87,7 @@ extension ClusterFacts {
   /// The members promote and replace each other by themselves, with `--join`.
   var usesJoin: Bool {
     let withData = replies.filter { !$0.member.isWitness }
-    return !withData.isEmpty && withData.allSatisfy { $0.facts.usesJoin ?? ($0.facts.joinPlan != nil) }
+    return !withData.isEmpty && withData.allSatisfy { $0.facts.usesJoin == true }
   }
 
   /// Facts of all members that replied.

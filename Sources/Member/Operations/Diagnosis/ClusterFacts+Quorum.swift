@@ -21,7 +21,8 @@ extension ClusterFacts {
   private func quorumRemedies(_ missing: [Member]) -> [Remedy?] {
     let down = missing.filter { $0.obstacle == nil && !$0.isOpeningData }.map(\.title)
     let obstructed = missing.filter { $0.obstacle != nil }
-    let foreign = obstructed.filter { $0.obstacle != .certificate }.map(\.title)
+    let foreign = obstructed.filter { $0.obstacle == .otherCluster || $0.obstacle == .otherHistory }.map(
+      \.title)
     let survivor = down.count == missing.count ? mostAdvancedVoter?.title : nil
     return [
       obstructed.isEmpty ? nil : .fixConnections(obstructed.map(\.title)),

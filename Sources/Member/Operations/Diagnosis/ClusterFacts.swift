@@ -96,22 +96,10 @@ extension ClusterFacts {
   /// `findings` has one for each member, for programs. `mergedFindings` is for people.
   package func json(with symptoms: [Symptom]) -> JSONValue {
     JSONValue([
-      "members": members.json, "findings": (lastFailureEntry(symptoms) + symptoms.map(renderer.finding)).json,
+      "members": members.json, "findings": symptoms.map(renderer.finding).json,
       "mergedFindings": merged(symptoms).json,
       "omissions": omissions.json, "events": events.json,
       "failureTolerance": failureTolerance.map { .integer($0) },
     ])
-  }
-
-  /// Programs written for earlier releases watch for this entry. People read the same fact in the finding about the missing member.
-  private func lastFailureEntry(_ symptoms: [Symptom]) -> [Finding] {
-    let present = voters.count { $0.facts != nil }
-    guard present < voters.count, present == voters.count / 2 + 1, blockedElection() == nil,
-      symptoms.contains(where: { $0.condition.classification.severity == .problem })
-    else { return [] }
-    var entry = Finding(
-      .problem, .quorum, "one more failure stops all writes: \(present) of \(voters.count) members reply")
-    entry.remedy = [Finding.Step("bring back " + Self.list(voters.filter { $0.facts == nil }.map(\.title)))]
-    return [entry]
   }
 }

@@ -4,13 +4,10 @@ import EtcdBase
 @dynamicMemberLookup
 package struct MemberFacts: Hashable, Sendable {
   package var status: MemberStatus = MemberStatus()
-  /// The version that the cluster agreed on, and the lowest protocol level of all members.
+  /// The version that the cluster agreed on.
   package var clusterVersion = ""
-  package var clusterProtocolLevel: Int64?
   package var revision: Int64 = 0
   package var compactRevision: Int64?
-  /// Only on a leader: the voters that it cannot count on. Release 0.3.0 has this instead of `followers`.
-  package var unfitVoters: [MemberID]?
   /// Only on a leader: the members that need its store, and have no disk space for it.
   package var refusedTransfers: [RefusedTransfer] = []
   /// Within the last hour, or since the start of the process if that is later.
@@ -31,13 +28,13 @@ package struct MemberFacts: Hashable, Sendable {
   package var quarantine: [String] = []
   /// `--backup-dir`. Nil without backups.
   package var backupTarget: String?
-  /// Nil without backups, and for earlier releases.
+  /// Nil without backups.
   package var backup: BackupFacts?
   package var isAuthEnabled: Bool?
   package var residentBytes: Int64?
   package var certificates: [CertificateFacts] = []
 
-  /// Nil for Go etcd and earlier releases.
+  /// Nil for Go etcd.
   package var deployment: Deployment?
   package var uptime: TimeSpan?
   /// The settings that should be equal in all members: flag and value.
@@ -134,8 +131,8 @@ extension MemberFacts: JSONRecord {
       JSONField("leaderChanges", \.leaderChanges), JSONField("store", \.store), JSONField("disk", \.disk),
       JSONField("alarms", \.alarms), JSONField("residentBytes", \.residentBytes),
       JSONField("certificates", \.certificates), JSONField("uptimeSeconds", \.uptime),
-      JSONField("settings", \.settings), JSONField("clusterProtocolLevel", \.clusterProtocolLevel),
-      JSONField("repair", \.repair), JSONField("unfitVoters", \.unfitVoters),
+      JSONField("settings", \.settings),
+      JSONField("repair", \.repair),
       JSONField("refusedTransfers", \.refusedTransfers), JSONField("difference", \.difference),
       JSONField("isAuthEnabled", \.isAuthEnabled), JSONField("compactRevision", \.compactRevision),
       JSONField("backupTarget", \.backupTarget), JSONField("conflicts", \.conflicts),

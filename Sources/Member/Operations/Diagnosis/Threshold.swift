@@ -31,6 +31,8 @@ enum Threshold {
   /// So many events and deletions leave the findings room on a screen.
   static let shownEvents: Int = 5
   static let shownDeletions: Int = 3
+  /// That of release 0.6.0. Members refuse peers below `ProtocolLevel.oldestSupported`, which is the same.
+  static let oldestProtocolLevel: Int64 = 5
   /// Below this a member refuses writes, and continues at twice as much.
   static let diskReserve = 2 * Limits.Store.diskReserveBytes
 }

@@ -179,15 +179,14 @@ package final class HistoryKeeper {
     }
   }
 
-  /// A member that is unreachable, or was rolled back to an earlier release, may hold an identity that this member never saw. A second
+  /// A member that is unreachable may hold an identity that this member never saw. A second
   /// one would split the cluster. Go members hold none, because `etcdutl migrate` removes it.
   private func isUnknownToAll(_ isLinked: (MemberID) -> Bool) -> Bool {
     state.membership.ids.allSatisfy { id in
       if id == own { return true }
-      guard let level = releases.told[id]?.level else { return record.participants[id] == nil }
-      return isLinked(id)
-        && (level == .none && silentPeers[id] != nil
-          || level >= .third && heard[id]?.record.history == nil && heard[id] != nil)
+      guard let release = releases.told[id] else { return record.participants[id] == nil }
+      guard isLinked(id) else { return false }
+      return release.isGo ? silentPeers[id] != nil : heard[id]?.record.history == nil && heard[id] != nil
     }
   }
 
@@ -244,8 +243,6 @@ package final class HistoryKeeper {
 
   private func hasTakenPart(_ id: MemberID) -> Bool {
     if isBlank || id == own && isWitness { return false }
-    // A witness of an earlier release neither states its directory nor has to publish client URLs.
-    if let release = releases.told[id], release.role == .witness, release.level < .third { return true }
     return state.membership[id]?.clientURLs.isEmpty == false
   }
 

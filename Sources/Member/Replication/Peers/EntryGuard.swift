@@ -42,7 +42,7 @@ final class EntryGuard {
     }
   }
 
-  /// A member that was added as a witness may run a release that knows none. It would take the emptied entries for data, and could lead.
+  /// A member that was added as a witness may run Go etcd, which would take the emptied entries for data, and could lead.
   private func admitsToWitness(_ message: RaftMessage, now: Instant) -> Bool {
     let receiver: MemberID = MemberID(message.to)
     let told: MemberRole? = releases.told[receiver]?.role
@@ -50,7 +50,7 @@ final class EntryGuard {
     if witnessPace.isDue(told != nil, now: now) {
       log(
         .error,
-        "member \(receiver.hex) was added as a witness, but runs Go etcd or an earlier release: it gets no entries. Replace it"
+        "member \(receiver.hex) was added as a witness, but runs Go etcd: it gets no entries. Replace it"
       )
     }
     if message.type == .snap {
@@ -62,7 +62,7 @@ final class EntryGuard {
   }
 
   private func admitsAppend(_ entries: [Entry], to receiver: MemberID) -> Bool {
-    guard let release = releases.told[receiver], release.level < .first,
+    guard let release = releases.told[receiver], release.isGo,
       let unreadable = entries.last(where: { !EntryKind($0).isRead(by: release) })
     else { return true }
     replica.replaceBySnapshot(through: unreadable.index)

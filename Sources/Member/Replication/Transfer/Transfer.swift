@@ -17,7 +17,7 @@ import EtcdBase
 
 /// The form in which a store crosses the network.
 package enum StoreEncoding: Sendable {
-  /// A bbolt file in one request or reply, for Go etcd, releases before 0.3.0 and witnesses. It cannot be resumed.
+  /// A bbolt file in one request or reply, for Go etcd and witnesses. It cannot be resumed.
   case image
   /// The parts of a store stream, one for each request: see `StoreStreamWriter`.
   case stream
@@ -28,8 +28,7 @@ package enum StoreEncoding: Sendable {
 /// A stream is pushed with one POST for each part. Part 0 is Raft's message, and each further part follows a 204. A part may arrive twice, so
 /// the sender repeats one whose connection has failed. The reply to the last part comes when the store is durable.
 ///
-/// A pull names the part that it wants in the same way, and part 0 is the Raft snapshot. A source that replies with the ID sends only that
-/// part. Release 0.3.0 ignores the headers, and sends all parts in one reply.
+/// A pull names the part that it wants in the same way, and part 0 is the Raft snapshot.
 package enum TransferProtocol {
   package static let imagePath: String = "/raft/snapshot"
   package static let partPath: String = "/raft/snapshot/part"

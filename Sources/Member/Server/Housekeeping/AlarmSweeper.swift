@@ -7,7 +7,7 @@ import EtcdWire
 
 /// Makes the leader disarm the alarms whose cause is gone, and which their own member cannot disarm.
 ///
-/// It uses ordinary entries, so Go members and earlier releases arrive at the same state. It leaves alone what an operator has raised under
+/// It uses ordinary entries, so Go members arrive at the same state. It leaves alone what an operator has raised under
 /// an ID that no member has had.
 final class AlarmSweeper {
   private let member: MemberContext

@@ -2,15 +2,11 @@ import EtcdBase
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
-import EtcdHTTP
 import EtcdInterfaces
 import EtcdMVCC
 import EtcdMemberServices
 import EtcdMonitoring
-import EtcdPeers
 import EtcdStateMachine
-import EtcdTelemetry
-import EtcdTransport
 import EtcdWire
 
 /// Defragments the store when that frees `--auto-defrag-threshold-megabytes`, on one member at a time.
@@ -21,40 +17,25 @@ import EtcdWire
 ///
 /// The copy can saturate the member's disk, so it also waits until the cluster could do without this member.
 final class AutoDefragmenter {
-  private static let path: String = "/members/defragmentation"
-  private static let busy: String = "busy\n"
-  private static let idle: String = "idle\n"
-
   private let member: MemberContext
   private unowned let storage: any StoreMaintenance
   private let defragmenter: Defragmenter
-  private let transport: PeerTransport
-  /// 0 if the flag is not set. Other members are answered nevertheless.
+  /// 0 if the flag is not set.
   private let thresholdBytes: Int64
   private var isClaiming: Bool = false
   private var earliest: Instant
   /// The last reason to wait, so that it is logged once.
   private var obstacle: String?
 
-  init(
-    _ member: MemberContext, storage: any StoreMaintenance, _ defragmenter: Defragmenter,
-    _ transport: PeerTransport
-  ) {
-    (self.member, self.storage, self.defragmenter, self.transport) = (member, storage, defragmenter, transport)
+  init(_ member: MemberContext, storage: any StoreMaintenance, _ defragmenter: Defragmenter) {
+    self.member = member
+    self.storage = storage
+    self.defragmenter = defragmenter
     thresholdBytes = min(Int64(clamping: member.settings.autoDefragmentMegabytes), .max >> 20) << 20
     earliest = member.loop.now
   }
 
   var isBusy: Bool { isClaiming || defragmenter.isRunning }
-
-  /// Release 0.3.0 reads the claim from this endpoint of the peer port instead of the status.
-  var pages: [String: Route] {
-    [
-      Self.path: .get { [unowned self] request in
-        PlainText.reply(request.exchange, 200, isBusy ? Self.busy : Self.idle)
-      }
-    ]
-  }
 
   private var freeBytes: Int64 { storage.storeSizeBytes - storage.storeSizeInUseBytes }
 
@@ -78,25 +59,7 @@ final class AutoDefragmenter {
     // A cluster of one or two voters always depends on each of them, so it only has to be healthy.
     if case .tooSmall = hazard { hazard = cluster.view.safety().hazard }
     if let hazard { return wait(because: "the cluster depends on this member (\(hazard.text))") }
-    askForClaims(
-      others.filter { $0.facts?.isDefragmenting == nil }.compactMap { member.stateMachine.membership[$0.id] })
-  }
-
-  /// For members whose status has no claim. Those that lack this endpoint too never defragment by themselves.
-  private func askForClaims(_ others: [MemberRecord]) {
-    var obstacles: [String] = []
-    transport.fetch(from: others, { _ in PeerPage(Self.path, timeout: Limits.Peer.replyTimeout) }) {
-      other, reply in
-      switch reply {
-      case .success(let reply)
-      where reply.status == 404 || reply.status == 200 && reply.body == Self.idle.bytes: break
-      case .success(let reply) where reply.status == 200:
-        obstacles.append("member \(other.shownName) goes first")
-      default: obstacles.append("member \(other.shownName) does not reply")
-      }
-    } done: { [weak self] in
-      if let reason: String = obstacles.min() { self?.wait(because: reason) } else { self?.begin() }
-    }
+    begin()
   }
 
   private var ownObstacle: String? {

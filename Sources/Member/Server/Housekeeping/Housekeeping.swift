@@ -58,7 +58,7 @@ final class Housekeeping {
     loop = member.loop
     compactions = requests.compactions
     space = SpaceMonitor(member, requests.admission, storage: driver)
-    defragmenter = AutoDefragmenter(member, storage: driver, services.defragmenter, peers.transport)
+    defragmenter = AutoDefragmenter(member, storage: driver, services.defragmenter)
     // The cluster knows this member, and the log of earlier runs is applied: clients may come.
     publisher = Publisher(member, mayPublish: checks.history.isSettled) { [space] in
       requests.admission.recallAlarm()

@@ -51,7 +51,7 @@ final class SelfRepair {
       history.current != nil
       && members.contains {
         $0.id != status.id && !$0.isWitness && !($0.isLearner && $0.clientURLs.isEmpty)
-          && releases.told[$0.id]?.level ?? .none >= .third
+          && releases.runsSwift($0.id)
       }
     let present: RepairFiles.Cluster? =
       hasSource ? RepairFiles.Cluster(id: status.clusterID, own: status.id, members: members) : nil

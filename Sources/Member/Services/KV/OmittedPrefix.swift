@@ -6,7 +6,7 @@ import EtcdWire
 /// first, so a proxy that removes the prefix itself must buffer the whole reply.
 ///
 /// The member decides for each reply, and confirms in the reply's head. The request travels in `Proxy-Authenticate`, because that field
-/// is hop-by-hop: every etcd proxy removes it from its clients' requests, including those of earlier releases. No proxy therefore
+/// is hop-by-hop: every etcd proxy removes it from its clients' requests. No proxy therefore
 /// receives, or caches, shortened keys that it has not asked for. The field grants nothing, so a member accepts it from any client.
 package enum OmittedPrefix {
   package static var confirmation: String { "x-etcd-omitted" }

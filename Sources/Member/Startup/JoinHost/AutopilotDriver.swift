@@ -65,7 +65,7 @@ package final class AutopilotDriver {
       vitals.isHeard = follower.age ?? .zero <= replica.options.electionTimeout
       vitals.isCaughtUp = Standing(follower) == .fit && follower.matchIndex ?? 0 >= max(1, commits.goal)
     }
-    vitals.runsGoEtcd = replica.releases.told[id]?.level == ProtocolLevel.none
+    vitals.runsGoEtcd = replica.releases.runsGo(id)
     vitals.leaderPriority = replica.releases.role(of: id).leaderPriority
     return vitals
   }

@@ -14,8 +14,8 @@ package struct KVHash: Equatable, Sendable {
   /// The hash without rows that carry no meaning: the marker of `--bump-revision`, and old rows that HashKV includes only because no key
   /// exists at the revision. Nil if there are no such rows.
   package var contentHash: UInt32?
-  /// True if `hash` includes old rows only because no key exists at the revision. Releases disagree on the hash of such a compaction:
-  /// etcd-swift 0.4 has `hash`, while current Go etcd counts the last tombstone as a kept row and arrives at `contentHash`.
+  /// True if `hash` includes old rows only because no key exists at the revision. Versions of Go etcd disagree on the hash of such a compaction:
+  /// older ones have `hash`, while current ones count the last tombstone as a kept row and arrive at `contentHash`.
   package var includesDeletedRows: Bool = false
 }
 

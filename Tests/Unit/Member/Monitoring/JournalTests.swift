@@ -26,7 +26,7 @@ import Testing
     }
   }
 
-  @Test func `an event keeps its kind when an earlier release passes it on`() {
+  @Test func `an event keeps its kind when a member that lacks that kind passes it on`() {
     var report = ClusterEvent(.compaction, "1", index: 1, time: .zero, "text")
     report.kind = .other
     var list = EventList()

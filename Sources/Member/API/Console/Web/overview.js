@@ -170,8 +170,8 @@ export class Overview {
 
   draw() {
     const { members } = this.facts
-    // Equal findings of several members as one. Earlier releases do not merge them.
-    const findings = this.facts.mergedFindings ?? this.facts.findings
+    // Equal findings of several members as one.
+    const findings = this.facts.mergedFindings
     members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
     this.colors = new Map(members.map(({ id }, place) => [id, `line-${place % 7 + 1}`]))
     this.drawState(members, findings)
@@ -381,9 +381,9 @@ function summed(lists) {
 }
 const noLoad = { requests: 0, bytes: 0, time: 0 }
 
-/** Those that cost most in the last seconds or in the last minutes. Earlier releases tell only the minutes. */
+/** Those that cost most in the last seconds or in the last minutes. */
 function busiest(title, pages, field, nameOf, hasTime) {
-  const [present, recent] = [pages.map(page => page[`${field}Now`] ?? page[field]), pages.map(page => page[field])].map(summed)
+  const [present, recent] = [pages.map(page => page[`${field}Now`]), pages.map(page => page[field])].map(summed)
   const cost = sum => sum.requests * 1e-6 + sum.bytes * 1e-9 + sum.time
   const rows = [...new Set([...present.keys(), ...recent.keys()])].map(name => {
     const [now, before] = [present.get(name) ?? noLoad, recent.get(name) ?? noLoad]

@@ -153,7 +153,7 @@ final class AuthService: Service {
       guard let hash: Bytes = try? Base64.decode(given), Passwords.isHash(hash, costs: costs) else {
         throw .invalidHash(costs: costs)
       }
-      guard proposer.releases.passwordKind == .passwordHash else { throw .hashNotSupported }
+      guard proposer.releases.logsOnlyPasswordHash else { throw .hashNotSupported }
       try propose(String(utf8: hash))
     }
   }
@@ -174,12 +174,9 @@ final class AuthService: Service {
 
   /// The entry's fields for a new password, in a form that all members read.
   private func logged(_ password: String, _ hash: String) -> (password: String, hash: String) {
-    switch proposer.releases.passwordKind {
     // Random letters, not none: a member of 3.4 that reads this entry later would create a user with an empty password.
-    case .passwordHash: (secureRandomLetters(43), Base64.encode(hash.bytes))
-    case .passwordAndHash: (password, Base64.encode(hash.bytes))
-    default: (password, "")
-    }
+    let plaintext: String = proposer.releases.logsOnlyPasswordHash ? secureRandomLetters(43) : password
+    return (plaintext, Base64.encode(hash.bytes))
   }
 }
 

@@ -12,7 +12,7 @@ import EtcdWire
 /// Renewals gather while a request is under way, and go with the next one. Those without an answer are repeated, at the next leader too.
 /// They fail only when no leader has answered any renewal for the time of a request, or when their own retries have taken that long.
 ///
-/// Renewals travel with Raft's messages. Only a leader that runs Go etcd or an earlier release needs HTTP requests.
+/// Renewals travel with Raft's messages. Only a leader that runs Go etcd needs HTTP requests.
 final class LeaseRenewals {
   private struct Renewal {
     var lease: Int64
@@ -48,17 +48,15 @@ final class LeaseRenewals {
   /// Sends the renewals that have gathered. Call it at the end of each turn.
   func step() {
     while !waiting.isEmpty {
-      let isBatch: Bool = proposer.canAskLeader || leader.leaderLevel >= .first
+      let isBatch: Bool = proposer.canAskLeader
       guard underWay < (isBatch ? Limits.Lease.batchesUnderWay : Limits.Peer.leaderConnections) else { return }
-      let renewals: [Renewal] = removeNext(isBatch ? LeaseBatch.capacity : 1)
+      let renewals: [Renewal] = removeNext(isBatch ? Limits.Lease.batchRenewals : 1)
       if renewals.isEmpty { continue }
       underWay += 1
       let leases: [Int64] = renewals.map(\.lease)
       let done: ([Int64?]?) -> Void = { [unowned self] in finish(renewals, $0 ?? leases.map { _ in nil }) }
-      if proposer.canAskLeader {
+      if isBatch {
         proposer.ask(leases.map { LeaseQuery(LeaseID($0), renews: true) }) { done($0.map(\.renewedTTL)) }
-      } else if isBatch {
-        sendBatch(leases, done)
       } else {
         sendSingle(leases[0], done)
       }
@@ -79,15 +77,6 @@ final class LeaseRenewals {
     guard let failure = status.failureOfLeaderCall(isLate: loop.now >= deadline) else { return true }
     renewal.caller?.failed(failure)
     return false
-  }
-
-  private func sendBatch(_ leases: [Int64], _ done: @escaping ([Int64?]?) -> Void) {
-    leader.call(LeaderPost(path: LeaseBatch.path, body: LeaseBatch.encode(leases))) { outcome in
-      switch outcome.read(LeaseBatch.decode) {
-      case .answered(let ttls): done(ttls.count == leases.count ? ttls : nil)
-      case .refused, .noAnswer, .notUnderstood: done(nil)
-      }
-    }
   }
 
   /// As etcd 3.4: lease/leasehttp/http.go, RenewHTTP.

@@ -142,7 +142,7 @@ final class LeaseService: Service {
 
   // MARK: Lists
 
-  /// The list is linearizable, except during a lasting outage: Go etcd and earlier releases answer from local state, and the request has no
+  /// The list is linearizable, except during a lasting outage: Go etcd answers from local state, and the request has no
   /// way to ask for that. A client that wants an error then requires a leader.
   private func list(_ call: ServerCall) throws(RPCStatus) {
     if let since = status.leaderlessSince, loop.now - since >= proposer.requestTimeout {

@@ -5,7 +5,7 @@ extension Limits {
   package enum Trimming {
     /// The leader begins with a write that arrives here. The rest of the quota takes the writes that arrive during the compaction.
     static var leaderPercent: Int64 { 95 }
-    /// Other members begin later, so they act only if the leader has a larger quota or an earlier release.
+    /// Other members begin later, so they act only if the leader has a larger quota.
     static var followerPercent: Int64 { 98 }
     /// Each compaction visits every key, so it should free a good part of the quota.
     static var goalPercent: Int64 { 65 }

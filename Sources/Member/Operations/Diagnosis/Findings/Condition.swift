@@ -61,7 +61,6 @@ package enum Condition: Hashable, Sendable {
   case refusedTransfer(reason: String)
 
   // Backups
-  case unreportedBackups(target: String)
   case failingBackups(error: String, restorable: TimeSpan?)
   case noBackup(target: String)
   case unencryptedBackups(target: String, folders: [String])
@@ -72,6 +71,7 @@ package enum Condition: Hashable, Sendable {
   case wrongClock(by: TimeSpan, isAhead: Bool)
   case differentClocks(ahead: String, behind: String, by: TimeSpan)
   case differentVersions([Group], isMinor: Bool)
+  case unsupportedRelease
   case go37BelowItsVersion([String], clusterVersion: String)
   case differentSetting(flag: String, [Group])
   case unchecked(check: String, members: [String], error: String)
@@ -117,14 +117,14 @@ extension Condition {
     case .lowDiskSpace(_, _, _, let isFull): (isFull ? .problem : .warning, .disk)
     case .slowDisk(_, let isWitness): (isWitness ? .note : .warning, .disk)
     case .slowLeader: (.warning, .disk)
-    case .unreportedBackups, .noBackup, .unencryptedBackups: (.warning, .backup)
+    case .noBackup, .unencryptedBackups: (.warning, .backup)
     case .failingBackups: (.problem, .backup)
     case .lateBackups(_, _, _, let isStale): (isStale ? .problem : .warning, .backup)
     case .expiringCertificate(let certificate, let now):
       (certificate.urgency(at: now) ?? .month >= .day ? .problem : .warning, .certificate)
     case .wrongClock, .differentClocks: (.warning, .clock)
     case .differentVersions(_, let isMinor): (isMinor ? .warning : .note, .version)
-    case .go37BelowItsVersion: (.warning, .version)
+    case .unsupportedRelease, .go37BelowItsVersion: (.warning, .version)
     case .differentSetting: (.warning, .settings)
     case .unchecked: (.warning, .unchecked)
     case .join(let condition): condition.classification
@@ -160,7 +160,7 @@ extension Condition {
       return (a ?? .zero) > (b ?? .zero) ? self : other
     case (.lateBackups(let target, let a, _, _), .lateBackups(let otherTarget, let b, _, _))
     where target == otherTarget: return a > b ? self : other
-    case (.impaired, _), (.stuck, _), (.noSpaceAlarm, _), (.unreportedBackups, _), (.noBackup, _),
+    case (.impaired, _), (.stuck, _), (.noSpaceAlarm, _), (.unsupportedRelease, _), (.noBackup, _),
       (.readyLearner, _), (.obstructed, _), (.unencryptedBackups, _):
       return self == other ? self : nil
     default: return nil

@@ -1,4 +1,4 @@
-/// A rendered `Symptom`, as reports show it and as members of all releases exchange it in JSON.
+/// A rendered `Symptom`, as reports show it and as members exchange it in JSON.
 package struct Finding: Hashable, Sendable {
   package enum Severity: String, Hashable, Comparable, Sendable, CaseIterable {
     /// Something fails, or will as soon as one more thing does.

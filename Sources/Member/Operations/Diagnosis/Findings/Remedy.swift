@@ -39,6 +39,7 @@ package indirect enum Remedy: Hashable, Sendable {
   case installCertificate(String, urls: [String], file: String?, isPeer: Bool)
   case presentCertificate(to: String, isPeer: Bool)
   case upgrade(isMinor: Bool)
+  case upgradeUnsupported
   case finishMigration
   case setFlag(String, value: String, on: [String])
 
@@ -50,7 +51,7 @@ package indirect enum Remedy: Hashable, Sendable {
   case speedUpDisks([String])
   case inspectDisk(directory: String)
   case raiseQuota, compactTenant, compactAutomatically, keepMoreHistory
-  case fixBackups, awaitBackup, speedUpBackups, testRestore
+  case fixBackups, awaitBackup, speedUpBackups
   case encryptBackups([String])
   case removeUnencryptedBackups
   case findBackupForUndelete(revision: Int64)

@@ -111,8 +111,6 @@ extension Renderer {
     case .refusedTransfer(let reason):
       return "cannot catch up, because it has no disk space for the leader's store (\(reason))"
 
-    case .unreportedBackups(let target):
-      return "\(does) not report whether \(form("its", "their")) backups in \(target) can be restored"
     case .failingBackups(let error, let restorable):
       return "\(has) failing backups: \(error). "
         + (restorable.map { "Backups can be restored up to \(timestamp($0))" }
@@ -134,6 +132,8 @@ extension Renderer {
     case .differentClocks(let ahead, let behind, let distance):
       return "the clock of \(ahead) is \(duration(distance)) ahead of the clock of \(behind)"
     case .differentVersions(let groups, _): return "the members have different versions: \(text(of: groups))"
+    case .unsupportedRelease:
+      return "\(form("runs", "run")) etcd-swift before 0.6.0, which members of 0.7.0 or later refuse"
     case .go37BelowItsVersion(let names, let version):
       return "the data of \(list(names)) can diverge, because Go etcd 3.7 rejects some transactions that other "
         + "members apply at cluster version \(version)"

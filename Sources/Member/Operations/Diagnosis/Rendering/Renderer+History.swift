@@ -18,8 +18,8 @@ extension Renderer {
     case .emptyPeer(let peer):
       "member \(peer) is refused, because it is expected to have data but started with an empty data directory"
     case .unrestoredPeer(let peer, let own):
-      "member \(peer) holds another history, so it is refused: it still has its data from before the restore, and runs Go etcd or an "
-        + "earlier release, which cannot detect that. \(text(of: [own]))"
+      "member \(peer) holds another history, so it is refused: it still has its data from before the restore, and runs Go etcd, "
+        + "which cannot detect that. \(text(of: [own]))"
     case .otherBump(let peer, let own):
       "member \(peer) holds another history, so it is refused: it was not restored from the same snapshot with the same --bump-revision, "
         + "and would give other revisions to the same writes. \(text(of: [own]))"

@@ -51,7 +51,7 @@ extension Renderer {
       let place = file.isEmpty ? "its file" : file
       text =
         use == .clientCA || use == .peerCA
-        ? "append the new CA certificate to \(place) on every member, then renew the certificates. Only Go etcd and releases before 0.3.0 need a restart in between"
+        ? "append the new CA certificate to \(place) on every member, then renew the certificates. Only Go etcd needs a restart in between"
         : "write the renewed certificate to \(place), and its key to the key file. No restart is needed"
     case .installCertificate(let member, let urls, let file, let isPeer):
       let place = file ?? "the file of \(isPeer ? "--peer-cert-file" : "--cert-file")"
@@ -65,6 +65,8 @@ extension Renderer {
     case .upgrade(isMinor: true):
       text = "finish the upgrade. Until then, the cluster is limited to the features of the oldest version"
     case .upgrade(isMinor: false): text = "upgrade the older members when convenient"
+    case .upgradeUnsupported:
+      text = "upgrade every older member to 0.6.0, or stop all members and upgrade them together"
     case .finishMigration:
       text = "finish the migration soon, so that the cluster version is 3.7 or no member runs Go etcd 3.7"
     case .setFlag(let flag, let value, let members): text = "restart \(list(members)) with --\(flag)=\(value)"
@@ -103,7 +105,6 @@ extension Renderer {
     case .removeUnencryptedBackups:
       text =
         "delete these folders once you no longer need to restore from them. Those of the current timeline normally expire after --backup-retention"
-    case .testRestore: text = "verify the backups yourself, or upgrade to a release that reports on them"
     case .findBackupForUndelete(let revision):
       text =
         "revision \(revision) has been compacted. If the deletion was a mistake, undelete the keys from an earlier backup with --from"

@@ -8,10 +8,6 @@ extension ClusterFacts {
           member.id, name: member.name, isLearner: member.isLearner, isWitness: member.isWitness)
         report.status = member.facts?.status ?? member.process
         (report.isUnreachable, report.isStuck) = (report.status == nil, member.isStuck)
-        // Release 0.3.0 lists only the unfit voters.
-        if let unfit = member.facts?.unfitVoters, report.status?.followers == nil {
-          report.status?.followers = voters.map { FollowerProgress($0.id, keepsUp: !unfit.contains($0.id)) }
-        }
         return report
       })
   }

@@ -2,7 +2,7 @@ import EtcdBase
 
 /// The one description of a member: the JSON of `/status`. It contains no keys, users or secrets, so anybody may read it.
 ///
-/// Nil means unknown. Go etcd and earlier releases report only some of the facts, and a process that has not opened its data yet reports
+/// Nil means unknown. Go etcd reports only some of the facts, and a process that has not opened its data yet reports
 /// little more than its phase. A fact is current at the time of the response, unless it has an age of its own.
 package struct MemberStatus: Hashable, Sendable {
   package static let path: String = "/status"

@@ -11,7 +11,6 @@ package final class LeaderCalls: LeaderClient {
   private typealias Completion = (CallOutcome<Bytes>) -> Void
 
   private let transport: PeerTransport
-  private let releases: ClusterReleases
   private unowned let status: any ReplicaStatus
   private let loop: EventLoop
   private let log: Log
@@ -25,13 +24,10 @@ package final class LeaderCalls: LeaderClient {
 
   init(_ member: MemberContext, _ transport: PeerTransport) {
     self.transport = transport
-    releases = member.proposer.releases
     status = member.status
     loop = member.loop
     log = member.log
   }
-
-  package var leaderLevel: ProtocolLevel { releases.told[MemberID(status.leaderID)]?.level ?? .none }
 
   package func call(_ request: LeaderPost, _ done: @escaping (CallOutcome<Bytes>) -> Void) {
     guard waiting.count < Limits.Peer.forwardedRequests else { return done(.noAnswer("too many requests")) }

@@ -68,7 +68,7 @@ package final class HistoryExchange {
     if let statement = statement(in: headers, of: peer) { keeper.hear(statement) }
   }
 
-  /// A peer that was refused does not become acceptable by being rolled back to a release without statements.
+  /// A peer that was refused does not become acceptable by switching to Go etcd, which sends no statements.
   private func admits(silent peer: MemberID, isNewLink: Bool) -> Bool {
     if transport.peers[peer] != nil { keeper.met(silent: peer, isNewLink: isNewLink) }
     if isNewLink { revisionsDue[peer] = nil }
@@ -77,12 +77,9 @@ package final class HistoryExchange {
     return keeper.disputes[peer] == nil
   }
 
-  /// Whether a member that repairs itself may get this member's state. An earlier release states nothing, and is judged by its ID.
+  /// Whether a member that repairs itself may get this member's state.
   func admitsRepair(_ headers: HeaderList, of member: MemberID) -> Bool {
-    guard let statement = statement(in: headers, of: member) else {
-      return keeper.disputes[member] == nil
-        && (keeper.current == nil || keeper.record.participants[member] != nil)
-    }
+    guard let statement = statement(in: headers, of: member) else { return false }
     return replica.statement.mayRepair(statement)
   }
 
@@ -114,7 +111,7 @@ package final class HistoryExchange {
     }
   }
 
-  /// The membership is the only sign of a history that Go etcd and earlier releases give.
+  /// The membership is the only sign of a history that Go etcd gives.
   private func askForMembers(_ id: MemberID) {
     if silent[id] == nil { silent[id] = transport.dialer.loop.now }
     underWay.insert(id)

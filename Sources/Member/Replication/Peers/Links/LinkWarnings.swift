@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdEvent
 
 /// Logs refused and overloaded links in the words of etcd 3.5 to 3.7, which start scripts and log analyzers match.
@@ -31,6 +32,13 @@ struct LinkWarnings {
     warn(
       "request cluster ID mismatch", localCluster, LogField("remote-peer-server-name", sender),
       LogField("remote-peer-cluster-id", clusterID))
+  }
+
+  /// This member refused a request from an old release of etcd-swift. Go etcd has no such line.
+  mutating func refusedUnsupportedRelease(sender: String) {
+    warn(
+      "refused a request from a peer", LogField("remote-peer-id", sender),
+      LogField("error", LinkObstacle.unsupportedReleaseText))
   }
 
   /// A peer expects a member with another ID at this member's address.

@@ -159,6 +159,8 @@ final class Peer {
 
   /// The peer runs, and has rejected each stream repeatedly.
   var isRejecting: Bool { readers.values.allSatisfy { $0.backoff.attempts > 1 } }
+  /// The peer's latest reply came from a release that is too old.
+  var isUnsupported: Bool { obstacle == LinkObstacle.unsupportedReleaseText }
   var hasAllStreams: Bool { writers.count == readers.count && readers.values.allSatisfy(\.isOpen) }
 
   private func retrySoon() { for reader in readers.values { reader.retrySoon() } }
@@ -224,8 +226,8 @@ final class Peer {
     if let writer = writer(for: message) {
       if !writer.send(message, transport, to: id) { overflowed() }
       if message.type == .readIndex, message.context != nil { postIfRepeated(leaseQuery: message) }
-    } else if isRejecting {
-      // No POST: it would be rejected like the streams, ten times a second.
+    } else if isRejecting || isUnsupported {
+      // No POST: it would be rejected like the streams, ten times a second, or accepted by a release that must not take part.
       lost(lastFailure)
     } else if !pipeline.send(message) {
       overflowed()

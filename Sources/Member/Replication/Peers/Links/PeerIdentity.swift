@@ -41,6 +41,9 @@ package struct PeerIdentity {
       version: headers["x-server-version"], level: headers["x-protocol-level"], role: headers["x-member-role"])
   }
 
+  /// Whether the sender of these headers runs a release of etcd-swift that is too old for a link.
+  static func isUnsupported(_ headers: HeaderList) -> Bool { release(headers)?.level.isSupported == false }
+
   /// The reason to refuse a request, by its sender's version or cluster; nil to accept it.
   func refusal(_ headers: HeaderList) -> String? {
     let server = SemanticVersion(headers["x-server-version"] ?? "2.0.0")

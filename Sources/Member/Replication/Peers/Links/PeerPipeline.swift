@@ -64,7 +64,7 @@ final class PeerPipeline {
     underWay[ObjectIdentifier(fetch)] = fetch
   }
 
-  /// - Parameter isOwn: false for a proposal or read that this member relays. Go etcd and earlier releases answer such a message with 403
+  /// - Parameter isOwn: false for a proposal or read that this member relays. Go etcd answers such a message with 403
   ///   if its author was removed.
   private func handle(_ result: Result<PeerFetch.Reply, PeerFetchFailure>, isOwn: Bool) {
     switch result {

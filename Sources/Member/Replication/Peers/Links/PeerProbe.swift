@@ -8,8 +8,8 @@ import EtcdStateMachine
 import EtcdTelemetry
 import EtcdTransport
 
-/// Asks another member for its status every few seconds, which also measures the round trip and the clock difference. Go etcd and
-/// earlier releases have no status, and report only their time.
+/// Asks another member for its status every few seconds, which also measures the round trip and the clock difference. Go etcd has
+/// no status, and reports only its time.
 ///
 /// As etcd 3.4: etcdserver/api/rafthttp/probing_status.go and xiang90/probing, prober.go. Go probes over two connections,
 /// because its streams and its POST requests dial differently. Here they dial alike.
@@ -18,8 +18,6 @@ final class PeerProbe {
   /// The result of the last probe; nil before the first one.
   private var last: (result: Result<MemberStatus?, PeerFetchFailure>, at: Instant)?
   private(set) var times: LinkTimes = LinkTimes()
-  /// The peer's present process does not know `/status`.
-  private var lacksStatus: Bool = false
   private var interval: Backoff = Backoff(from: Limits.Peer.probeInterval, upTo: Limits.Peer.probeInterval)
   private var picked = 0
   private var fetch: PeerFetch?
@@ -50,7 +48,6 @@ final class PeerProbe {
 
   /// A new link may lead to a new process.
   func linkOpened() {
-    lacksStatus = false
     if last != nil { last?.result = .success(nil) }
   }
 
@@ -78,17 +75,12 @@ final class PeerProbe {
       return
     }
     let url = peer.urls[picked % peer.urls.count]
-    let asksStatus = !lacksStatus && transport.input.replica.releases.told[peer.id]?.level ?? .none >= .third
-    let path = asksStatus ? MemberStatus.path : "/raft/probing"
+    let path = transport.input.replica.releases.runsSwift(peer.id) ? MemberStatus.path : "/raft/probing"
     let loop = transport.dialer.loop
     let began = loop.clock
     fetch = PeerFetch(transport.dialer, url, Request("GET", path, at: url), reusesConnection: true) {
       [unowned self] result in
       fetch = nil
-      if asksStatus, (try? result.get())?.status == 404 {
-        lacksStatus = true
-        return probe()
-      }
       last = (result.flatMap { read($0, from: url.text + path, took: loop.clock - began) }, loop.now)
       if failure != nil { picked += 1 }
     }

@@ -64,6 +64,7 @@ final class PeerStreamReader: PeerCallOwner {
       guard PeerIdentity.supportsStreams(headers["x-server-version"]) else {
         return fail("the stream type is unsupported by version \(headers["x-server-version"] ?? "")")
       }
+      if PeerIdentity.isUnsupported(headers) { return fail(LinkObstacle.unsupportedReleaseText) }
       guard peer.transport.histories.admitsReply(headers, from: peer.id) else {
         return fail(LinkObstacle.otherHistoryText)
       }

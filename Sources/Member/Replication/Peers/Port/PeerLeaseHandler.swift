@@ -6,22 +6,18 @@ import EtcdReplica
 import EtcdStateMachine
 import EtcdWire
 
-/// Handles the lease requests that Go etcd and earlier releases forward to their leader over HTTP. They retry after an error.
+/// Handles the lease requests that Go members forward to their leader over HTTP. They retry after an error.
 /// As etcd 3.4: lease/leasehttp/http.go.
 struct PeerLeaseHandler {
   unowned let proposer: any Proposer
   unowned let status: any ReplicaStatus
   let state: StateMachine
 
-  static let paths: [String] = ["/leases", "/leases/internal", LeaseBatch.path]
+  static let paths: [String] = ["/leases", "/leases/internal"]
 
   func handle(_ exchange: Exchange, _ body: Bytes) {
     guard status.isLeader else { return refuseAsFollower(exchange) }
-    switch exchange.path {
-    case "/leases": renew(exchange, body)
-    case LeaseBatch.path: renewBatch(exchange, body)
-    default: timeToLive(exchange, body)
-    }
+    if exchange.path == "/leases" { renew(exchange, body) } else { timeToLive(exchange, body) }
   }
 
   private func renew(_ exchange: Exchange, _ body: Bytes) {
@@ -29,15 +25,6 @@ struct PeerLeaseHandler {
     proposer.ask([LeaseQuery(LeaseID(request.id), renews: true)]) { answers in
       guard let ttl = answers[0].renewedTTL else { return refuseAsFollower(exchange) }
       reply(exchange, ttl == 0 ? nil : LeaseKeepAliveResponse(id: request.id, ttl: ttl).encoded())
-    }
-  }
-
-  private func renewBatch(_ exchange: Exchange, _ body: Bytes) {
-    guard let leases = LeaseBatch.decode(body) else { return refuseAsUnreadable(exchange) }
-    proposer.ask(leases.map { LeaseQuery(LeaseID($0), renews: true) }) { answers in
-      let ttls: [Int64] = answers.compactMap(\.renewedTTL)
-      guard ttls.count == leases.count else { return refuseAsFollower(exchange) }
-      exchange.respond(200, ["content-type": "application/octet-stream"], body: LeaseBatch.encode(ttls))
     }
   }
 

@@ -194,6 +194,11 @@ package final class PeerPortHandler: ExchangeHandler {
       transport.warnings.refusedOtherCluster(clusterID, sender: headers["x-server-from"] ?? "")
     }
     if let refusal = identity.refusal(headers) { return refusal }
+    // A removed member must get the reply that says so.
+    if PeerIdentity.isUnsupported(headers), exchange.claimedSender.map(membership.isRemoved) != true {
+      transport.warnings.refusedUnsupportedRelease(sender: headers["x-server-from"] ?? "")
+      return LinkObstacle.unsupportedReleaseText
+    }
     let isClone =
       exchange.claimedSender.map { network.isFromClone($0, peerURLs: headers["x-peerurls"]) } ?? false
     return isClone ? "another process has this member ID" : nil

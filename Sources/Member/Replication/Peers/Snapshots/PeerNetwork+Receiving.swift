@@ -28,9 +28,7 @@ extension PeerNetwork: PushHost {
   /// Why this member keeps refusing the leader's store for lack of disk space; nil if it does not.
   package var transferShortage: String? { pushReceiver?.shortage }
 
-  package func retriesAtOnce(_ sender: MemberID) -> Bool {
-    replica.releases.told[sender]?.level == ProtocolLevel.none
-  }
+  package func retriesAtOnce(_ sender: MemberID) -> Bool { replica.releases.runsGo(sender) }
 
   package var unappliedIndexes: Range<UInt64> { replica.node.log.applied + 1..<replica.node.log.committed + 1 }
 

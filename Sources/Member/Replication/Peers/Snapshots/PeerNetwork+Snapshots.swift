@@ -40,12 +40,12 @@ extension PeerNetwork: PushOwner {
   }
 
   private func encode(_ state: CapturedState, for receiver: MemberID) -> OutgoingStore {
-    let level = replica.releases.told[receiver]?.level
+    let releases = replica.releases
     let receivesStreams =
-      level ?? .none >= .fourth && replica.releases.role(of: receiver) != .witness
+      releases.runsSwift(receiver) && releases.role(of: receiver) != .witness
       && transport.peers[receiver]?.needsImage == false
     return OutgoingStore(
-      state, receivesStreams ? .stream : .image, isStamped: level ?? .current >= .third, member)
+      state, receivesStreams ? .stream : .image, isStamped: !releases.runsGo(receiver), member)
   }
 
   /// The transfers from and to this member that fail for lack of disk space.
@@ -63,6 +63,7 @@ extension PeerNetwork: PushOwner {
     guard let peer = transport.peers[MemberID(message.to)] else {
       throw TransferFailure(.other, "the member was removed")
     }
+    if peer.isUnsupported { throw TransferFailure(.other, LinkObstacle.unsupportedReleaseText) }
     return peer.url
   }
 
@@ -75,7 +76,7 @@ extension PeerNetwork: PushOwner {
     transport.pushes.removeAll { $0 === push }
     transport.metrics[receiver]?.snapshotsSent.ended(hasFailed: failure != nil, took: took)
     transport.peers[receiver]?.transferRetries.ended(failure, took: took, now: loop.now)
-    // The peer URL may lead to another release than the one that last reported its level.
+    // The peer URL may lead to Go etcd by now.
     if failure?.kind == .notUnderstood { transport.peers[receiver]?.needsImage = true }
     if failure == nil {
       transport.peers[receiver]?.needsImage = false

@@ -16,7 +16,7 @@ package final class StorePull {
   private var position: Resumption
   private var frames: Frames = Frames()
   private var incoming: (store: IncomingStore, encoding: StoreEncoding)?
-  /// The source sends one part for each request, and the last one has not come yet.
+  /// The source sends a stream, whose last part has not come yet.
   private var expectsParts: Bool = false
 
   /// - Parameter request: names this member and the state that it needs.
@@ -84,7 +84,9 @@ package final class StorePull {
   private func begin(_ encoded: Bytes, _ headers: HeaderList) throws(TransferFailure) {
     guard let snapshot = try? RaftSnapshot(decoding: encoded) else { throw Self.unreadable }
     let encoding: StoreEncoding = headers["content-type"] == TransferProtocol.streamType ? .stream : .image
+    let isAnswer: Bool = encoding == .image || headers[TransferProtocol.idHeader] == position.label.transfer
+    guard isAnswer else { throw Self.unreadable }
     incoming = (try IncomingStore(snapshot, encoding, sizeBytes: headers.storeBytes, destination), encoding)
-    expectsParts = encoding == .stream && headers[TransferProtocol.idHeader] == position.label.transfer
+    expectsParts = encoding == .stream
   }
 }

@@ -10,7 +10,7 @@ import EtcdWire
 package final class StoreOffer {
   /// Nil once everything has been read, or the offer has ended.
   private var store: OutgoingStore?
-  /// The part that was requested last. Nil if one reply carries everything.
+  /// The part that was requested last. Nil for an image, which one reply carries.
   private var label: PartLabel?
   /// That part once it is ready. It is kept until the next one is requested, because its reply may be lost.
   private var part: Bytes?
@@ -24,16 +24,16 @@ package final class StoreOffer {
 
   /// Answers the first request.
   package init(_ state: CapturedState, _ exchange: Exchange, headers: HeaderList, _ member: MemberContext) {
-    let isStream = exchange.headers["accept"] == TransferProtocol.streamType
-    let store = OutgoingStore(state, isStream ? .stream : .image, member)
+    let label = exchange.headers["accept"] == TransferProtocol.streamType ? PartLabel(exchange.headers) : nil
+    let store = OutgoingStore(state, label == nil ? .image : .stream, member)
     (self.store, self.exchange, self.headers) = (store, exchange, headers)
     (loop, log, lastProgress) = (member.loop, member.log, member.loop.now)
     part = state.snapshot.encoded()
-    if isStream {
-      label = PartLabel(exchange.headers)
+    if let label {
+      self.label = label
       self.headers.add("content-type", TransferProtocol.streamType)
       self.headers.add(TransferProtocol.sizeHeader, String(store.sizeBytes))
-      if let label { self.headers.add(TransferProtocol.idHeader, label.transfer) }
+      self.headers.add(TransferProtocol.idHeader, label.transfer)
     }
     store.onReady = { [weak self] in self?.advance() }
     expiry = Timer(loop) { [weak self] in self?.cancel() }
@@ -70,7 +70,7 @@ package final class StoreOffer {
     guard let exchange else { return }
     lastProgress = loop.now
     expiry?.once(after: Limits.Transfer.resumeTime * 2)
-    do throws(TransferFailure) { try label == nil ? sendAll(exchange) : sendPart(exchange) } catch {
+    do throws(TransferFailure) { try label == nil ? sendImage(exchange) : sendPart(exchange) } catch {
       log(.error, "the state cannot be sent: \(error)")
       if label != nil, let exchange = self.exchange.take() { PlainText.reply(exchange, 500, "\(error)\n") }
       cancel()
@@ -100,7 +100,7 @@ package final class StoreOffer {
     exchange.respond(200, headers, body: Frames.head(of: part) + part)
   }
 
-  private func sendAll(_ exchange: Exchange) throws(TransferFailure) {
+  private func sendImage(_ exchange: Exchange) throws(TransferFailure) {
     if let snapshot = part.take() {
       exchange.sendHeaders(200, headers)
       exchange.send(Frames.head(of: snapshot) + snapshot)
@@ -108,9 +108,7 @@ package final class StoreOffer {
     while exchange.canSend, let store {
       switch try store.next() {
       case .pending: return
-      case .element(let piece):
-        if store.encoding == .stream { exchange.send(Frames.head(of: piece)) }
-        exchange.send(piece)
+      case .element(let piece): exchange.send(piece)
       case .end:
         (self.store, self.exchange) = (nil, nil)
         exchange.finish()

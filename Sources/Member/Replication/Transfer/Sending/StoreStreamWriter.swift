@@ -3,7 +3,7 @@ import EtcdBase
 import EtcdChecksums
 import EtcdWire
 
-// The form in which one member sends its store to another of protocol level 4 or later. Unlike a bbolt image, it needs no counting pass at
+// The form in which one member sends its store to another etcd-swift member. Unlike a bbolt image, it needs no counting pass at
 // the sender, and the receiver writes it directly into a new store.
 //
 // A stream is a sequence of parts. A part begins with the number of a bucket, and has pairs of that bucket in order, each key and each value

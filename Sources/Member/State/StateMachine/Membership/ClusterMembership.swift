@@ -17,7 +17,7 @@ package final class ClusterMembership {
   var heldVersion: SemanticVersion?
   /// The version that an entry 1302 takes the cluster down to.
   var announcedTarget: SemanticVersion?
-  /// `--max-learners`. It applies only to additions without a limit of their own, which Go etcd and earlier releases propose.
+  /// `--max-learners`. It applies only to additions without a limit of their own, as from Go etcd or in an old log.
   package var maxLearners = Limits.Raft.learners
   private var records: [MemberID: MemberRecord] = [:]
   /// The members in `records` that came from `adopt`, and that the log has not added yet. No entry's effect may depend on them.

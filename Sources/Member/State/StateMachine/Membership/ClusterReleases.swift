@@ -33,8 +33,12 @@ package final class ClusterReleases {
 
   private var others: [MemberRecord] { membership.members.filter { $0.id != own } }
 
-  /// The level that all members have. A member that has told none has none.
-  package var level: ProtocolLevel { others.reduce(.current) { min($0, told[$1.id]?.level ?? .none) } }
+  /// Whether a peer is known to run etcd-swift. If it has not reported its release yet, both this and `runsGo` are false.
+  package func runsSwift(_ id: MemberID) -> Bool { told[id]?.isGo == false }
+
+  package func runsGo(_ id: MemberID) -> Bool { told[id]?.isGo == true }
+
+  package var allRunSwift: Bool { others.allSatisfy { runsSwift($0.id) } }
 
   // MARK: Roles
 
@@ -59,7 +63,7 @@ package final class ClusterReleases {
 
   /// Whether a member compares digests, repairs itself, and sends its state to one that does.
   package func repairs(_ id: MemberID) -> Bool {
-    role(of: id) != .witness && (id == own || told[id]?.level ?? .none >= .second)
+    role(of: id) != .witness && (id == own || runsSwift(id))
   }
 
   // MARK: Decisions
@@ -106,27 +110,25 @@ package final class ClusterReleases {
 
   /// Whether a member's snapshots lack the v2 data even if the cluster has some. Go's 3.6 does not run with such data at all.
   package func dropsV2Data(_ id: MemberID) -> Bool {
-    told[id].map { $0.level == .none && $0.version.clusterVersion >= .v37 } ?? false
+    told[id].map { $0.isGo && $0.version.clusterVersion >= .v37 } ?? false
   }
 
   /// How a member tells its attributes, and a leader the cluster version. Members of 3.6 read both forms, but they read their log again
   /// after an upgrade to 3.7.
   package var membershipKind: EntryKind {
-    let goMembers: [MemberRelease] = others.compactMap { told[$0.id] }.filter { $0.level == .none }
+    let goMembers: [MemberRelease] = others.compactMap { told[$0.id] }.filter(\.isGo)
     let versions: [SemanticVersion?] = [membership.version] + goMembers.map(\.version)
     let hasLater: Bool = versions.contains { ($0 ?? .v34) >= .v36 }
     return hasLater && refusal(of: .since35) == nil ? .since35 : .v2Membership
   }
 
-  /// How a new password is written. With `.common` it is clear text alone, and each member hashes it.
-  package var passwordKind: EntryKind {
+  /// Whether a new password is written as its hash alone. Otherwise the entry has the plaintext too, because Go etcd 3.4 ignores the hash.
+  package var logsOnlyPasswordHash: Bool {
     // A member of 3.4 may join a cluster of that version at any time.
-    if others.isEmpty || !membership.isBefore35 && refusal(of: .passwordHash) == nil { return .passwordHash }
-    let areAllKnown: Bool = others.allSatisfy { told[$0.id] != nil }
-    return areAllKnown && refusal(of: .passwordAndHash) == nil ? .passwordAndHash : .common
+    others.isEmpty || !membership.isBefore35 && refusal(of: .passwordHash) == nil
   }
 
   package var hasGo34: Bool {
-    others.compactMap { told[$0.id] }.contains { $0.level == .none && $0.version.clusterVersion == .v34 }
+    others.compactMap { told[$0.id] }.contains { $0.isGo && $0.version.clusterVersion == .v34 }
   }
 }

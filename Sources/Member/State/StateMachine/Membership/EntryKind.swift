@@ -12,27 +12,16 @@ package enum EntryKind: CaseIterable, Sendable {
   case since35
   /// A new password as its hash, in base64.
   case passwordHash
-  /// A new password as clear text, and its hash beside it.
-  case passwordAndHash
 
   /// Whether members of a release apply such an entry as all others do.
   package func isRead(by release: MemberRelease) -> Bool {
-    if release.level >= level { return true }
+    guard release.isGo else { return true }
     let minor: SemanticVersion = release.version.clusterVersion
     switch self {
     case .common: return true
     case .v2Keys: return minor < .v36
     case .v2Membership: return minor <= .v36
     case .since35, .passwordHash: return minor > .v34
-    // Go's 3.4 ignores the hash. Ours stored it without decoding it while they called themselves 3.4.45.
-    case .passwordAndHash: return release.version != SemanticVersion(major: 3, minor: 4, patch: 45)
-    }
-  }
-
-  /// Members of ours read it from this level on.
-  private var level: ProtocolLevel {
-    switch self {
-    case .common, .v2Keys, .v2Membership, .since35, .passwordHash, .passwordAndHash: .first
     }
   }
 
@@ -43,13 +32,13 @@ package enum EntryKind: CaseIterable, Sendable {
     case .v2Keys: "writes of the v2 API"
     case .v2Membership: "v2 requests about members"
     case .since35: "requests that came with etcd 3.5"
-    case .passwordHash, .passwordAndHash: "hashed passwords"
+    case .passwordHash: "hashed passwords"
     }
   }
 }
 
 extension EntryKind {
-  /// The form of a password is not visible here. `ClusterReleases.passwordKind` chooses it before the request is made.
+  /// The form of a password is not visible here. `ClusterReleases.logsOnlyPasswordHash` chooses it before the request is made.
   package init(_ body: InternalRaftRequest.Body) {
     // No default: a new request must be given its kind.
     switch body {

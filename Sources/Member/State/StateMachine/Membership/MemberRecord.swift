@@ -69,7 +69,7 @@ package struct MemberRecord: Sendable, Equatable {
   }
 
   /// The context that adds this member. That of a learner carries the proposer's `--max-learners`, so that members with another value and
-  /// tools that replay the log reach the same verdict. Go etcd and earlier releases ignore the field.
+  /// tools that replay the log reach the same verdict. Go etcd ignores the field.
   package func additionContext(maxLearners: Int) -> Bytes {
     isLearner
       ? JSONValue.object(fields + [.init("maxLearners", .integer(Int64(maxLearners)))]).serialized() : json

@@ -18,6 +18,9 @@ package struct MemberRelease: Hashable, Sendable {
       version, level: ProtocolLevel(number: level.flatMap { UInt32($0) } ?? 0),
       role: role.flatMap { MemberRole($0) } ?? .usual)
   }
+
+  /// False for every etcd-swift level. `member/releases` may still have an unsupported one, but that peer gets a link only once it is upgraded.
+  package var isGo: Bool { level == .none }
 }
 
 /// What a member was started as.
@@ -51,19 +54,14 @@ package enum MemberRole: Hashable, Sendable, LosslessStringConvertible {
 package struct ProtocolLevel: Hashable, Comparable, Sendable {
   package let number: UInt32
 
-  /// Go's etcd, and releases of ours that tell no level.
+  /// Go etcd, which reports no level.
   package static let none: ProtocolLevel = ProtocolLevel(number: 0)
-  /// Reads the entries of etcd 3.4 to 3.7, and renews many leases in one request.
-  package static let first: ProtocolLevel = ProtocolLevel(number: 1)
-  /// Knows witnesses and priorities, compares digests, and sends its state to a member that repairs itself.
-  package static let second: ProtocolLevel = ProtocolLevel(number: 2)
-  /// States its history on every link, and verifies its copy while it sends it.
-  package static let third: ProtocolLevel = ProtocolLevel(number: 3)
-  /// Receives a store as a store stream, and takes turns with other members at automatic defragmentation.
-  package static let fourth: ProtocolLevel = ProtocolLevel(number: 4)
-  /// As leader, answers lease queries that come with a request for a read index.
-  package static let fifth: ProtocolLevel = ProtocolLevel(number: 5)
-  package static let current: ProtocolLevel = .fifth
+  /// The level of release 0.6.0.
+  package static let oldestSupported: ProtocolLevel = ProtocolLevel(number: 5)
+  package static let current: ProtocolLevel = ProtocolLevel(number: 5)
+
+  /// Whether a peer that reports this level on a link may take part.
+  package var isSupported: Bool { self == .none || self >= .oldestSupported }
 
   package static func < (a: ProtocolLevel, b: ProtocolLevel) -> Bool { a.number < b.number }
 }

@@ -38,9 +38,11 @@ extension ClusterVisit {
     }
   }
 
-  /// By endpoint. These endpoints have already failed once, so the timeout is short.
-  func processStatuses(at endpoints: [String]) throws(Failure) -> [String: MemberStatus] {
-    let pages = try invocation.fetch(MemberStatus.path, from: endpoints, timeout: Limits.Join.startCheckTime)
+  /// By endpoint. The default timeout is short, for endpoints that have already failed once.
+  func processStatuses(at endpoints: [String], timeout: TimeSpan = Limits.Join.startCheckTime) throws(Failure)
+    -> [String: MemberStatus]
+  {
+    let pages = try invocation.fetch(MemberStatus.path, from: endpoints, timeout: timeout)
     var found: [String: MemberStatus] = [:]
     for case (let endpoint, .answered(let json)) in zip(endpoints, pages.map(\.json)) {
       found[endpoint] = MemberStatus(json: json)

@@ -329,10 +329,6 @@ package final class ClusterVisit {
         // Behind a proxy another member may answer. `askOthers` fills this one in.
         guard facts.id == members[index].id, !facts.status.isOutsideCluster else { continue }
         members[index].facts = facts
-        if facts.links == nil {
-          let links = try statusFacts(of: members[index], at: place).links
-          members[index].facts?.links = links
-        }
         if facts.leader == .none { members[index].unreachable[place] = nil }
         if facts.impairment?.preventsServing == true { excuseSilence(of: &members[index]) }
         let half = TimeSpan(nanoseconds: (times[place] ?? .zero).nanoseconds / 2)
@@ -360,10 +356,18 @@ package final class ClusterVisit {
     member.unreachable = member.unreachable.filter { passwordField(for: $0.key) == nil }
   }
 
-  /// `/health` makes the member test its disk, and needs no user. The metrics then have the result.
+  /// `/health` makes the member test its disk, and `/status` then has the result. Neither needs a user.
   private func testedFacts(of member: ClusterFacts.Member, at place: String) throws(Failure) -> MemberFacts {
     _ = try fetch("/health", [place])
-    return try statusFacts(of: member, at: place)
+    var facts: MemberFacts = try statusFacts(of: member, at: place)
+    if let status = try processStatuses(at: [place], timeout: Limits.Etcdctl.doctorTime)[place],
+      status.id == member.id
+    {
+      facts.impairment = status.impairment
+      facts.isStoreDamaged = status.isStoreDamaged
+      facts.followers = status.followers
+    }
+    return facts
   }
 
   /// What status and metrics tell of a member.

@@ -16,7 +16,7 @@ extension MemberFacts {
     revision = status.header?.revision ?? 0
     self.isLearner = status.isLearner
     alarms = status.errors.compactMap(AlarmFacts.init(error:))
-    if let metrics { readFitness(from: metrics) }
+    if let metrics { readLinks(from: metrics) }
     guard status.dbSize > 0 else { return }
     var store = StoreFacts()
     store.sizeBytes = status.dbSize
@@ -29,21 +29,13 @@ extension MemberFacts {
     self.store = store
   }
 
-  /// Go etcd exports its links, and release 0.3.0 also its fitness.
-  private mutating func readFitness(from metrics: Bytes) {
+  private mutating func readLinks(from metrics: Bytes) {
     let lines: [String] = metrics.split(separator: UInt8(ascii: "\n")).map { String(utf8: Bytes($0)) }
-    self.impairment = Impairment.allCases.first {
-      lines.contains("etcd_server_impaired{reason=\"\($0.rawValue)\"} 1")
-    }
-    self.isStoreDamaged = lines.contains("etcd_disk_store_damaged 1")
     let peers: [String] = lines.filter { $0.hasPrefix("etcd_network_active_peers{Local=\"\(status.id.hex)\"") }
     // Behind a proxy, these may be the metrics of another process.
     if !peers.isEmpty {
       status.links = peers.filter { !$0.hasSuffix(" 0") }.compactMap(Self.lastID).map { PeerLink(to: $0) }
     }
-    let voters: [String] = lines.filter { $0.hasPrefix("etcd_server_voter_is_fit{") }
-    guard !voters.isEmpty else { return }
-    unfitVoters = voters.filter { $0.hasSuffix(" 0") }.compactMap(Self.lastID)
   }
 
   /// The member ID in the last label of a sample.

@@ -23,7 +23,7 @@ extension Invocation {
     case .notUnderstood:
       throw Failure(
         .error,
-        "no endpoint has events: Go etcd and earlier releases keep none, and a gRPC proxy without the console does not pass them on"
+        "no endpoint has events: Go etcd keeps none, and a gRPC proxy without the console does not pass them on"
       )
     }
   }

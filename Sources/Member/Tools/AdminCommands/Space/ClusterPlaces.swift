@@ -64,7 +64,7 @@ package enum ClusterPlaces {
     throw Failure(.error, "a gRPC proxy hides the list of members; set --endpoints to a member instead")
   }
 
-  /// Members of Go etcd and of earlier releases do not know the rule, and would add it.
+  /// Members of Go etcd do not know the rule, and would add it.
   package static func refuseSecondWitness(among places: [Place]) throws(Failure) {
     guard let other: ClusterMember = places.first(where: \.member.isWitness)?.member else { return }
     throw Failure(.error, secondWitnessRefusal(beside: other.title))
@@ -139,6 +139,6 @@ extension ClusterMember {
 }
 
 extension StatusResponse {
-  /// Nil if the member does not tell it: earlier releases lack the field, and a member without a quota sends 0 too.
+  /// Nil if the member does not tell it: older versions of Go etcd lack the field, and a member without a quota sends 0 too.
   var quotaBytes: Int64? { dbSizeQuota > 0 ? dbSizeQuota : nil }
 }

@@ -54,9 +54,9 @@ import Testing
     let refusals = entries.compactMapValues { releases.refusal(of: EntryKind($0)) }
     #expect(refusals.keys.sorted().joined(separator: " ") == unreadable)
     #expect(refusals.values.allSatisfy { $0.hasPrefix("member b (2) runs etcd \(version)") })
-    let ours = cluster(version: nil, beside: version, level: "1").releases
+    let ours = cluster(version: nil, beside: version, level: "5").releases
     #expect(entries.values.allSatisfy { ours.refusal(of: EntryKind($0)) == nil })
-    #expect(ours.level == .first && releases.level == .none)
+    #expect(ours.allRunSwift && !releases.allRunSwift)
   }
 
   @Test(arguments: [("3.5.0", nil, "has not told"), ("3.6.0", "3.5.30", "downgrade enable 3.5")])
@@ -69,15 +69,20 @@ import Testing
 
   @Test(
     arguments: [
-      (nil, "3.4.23", .v2Membership, .passwordAndHash), ("3.4.0", "3.4.45", .v2Membership, .common),
-      ("3.4.0", nil, .v2Membership, .common), ("3.5.0", "3.5.30", .v2Membership, .passwordHash),
-      ("3.5.0", "3.6.14", .since35, .passwordHash), ("3.6.0", nil, .since35, .passwordHash),
-      (nil, "3.7.1", .since35, .passwordAndHash),
-    ] as [(String?, String?, EntryKind, EntryKind)])
+      (nil, "3.4.23", .v2Membership, false), ("3.4.0", "3.4.45", .v2Membership, false),
+      ("3.4.0", nil, .v2Membership, false), ("3.5.0", "3.5.30", .v2Membership, true),
+      ("3.5.0", "3.6.14", .since35, true), ("3.6.0", nil, .since35, true), (nil, "3.7.1", .since35, false),
+    ] as [(String?, String?, EntryKind, Bool)])
   func `entries take the form that all read`(
-    version: String?, told: String?, members: EntryKind, passwords: EntryKind
+    version: String?, told: String?, members: EntryKind, isHashOnly: Bool
   ) {
     let releases = cluster(version: version, beside: told).releases
-    #expect(releases.membershipKind == members && releases.passwordKind == passwords)
+    #expect(releases.membershipKind == members && releases.logsOnlyPasswordHash == isHashOnly)
+  }
+
+  @Test func `a peer that was last seen with an unsupported level does not count as Go etcd`() {
+    let releases = cluster(version: "3.5.0", beside: "3.7.1", level: "4").releases
+    #expect(releases.runsSwift(Self.other) && !releases.dropsV2Data(Self.other))
+    #expect(releases.refusal(of: .v2Keys) == nil)
   }
 }

@@ -32,7 +32,7 @@ import Testing
   private var ttls: [Substring] { String(utf8: client.output()).matches(of: /"TTL":"(-?\d+)"/).map(\.1) }
 
   @Test func `renewals travel with Raft's messages, and one that has to wait delays no other stream`() throws {
-    replica.leaderLevel = .fifth
+    replica.hasGoLeader = false
     for _ in 0..<3 {
       _ = bench.post("/v3/lease/keepalive", #"{"ID":9}"#)
       try #require(replica.leaseQueries.count == 1)
@@ -52,7 +52,7 @@ import Testing
   }
 
   @Test func `a renewal that keeps waiting lets the later replies of its stream pass`() {
-    replica.leaderLevel = .fifth
+    replica.hasGoLeader = false
     post("/v3/lease/keepalive", 1, 2)
     replica.leaseQueries.popLast()?.done([.unknown, .alive(ttl: 20, grantedTTL: 20)])
     replica.repeatCalls()
@@ -63,14 +63,6 @@ import Testing
     replica.repeatCalls()
     replica.leaseQueries.popLast()?.done([.alive(ttl: 10, grantedTTL: 10)])
     #expect(ttls == ["10"])
-  }
-
-  @Test func `renewals share one request to a leader of an earlier release`() throws {
-    replica.leaderLevel = .first
-    post("/v3/lease/keepalive", 1, -2, 3)
-    try #require(replica.leaderCalls.map { LeaseBatch.decode($0.request.body) } == [[1, -2, 3]])
-    replica.leaderCalls[0].done(.answered(LeaseBatch.encode([10, 20, 30])))
-    #expect(ttls == ["10", "20", "30"])
   }
 
   @Test(arguments: [

@@ -26,10 +26,4 @@ import Testing
   ) {
     #expect(cluster(age: age, failure: failure).findings().map(\.severity) == [severity])
   }
-
-  @Test func `backups that an earlier release does not report on are not taken for good`() {
-    var cluster: ClusterFacts = cluster(age: 10)
-    cluster.members[1].facts?.backup = nil
-    #expect(cluster.lines == ["warning m2: does not report whether its backups in /mnt/backup can be restored"])
-  }
 }

@@ -81,7 +81,15 @@ import Testing
     #expect(cluster.conditions == [])
   }
 
-  @Test mutating func `a finding from an earlier release is shown unchanged`() throws {
+  @Test mutating func `a member of an unsupported release is told to upgrade, also if it cannot be asked`() {
+    cluster.members[2].facts?.protocolLevel = 4
+    #expect(cluster.conditions == [.unsupportedRelease])
+    cluster.stop(2, LinkObstacle.unsupportedReleaseText)
+    #expect(cluster.conditions == [.obstructed(error: LinkObstacle.unsupportedReleaseText)])
+    #expect(cluster.symptoms().flatMap(\.remedies) == [.upgradeUnsupported])
+  }
+
+  @Test mutating func `a finding that a member reports is shown unchanged`() throws {
     let json = try JSONValue(
       parsing:
         #"{"severity":"problem","subject":"history","member":"m3","text":"is refused","remedy":[{"text":"a","command":"b"}]}"#

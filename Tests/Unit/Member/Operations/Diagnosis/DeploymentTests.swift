@@ -44,7 +44,7 @@ import Testing
 
   @Test func `with --join a member rejoins instead of being replaced`() {
     var cluster = cluster(.kubernetes)
-    for index in 0..<5 { cluster.members[index].facts?.joinPlan = [] }
+    for index in 0..<5 { cluster.members[index].facts?.usesJoin = true }
     #expect(cluster.commands == ["etcdctl --endpoints=http://10.0.0.1:2379 cluster rejoin m3 --confirm"])
     #expect(cluster.findings()[0].line.contains("while its process is running"))
   }

@@ -202,7 +202,7 @@ import Testing
 
   @Test func `our members count only the space in use against the quota`() {
     var cluster: ClusterFacts = healthyCluster()
-    cluster.members[0].facts?.protocolLevel = 1
+    cluster.members[0].facts?.protocolLevel = 5
     cluster.members[0].facts?.store?.sizeBytes = 2_500_000_000
     #expect(cluster.findings().map(\.subject) == [.fragmentation])
     cluster.members[0].facts?.store?.inUseBytes = 1_700_000_000

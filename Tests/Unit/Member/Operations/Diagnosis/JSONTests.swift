@@ -32,14 +32,6 @@ import Testing
     #expect(finding["remedy"]?.array?.first?["text"]?.string == "restart m1 with --pre-vote=true")
   }
 
-  @Test func `programs still find the quorum entry for a member that is down, and people see one finding`() {
-    var cluster = healthyCluster()
-    cluster.stop(2)
-    func subjects(_ list: String) -> [String?]? { cluster.json[list]?.array?.map { $0["subject"]?.string } }
-    #expect(subjects("findings") == ["quorum", "reachability"])
-    #expect(subjects("mergedFindings") == ["reachability"])
-  }
-
   @Test func `words in commands are quoted where a shell needs it`() {
     var call = EtcdctlCall()
     call.endpoints = ["http://[::1]:2379"]

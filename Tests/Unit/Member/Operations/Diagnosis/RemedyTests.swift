@@ -38,7 +38,7 @@ import Testing
   mutating func `a member whose data differs is not replaced while histories conflict`(usesJoin: Bool) {
     for index in 0..<3 {
       cluster.members[index].hash = ClusterFacts.KeyHash(hash: index == 1 ? 5 : 7, revision: 9_000)
-      cluster.members[index].facts?.joinPlan = usesJoin ? [] : nil
+      cluster.members[index].facts?.usesJoin = usesJoin
     }
     func advice() -> String? { cluster.findings().first { $0.subject == .hash }?.remedy.first?.line }
     #expect(advice()?.contains(usesJoin ? "cluster rejoin" : "member replace") == true)

@@ -8,7 +8,7 @@ import Testing
   private func witnessed(members count: Int = 3) -> ClusterFacts {
     var cluster: ClusterFacts = healthyCluster(members: count)
     for index in cluster.members.indices {
-      cluster.members[index].facts?.protocolLevel = 2
+      cluster.members[index].facts?.protocolLevel = 5
       cluster.members[index].facts?.lastTerm = 2
       cluster.members[index].facts?.lastIndex = 10_000
     }

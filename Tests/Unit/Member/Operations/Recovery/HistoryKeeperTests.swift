@@ -30,9 +30,7 @@ import Testing
     let member = Member(1, .unknown, isNew: false, lastTerm: 2)
     member.keeper.beganServing()
     member.releases.note(MemberRelease(.v37), of: MemberID(2))
-    member.releases.note(MemberRelease(.v37, level: .second), of: MemberID(3))
-    #expect(member.proposal(leader: 1) == nil)
-    member.releases.note(MemberRelease(.v37, level: .third), of: MemberID(3))
+    member.releases.note(MemberRelease(.v37, level: .current), of: MemberID(3))
     #expect(member.proposal(leader: 1) == nil)
     member.keeper.hear(statement(3, .unknown))
     // A missing protocol level is not enough to take member 2 for Go etcd.

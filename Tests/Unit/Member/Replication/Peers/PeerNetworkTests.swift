@@ -10,6 +10,7 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
+import EtcdTelemetry
 import EtcdTransport
 import EtcdWire
 import Testing
@@ -73,6 +74,52 @@ import Testing
     #expect(reader.backoff.isPausing(at: bench.loop.now + .seconds(20)))
     bench.one.network.send([heartbeat()])
     #expect(bench.one.transport.sortedMetrics.first?.value.sentBytes == 0)
+  }
+
+  private static let oldPeerFields: [String] = [
+    "x-etcd-cluster-id: 7", "x-server-version: 3.7.1", "x-server-from: 1", "x-raft-to: 2",
+    "x-protocol-level: 4",
+  ]
+
+  @Test(arguments: ["/raft/stream/message/1", "/raft", "/raft/snapshot", "/raft/snapshot/part"])
+  func `the requests of an unsupported release are refused with the reason`(path: String) throws {
+    let bench = try PeerBench()
+    bench.two.network.linkPeers()
+    let reply = MemoryClient(bench.two.handler).request(
+      path.contains("stream") ? "GET" : "POST", path, Self.oldPeerFields, body: heartbeat().encoded())
+    #expect(reply.status == 412 && reply.body == LinkObstacle.unsupportedReleaseText + "\n")
+    #expect(bench.two.replica.node.lead == 0 && bench.two.replica.releases.told.isEmpty)
+  }
+
+  @Test func `a removed member of an unsupported release learns of its removal`() throws {
+    let bench = try PeerBench()
+    try bench.two.state.stateMachine.membership.apply(ConfChange(type: .removeNode, nodeID: 1))
+    let reply = MemoryClient(bench.two.handler).request("GET", "/raft/stream/message/1", Self.oldPeerFields)
+    #expect(reply.status == 410)
+  }
+
+  @Test func `a stream from an unsupported release is closed, and that peer gets no messages`() throws {
+    let bench = try PeerBench()
+    var table = PageTable()
+    for kind in PeerStreamKind.allCases {
+      table["/raft/stream/\(kind.rawValue)/1"] = .get {
+        $0.exchange.respond(200, ["x-server-version": "3.7.1", "x-protocol-level": "4"])
+      }
+    }
+    let url = try EndpointURL(parsing: "http://127.0.0.1:2383")
+    let old = HTTPServer(bench.loop, log: .silent, checksClientAddress: false, isPeerPort: true)
+    try old.listen(url, context: ServerContext(handler: Pages(table, access: nil, log: .silent)), tls: nil)
+    old.start()
+    defer { old.close() }
+    bench.one.transport.add(MemberID(2), urls: [url])
+    try #require(
+      bench.wait {
+        old.flush()
+        return bench.one.transport.link(to: MemberID(2)) == .refused(LinkObstacle.unsupportedReleaseText)
+      })
+    bench.one.network.send([heartbeat()])
+    #expect(bench.one.transport.sortedMetrics.first?.value.sentBytes == 0)
+    #expect(bench.one.replica.releases.told.isEmpty)
   }
 
   @Test func `a stream from a repaired peer ends the pause`() throws {
@@ -161,11 +208,15 @@ import Testing
     bench.one.state.stateMachine.lessor.promote(now: bench.one.state.now, extension: .zero)
     bench.one.state.proposeOwn(.leaseGrant(LeaseGrantRequest(ttl: 60, id: 9))) { _ in }
     bench.two.state.leaderID = 1
-    var ttls: [Int64]?
-    bench.two.network.leader.call(LeaderPost(path: LeaseBatch.path, body: LeaseBatch.encode([9, 10]))) {
-      if case .answered(let body) = $0 { ttls = LeaseBatch.decode(body) }
+    var outcomes: [Int64: CallOutcome<Bytes>] = [:]
+    for id: Int64 in [9, 10] {
+      let post = LeaderPost(path: "/leases", body: LeaseKeepAliveRequest(id: id).encoded())
+      bench.two.network.leader.call(post) { outcomes[id] = $0 }
     }
-    #expect(bench.wait { ttls != nil } && ttls == [60, 0])
+    try #require(bench.wait { outcomes.count == 2 })
+    let ttl: Int64? =
+      if case .answered(let body) = outcomes[9] { try LeaseKeepAliveResponse(decoding: body).ttl } else { nil }
+    #expect(ttl == 60 && outcomes[10]?.isLeaseNotFound == true)
   }
 
   @Test func `nothing is forwarded to a leader's address that has no stream`() throws {
@@ -202,7 +253,7 @@ import Testing
     #expect(reason == "the leader changed")
   }
 
-  @Test(arguments: ["/leases", "/leases/internal", "/leases/batch", "/members/promote/1"])
+  @Test(arguments: ["/leases", "/leases/internal", "/members/promote/1"])
   func `a request for the leader of another cluster is refused`(path: String) throws {
     let bench = try PeerBench()
     #expect(
