@@ -17,21 +17,25 @@ TENANTS = """tenants:
   - {name: app, users: [app], prefix: %s, max-bytes: 1GiB, max-keys: 1000000, max-leases: 10000, max-watches: 100, write-bytes-per-second: 10MiB}
 """ % PREFIX
 
-# The command and the flags of each kind of proxy.
+# For each kind of proxy, the flags of `etcd proxy`, and Go's command for the same, if there is one.
 FRONTS = {
-    "gateway": ("gateway", []),
-    "http-proxy": ("http", ["--proxy", "on"]),
-    "http-shared": ("http", ["--proxy", "on", "--proxy-share"]),
-    "http-readonly": ("http", ["--proxy", "readonly"]),
-    "http-namespace": ("http", ["--proxy", "on", "--proxy-namespace", PREFIX]),
-    "http-readonly-mirror": ("http", ["--proxy", "readonly", "--proxy-mirror", "all"]),
-    "grpc-proxy": ("grpc", []),
-    "grpc-readonly": ("grpc", ["--readonly"]),
-    "grpc-namespace": ("grpc", ["--namespace", PREFIX, "--namespace-isolation"]),
-    "grpc-mirror": ("grpc", ["--mirror", "all"]),
-    "grpc-prefix-mirror": ("grpc", ["--mirror", PREFIX]),
-    "grpc-leasing": ("grpc", ["--experimental-leasing-prefix", LEASING_PREFIX]),
+    "gateway": (["--tcp", "--failure-wait", "2s"], ["gateway", "start", "--retry-delay", "2s"]),
+    "http-proxy": ([], ["--proxy", "on"]),
+    "shared": (["--share"], None),
+    "http-readonly": (["--readonly"], ["--proxy", "readonly"]),
+    "namespace": (["--namespace", PREFIX], None),
+    "readonly-mirror": (["--readonly", "--mirror", "all"], None),
+    "grpc-proxy": (["--share"], ["grpc-proxy", "start"]),
+    "shared-readonly": (["--share", "--readonly"], None),
+    "plain": ([], None),
+    "mirror": (["--mirror", "all"], None),
+    "prefix-mirror": (["--mirror", PREFIX], None),
+    "grpc-leasing": (["--leasing-prefix", LEASING_PREFIX], ["grpc-proxy", "start", "--experimental-leasing-prefix", LEASING_PREFIX]),
 }
+# These find the members by their peer URLs, and the others by their client URLs.
+BY_PEER_URLS = ("http-proxy", "shared", "http-readonly", "namespace", "readonly-mirror")
+# The release whose bugs the self-tests must find has no `etcd proxy`.
+HISTORICAL_FRONTS = {"mirror": ["grpc-proxy", "start", "--mirror", "all"], "readonly-mirror": ["--proxy", "readonly", "--proxy-mirror", "all"]}
 # Go etcd can hang after SIGTERM, with its Raft loop stopped. A supervisor would kill it.
 GO_STOP_SECONDS = 20
 
@@ -41,6 +45,7 @@ class Process:
     # The common name in the certificate of its clients. If there is one, they need no token.
     client_name = ""
     listener = None
+    can_trace = True
 
     def __init__(self, cluster, name, binary):
         self.cluster, self.name, self.binary = cluster, name, binary
@@ -77,7 +82,7 @@ class Process:
         return self.process is not None and self.process.poll() is None
 
     def command(self, flags):
-        traces = self.cluster.collector and self.binary == OURS and self.name != "gateway"
+        traces = self.cluster.collector and self.binary == OURS and self.can_trace
         return [self.binary, *self.arguments(), *(self.cluster.collector.flags if traces else []), *flags]
 
     def start(self, *flags):
@@ -172,24 +177,48 @@ class Front(Process):
         self.has_namespace = self.has_tenants or "namespace" in name
         if self.forwards_identity or self.has_tenants and not plan.users:
             self.client_name = "app"
+        self.go_command = self.choose_go_command()
+        self.can_trace = name != "gateway" and "grpc-proxy" not in (self.go_command or [])
+
+    def choose_go_command(self):
+        """None if the plan needs a flag that only `etcd proxy` has."""
+        plan, command = self.cluster.plan, FRONTS[self.name][1]
+        if plan.historical:
+            return HISTORICAL_FRONTS.get(self.name, command)
+        lacks_join = plan.joins and self.name not in BY_PEER_URLS
+        lacks_certificate = plan.tls and self.name == "gateway"
+        return None if self.forwards_identity or self.has_tenants or lacks_join or lacks_certificate else command
+
+    def source_flags(self):
+        cluster = self.cluster
+        if not cluster.plan.joins and self.name not in BY_PEER_URLS:
+            return ["--endpoints", ",".join(member.client_url for member in cluster.data_members)]
+        peer_files = cluster.certificates.server_flags("--peer-") if cluster.certificates else []
+        return [*(cluster.join_flags or ["--initial-cluster", cluster.initial]), *peer_files]
+
+    def tls_flags(self):
+        tls = self.cluster.certificates
+        if not tls:
+            return []
+        if self.name == "gateway":
+            return ["--cert", tls.pair_file, "--key", tls.pair_file]
+        return tls.server_flags() + tls.client_flags("proxy" if self.forwards_identity or self.has_tenants else "")
 
     def arguments(self):
-        command, flags = FRONTS[self.name]
-        tls, dashes = self.cluster.certificates, "--proxy-" if command == "http" else "--"
-        name = "proxy" if self.forwards_identity or self.has_tenants else ""
+        command, tls = self.go_command, self.cluster.certificates
+        if command and command[0] == "--proxy":
+            return [*command, *self.source_flags(), "--data-dir", self.data, "--listen-client-urls", self.url, "--proxy-refresh-interval", "2000",
+                    *(tls.server_flags() if tls else [])]
+        common = [*self.source_flags(), *self.tls_flags(), "--listen-addr", "127.0.0.1:%d" % self.port]
+        if self.name != "gateway":
+            common += ["--data-dir", self.data]
+        if command:
+            return command + common
+        flags = ["proxy", *FRONTS[self.name][0], *common, "--refresh-interval", "0s" if "--endpoints" in common else "2s"]
         if self.forwards_identity:
-            flags = [*flags, dashes + "forward-identity"]
+            flags += ["--forward-identity"]
         if self.has_tenants:
-            flags = [*flags, dashes + "tenants-file", self.cluster.tenants_file]
+            flags += ["--tenants-file", self.cluster.tenants_file]
         if "mirror" in self.name and self.cluster.plan.users:
-            flags = [*flags, dashes + "mirror-user", "root:" + PASSWORD]
-        if command == "http":
-            return [*flags, "--data-dir", self.data, "--listen-client-urls", self.url,
-                    *(self.cluster.join_flags or ["--initial-cluster", self.cluster.initial]),
-                    "--proxy-refresh-interval", "2000", *(tls.server_flags(name=name) + tls.server_flags("--peer-") if tls else [])]
-        start = ["start", "--listen-addr", "127.0.0.1:%d" % self.port, "--endpoints", ",".join(member.client_url for member in self.cluster.data_members)]
-        if self.cluster.plan.joins:
-            start[-2:] = [*self.cluster.join_flags, *(tls.server_flags("--peer-") if tls else [])]
-        if command == "gateway":
-            return ["gateway", *start, "--retry-delay", "2s", *(["--cert", tls.pair_file, "--key", tls.pair_file] if tls else [])]
-        return ["grpc-proxy", *start, *flags, "--data-dir", self.data, *(tls.server_flags() + tls.client_flags(name) if tls else [])]
+            flags += ["--mirror-user", "root:" + PASSWORD]
+        return flags

@@ -15,7 +15,7 @@ def old(*steps, **configuration):
 HISTORICAL = {
     "old_emptied_witness": (old("emptied_voter", members=2, witness=True), ("linearizability",)),
     "old_emptied_majority": (old("emptied_majority"), ("linearizability", "watches", "copies")),
-    "old_mirror_after_restore": (old("restore_reusing_revisions", members=1, fronts=["grpc-mirror", "http-readonly-mirror"]), ("linearizability", "watches")),
+    "old_mirror_after_restore": (old("restore_reusing_revisions", members=1, fronts=["mirror", "readonly-mirror"]), ("linearizability", "watches")),
     "old_witness_after_restore": (old("restore_snapshot", members=2, witness=True), ("recovery: waited 45 s for the witness",)),
     "old_proxy_follows_stranger": (old("stranger", fronts=["http-readonly"]), ("linearizability",)),
     "old_damaged_values": (old("damaged_values", short_log=True), ("linearizability", "watches", "copies")),
@@ -24,7 +24,7 @@ HISTORICAL = {
     "old_hanging_disk_with_witness": (old("hanging_disk", members=2, witness=True), ("health", "availability")),
     "old_hanging_disk_loses_lease": (old("hanging_disk"), ("leases",)),
     "old_full_disk_with_priorities": (old("full_disk", members=2, witness=True, priorities=[1, 0]), ("availability",)),
-    "old_mirror_watch_after_restore": (old("restore_behind_running_proxies", members=1, fronts=["grpc-mirror"]), ("watches",)),
+    "old_mirror_watch_after_restore": (old("restore_behind_running_proxies", members=1, fronts=["mirror"]), ("watches",)),
     "old_repair_one_commit_behind": (old("damaged_after_crash", "damaged_after_crash", members=2), ("recovery",)),
     "old_order_of_permissions": (old("add_and_remove_member", from_go=True), ("copies",)),
     "old_refused_transaction": (old("refused_transaction", members=1), ("linearizability", "watches", "copies")),
