@@ -81,12 +81,21 @@ struct Deployment: Sendable {
       let url = (tls == nil ? "http://" : "https://") + address
       let http =
         ["--listen-client-urls", url, "--initial-cluster", peers, "--data-dir", "proxy" + address] + serverFlags
+      let own = [
+        "proxy", "--endpoints", members, "--refresh-interval=0s", "--listen-addr", address, "--data-dir",
+        "proxy" + address,
+      ]
+      let mirror = own + upstream + serverFlags + ["--mirror", "all"]
+      // Only `etcd proxy` can present a certificate in its probes.
+      let gateway =
+        identity.isEmpty
+        ? ["gateway", "start", "--endpoints", members, "--listen-addr", address] : own + ["--tcp"] + identity
       let routes: [String: [String]] = [
         "http": ["--proxy", "on"] + http, "readonly": ["--proxy", "readonly"] + http, "grpc": grpc,
-        "mirror": grpc + ["--mirror", "all"] + (root == nil ? [] : ["--mirror-user", "root:secret"]),
+        "mirror": mirror + (root == nil ? [] : ["--mirror-user", "root:secret"]),
         "leasing": grpc + ["--experimental-leasing-prefix", "leasing/"],
         "namespace": grpc + ["--namespace", "tenant/"],
-        "gateway": ["gateway", "start", "--endpoints", members, "--listen-addr", address] + identity,
+        "gateway": gateway,
       ]
       return routes[route]! + flags
     }

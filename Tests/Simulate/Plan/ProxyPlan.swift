@@ -201,7 +201,7 @@ struct ProxyPlan {
     traits.shares = true
     if !traits.isIsolated, chance.oneIn(3) {
       traits.isIsolated = true
-    } else {
+    } else if command == .unified {
       options["namespace-isolation"] = "false"
     }
   }
