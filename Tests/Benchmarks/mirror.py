@@ -11,7 +11,7 @@ from support.wire import DATA, H2, WINDOW_UPDATE, frame, message_bytes, setting
 
 
 def mirrored(endpoints, *flags):
-    front = proxy(OURS, endpoints, "--mirror", "all", "--data-dir", scratch("proxy"), *flags)
+    front = etcd_proxy(endpoints, "--mirror", "all", *flags)
     assert until(lambda: value(fetch("http://%s/metrics" % front.endpoint)[1], "etcd_proxy_mirror_following") == 1, 120), front.tail()
     return front
 

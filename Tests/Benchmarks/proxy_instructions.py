@@ -10,9 +10,9 @@ import concurrent.futures
 import bench
 from support.clusters import Cluster
 from support.counters import InstructionCounter
-from support.fronts import Watch, proxy
-from support.lib import OURS, Client, message, scratch, until
-from support.proxies import Proxy, ask
+from support.fronts import Watch, etcd_proxy
+from support.lib import OURS, Client, message, until
+from support.proxies import ask
 
 COUNT = 1000
 GRPC = ["-m", "10", "-H", "content-type: application/grpc", "-H", "te: trailers", "-H", "grpc-timeout: 100S"]
@@ -50,33 +50,29 @@ LOADS = {
     "JSON put": json_call("put", key="cA==", value="A" * 344), "JSON transaction": json_call("txn", success=[{"request_range": {"key": "azAw"}}]),
     "v2 read": v2_read, "watch event": events}
 READS = ["read", "serializable read", "list of 100", "JSON read", "watch event"]
-# The HTTP proxy's mode, or None for the gRPC proxy; the flags; the loads.
+# The flags of `etcd proxy`, and the loads.
 PROXIES = {
-    "HTTP": ("on", [], ["read", "put", "JSON read", "v2 read"]),
-    "HTTP readonly": ("readonly", [], ["read", "transaction", "JSON read", "JSON transaction", "v2 read"]),
-    "HTTP mirror": ("on", ["--proxy-mirror=all"], ["serializable read", "put", "v2 read"]),
-    "gRPC": (None, [], READS + ["put", "transaction", "status", "JSON list of 100"]),
-    "gRPC, cache unused": (None, [], ["JSON put"]),
-    "gRPC, cache in use": (None, [], ["serializable read", "JSON put"]),
-    "gRPC namespace": (None, ["--namespace=ns/"], READS + ["put"]),
-    "gRPC mirror": (None, ["--mirror=all"], READS + ["transaction"]),
-    "gRPC namespace mirror": (None, ["--mirror=all", "--namespace=ns/"], READS),
-    "gRPC leasing": (None, ["--experimental-leasing-prefix=lz/"], ["read", "put"])}
+    "plain": ([], ["read", "put", "JSON read", "v2 read"]),
+    "readonly": (["--readonly"], ["read", "transaction", "JSON read", "JSON transaction", "v2 read"]),
+    "shared": (["--share"], READS + ["put", "transaction", "status", "JSON list of 100"]),
+    "shared, cache unused": (["--share"], ["JSON put"]),
+    "shared, cache in use": (["--share"], ["serializable read", "JSON put"]),
+    "namespace": (["--namespace=ns/"], READS + ["put"]),
+    "mirror": (["--mirror=all"], READS + ["put", "transaction", "v2 read"]),
+    "namespace mirror": (["--mirror=all", "--namespace=ns/"], READS),
+    "leasing": (["--leasing-prefix=lz/"], ["read", "put"])}
 
 
-def measure(program, mode, flags, loads, size):
+def measure(program, flags, loads, size):
     cluster = Cluster([OURS] * size, ["--unsafe-no-fsync"])
     member = cluster.members[0]
     direct = Client(member.endpoint)
     for prefix in (b"", b"ns/"):
         direct.call("KV/Txn", success=[{"request_put": {"key": b"%sk%02d" % (prefix, number), "value": bytes(256)}} for number in range(100)])
     ask(member.client, "PUT", "/v2/keys/k?value=" + "v" * 256)
-    counter, flags = InstructionCounter(program), flags + ["--threads=1"]
-    if mode:
-        front = Proxy(counter.command, mode, ["http://127.0.0.1:%d" % member.peer], flags)
-    else:
-        front = proxy(counter.command, cluster.endpoints, "--data-dir", scratch("proxy"), *flags)
-        front.url = "http://" + front.endpoint
+    counter = InstructionCounter(program)
+    front = etcd_proxy(cluster.endpoints, "--threads=1", *flags, binary=counter.command)
+    front.url = "http://" + front.endpoint
     assert until(lambda: b"mirror_following 0" not in ask(front.port, "GET", "/metrics").body)
     counts = []
     for load in map(LOADS.get, loads):
@@ -94,10 +90,10 @@ def main():
     parser.add_argument("--members", type=int, default=3, help="with one, the proxy neither chooses nor times members")
     parser.add_argument("programs", nargs="+")
     options = parser.parse_args()
-    for name, (mode, flags, loads) in PROXIES.items():
+    for name, (flags, loads) in PROXIES.items():
         loads = [load for load in loads if options.k in "%s: %s" % (name, load)]
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
-            runs = [pool.submit(measure, program, mode, flags, loads, options.members) for program in options.programs if loads]
+            runs = [pool.submit(measure, program, flags, loads, options.members) for program in options.programs if loads]
         for load, *counts in zip(loads, *(run.result() for run in runs)):
             print("%-42s%s %6.3f" % ("%s: %s" % (name, load), "".join("%9.0f" % count for count in counts), counts[-1] / counts[0]), flush=True)
 

@@ -1,6 +1,6 @@
 """Whether one tenant can slow down another, and what many tenants cost.
 
-usage: tenants.py [--kind gRPC|HTTP] [--rounds N] [--seconds S] [--round-trip MS] [sharing|fairness|scale ...]
+usage: tenants.py [--rounds N] [--seconds S] [--round-trip MS] [sharing|fairness|scale ...]
 
 Each part takes a few minutes. --round-trip delays the link to the member, and needs root. Needs h2load and a machine that does nothing else.
 """
@@ -17,7 +17,7 @@ import time
 
 from support import slow_links
 from support.lib import chosen, grpc_options, message, need, scratch, thread_times, until
-from support.tenancy import KINDS, Site, TenantProxy, tenant, tls_context, under
+from support.tenancy import Site, TenantProxy, tenant, tls_context, under
 from support.wire import DATA, END_HEADERS, END_STREAM, GOAWAY, H2, HEADERS, RST_STREAM, WINDOW_UPDATE, call_head, frame, message_bytes
 
 QUIET_PER_SECOND = 100
@@ -91,7 +91,7 @@ def deploy(options, *tenants, listing):
         for first in range(0, LIST_KEYS, 100):
             site.call("KV/Txn", success=[{"request_put": {"key": b"/%s/list/%04d" % (name.encode(), n), "value": bytes(LIST_VALUE_BYTES)}}
                                          for n in range(first, first + 100)])
-    fronts = {has_tenants: TenantProxy(site, options.kind, has_tls=False, has_tenants=has_tenants) for has_tenants in (True, False)}
+    fronts = {has_tenants: TenantProxy(site, has_tls=False, has_tenants=has_tenants) for has_tenants in (True, False)}
     fronts[True].wait_ready()
     return site, fronts
 
@@ -178,9 +178,9 @@ class Connection(H2):
 class Deployment:
     """A member and a proxy with one connection, certificate user and key for each of `users`, however these are divided into tenants."""
 
-    def __init__(self, kind, users, tenants):
+    def __init__(self, users, tenants):
         self.site = Site(*tenants, has_users=True, has_passwords=False)
-        self.front = TenantProxy(self.site, kind, "forward-identity").wait_ready()
+        self.front = self.site.proxy("forward-identity")
         self.connections = [Connection(self.front, user) for user in users]
         self.sweep("Put")
         assert all(each["requests"] for each in self.front.report()["tenants"]), "a tenant is not active"
@@ -208,7 +208,7 @@ class Deployment:
 def scale(options):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     users, limits = ["t%04d" % number for number in range(TENANTS)], {"max_bytes": "10GiB", "max_keys": 10_000_000}
-    deployments = [Deployment(options.kind, users, tenants) for tenants in ([tenant(users[0], users=users, **limits)], [tenant(u, **limits) for u in users])]
+    deployments = [Deployment(users, tenants) for tenants in ([tenant(users[0], users=users, **limits)], [tenant(u, **limits) for u in users])]
     for method in ("Range", "Put"):
         rounds = [[each.measure(method, options.seconds / 2) for each in deployments] for _ in range(2 * options.rounds)]
         one, many = ([statistics.median(column) for column in zip(*rows)] for rows in zip(*rounds))
@@ -222,7 +222,6 @@ def scale(options):
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument("--kind", choices=KINDS, default="gRPC", help="the kind of proxy")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=5, help="of each measurement in a round")
     parser.add_argument("--round-trip", type=float, default=0, help="milliseconds between the proxy and the member")

@@ -9,7 +9,7 @@ import random
 import threading
 
 import grpc
-from support.certified import User, grpc_proxy, http_proxy, ready, start_members
+from support.certified import User, etcd_proxy, http_proxy, ready, start_members
 from support.clusters import STEADY, Cluster
 from support.lib import OURS, Client, message
 
@@ -90,8 +90,8 @@ def add_users(root):
 
 def main():
     members = start_members(*[[OURS, "--peer-client-cert-auth"]] * 3)
-    proxies = [ready(proxy) for proxy in (http_proxy(members, name=""), grpc_proxy(members, name=""))]
-    readonly = ready(http_proxy(members, "--proxy-mirror=all", mode="readonly", name=""))
+    proxies = [ready(proxy) for proxy in (http_proxy(members, name=""), etcd_proxy(members, "--share", name=""))]
+    readonly = ready(etcd_proxy(members, "--readonly", "--mirror=all", name=""))
     for proxy in proxies:
         serve(User(proxy, ""))
     use_http(User(proxies[0], ""))
@@ -105,7 +105,7 @@ def main():
     for member in members:
         serve(User(member, "root"))
         root.call("KV/Compact", revision=root.call("KV/Put", key=b"/done").header.revision, physical=True)
-    proxy = ready(grpc_proxy(members, name=""))
+    proxy = ready(etcd_proxy(members, "--share", name=""))
     token = root.call("Auth/Authenticate", name="service", password="secret").token
     serve(User(proxy, ""), [("token", token)])
     stop([proxy, *members])

@@ -8,7 +8,7 @@ import json
 import urllib.parse
 
 from support.clusters import Cluster
-from support.fronts import FrontProcess, proxy
+from support.fronts import FrontProcess, etcd_proxy
 from support.lib import GO, GOCTL, OURCTL, OURS, Client, Score, Server, free_port, message, run, scratch, until
 
 CHEAP: list[str] = ["--bcrypt-cost=4", "--unsafe-no-fsync"]
@@ -131,7 +131,7 @@ def v2_mirror(score: Score) -> None:
 def lease_lists(score: Score) -> None:
     member: Server = Server(OURS, flags=CHEAP)
     direct: Client = Client(member.endpoint)
-    clients: dict[str, Client] = {name: Client(proxy(OURS, member.endpoint, f"--namespace=/{name}/", "--namespace-isolation").endpoint) for name in "ab"}
+    clients: dict[str, Client] = {name: Client(etcd_proxy(member.endpoint, f"--namespace=/{name}/").endpoint) for name in "ab"}
     leases: dict[str, list[int]] = {name: [client.call("Lease/LeaseGrant", TTL=600).ID for _ in range(2)] for name, client in clients.items()}
     for name, client in clients.items():
         client.call("KV/Put", key=b"k", lease=leases[name][0])

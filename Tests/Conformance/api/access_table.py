@@ -117,21 +117,22 @@ class Deployment:
         self.call("Auth/UserDelete", name="deleted")
 
     def proxy(self, name, command, flags, traits):
-        port = free_port()
+        """Only `etcd proxy` can forward identities. Go's commands present a certificate without a name."""
+        port, own_name = free_port(), "proxy" if command == "proxy" else ""
         if command == "--proxy":
-            words = [command, *flags, "--proxy-forward-identity", "--initial-cluster", "m=" + self.peer, "--listen-client-urls", f"https://127.0.0.1:{port}",
-                     *server_flags("proxy")]
+            words = [command, *flags, "--initial-cluster", "m=" + self.peer, "--listen-client-urls", f"https://127.0.0.1:{port}", *server_flags("")]
         else:
             words = [*command.split(), *flags, "--endpoints", self.url, "--listen-addr", f"127.0.0.1:{port}"]
         if command != "--proxy" and "direct" not in traits:
-            words += ["--forward-identity", "--cert", pair_file("proxy"), "--key", pair_file("proxy"), "--cacert", ca_file(), *server_flags("")]
+            words += ["--cert", pair_file(own_name), "--key", pair_file(own_name), "--cacert", ca_file(), *server_flags("")]
+            words += ["--forward-identity"] if own_name else []
         front = Endpoint(name, words, port, traits)
         front.wait_open()
         if "direct" in traits:
             port = free_port()
             Endpoint(name, [*command.split(), *flags, "--endpoints", self.plain, "--listen-addr", f"127.0.0.1:{port}"], port, traits).wait_open()
             front.plain = plain_port(port)
-        assert until(lambda: ask_call(self, GRPC(front, "limited"), "KV/Range")[0]), front.tail()
+        assert until(lambda: ask_call(self, GRPC(front, token=self.tokens["limited"]), "KV/Range")[0]), front.tail()
         return front
 
 
@@ -219,6 +220,8 @@ def ask_page(site, caller, who, route):
 
 def is_expected(route, row, who, traits):
     """The table, and the exceptions that the manual lists below it."""
+    if who == "certificate" and "anonymous" in traits:
+        who = "nobody"
     if route == "Auth/AuthStatus" and who == "deleted" or route == "PUT /cluster/recovery" and "direct" not in traits:
         return False
     is_tenant_call = "tenants" in traits and route == "KV/Compact"
@@ -249,6 +252,8 @@ def check(site, front):
                 caller.token = site.tokens.get(who)
                 is_admitted, reply = ask_page(site, caller, who, route) if " " in route else ask_call(site, caller, route)
                 title = f"{front.name}: {route} ({type(caller).__name__}) as {who}"
+                if "few-pages" in front.traits and reply.startswith("404 "):
+                    continue
                 score.check(title, is_admitted == is_expected(route, row, who, front.traits), f"is {'admitted' if is_admitted else 'refused'}: {reply[:200]!r}")
                 if who != "root" or "namespace" in front.traits:
                     score.check(title + " shows no other key", not re.search(f"/secret|{SECRET}|/_etcd/registry/[0-9a-f]{{32}}\"", reply), reply[:300])
@@ -264,15 +269,16 @@ def proxy_command():
     site = Deployment()
     tenants = file_with(tenants_text([{"name": "app", "users": ["limited"], "prefix": "ns"}]).encode())
     for flags, traits in [([], ""), (["--readonly"], "readonly"), (["--mirror=all", "--mirror-user=root:" + PASSWORD], ""),
+                          (["--share"], ""), (["--namespace-isolation=false", "--namespace=ns"], "namespace"),
                           (["--namespace=ns"], "namespace isolated"), (["--tenants-file", tenants], "namespace isolated tenants")]:
         check(site, site.proxy(" ".join(["proxy", *flags[:1]]), "proxy", flags, traits + " kv"))
 
 
 def go_commands():
     site = Deployment()
-    for command, flags, traits in [("--proxy", ["on"], ""), ("--proxy", ["readonly"], "readonly"), ("gateway start", [], "direct"),
-                                   ("grpc-proxy start", ["--forward-pages", "--advertise-client-url="], ""),
-                                   ("grpc-proxy start", ["--forward-pages", "--namespace=ns"], "namespace")]:
+    for command, flags, traits in [("--proxy", ["on"], "anonymous"), ("--proxy", ["readonly"], "anonymous readonly"), ("gateway start", [], "direct"),
+                                   ("grpc-proxy start", ["--advertise-client-url="], "anonymous few-pages"),
+                                   ("grpc-proxy start", ["--namespace=ns"], "anonymous few-pages namespace")]:
         check(site, site.proxy(" ".join([command, *flags]), command, flags, traits))
 
 

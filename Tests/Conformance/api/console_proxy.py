@@ -11,7 +11,7 @@ import signal
 from support.alerts import firing
 from support.browser import Browser
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
-from support.fronts import FrontProcess, fetch, proxy, wait_connected
+from support.fronts import FrontProcess, etcd_proxy, fetch, proxy, wait_connected
 from support.lib import OURCTL, OURS, Score, Server, free_port, run, scratch, until
 from support.proxies import Proxy
 from support.tenant_pages import proxy_with_users
@@ -30,7 +30,7 @@ def doctor(front, *flags):
 def outage(score):
     cluster = Cluster([OURS] * 3, STEADY)
     cluster.members[0].call("KV/Put", key=b"mode", value=b"blue")
-    front = proxy(OURS, cluster.endpoints, "--readonly", "--mirror=all", "--stale=1h", "--data-dir", scratch("proxy"))
+    front = etcd_proxy(cluster.endpoints, "--readonly", "--mirror=all", "--stale=1h")
     with Browser("http://" + front.endpoint, height=600) as page:
         page.click("Proxy", "nav a")
         score.check("the mode and the mirror", page.shows("The proxy is healthy", "readonly", "following", "at most"), page.text)
@@ -87,7 +87,7 @@ def reloads(score):
     member, file, port = Server(OURS), pathlib.Path(scratch("proxy.yml")), free_port()
     settings = f"listen-addr: 127.0.0.1:{port}\nendpoints: {member.endpoint}\n"
     file.write_text(settings)
-    front = FrontProcess([OURS, "grpc-proxy", "start", f"--config-file={file}"], port)
+    front = FrontProcess([OURS, "proxy", "--share", f"--config-file={file}"], port)
     wait_connected(front)
     with Browser("http://" + front.endpoint) as page:
         page.open("#/keys/")
@@ -107,9 +107,9 @@ def reloads(score):
 
 
 def confined(score):
-    member, isolation = Server(OURS), ["--namespace=a/", "--namespace-isolation"]
-    chained = proxy(OURS, proxy(OURS, member.endpoint).endpoint, *isolation, "--forward-pages", "--enable-console=false")
-    for name, front in (("tenants", proxy_with_users()), ("isolation", proxy(OURS, member.endpoint, *isolation)), ("two proxies", chained)):
+    member = Server(OURS)
+    chained = etcd_proxy(proxy(OURS, member.endpoint).endpoint, "--namespace=a/", "--enable-console=false")
+    for name, front in (("tenants", proxy_with_users()), ("isolation", etcd_proxy(member.endpoint, "--namespace=a/")), ("two proxies", chained)):
         until(lambda front=front: state(front).get("endpoints"))
         shown = state(front)
         score.equal(name + ": no details", [*shown, *shown["endpoints"][0]], ["isReadOnly", "endpoints", "name", "url", "error"])

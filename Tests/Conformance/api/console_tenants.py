@@ -5,10 +5,10 @@ usage: console_tenants.py [CASE ...]
 import os
 import pathlib
 
+from support import fronts
 from support.browser import Browser, start_chromium
-from support.certified import EDGE, User, grpc_proxy, presenting, ready, start_members
+from support.certified import EDGE, User, etcd_proxy, presenting, ready, start_members
 from support.clusters import PATIENT_ETCDCTL
-from support.fronts import proxy
 from support.lib import OURS, Score, Server, scratch, until
 from support.tenant_pages import BLUE, TenantPage, proxy_with_users, tenant
 
@@ -75,7 +75,7 @@ def certificates(score):
     members, tenants = start_members([OURS, f"--identity-proxies={EDGE}"]), pathlib.Path(scratch("tenants"))
     User(members[0], "").call("KV/Put", key=b"/blue/color", value=b"navy")
     tenants.write_text("tenants:\n- {name: blue, users: [ann], prefix: /blue/}\n- {name: readers, users: [bob], same-keys-as: blue, readonly: true}\n")
-    front = ready(grpc_proxy(members, f"--tenants-file={tenants}"))
+    front = ready(etcd_proxy(members, f"--tenants-file={tenants}"))
     Browser.shared = Browser.shared or start_chromium()
     Browser.shared.execute_cdp_cmd("Security.setIgnoreCertificateErrors", {"ignore": True})
     with Browser(presenting("root", front)) as page:
@@ -88,7 +88,7 @@ def certificates(score):
 
 def without_tenants(score):
     member = Server(OURS)
-    for server in (member, proxy(OURS, member.endpoint, "--namespace=a/", "--namespace-isolation", "--readonly")):
+    for server in (member, fronts.etcd_proxy(member.endpoint, "--namespace=a/", "--readonly")):
         with Browser("http://" + server.endpoint) as page:
             score.equal("the console starts with the cluster", until(lambda: page.rows("nav [aria-current]")), ["Cluster"])
             score.equal("there is no link", page.rows(LINKS), ["Cluster", "Keys", "Leases", "Locks", "Events"])

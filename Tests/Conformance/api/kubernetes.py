@@ -122,7 +122,7 @@ def direct(score: Score) -> None:
 def mirrored(score: Score) -> None:
     """The API server knows only the mirror, which runs from the first step to the last."""
     etcd, port = Etcd(OURS, STEADY), free_port()
-    mirror = FrontProcess([OURS, "grpc-proxy", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", etcd.urls,
+    mirror = FrontProcess([OURS, "proxy", "--refresh-interval=0s", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", etcd.urls,
                            "--mirror", "all", "--data-dir", scratch("mirror"), "--cacert", pem("ca"), "--cert", pem("mirror"), "--key", pem("mirror-key"),
                            "--trusted-ca-file", pem("ca"), "--cert-file", pem("server"), "--key-file", pem("server-key")], port)
     whole_life(score, etcd, "https://" + mirror.endpoint)

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 from support import bulk
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
-from support.fronts import proxy
-from support.lib import GO, IS_BENCHMARK, OURCTL, OURS, Client, Score, Server, message, run, scratch, thread_times, until, value
+from support.fronts import etcd_proxy, proxy
+from support.lib import GO, IS_BENCHMARK, OURCTL, OURS, Client, Score, Server, message, run, thread_times, until, value
 from support.proxies import Proxy
 from support.wire import DATA, H2, RST_STREAM, setting
 
@@ -118,7 +118,7 @@ def proxies(score: Score) -> None:
 def mirror(score: Score) -> None:
     member: Server = Server(OURS, flags=bulk.FLAGS)
     fill(member)
-    front = proxy(OURS, member.endpoint, "--mirror", "all", "--data-dir", scratch("proxy"))
+    front = etcd_proxy(member.endpoint, "--mirror", "all")
     client: Client = Client(front.endpoint)
 
     def is_answered_there() -> bool:
@@ -184,8 +184,8 @@ def pages(score: Score) -> None:
     readonly.wait_endpoints()
     endpoints: dict[str, str] = {"member": member.endpoint, "readonly proxy": readonly.endpoint} | {
         name: proxy(OURS, member.endpoint, *flags).endpoint for name, flags in (
-            ("gRPC proxy", []), ("namespace", ["--namespace", "ns/"]), ("leasing", ["--experimental-leasing-prefix", "/owners/"]),
-            ("mirror", ["--mirror", "all", "--data-dir", scratch("proxy")]))}
+            ("gRPC proxy", []), ("namespace", ["--namespace", "ns/"]), ("leasing", ["--experimental-leasing-prefix", "/owners/"]))}
+    endpoints["mirror"] = etcd_proxy(member.endpoint, "--mirror", "all").endpoint
     writer.call("KV/Put", key=b"ns/0/later")
     ending: threading.Event = threading.Event()
     load: threading.Thread = threading.Thread(target=churn, args=(member, ending), daemon=True)

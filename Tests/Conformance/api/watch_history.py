@@ -5,8 +5,8 @@ usage: watch_history.py [part ...]
 APISIX resumes a broken watch from the last header revision plus one, so such a header would make it skip events.
 """
 from support import bulk
-from support.fronts import Watch, proxy
-from support.lib import OURS, Client, Score, Server, scratch, until
+from support.fronts import Watch, etcd_proxy
+from support.lib import OURS, Client, Score, Server, until
 
 WATCHED: dict = dict(key=b"w/", range_end=b"w0")
 
@@ -53,7 +53,7 @@ def member(score: Score) -> None:
 
 def mirror(score: Score) -> None:
     server: Server = Server(OURS, flags=bulk.FLAGS)
-    front = proxy(OURS, server.endpoint, "--mirror", "all", "--data-dir", scratch("proxy"))
+    front = etcd_proxy(server.endpoint, "--mirror", "all")
     assert until(lambda: server.metric("etcd_debugging_mvcc_watcher_total") > 0)
     revisions: list[int] = write_history(server)
     assert until(lambda: Client(front.endpoint).call("KV/Range", key=b"other").header.revision > revisions[-1])

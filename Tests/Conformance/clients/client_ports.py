@@ -56,8 +56,8 @@ def access_log(score):
     front.wait_endpoints()
     put_and_look(score, "the HTTP proxy", front.endpoint, path, member.endpoint)
     path, flags = with_log()
-    front = proxy(OURS, member.endpoint, *flags)
-    put_and_look(score, "the gRPC proxy", front.endpoint, path, member.endpoint)
+    front = etcd_proxy(member.endpoint, "--share", *flags)
+    put_and_look(score, "a sharing proxy", front.endpoint, path, member.endpoint)
 
 
 def users(score):
@@ -130,8 +130,7 @@ def proxy_protocol(score):
     member.stop()
     member.start(wait=False)
     assert until(lambda: status(member.client, HEADER) == 200, 60), member.tail()
-    port = free_port()
-    FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint, "--send-proxy-protocol"], port)
+    port = etcd_proxy(member.endpoint, "--tcp", "--send-proxy-protocol").port
     score.check("a client of the gateway is served", until(lambda: status(port, source="127.0.0.9", path="/v2/machines") == 200))
     score.equal("under its own address", entry(path, uri="/v2/machines").get("remote_addr"), "127.0.0.9")
     score.equal("a client without a header is refused", status(member.client), 0)
@@ -296,7 +295,7 @@ def browsers(score):
     split = Server(OURS, flags=["--listen-client-http-urls", urls["http"]], wait=False)
     waiting = Server(OURS, wait=False, flags=["--listen-metrics-urls", urls["waiting metrics"], "--initial-cluster-token=t", "--initial-cluster=",
                                               "--discovery=http://127.0.0.1:%d/token" % free_port()])
-    front = proxy(OURS, member.endpoint, "--forward-pages", "--host-whitelist=*,proxy.test", "--metrics-addr", urls["proxy metrics"])
+    front = etcd_proxy(member.endpoint, "--share", "--host-whitelist=*,proxy.test", "--metrics-addr", urls["proxy metrics"])
     for port in (extra["http"], split.peer, waiting.client):
         front.wait_port(port, 60)
     for name, port in {"client": member.client, "peer": member.peer, "proxy": front.port, **extra}.items():
@@ -308,7 +307,7 @@ def browsers(score):
     score.check("but none that only resembles them", all(refused(member.client, host) for host in ("localhost.a.test", "127.0.0.1.a.test", "a.etcd.test")))
     score.equal("a member serves a browser that a proxy has accepted", ask(front.port, "GET", "/v2/members", fields=pages[0], host="proxy.test").status, 200)
     score.equal("and only through that proxy", [refused(port, "proxy.test") for port in (front.port, member.client)], [False, True])
-    score.check("'*' allows every name", not refused(proxy(OURS, member.endpoint, "--host-whitelist=*").port, "page.test"))
+    score.check("'*' allows every name", not refused(etcd_proxy(member.endpoint, "--host-whitelist=*").port, "page.test"))
 
 
 def plain_urls_in_the_member_list(score):

@@ -210,9 +210,8 @@ def flags(score):
     if LONG:
         add([], lambda port, peer: [OURS, "--proxy", "on", "--data-dir", scratch("data"), "--listen-client-urls", local % port,
                                     "--initial-cluster", "m=" + local % server.peer], sources)
-    for kind in ("gateway", "grpc-proxy"):
-        add([kind, "start"], lambda port, _: [OURS, kind, "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", server.endpoint],
-            ["flag"])
+    for words in (["gateway", "start"], ["grpc-proxy", "start"], ["proxy", "--share"]):
+        add(words, lambda port, _: [OURS, *words, "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", server.endpoint], ["flag"])
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         for case, problem in zip(cases, pool.map(lambda case: start_with(*case), cases)):
             arguments, _, name, value, source = case

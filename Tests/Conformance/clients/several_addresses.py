@@ -16,7 +16,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 from support.clusters import PATIENT_ETCDCTL
-from support.fronts import FrontProcess, proxy
+from support.fronts import FrontProcess, etcd_proxy, proxy
 from support.lib import OURCTL, OURS, Client, Score, Server, free_port, run, scratch, until
 from support.pki_files import certificate_files
 from support.proxies import Proxy
@@ -84,7 +84,7 @@ def gateway(endpoint):
 def fronts(name):
     endpoint = name + ":2379"
     return {"HTTP proxy": Proxy(OURS, "on", ["http://%s:2380" % name]), "gRPC proxy": proxy(OURS, endpoint),
-            "mirror": proxy(OURS, endpoint, "--mirror", "all", "--data-dir", scratch("proxy")),
+            "mirror": etcd_proxy(endpoint, "--mirror", "all"),
             "gateway": gateway(endpoint)}
 
 

@@ -28,7 +28,7 @@ def export(printed, collector):
 def one_trace(score):
     collector = Collector(is_real=True)
     member = Server(OURS, flags=[*collector.flags("member"), "--bcrypt-cost=4"])
-    front = Front([member], "gRPC", "shared", collector.flags("proxy")).wait_ready()
+    front = Front([member], "etcd", "shared", collector.flags("proxy")).wait_ready()
     enable_users(Client(member.endpoint))
     arguments = ["timeout", "120", os.path.join(ROOT, ".build-client/traced"), "http://" + front.endpoint, "secret", "private-value"]
     with subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as program:

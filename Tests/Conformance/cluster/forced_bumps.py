@@ -8,7 +8,7 @@ import os
 
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.damage import flip_text, store_path
-from support.fronts import Watch, proxy
+from support.fronts import Watch, etcd_proxy, proxy
 from support.lib import GO, NEWER, OURCTL, OURS, Client, Score, Server, free_port, message, need, need_newer, run, scratch, until
 from support.mounts import may_mount, mounted
 
@@ -50,7 +50,7 @@ def learner(score):
     endpoints = cluster.endpoints
     survivor.kill()
     lost = put(voter, b"lost")
-    fronts = {"proxy": proxy(OURS, endpoints), "mirror": proxy(OURS, endpoints, "--mirror", "all", "--data-dir", scratch("mirror"))}
+    fronts = {"proxy": proxy(OURS, endpoints), "mirror": etcd_proxy(endpoints, "--mirror", "all")}
     assert until(lambda: all(read(front) == (lost, [b"lost"]) for front in fronts.values()))
     force(cluster, survivor)
     for name, server in {"member": survivor, **fronts}.items():

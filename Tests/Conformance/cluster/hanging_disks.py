@@ -14,7 +14,7 @@ import grpc
 
 from support.clusters import STEADY, STEADY_UNLESS_TIMED, Cluster
 from support.faults import Faults
-from support.fronts import FrontProcess, Watch, proxy
+from support.fronts import FrontProcess, Watch, etcd_proxy, proxy
 from support.lib import OURCTL, OURS, Client, Score, free_port, message, need, run, scratch, until
 from support.mounts import may_mount, mounted
 from support.proxies import Proxy
@@ -129,7 +129,7 @@ def fronts(members):
     http = Proxy(OURS, "on", [member.peer_url for member in members])
     http.wait_endpoints(len(members))
     return {"gRPC proxy": proxy(OURS, endpoints).endpoint,
-            "mirror": proxy(OURS, endpoints, "--mirror", "all", "--data-dir", scratch("mirror")).endpoint,
+            "mirror": etcd_proxy(endpoints, "--mirror", "all").endpoint,
             "HTTP proxy": http.endpoint,
             "gateway": gateway(endpoints)}
 

@@ -88,8 +88,8 @@ def http_proxy():
 
 def gateway():
     member = Server(OURS, flags=STEADY)
-    port = free_port()
-    front = FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", member.endpoint, "--threads", "2"], port)
+    front = etcd_proxy(member.endpoint, "--tcp", "--threads", "2")
+    port = front.port
     url = "http://127.0.0.1:%d/version" % port
     requests(url, 1000, 20, options=["--h1"])
     parts = shares(front, ["etcd-gateway"], lambda: requests(url, 20000, 40, options=["--h1"]))

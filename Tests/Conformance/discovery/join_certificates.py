@@ -53,7 +53,7 @@ def proxies(score):
     member.run_printed_command("cluster init")
     member.await_ready()
     member.must("put", "key", "value")
-    for kind in ("readonly", "grpc", "gateway"):
+    for kind in ("readonly", "shared", "tcp"):
         proxy = Host(kind, ["etcd", *Load.PROXIES[kind], "--join", NAME, *PEER_FLAGS])
         proxy.start()
         score.check("the %s proxy finds the member" % kind, until(lambda: proxy.ctl("get", "key") == (0, "key\nvalue\n")))

@@ -190,7 +190,7 @@ def credentials(score):
         host.ctl("auth", "enable")
     refuses(score, "another secret is refused", host, [*rejoin, "--join-secret-file=%s" % wrong], "the join secret differs")
     refuses(score, "the only voter does not rejoin unforced", host, ["cluster", "rejoin", "m0", "--confirm", KEY], "add --force")
-    for kind in ("http", "readonly", "grpc"):
+    for kind in ("http", "readonly", "shared"):
         proxy = Host(kind, ["etcd", *Load.PROXIES[kind], "--join", NAME])
         proxy.start()
         assert until(lambda: proxy.get("/version")[0] == 200, PATIENCE_SECONDS)

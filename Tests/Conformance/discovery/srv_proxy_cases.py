@@ -61,7 +61,8 @@ class Front(FrontProcess):
 
     def __init__(self, kind, domain, *flags, env=None, wait=True):
         port = free_port()
-        super().__init__([OURS, kind, "start", "--listen-addr", "127.0.0.1:%d" % port, "--discovery-srv", domain] + list(flags),
+        command = ["proxy", "--tcp", "--refresh-interval=0s"] if kind == "tcp" else [kind, "start"]
+        super().__init__([OURS, *command, "--listen-addr", "127.0.0.1:%d" % port, "--discovery-srv", domain] + list(flags),
                          port, env=dict(os.environ, **env) if env else None, wait=wait)
 
     def text(self):
@@ -174,7 +175,7 @@ def part_gateway_moves(score):
         word = "IPv6: " if six else ""
         servers = [Sayer(name, HOSTS[name][1 if six else 0]) for name in ("n1", "n2", "n3")]
         names = Names(*zone("m.test", ["n1"], six))
-        front = Front("gateway", "m.test", "--insecure-discovery", "--metrics-addr", "127.0.0.1:%d" % free_port())
+        front = Front("gateway", "m.test", "--insecure-discovery")
         score.equal(word + "the first records", front.heard(4), {"n1": 4})
         names.set(*zone("m.test", ["n2"], six))
         score.check(word + "others are seen", soon(score, lambda: front.hears() == "n2"), front.tail())
@@ -240,7 +241,7 @@ def part_gateway_tls(score):
                "n3": Sayer("n3", HOSTS["n3"][0], files=foreign), "n4": Sayer("n4", HOSTS["n4"][0], files=other)}
     names = Names(*TTL, *hosts(domain, HOSTS), *[record(domain, each, "etcd-client-ssl") for each in HOSTS])
     pages = free_port()
-    front = Front("gateway", domain, "--trusted-ca-file", host + "/ca.pem", "--metrics-addr", "127.0.0.1:%d" % pages)
+    front = Front("tcp", domain, "--cacert", host + "/ca.pem", "--metrics-addr", "127.0.0.1:%d" % pages)
 
     def used():
         text = fetch("http://127.0.0.1:%d/metrics" % pages)[1]
@@ -270,7 +271,7 @@ def part_gateway_tls(score):
     front.kill()
     # Without an authority of its own the domain itself must stand in the certificate.
     names.set(*TTL, *hosts(domain, HOSTS), *[record(domain, each, "etcd-client-ssl") for each in ("n1", "n3")])
-    front = Front("gateway", domain, "--metrics-addr", "127.0.0.1:%d" % pages, env={"SSL_CERT_FILE": host + "/ca.pem"})
+    front = Front("tcp", domain, "--require-tls", "--metrics-addr", "127.0.0.1:%d" % pages, env={"SSL_CERT_FILE": host + "/ca.pem"})
     score.equal("the system's authorities: the domain's name", used(), ["n3"])
     front.kill()
     code, err = ends("gateway", domain, "--trusted-ca-file", "/nothing")

@@ -25,8 +25,7 @@ COMMAND: re.Pattern = re.compile(r"^#   +([a-z]+ .*?)(?:  .*)?$", re.M)
 # The settings, and the programs of the commands, that the cases below run. Add a check to a case before you add a name here.
 COVERED: dict[str, str] = {
     "proxy.yml": "mirror stale cert-file key-file trusted-ca-file cert key cacert",
-    "proxy-readonly.yml": "client-transport-security cert-file key-file trusted-ca-file peer-transport-security cert-file key-file trusted-ca-file "
-                          "proxy-forward-identity proxy-tenants-file",
+    "proxy-readonly.yml": "client-transport-security cert-file key-file trusted-ca-file peer-transport-security cert-file key-file trusted-ca-file",
     "tenants/proxy.yml": "enable-distributed-tracing distributed-tracing-address distributed-tracing-service-name sh for etcd",
     "tenants/users.yml": "etcdctl etcdctl",
     "etcd.env": "ETCD_WAL_DIR ETCD_QUOTA_BACKEND_BYTES ETCD_AUTO_COMPACTION_MODE ETCD_AUTO_COMPACTION_RETENTION ETCD_SNAPSHOT_COUNT "
@@ -35,7 +34,7 @@ COVERED: dict[str, str] = {
                 "ETCD_ENABLE_DISTRIBUTED_TRACING ETCD_DISTRIBUTED_TRACING_ADDRESS ETCD_DISTRIBUTED_TRACING_INSTANCE_ID "
                 "ETCD_DISTRIBUTED_TRACING_SAMPLING_RATE",
     "etcd-join.env": "ETCD_JOIN_REPLACE_AFTER",
-    "etcd.conf.yml": "proxy-namespace-isolation proxy-advertise-self log-output debug log-package-levels host-whitelist ca-file ca-file etcd etcd",
+    "etcd.conf.yml": "log-output debug log-package-levels host-whitelist ca-file ca-file etcd etcd",
     "kubernetes/etcd.yaml": "kubectl",
     # helm_chart.py renders these.
     "helm/etcd/values.yaml": "name permissions",
@@ -123,23 +122,14 @@ def readonly_proxy(score: Score) -> None:
     client, peer = "https://127.0.0.1:12379", "https://127.0.0.1:12380"
     FrontProcess([OURS, *f"""--name=m1 --initial-cluster=m1={peer} --listen-peer-urls={peer} --initial-advertise-peer-urls={peer}
         --listen-client-urls={client} --advertise-client-urls={client}
-        --cert-file=server.pem --key-file=server-key.pem --trusted-ca-file=ca.pem --client-cert-auth --identity-proxies=etcd-proxy
+        --cert-file=server.pem --key-file=server-key.pem --trusted-ca-file=ca.pem --client-cert-auth
         --peer-cert-file=peer.pem --peer-key-file=peer-key.pem --peer-trusted-ca-file=peer-ca.pem --peer-client-cert-auth""".split()], 12379)
     assert succeeds(f"--endpoints={client}", *CLIENT[1:], "put", "a", "1")
-    text: str = uncommented("proxy-readonly.yml").replace("http://", "https://")
-    Path("proxy.yml").write_text(text.partition("proxy-forward-identity")[0])
+    Path("proxy.yml").write_text(uncommented("proxy-readonly.yml").replace("http://", "https://"))
     proxy: FrontProcess = start(score, "--config-file=proxy.yml")
     score.check("client.pem reads through the proxy", until(lambda: run([OURCTL, *CLIENT, "get", "a"])[1] == "a\n1\n"), proxy.tail())
     score.check("and cannot write", "readonly" in run([OURCTL, *CLIENT, "put", "a", "2"])[2])
     score.check("a client needs a certificate", run(["curl", "-sf", "--cacert", "ca.pem", "https://127.0.0.1:2379/version"])[0])
-
-    proxy.kill()
-    add_tenant_files()
-    add_users(12379)
-    assert succeeds(*as_user("root", 12379), "put", "/blue/a", "blue")
-    Path("proxy.yml").write_text(text.replace("file: proxy", "file: etcd-proxy"))
-    proxy = start(score, "--config-file=proxy.yml")
-    score.check("a tenant reads with its certificate", until(lambda: run([OURCTL, *as_user("dashboard", 2379), "get", "a"])[1] == "a\nblue\n"), proxy.tail())
 
 
 def start_member(score: Score) -> FrontProcess:

@@ -53,8 +53,8 @@ def http_proxy(peer: str) -> list[str]:
 
 
 def subcommand(name: str, endpoint: str) -> list[str]:
-    return [name, "start", f"--listen-addr=127.0.0.1:{free_port()}", f"--endpoints={endpoint}",
-            *([f"--data-dir={scratch('data')}"] if name == "grpc-proxy" else [])]
+    words: list[str] = ["proxy", "--tcp"] if name == "tcp" else [name, "start"]
+    return [*words, f"--listen-addr=127.0.0.1:{free_port()}", f"--endpoints={endpoint}", f"--data-dir={scratch('data')}"]
 
 
 def expect(score: Score, title: str, flags: list[str], *findings: str) -> None:
@@ -90,7 +90,7 @@ def http_proxy_usages(score: Score) -> None:
 
 def subcommand_usages(score: Score) -> None:
     issue("serving", "server auth")
-    for name in ("grpc-proxy", "gateway"):
+    for name in ("grpc-proxy", "tcp"):
         expect(score, f"{name}: the proxy certificate", subcommand(name, url()) + pair("proxy", "--%s"))
         expect(score, f"{name}: a server certificate for members", subcommand(name, url()) + pair("serving", "--%s"), "serving --cert clientAuth")
     expect(score, "a client certificate on the listener", subcommand("grpc-proxy", url()) + pair("client"), "client --cert-file serverAuth")
@@ -101,7 +101,7 @@ def expiry(score: Score) -> None:
     for name, flags, metrics, uses in (
         ("HTTP proxy", http_proxy(f"http://127.0.0.1:{server.peer}") + pair("short"), "--listen-metrics-urls=http://", ["client", "server"]),
         ("gRPC proxy", subcommand("grpc-proxy", server.endpoint) + pair("short"), "--metrics-addr=http://", ["server"]),
-        ("gateway", subcommand("gateway", server.endpoint) + pair("short", "--%s"), "--metrics-addr=", ["client"]),
+        ("TCP proxy", subcommand("tcp", server.endpoint) + pair("short", "--%s"), "--metrics-addr=", ["client"]),
     ):
         end: int = issue("short", "server auth", "client auth", days=5)
         port: int = free_port()

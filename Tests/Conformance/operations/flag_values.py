@@ -9,7 +9,7 @@ import subprocess
 
 from support.pki import make, root
 from support.clusters import PATIENT_ETCDCTL, Cluster
-from support.fronts import FrontProcess, fetch, proxy
+from support.fronts import FrontProcess, etcd_proxy, fetch, proxy
 from support.lib import OURCTL, OURS, ROOT, Score, Server, free_port, run, scratch, until
 
 
@@ -78,10 +78,13 @@ def units(score):
 
 
 def passwords(score):
-    member = Server(OURS, flags=["--enable-pprof", "--discovery-user=alice:sesame", "--proxy-mirror-user", "bob:sesame"])
+    member = Server(OURS, flags=["--enable-pprof", "--discovery-user=alice:sesame"])
     for path in ("/debug/vars", "/debug/pprof/cmdline"):
         shown = fetch(member.url + path)[1]
-        score.check(path + " redacts passwords", "alice:***" in shown and "bob:***" in shown and "sesame" not in shown, shown)
+        score.check(path + " redacts passwords", "alice:***" in shown and "sesame" not in shown, shown)
+    front = etcd_proxy(member.endpoint, "--enable-pprof", "--mirror=all", "--mirror-user", "bob:sesame")
+    shown = fetch("http://%s/debug/pprof/cmdline" % front.endpoint)[1]
+    score.check("so does a proxy", "bob:***" in shown and "sesame" not in shown, shown)
     member = Server(OURS, env=dict(os.environ, ETCD_DISCOVERY_PASSWORD="sesame"))
     until(lambda: "ready to serve" in member.tail(200))
     log = member.tail(200)

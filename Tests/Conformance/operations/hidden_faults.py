@@ -14,7 +14,7 @@ from support import originals
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, Load
 from support.damage import store_path
 from support.faults import Faults
-from support.fronts import FrontProcess, fetch, proxy
+from support.fronts import FrontProcess, etcd_proxy, fetch, proxy
 from support.lib import GO, OURCTL, OURS, Score, free_port, need, run, scratch, until
 from support.mounts import may_mount, mounted
 from support.user_setup import enable_users
@@ -117,12 +117,12 @@ def proxies(score):
     endpoints = [member.endpoint for member in cluster.members]
     port = free_port()
     plain = proxy(OURS, endpoints, "--advertise-client-url", "127.0.0.1:%d" % port, port=port)
-    mirror = ["--mirror", "all", "--stale", "always", "--data-dir"]
-    fronts = {"mirror": proxy(OURS, endpoints, *mirror, scratch("mirror")), "leasing": proxy(OURS, endpoints, "--experimental-leasing-prefix", "lz/")}
+    mirror = ["--mirror", "all", "--stale", "always", "--forward-pages=false"]
+    fronts = {"mirror": etcd_proxy(endpoints, *mirror), "leasing": proxy(OURS, endpoints, "--experimental-leasing-prefix", "lz/")}
     gateways = {}
     for count in 1, 3:
         port = free_port()
-        gateways[count] = FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % free_port(),
+        gateways[count] = FrontProcess([OURS, "proxy", "--tcp", "--refresh-interval=0s", "--listen-addr", "127.0.0.1:%d" % free_port(),
                                         "--endpoints", ",".join(endpoints[:count]), "--metrics-addr", "127.0.0.1:%d" % port], port)
         expect(score, "a gateway to %d is healthy" % count, gateways[count], "true")
     for name, front in fronts.items():
@@ -135,13 +135,13 @@ def proxies(score):
         score.equal(name + " without members", ctl(front, "endpoint health")[0], 1)
     for count, gateway in gateways.items():
         expect(score, "a gateway to %d without members" % count, gateway, "false")
-    score.equal("a mirror that was never loaded has no age", health(proxy(OURS, endpoints, *mirror, scratch("mirror"))), '{"health":"false"}\n')
+    score.equal("a mirror that was never loaded has no age", health(etcd_proxy(endpoints, *mirror)), '{"health":"false"}\n')
 
 
 def http_mirror(score):
     cluster, port = Cluster([OURS], STEADY), free_port()
     member = cluster.members[0]
-    front = FrontProcess([OURS, "--proxy", "on", "--proxy-mirror", "all", "--listen-client-urls", "http://127.0.0.1:%d" % port,
+    front = FrontProcess([OURS, "proxy", "--mirror", "all", "--listen-addr", "127.0.0.1:%d" % port,
                           "--initial-cluster", cluster.initial, "--data-dir", scratch("proxy")], port)
     expect(score, "healthy", front, "true")
     member.call("Maintenance/Alarm", action=1, memberID=1, alarm=1)

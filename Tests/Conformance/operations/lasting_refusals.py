@@ -6,7 +6,7 @@ import shutil
 import time
 
 from support.clusters import STEADY, Cluster, certificates
-from support.fronts import fetch, proxy
+from support.fronts import etcd_proxy, fetch, proxy
 from support.lib import OURS, Client, Score, Server, scratch, until, value
 
 score = Score("lasting_refusals")
@@ -66,7 +66,7 @@ def restarted_followers():
     client = Client(leader.endpoint)
     for number in range(500):
         client.call("KV/Put", key=b"k%d" % number, value=b"v" * 1000)
-    front = proxy(OURS, cluster.endpoints, "--mirror", "all", "--data-dir", scratch("proxy"))
+    front = etcd_proxy(cluster.endpoints, "--mirror", "all")
     reader = Client(front.endpoint)
 
     def is_verified():
@@ -76,10 +76,10 @@ def restarted_followers():
         return reader.attempt("KV/Range", key=b"k1")[0] == "ok" and answered() > before
 
     def bytes_for_restart(follower):
-        before, connections = leader.metric("etcd_network_client_grpc_sent_bytes_total"), front.tail(1000).count("connected to a member")
+        before, connections = leader.metric("etcd_network_client_grpc_sent_bytes_total"), front.tail(1000).count("it answers again")
         follower.stop()
         follower.start()
-        assert until(lambda: front.tail(1000).count("connected to a member") > connections and is_verified()), front.tail()
+        assert until(lambda: front.tail(1000).count("it answers again") > connections and is_verified()), front.tail()
         return leader.metric("etcd_network_client_grpc_sent_bytes_total") - before
     assert until(is_verified), front.tail()
     sent = [bytes_for_restart(member) for member in cluster.members * 2 if member is not leader]

@@ -24,7 +24,7 @@ from cryptography import x509
 
 from support.clusters import PATIENT_ETCDCTL, STEADY
 from support.faults import Faults
-from support.fronts import FrontProcess, proxy
+from support.fronts import FrontProcess, etcd_proxy
 from support.lib import IS_BENCHMARK, OURCTL, OURS, Client, Score, Server, free_port, message, need, run, scratch, started, until
 from support.mounts import may_mount, mounted
 from support.pki import make, root
@@ -172,8 +172,7 @@ class Night:
         pair = (self.file("proxy.pem"), self.file("proxy-key.pem"))
         port = free_port()
         self.proxies = [
-            proxy(OURS, [m.url for m in self.machines], "--cacert", self.ca, "--cert", pair[0], "--key", pair[1], "--mirror", "all",
-                  "--data-dir", scratch("mirror")),
+            etcd_proxy([m.url for m in self.machines], "--cacert", self.ca, "--cert", pair[0], "--key", pair[1], "--mirror", "all", "--forward-pages=false"),
             FrontProcess([OURS, "--proxy", "on", "--data-dir", scratch("proxy"), "--listen-client-urls", "http://127.0.0.1:%d" % port,
                           "--initial-cluster", self.initial, "--peer-trusted-ca-file", self.ca, "--peer-cert-file", pair[0], "--peer-key-file", pair[1]], port)]
         assert not is_whole or until(lambda: not self.troubles(), 40), self.troubles()

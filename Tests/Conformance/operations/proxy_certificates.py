@@ -7,7 +7,7 @@ import os
 import subprocess
 
 from support.clusters import PATIENT_ETCDCTL, STEADY
-from support.fronts import FrontProcess
+from support.fronts import FrontProcess, etcd_proxy
 from support.lib import GO, OURCTL, OURS, ROOT, Score, Server, free_port, need, run, scratch, until
 
 need("/usr/bin/cfssl", "Debian's golang-cfssl")
@@ -59,10 +59,14 @@ def http_proxy(member: Member, name: str = "proxy", *flags: str, peer: list[str]
                          f"--initial-cluster=default=https://127.0.0.1:{member.peer}", *files(name), *peer, *flags], port, wait=False)
 
 
-def grpc_proxy(member: Member, upstream: list[str] = shown("proxy"), *flags: str) -> FrontProcess:
+def mirror(member: Member, *flags: str, name: str = "proxy") -> FrontProcess:
+    return etcd_proxy(member.endpoint, "--mirror=all", *files("proxy"), *shown(name), *flags, wait=False)
+
+
+def grpc_proxy(member: Member, upstream: list[str] = shown("proxy")) -> FrontProcess:
     port: int = free_port()
     return FrontProcess([OURS, "grpc-proxy", "start", f"--data-dir={scratch('proxy')}", f"--listen-addr=127.0.0.1:{port}",
-                         f"--endpoints={member.endpoint}", *files("proxy"), *upstream, *flags], port, wait=False)
+                         f"--endpoints={member.endpoint}", *files("proxy"), *upstream], port, wait=False)
 
 
 def says(score: Score, title: str, front: FrontProcess, text: str) -> None:
@@ -109,9 +113,8 @@ def rights(score: Score) -> None:
         fronts: dict[str, FrontProcess] = {
             "HTTP proxy": http_proxy(member),
             "HTTP proxy whose certificate names a user": http_proxy(member, "peer"),
-            "HTTP proxy with a mirror": http_proxy(member, "proxy", "--proxy-mirror=all", "--proxy-mirror-user=root:secret"),
             "gRPC proxy": grpc_proxy(member),
-            "gRPC proxy with a mirror": grpc_proxy(member, shown("proxy"), "--mirror=all", "--mirror-user=root:secret"),
+            "mirror": mirror(member, "--mirror-user=root:secret"),
             "gateway": FrontProcess([OURS, "gateway", "start", f"--listen-addr=127.0.0.1:{port}", f"--endpoints={member.endpoint}"], port)}
         for title, front in fronts.items():
             front.wait_open()
@@ -137,7 +140,7 @@ def refusals(score: Score) -> None:
     says(score, "a certificate for servers at the HTTP proxy", http_proxy(member, "server"), "clientAuth")
     says(score, "the same at a peer port", http_proxy(member, peer=files("server", "--peer-")), "clientAuth")
     says(score, "a certificate for another address", http_proxy(member, peer=files("peer", "--peer-", FAR)), "not valid for the proxy's address")
-    says(score, "a common name at a mirror", http_proxy(member, "peer", "--proxy-mirror=all"), "non empty Common Name")
+    says(score, "a common name at a mirror", mirror(member, name="peer"), "non empty Common Name")
     says(score, "a common name at the gRPC proxy", grpc_proxy(member, shown("client")), "non empty Common Name")
     says(score, "a missing certificate", grpc_proxy(member, shown("client")[2:]), "wants a client certificate")
     strict: FrontProcess = http_proxy(member, "proxy", "--client-cert-auth")
@@ -146,13 +149,13 @@ def refusals(score: Score) -> None:
                      "--key", f"{FAR}/peer-key.pem"])[0]
     score.check("a client at another address is turned away before its timeout", code not in (0, 28), code)
     says(score, "that address", strict, "valid for the caller's address")
-    late: FrontProcess = grpc_proxy(member, shown("proxy"), "--mirror=all")
+    late: FrontProcess = mirror(member)
     late.wait_open()
     score.equal("a mirror needs no user at first", ctl(late.port, "get", "a")[:2], (0, "a\n1\n"))
     enable_authentication(member)
     says(score, "a mirror that has lost its rights", late, "--mirror-user")
-    says(score, "a mirror without a user", grpc_proxy(member, shown("proxy"), "--mirror=all"), "--mirror-user")
-    says(score, "a wrong password", grpc_proxy(member, shown("proxy"), "--mirror=all", "--mirror-user=root:wrong"), "invalid user ID or password")
+    says(score, "a mirror without a user", mirror(member), "--mirror-user")
+    says(score, "a wrong password", mirror(member, "--mirror-user=root:wrong"), "invalid user ID or password")
 
 
 def without_accept(score: Score) -> None:

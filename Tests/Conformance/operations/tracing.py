@@ -154,11 +154,11 @@ def proxy_spans(score):
 def refusals(score):
     collector = Collector()
     member, flags = start_member(collector), collector.flags("proxy")
-    readonly = Front([member], "HTTP", "plain", ["--readonly", *flags]).wait_ready()
-    isolated = Front([member], "gRPC", "shared", ["--namespace=n/", "--namespace-isolation", *flags]).wait_ready()
+    readonly = Front([member], "etcd", "plain", ["--readonly", *flags]).wait_ready()
+    isolated = Front([member], "etcd", "shared", ["--namespace=n/", *flags]).wait_ready()
     made = [traced(caller, "KV/Compact", revision=1) for caller in callers([readonly, isolated])]
     made += [traced(caller, "KV/Txn", success=[{"request_put": {"key": b"k"}}]) for caller in readonly.callers]
-    limited = Front([member], "gRPC", "shared", ["--max-open-requests-per-client=1", *flags]).wait_ready().callers[0]
+    limited = Front([member], "etcd", "shared", ["--max-open-requests-per-client=1", *flags]).wait_ready().callers[0]
     limited.watch(key=b"k")
     made.append(traced(limited, "KV/Put", key=b"k"))
     score.equal("readonly mode, isolation and limits", [collector.child(context).attributes[ANSWERER] for context in made], ["refusal"] * 10)
@@ -170,7 +170,7 @@ def refusals(score):
 def proxy_threads(score):
     collector = Collector()
     member = start_member(collector)
-    front = Front([member], "HTTP", "plain", [ALWAYS, *collector.flags("proxy")], ["--threads=3"]).wait_ready()
+    front = Front([member], "HTTP", "plain", [ALWAYS, *collector.flags("proxy"), "--threads=3"]).wait_ready()
 
     def roots():
         return [span for span in collector.spans if span.service == "proxy" and not span.parent]
@@ -187,7 +187,7 @@ def proxy_threads(score):
 
 def proxy_without_tracing(score):
     collector = Collector()
-    started = fronts([start_member(collector)])
+    started = fronts([start_member(collector)], commands=tuple(Front.SOURCES))
     made = [(caller, traced(caller, "KV/Put", [("tracestate", "a=b")], key=b"k")) for caller in callers(started)]
     for front in started:
         made.append((front.name + ", ordinary HTTP headers", Context()))
@@ -292,8 +292,8 @@ def invalid_settings(score):
     collector = Collector()
     member = Server(OURS)
     member.stop()
-    grpc_proxy = [OURS, "grpc-proxy", "start", "--listen-addr", member.endpoint, "--endpoints", collector.address, "--data-dir", scratch("proxy")]
-    for command in (member.arguments(), [*member.arguments(), "--check-config"], grpc_proxy, [*grpc_proxy, "--check-config"]):
+    proxy = [OURS, "proxy", "--listen-addr", member.endpoint, "--endpoints", collector.address, "--data-dir", scratch("proxy")]
+    for command in (member.arguments(), [*member.arguments(), "--check-config"], proxy, [*proxy, "--check-config"]):
         for flag, text in (("address=https://" + collector.address, "expected HOST:PORT"), ("address=", "expected HOST:PORT"),
                            ("sampling-rate=-1", "sampling rate")):
             code, out, err = run([*command, *collector.flags("etcd"), "--distributed-tracing-" + flag])

@@ -179,7 +179,7 @@ def short_pause(cluster, kind):
 
 def start_proxy_for(cluster, kind, member):
     """Without a weight, a few slow probes on a busy machine can make the member seem distant, and then it gets no requests."""
-    return cluster.start_proxy(kind, ["--proxy-endpoint-weights", member.advertised_url.split("://")[1] + "=1000"])
+    return cluster.start_proxy(kind, ["--endpoint-weights", member.advertised_url.split("://")[1] + "=1000"])
 
 
 def open_v2_watch(proxy, path, member):
@@ -253,5 +253,5 @@ def case(check, kind, is_secure=False):
 
 
 score.run(dict([*(case(check, kind) for check in (events, hedging, short_pause) for kind in ("grpc", "http", "share")),
-                case(events, "grpc", is_secure=True), case(hedging, "http", is_secure=True), case(v2_watches, "http"), case(v2_watches, "share"),
+                case(events, "grpc", is_secure=True), case(hedging, "http", is_secure=True), case(v2_watches, "plain"), case(v2_watches, "share"),
                 case(upgrades, "share")]))

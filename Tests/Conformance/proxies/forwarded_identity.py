@@ -6,14 +6,13 @@ import json
 import os
 import pathlib
 
-from support import own_releases
-from support.certified import EDGE, ENCODINGS, METHODS, User, files, grpc_proxy, http_proxy, presenting, ready, shown, start_members
+from support.certified import EDGE, ENCODINGS, METHODS, User, etcd_proxy, files, http_proxy, presenting, ready, shown, start_members
 from support.clusters import PATIENT_ETCDCTL
-from support.lib import GO, OURCTL, OURS, Score, free_port, message, need, run, scratch, until, value
+from support.lib import GO, OURCTL, OURS, Score, free_port, message, run, scratch, until, value
 
 os.environ.update(PATIENT_ETCDCTL)
 LISTING = [OURS, f"--identity-proxies=other,{EDGE}"]
-FORWARD, HTTP_FORWARD = "--forward-identity", "--proxy-forward-identity"
+FORWARD = "--forward-identity"
 ALLOWED, DENIED = (0, ""), (7, "etcdserver: permission denied")
 ODD_NAME = " Zoë, 100%41\r\nx: y "
 RANGE = {"key": b"a/", "range_end": b"a0"}
@@ -42,14 +41,14 @@ def metric(front, name):
 
 
 def both_proxies(members):
-    return {"HTTP proxy": ready(http_proxy(members, HTTP_FORWARD, "--threads=2")), "gRPC proxy": ready(grpc_proxy(members, FORWARD))}
+    return {"plain proxy": ready(etcd_proxy(members, FORWARD, "--threads=2")), "sharing proxy": ready(etcd_proxy(members, FORWARD, "--share"))}
 
 
 def all_proxies(members):
     fronts = both_proxies(members) | {
-        "readonly proxy": ready(http_proxy(members, HTTP_FORWARD, mode="readonly")),
-        "mirror": ready(http_proxy(members, HTTP_FORWARD, "--proxy-mirror=all", "--proxy-mirror-user=mirror:secret")),
-        "leasing proxy": ready(grpc_proxy(members, FORWARD, "--experimental-leasing-prefix=lz/"))}
+        "readonly proxy": ready(etcd_proxy(members, FORWARD, "--readonly")),
+        "mirror": ready(etcd_proxy(members, FORWARD, "--mirror=all", "--mirror-user=mirror:secret")),
+        "leasing proxy": ready(etcd_proxy(members, FORWARD, "--leasing-prefix=lz/"))}
     assert until(lambda: metric(fronts["mirror"], "etcd_proxy_mirror_following")), fronts["mirror"].tail()
     return fronts
 
@@ -116,9 +115,9 @@ def callers(score):
     for encoding in ENCODINGS:
         score.check("a member says why it refuses a claim", "not listed" in User(members[0], "root").verdict("KV/Range", encoding, [CLAIM], **RANGE)[1])
     score.equal("also on an HTTP endpoint", User(members[0], "root").page("/diagnosis", headers=[CLAIM])[0], 403)
-    score.check("events says why root is refused", "allow-root" in User(fronts["gRPC proxy"], "root").ctl("events")[2])
+    score.check("events says why root is refused", "allow-root" in User(fronts["sharing proxy"], "root").ctl("events")[2])
     check_forgeries(score, "a listed proxy without the flag", ready(http_proxy(members)), ["alice"])
-    check_refusal(score, "another proxy", ready(grpc_proxy([fronts["gRPC proxy"]], FORWARD, name="alice")), "does not support")
+    check_refusal(score, "another proxy", ready(etcd_proxy([fronts["sharing proxy"]], FORWARD, "--share", name="alice")), "does not support")
 
 
 def revocation(score):
@@ -154,7 +153,7 @@ def revocation(score):
 
 def v2(score):
     members = start_members(LISTING)
-    fronts = both_proxies(members) | {"mirror": ready(http_proxy(members, HTTP_FORWARD, "--proxy-mirror=all"))}
+    fronts = both_proxies(members) | {"mirror": ready(etcd_proxy(members, FORWARD, "--mirror=all"))}
     root = User(members[0], "root")
 
     def put(path, **body):
@@ -172,7 +171,7 @@ def v2(score):
         score.equal("the writes of a user, a guest and root", found, [200, 401, 200 if title == "member" else 403])
         score.equal("a guest keeps its permissions", User(server, "").page("/v2/keys/open")[0], 404)
         score.equal("a claim is refused", User(server, "bob").page("/v2/keys/a", headers=[CLAIM])[0], 403 if title == "member" else 401)
-    watch = User(fronts["HTTP proxy"], "alice").send("GET", "/v2/keys/a?wait=true")
+    watch = User(fronts["plain proxy"], "alice").send("GET", "/v2/keys/a?wait=true")
     put("users/alice", user="alice", grant=["root"])
     score.equal("the root role ends a watch", (watch.status, watch.read()), (200, b""))
 
@@ -181,11 +180,11 @@ def records(score):
     log = pathlib.Path(scratch("access"))
     members = start_members([*LISTING, "--identity-proxies-allow-root", f"--access-log={log}"])
     fronts = both_proxies(members)
-    User(fronts["HTTP proxy"], "carol").call("Auth/RoleAdd", name="early")
+    User(fronts["plain proxy"], "carol").call("Auth/RoleAdd", name="early")
     enable_users(members[0])
-    User(fronts["gRPC proxy"], "root").call("Auth/RoleAdd", name="late")
-    User(fronts["gRPC proxy"], "alice").call("KV/Put", key=b"a/1")
-    User(fronts["HTTP proxy"], "bob").verdict("KV/Put", "JSON", key=b"a/1")
+    User(fronts["sharing proxy"], "root").call("Auth/RoleAdd", name="late")
+    User(fronts["sharing proxy"], "alice").call("KV/Put", key=b"a/1")
+    User(fronts["plain proxy"], "bob").verdict("KV/Put", "JSON", key=b"a/1")
     score.check("the access log names the users", until(lambda: all(name in log.read_text() for name in ("carol", "alice", "bob"))), log.read_text()[-900:])
     for title, server in {"member": members[0], **fronts}.items():
         events = User(server, "root").ctl("events")
@@ -215,14 +214,14 @@ def check_refusal(score, title, front, text):
 def check_member(score, binary, text):
     members = start_members([binary, "--enable-v2"])
     enable_users(members[0])
-    for front in (*both_proxies(members).values(), ready(grpc_proxy(members, FORWARD, "--experimental-leasing-prefix=lz/"))):
+    for front in (*both_proxies(members).values(), ready(etcd_proxy(members, FORWARD, "--leasing-prefix=lz/"))):
         check_refusal(score, binary, front, text)
 
 
 def refusals(score):
     check_member(score, OURS, "does not list")
     check_member(score, GO, "does not support")
-    code, out, err = run([OURS, "grpc-proxy", "start", "--check-config", f"--endpoints=127.0.0.1:{free_port()}", f"--listen-addr=127.0.0.1:{free_port()}",
+    code, out, err = run([OURS, "proxy", "--check-config", f"--endpoints=127.0.0.1:{free_port()}", f"--listen-addr=127.0.0.1:{free_port()}",
                           FORWARD, *files(""), *shown("")])
     score.check("a proxy needs a common name", code and "with a common name" in out + err, out + err)
 
@@ -247,16 +246,6 @@ def grpc_only_port(score):
         score.equal(f"the {title} learns that it is listed", User(front, "alice").verdict("KV/Range", **RANGE), ALLOWED)
 
 
-def earlier_release(score):
-    need(own_releases.ETCD_030, "release 0.3.0")
-    check_member(score, own_releases.ETCD_030, "does not support")
-    members = start_members(LISTING)
-    enable_users(members[0])
-    earlier = ready(http_proxy(members, binary=own_releases.ETCD_030))
-    check_forgeries(score, "an earlier proxy with a listed certificate", earlier)
-    check_refusal(score, "an earlier proxy", ready(grpc_proxy([earlier], FORWARD)), "does not support")
-
-
 def console(score):
     from support.browser import Browser, start_chromium
     (plain,), listing = start_members([OURS, "--cors=*"]), start_members([*LISTING, "--identity-proxies-allow-root"])
@@ -266,7 +255,7 @@ def console(score):
     Browser.shared = start_chromium()
     Browser.shared.execute_cdp_cmd("Security.setIgnoreCertificateErrors", {"ignore": True})
     direct = presenting("root", plain)
-    for title, url in (("a member", direct), ("a proxy", presenting("root", ready(grpc_proxy(listing, FORWARD))))):
+    for title, url in (("a member", direct), ("a proxy", presenting("root", ready(etcd_proxy(listing, FORWARD, "--share"))))):
         with Browser(url) as page:
             page.open("#/keys/")
             score.check(f"root sees keys at {title}", page.shows("a/", "root"), page.text)
@@ -282,5 +271,4 @@ def console(score):
         score.equal("another origin cannot use root's certificate, even with --cors", found, [401, "blocked"])
 
 
-Score("forwarded_identity").run([verdicts, callers, revocation, v2, records, refusals, mixed, grpc_only_port, console],
-                                also={"earlier_release": earlier_release})
+Score("forwarded_identity").run([verdicts, callers, revocation, v2, records, refusals, mixed, grpc_only_port, console])

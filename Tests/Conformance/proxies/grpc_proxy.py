@@ -729,15 +729,12 @@ def loops():
 
 
 def shares():
-    """Members get calls by their weights, through the gRPC proxy and the HTTP proxy."""
+    """Members get calls by their weights, with and without sharing."""
     from support.clusters import Cluster
-    from support.proxies import Proxy
     cluster = Cluster([OURS] * 3, STEADY)
     endpoints = [member.endpoint for member in cluster.members]
-    http = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer for member in cluster.members],
-                 ["--proxy-endpoint-weights", endpoints[0] + "=8"])
-    http.wait_endpoints(3)
-    for name, front in (("the gRPC proxy", proxy(OURS, endpoints, "--endpoint-weights", "8,1,1")), ("the HTTP proxy", http)):
+    for name in ("--share=true", "--share=false"):
+        front = etcd_proxy(endpoints, name, "--endpoint-weights", endpoints[0] + "=8")
         direct, client = Client(endpoints[0]), Client(front.endpoint)
         heavy = direct.call("KV/Range", key=b"a").header.member_id
         score.check("%s reaches all members" % name, until(lambda: len({client.call("KV/Range", key=b"a").header.member_id for _ in range(60)}) == 3))
@@ -949,13 +946,6 @@ def leaving():
     member.kill()
 
 
-def http_proxy(member, mode, *flags):
-    """`etcd --proxy MODE`."""
-    port = free_port()
-    return FrontProcess([OURS, "--proxy", mode, "--data-dir", scratch("proxy"), "--listen-client-urls", "http://127.0.0.1:%d" % port,
-                         "--initial-cluster", "m=http://127.0.0.1:%d" % member.peer] + list(flags), port)
-
-
 def post(front, path, value):
     """(status, value) of a call in JSON."""
     request = urllib.request.Request("http://%s%s" % (front.endpoint, path), json.dumps(value).encode(), {"Content-Type": "application/json"})
@@ -967,20 +957,20 @@ def post(front, path, value):
 
 
 def combined():
-    """Either command line with the features of the other one."""
+    """Several features of `etcd proxy` at once."""
     member = Server(GO, flags=["--enable-v2=true"])
     direct = Client(member.endpoint)
     base = watchers_at(member)
-    front = http_proxy(member, "on", "--proxy-share", "--proxy-namespace", "ns/", "--proxy-leasing-prefix", "lz/")
+    front = etcd_proxy(member.endpoint, "--namespace", "ns/", "--leasing-prefix", "lz/")
     client = Client(front.endpoint)
     five = [Watch(front.endpoint) for _ in range(5)]
     for watch in five:
         watch.create(b"w")
         watch.next()
-    score.check("--proxy-share: five watches are one at the member, beside that of the leasing keys", watchers_at(member) - base <= 2, watchers_at(member) - base)
+    score.check("five watches are one at the member, beside that of the leasing keys", watchers_at(member) - base <= 2, watchers_at(member) - base)
     client.call("KV/Put", key=b"w", value=b"1")
     score.equal("each hears", [watch.events(1) for watch in five], [[(0, 0, b"w", b"1", b"")]] * 5)
-    score.equal("--proxy-namespace at the member", [kv.key for kv in direct.call("KV/Range", key=b"ns/w").kvs], [b"ns/w"])
+    score.equal("--namespace at the member", [kv.key for kv in direct.call("KV/Range", key=b"ns/w").kvs], [b"ns/w"])
     score.equal("in JSON", post(front, "/v3/kv/range", {"key": "dw=="})[1]["kvs"][0]["key"], "dw==")
     direct.call("KV/Put", key=b"ns/lz/owned")
     writer = threading.Thread(target=post, args=(front, "/v3/kv/put", {"key": "b3duZWQ="}))
@@ -991,13 +981,13 @@ def combined():
     writer.join()
     score.equal("it writes once the key is free", direct.call("KV/Range", key=b"ns/owned").count, 1)
     owned = lambda: client.call("KV/Range", key=b"w") and value(fetch("http://%s/metrics" % front.endpoint)[1], "etcd_grpc_proxy_leasing_hits_total") > 0
-    score.check("--proxy-leasing-prefix: the proxy answers reads itself", until(owned))
+    score.check("--leasing-prefix: the proxy answers reads itself", until(owned))
     score.equal("pages pass, but not v2", [fetch("http://%s%s" % (front.endpoint, path))[0] for path in ("/v2/keys/", "/version")], [403, 200])
     score.check("and so does the health check", until(lambda: fetch("http://%s/health" % front.endpoint)[0] == 200))
     for watch in five:
         watch.close()
     front.kill()
-    front = proxy(OURS, member.endpoint, "--readonly", "--forward-pages", "--namespace", "ns/")
+    front = etcd_proxy(member.endpoint, "--readonly", "--namespace", "ns/", "--namespace-isolation=false")
     client = Client(front.endpoint)
     score.equal("--readonly refuses a write", client.attempt("KV/Put", key=b"w", value=b"2"), ("error", 7, "etcdproxy: readonly"))
     score.equal("and passes a read", client.call("KV/Range", key=b"w").kvs[0].value, b"1")

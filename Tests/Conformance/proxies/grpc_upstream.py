@@ -10,8 +10,8 @@ import time
 import grpc
 
 from support.clusters import STEADY
-from support.fronts import Watch, fetch, proxy
-from support.lib import IS_BENCHMARK, OURS, Client, Score, Server, free_port, scratch, until
+from support.fronts import Watch, etcd_proxy, fetch, proxy
+from support.lib import IS_BENCHMARK, OURS, Client, Score, Server, free_port, until
 from support.relays import RelayedCluster, cut_off
 
 
@@ -26,7 +26,7 @@ def watching(endpoint, *prefixes, **fields):
 def progress(score):
     """Progress lies between the events before and behind it, wherever a client's watchers are served."""
     member = Server(OURS)
-    front = proxy(OURS, member.endpoint, "--mirror", "in/", "--data-dir", scratch("proxy"))
+    front = etcd_proxy(member.endpoint, "--mirror", "in/")
     assert member.watched(1)
     client = Client(member.endpoint)
     future = watching(front.endpoint, b"out", start_revision=1000000)
@@ -57,7 +57,7 @@ def paces(score):
     score.budget("none of them is late", time.time() - began < 3, time.time() - began)
     if not IS_BENCHMARK:
         return
-    client = Client(proxy(OURS, member.endpoint, "--mirror", "all", "--data-dir", scratch("proxy")).endpoint)
+    client = Client(etcd_proxy(member.endpoint, "--mirror", "all").endpoint)
     assert member.watched(2)
     times = []
     for _ in range(200):
@@ -127,12 +127,12 @@ def later_calls(score):
     server.start()
     client = Client(proxy(OURS, "127.0.0.1:%d" % port).endpoint)
     score.equal("it is passed on", list(client.channel.unary_stream(path)(b"a", timeout=10)), [b"a", b"a"])
-    for flags in (["--namespace", "n/"], ["--namespace", "n/", "--forward-pages"]):
-        client = Client(proxy(OURS, "127.0.0.1:%d" % port, *flags).endpoint)
-        score.equal("not with " + " ".join(flags), client.channel.unary_stream(path)(b"a", timeout=30).code(), grpc.StatusCode.UNIMPLEMENTED)
+    for front in (proxy(OURS, "127.0.0.1:%d" % port, "--namespace", "n/"), etcd_proxy("127.0.0.1:%d" % port, "--namespace=n/", "--namespace-isolation=false")):
+        call = Client(front.endpoint).channel.unary_stream(path)(b"a", timeout=30)
+        score.equal("not in a namespace of " + front.process.args[1], call.code(), grpc.StatusCode.UNIMPLEMENTED)
     server.stop(0)
     member = Server(OURS)
-    front = proxy(OURS, member.endpoint, "--enable-console=false")
+    front = etcd_proxy(member.endpoint, "--share", "--forward-pages=false", "--enable-console=false")
     score.equal("/version", fetch("http://%s/version" % front.endpoint), (200, member.get("/version")))
 
 

@@ -22,7 +22,7 @@ WATCHERS = "etcd_debugging_mvcc_watcher_total"
 
 def start(*flags, binary=OURS, member_flags=(), **options):
     member = Server(binary, flags=["--unsafe-no-fsync", "--bcrypt-cost=4", *member_flags])
-    return member, Client(member.endpoint), fronts([member], *flags, commands=["etcd"], **options)
+    return member, Client(member.endpoint), fronts([member], *flags, **options)
 
 
 def basic(name, password="secret"):
@@ -226,7 +226,7 @@ def tenants(score):
     for name in (b"blue", b"green"):
         site.call("KV/Put", key=b"/%s//k" % name, value=name)
     for features in ([], ["mirror=all"]):
-        front = tenancy.TenantProxy(site, "etcd", "forward-identity", *features).wait_ready()
+        front = tenancy.TenantProxy(site, "forward-identity", *features).wait_ready()
         for name in ("blue", "green"):
             ways = [tenancy.JSON(front, name), tenancy.JSON(front, token=site.token(name)), tenancy.JSON(front, "blue", basic(name))]
             score.equal(front.name + ": by certificate, token and password", [each.page("/kv/k") for each in ways], [(200, name)] * 3)

@@ -10,7 +10,7 @@ import time
 from support import originals
 from support.failover_clients import LeaseHolder, await_progress
 from support.failovers import total
-from support.fronts import FrontProcess, Watch, fetch, proxy, wait_connected
+from support.fronts import FrontProcess, Watch, etcd_proxy, fetch, proxy, wait_connected
 from support.lib import GO, OURS, Client, Score, Server, free_port, need_newer, scratch, until, value
 from support.proxies import ask
 from support.relays import RelayedCluster, cut_off
@@ -53,7 +53,7 @@ def unified(endpoints):
 
 
 def mirror(upstream, prefixes, *flags):
-    front = proxy(OURS, upstream.endpoint, "--mirror", prefixes, "--data-dir", scratch("proxy"), *flags)
+    front = etcd_proxy(upstream.endpoint, "--mirror", prefixes, *flags)
     assert until(lambda: metric(front, "etcd_proxy_mirror_following") == 1), front.tail()
     return front
 

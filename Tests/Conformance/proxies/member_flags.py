@@ -15,6 +15,8 @@ from support.readonly_fronts import enable_users
 from support.websockets import JSONSocket
 
 SOURCES = ("plain", "shared", "mirror")
+# The first reads the member list from the client ports, and the second from the peer ports.
+COMMANDS = ("etcd", "HTTP")
 
 
 def started(binary, *flags):
@@ -38,7 +40,7 @@ def http_port():
 def separate_http_port(score):
     need_newer()
     for binary in (OURS, NEWER):
-        for front in fronts([started(binary, http_port())], sources=SOURCES):
+        for front in fronts([started(binary, http_port())], sources=SOURCES, commands=COMMANDS):
             score.check("%s: /health" % front.name, until(lambda front=front: ask(front.port, "GET", "/health").status == 200))
             score.equal("%s: the first call in JSON" % front.name, failure_of(front.callers[1].call, "KV/Range", key=b"k"), (0, ""))
             refusal = ask(front.port, "GET", "/v2/keys/")
@@ -54,8 +56,8 @@ def both_ports_advertised(score):
     member.flags = [flag, "--advertise-client-urls=%s,%s" % (member.url, flag.split("=")[1])]
     member.start(wait=False)
     assert until(lambda: len(Client(member.endpoint).call("Cluster/MemberList", wait=True).members[0].clientURLs) == 2)
-    for source in ("plain", "shared"):
-        front = Front([member], "HTTP", source).wait_ready()
+    by_peer = ["--endpoints=", "--initial-cluster=m=http://127.0.0.1:%d" % member.peer]
+    for front in (Front([member], "HTTP", "plain").wait_ready(), Front([member], "etcd", "shared", by_peer).wait_ready()):
         score.equal("%s: v2 finds its port" % front.name, {ask(front.port, "GET", "/v2/keys/").status for _ in range(10)}, {200})
         score.check("%s: and so do calls" % front.name, all(works(caller) for caller in front.callers * 3))
 
@@ -83,9 +85,7 @@ def token_ttl(score):
     direct = Client(cluster.members[0].endpoint)
     # One member gets nearly all requests, so that only the proxy can keep a token valid at the others.
     weights = "--endpoint-weights=%s=1000" % cluster.members[0].endpoint
-    proxies = [Front(cluster.members, "HTTP", source, [weights]) for source in ("plain", "shared")]
-    proxies.append(Front(cluster.members, "gRPC", "mirror", ["--endpoint-weights=1000,1,1", "--mirror-user=root:secret"]))
-    everyone = callers(front.wait_ready() for front in proxies)
+    everyone = callers(fronts(cluster.members, weights, sources=SOURCES, mirror_flags=["--mirror-user=root:secret"]))
     enable_users(direct)
     unused, *tokens = [[("token", direct.call("Auth/Authenticate", name="root", password="secret").token)] for _ in range(len(everyone) + 1)]
     end = time.monotonic() + 15
@@ -115,7 +115,7 @@ def certificate_without_a_name(score):
     assert until(lambda: direct.call("Cluster/MemberList", metadata=root).members[0].clientURLs == [url])
     member.client = port
     upstream = ["--cert=" + files["cert"], "--key=" + files["key"], "--cacert=" + files["ca"]]
-    proxies = [Front([member], "HTTP", source, http_flags=tls) for source in ("plain", "shared")] + [Front([member], "gRPC", "shared", upstream)]
+    proxies = [Front([member], "HTTP", "plain", tls), Front([member], "etcd", "shared", upstream), Front([member], "gRPC", "shared", upstream)]
     calls = {"Lease/LeaseGrant": {"TTL": 60}, "Lease/LeaseLeases": {}, "Lease/LeaseKeepAlive": {"ID": lease}, "Lease/LeaseRevoke": {"ID": lease},
              "Maintenance/Status": {}}
     for caller in callers(front.wait_ready() for front in proxies):
@@ -140,7 +140,7 @@ def connection_flags(score):
     """These must not affect a client at all."""
     flags = ["--max-concurrent-streams=4", "--grpc-keepalive-min-time=1h", "--grpc-keepalive-interval=1s", "--proxy-protocol=optional",
              "--trusted-proxies=127.0.0.1", "--cors=http://other.test:80", "--enable-console=false", "--enable-v2=false", "--threads=2"]
-    everyone = callers(fronts([started(OURS, *flags)], sources=SOURCES))
+    everyone = callers(fronts([started(OURS, *flags)], sources=SOURCES, commands=COMMANDS))
     for caller in everyone:
         for _ in range(3):
             caller.watch([("token", "unused")], key=b"idle")
@@ -149,7 +149,7 @@ def connection_flags(score):
 
 
 def without_gateway(score):
-    for front in fronts([started(OURS, "--enable-grpc-gateway=false")], sources=SOURCES):
+    for front in fronts([started(OURS, "--enable-grpc-gateway=false")], sources=SOURCES, commands=COMMANDS):
         status = ask(front.port, "POST", "/v3/kv/range", b'{"key":"aw=="}').status
         score.equal("%s: JSON needs the member's gateway only if it passes as it comes" % front.name, status, 200 if front.source == "mirror" else 404)
 
@@ -160,7 +160,7 @@ def client_limits(score):
     sockets = [JSONSocket(member.client, "/v3/watch", client) for _ in range(30)]
     for socket in sockets:
         socket.send({"create_request": {"key": "aw=="}})
-    for front in fronts([member], sources=SOURCES):
+    for front in fronts([member], sources=SOURCES, commands=COMMANDS):
         refusal = ask(front.port, "POST", "/v3/kv/put", b'{"key":"aw=="}', client)
         score.equal("%s: a client above its limit" % front.name, (refusal.status, refusal.get("retry-after")), (503, "1"))
         score.equal("%s: another client" % front.name, failure_of(front.callers[1].call, "KV/Put", key=b"k"), (0, ""))
@@ -170,7 +170,7 @@ def trusted_proxy(score):
     """Members see the client behind each source that calls them for one client."""
     log = pathlib.Path(scratch("access"))
     member = started(OURS, "--trusted-proxies=127.0.0.1", "--access-log=%s" % log)
-    for number, front in enumerate(fronts([member])):
+    for number, front in enumerate(fronts([member], commands=tuple(Front.SOURCES))):
         ask(front.port, "POST", "/v3/kv/put", b'{"key":"aw=="}', [("X-Forwarded-For", "192.0.2.%d" % number)])
         score.check("%s: the member logs the client" % front.name, until(lambda number=number: "\n192.0.2.%d " % number in log.read_text()))
 

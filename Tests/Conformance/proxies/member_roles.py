@@ -6,7 +6,7 @@ import subprocess
 import types
 
 from support.clusters import STEADY, Cluster
-from support.fronts import FrontProcess, Watch, proxy
+from support.fronts import FrontProcess, Watch, etcd_proxy, proxy
 from support.lib import GO, OURS, Client, Score, free_port, message, need, until
 from support.pki_files import certificate_files
 from support.proxies import FakeMember, Proxy, ask, plain_answer
@@ -16,17 +16,17 @@ need(GO, "Debian's etcd-server")
 score = Score("member_roles")
 
 
-def gateway(endpoints, *flags):
+def gateway(endpoints):
     port = free_port()
-    return FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(endpoints), *flags], port)
+    return FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(endpoints)], port)
 
 
 def fronts(members):
     endpoints, peers = [member.endpoint for member in reversed(members)], [members[0].peer_url]
-    found = {"HTTP proxy": Proxy(OURS, "on", peers), "sharing HTTP proxy": Proxy(OURS, "on", peers, ["--proxy-share"]),
+    found = {"HTTP proxy": Proxy(OURS, "on", peers), "sharing proxy": etcd_proxy([], "--share", "--initial-cluster=m=" + peers[0], "--refresh-interval=30s"),
              "gRPC proxy": proxy(OURS, endpoints), "gateway": gateway(endpoints)}
-    for name in ("HTTP proxy", "sharing HTTP proxy"):
-        found[name].wait_endpoints()
+    found["HTTP proxy"].wait_endpoints()
+    assert until(lambda: "endpoints found" in found["sharing proxy"].tail())
     return found
 
 
@@ -127,11 +127,11 @@ def gateway_with_tls():
         words = ["curl", "-s", "-m", "10", "-o", "/dev/null", "-w", "%{http_code}", "--cacert", files["ca"], "--cert", files["cert"], "--key", files["key"]]
         return subprocess.run(words + ["https://%s%s" % (front.endpoint, path)], stdout=subprocess.PIPE, text=True).stdout
     for endpoint in endpoints:
-        alone = gateway([endpoint], "--send-proxy-protocol")
+        alone = etcd_proxy([endpoint], "--tcp", "--send-proxy-protocol")
         score.check("the member is up", until(lambda: status(alone, "/health") == "200", 60))
-    front = gateway(endpoints, "--send-proxy-protocol", "--cert", files["cert"], "--key", files["key"])
+    front = etcd_proxy(endpoints, "--tcp", "--send-proxy-protocol", "--cert", files["cert"], "--key", files["key"])
     score.equal("with a certificate, only the voter gets connections", [status(front, "/readyz/non_learner") for _ in range(6)], ["200"] * 6)
-    front = gateway(endpoints, "--send-proxy-protocol")
+    front = etcd_proxy(endpoints, "--tcp", "--send-proxy-protocol")
     score.check("without one, the log says what is missing", until(lambda: "set --cert and --key" in front.tail()), front.tail())
     score.equal("and clients are still served", status(front, "/health"), "200")
 

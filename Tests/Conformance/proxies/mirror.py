@@ -1,4 +1,4 @@
-"""A proxy that mirrors the cluster's keys: `etcd grpc-proxy start --mirror` and `etcd --proxy on --proxy-mirror`.
+"""A proxy that mirrors the cluster's keys: `etcd proxy --mirror`.
 
 `acceptance.py --mirror` compares its replies with those of a member. Here: what happens when members go away, when rights change, and when
 only some prefixes are mirrored.
@@ -16,7 +16,7 @@ score = Score("mirror")
 
 
 def mirror(endpoints, *flags, prefixes="all", data=None, port=None):
-    return proxy(OURS, endpoints, "--mirror", prefixes, "--data-dir", data or scratch("proxy"), *flags, port=port)
+    return etcd_proxy(endpoints, "--mirror", prefixes, "--data-dir", data or scratch("proxy"), *flags, port=port)
 
 
 def figure(front, name):
@@ -201,32 +201,26 @@ def rights():
     member.kill()
 
 
-def http_mirror(member):
-    port = free_port()
-    return FrontProcess([OURS, "--proxy", "on", "--proxy-mirror", "all", "--proxy-stale", "10m", "--data-dir", scratch("proxy"), "--listen-client-urls",
-                         "http://127.0.0.1:%d" % port, "--initial-cluster", "default=http://127.0.0.1:%d" % member.peer], port)
-
-
-def http_proxy():
-    """`etcd --proxy on --proxy-mirror`: gRPC and JSON from the mirror."""
+def encodings():
+    """gRPC and JSON from the mirror."""
     member = Server(OURS, flags=["--enable-v2"])
-    front = http_mirror(member)
+    front = mirror(member.endpoint, "--stale", "10m")
     client = Client(front.endpoint)
     client.call("KV/Put", key=b"k", value=b"v")
     wait_confirmed(front)
     answered = figure(front, "etcd_proxy_mirror_reads_total")
-    score.equal("http proxy: gRPC", client.call("KV/Range", key=b"k").kvs[0].value, b"v")
+    score.equal("encodings: gRPC", client.call("KV/Range", key=b"k").kvs[0].value, b"v")
     post = lambda path, body: json.loads(run(["curl", "-s", "--max-time", "30", "http://%s%s" % (front.endpoint, path), "-d", json.dumps(body)])[1] or "{}")
-    score.equal("http proxy: JSON", post("/v3/kv/range", {"key": "aw=="})["kvs"][0]["value"], "dg==")
-    score.check("http proxy: a put in JSON", "header" in post("/v3/kv/put", {"key": "ag==", "value": "dg=="}))
+    score.equal("encodings: JSON", post("/v3/kv/range", {"key": "aw=="})["kvs"][0]["value"], "dg==")
+    score.check("encodings: a put in JSON", "header" in post("/v3/kv/put", {"key": "ag==", "value": "dg=="}))
     code, body = fetch("http://%s/v2/keys/x" % front.endpoint)
-    score.equal("http proxy: v2", code, 404)
-    score.check("http proxy: the mirror answers JSON too",
+    score.equal("encodings: v2", code, 404)
+    score.check("encodings: the mirror answers JSON too",
                 until(lambda: post("/v3/kv/range", {"key": "aw=="}) and figure(front, "etcd_proxy_mirror_reads_total") >= answered + 2))
     wait_confirmed(front)
     member.kill()
     reply = post("/v3/kv/range", {"key": "aw=="})
-    score.check("http proxy: JSON during an outage says how old it may be", int(reply.get("header", {}).get("stale_seconds", 0)) > 0, reply)
+    score.check("encodings: JSON during an outage says how old it may be", int(reply.get("header", {}).get("stale_seconds", 0)) > 0, reply)
     front.kill()
 
 
@@ -262,7 +256,7 @@ def v2():
         name = "v2 at %s: " % label(binary)
         member = Server(binary, flags=["--enable-v2"])
         keys_v2(member.endpoint, "/first", "PUT", "value=1").read()
-        front = http_mirror(member)
+        front = mirror(member.endpoint, "--stale", "10m")
         answered = lambda: figure(front, "etcd_proxy_mirror_reads_total")
         score.check(name + "the mirror answers", until(lambda: keys_v2(front.endpoint, "/first?quorum=true").read() and answered() > 0), front.tail())
         start = int(keys_v2(member.endpoint, "/").headers["x-etcd-index"])
@@ -324,7 +318,7 @@ def v2_rights():
         name = "v2 rights at %s: " % label(binary)
         member = Server(binary, flags=["--enable-v2"])
         keys_v2(member.endpoint, "/secret", "PUT", "value=1").read()
-        front = http_mirror(member)
+        front = mirror(member.endpoint, "--stale", "10m")
         score.check(name + "the mirror answers", until(lambda: keys_v2(front.endpoint, "/secret").read() and figure(front, "etcd_proxy_mirror_reads_total") > 0), front.tail())
         change = lambda path, body="": run(["curl", "-s", "--max-time", "30", "-u", "root:pw", "-X", "PUT", member.url + "/v2/auth" + path, "-d", body,
                                             "-H", "content-type: application/json"])[1]
@@ -408,5 +402,5 @@ def returning():
     score.check("returning: the member has one watcher again", member.watched(1), member.metric("etcd_debugging_mvcc_watcher_total"))
 
 
-PARTS = [reads, odd_numbers, outage, silent_outage, returning, prefixes, rights, http_proxy, v2, v2_rights, v2_chain]
+PARTS = [reads, odd_numbers, outage, silent_outage, returning, prefixes, rights, encodings, v2, v2_rights, v2_chain]
 score.run(PARTS)

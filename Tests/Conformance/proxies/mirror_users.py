@@ -4,7 +4,7 @@ usage: mirror_users.py [part ...]
 """
 import time
 
-from support.fronts import Watch, fetch, proxy, value
+from support.fronts import Watch, etcd_proxy, fetch, value
 from support.lib import OURS, Client, Score, Server, message, scratch, until
 
 score = Score("mirror_users")
@@ -31,7 +31,7 @@ def sign_in(client, name="root"):
 
 
 def mirror(member, data, *flags):
-    return proxy(OURS, member.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", data, *flags)
+    return etcd_proxy(member.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", data, *flags)
 
 
 def serves_from_its_copy(front, **options):

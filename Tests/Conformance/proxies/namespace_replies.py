@@ -8,8 +8,8 @@ import re
 
 from support import own_releases
 from support.callers import failure_of
-from support.fronts import FrontProcess
-from support.lib import GO, OURS, Client, Score, free_port, message, need, scratch, until
+from support.fronts import etcd_proxy
+from support.lib import GO, OURS, Client, Score, message, need, until
 from support.tenancy import ENCODINGS, EVERYTHING, GRPC, JSON, Site, TenantProxy, tenant, tls_context, types, under
 from support.wire import H2, HEADERS, RST_STREAM, frame
 
@@ -32,9 +32,7 @@ def fill(site, prefix, count):
 
 
 def proxy(upstream, *flags, binary=OURS):
-    port = free_port()
-    front = FrontProcess([binary, "grpc-proxy", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", upstream.endpoint,
-                          "--data-dir", scratch("proxy"), *flags], port)
+    front = etcd_proxy(upstream.endpoint, "--share", *flags, binary=binary)
     front.name, front.has_tls = " ".join(["proxy", *flags]), False
     return front
 
@@ -107,7 +105,7 @@ def check_chains(site, binary):
 def relative_keys():
     for binary in (OURS, GO):
         site = site_of(binary)
-        front = TenantProxy(site, "gRPC")
+        front = TenantProxy(site)
         for encoding in (GRPC, JSON):
             check_keys("%s at %s" % (encoding.__name__, binary), site, b"/blue/", encoding(front, "blue"))
 
@@ -122,18 +120,16 @@ def chains():
 
 
 def earlier_release():
-    """Release 0.4.0 cannot omit a prefix from its replies."""
-    for binary in (own_releases.EARLIER, own_releases.ETCD_040):
-        need(binary, "an earlier release")
-        check_chains(site_of(OURS), binary)
-        site = Site(binaries=[binary])
-        check_keys("a member that runs " + binary, site, b"n/", GRPC(proxy(site.members[0], "--namespace=n/")))
+    need(own_releases.EARLIER, "the last release")
+    check_chains(site_of(OURS), own_releases.EARLIER)
+    site = Site(binaries=[own_releases.EARLIER])
+    check_keys("a member that runs the last release", site, b"n/", GRPC(proxy(site.members[0], "--namespace=n/")))
 
 
 def forty_lists():
     site = site_of(OURS)
     keys = fill(site, b"/blue/", 200)
-    for front in (TenantProxy(site, "gRPC").wait_ready(), proxy(site.members[0], "--namespace=/blue/")):
+    for front in (site.proxy(), proxy(site.members[0], "--namespace=/blue/")):
         before = peak(front)
         score.check(front.name + ": all lists are complete", list_at_once([GRPC(front, "blue") for _ in range(40)]) == [keys] * 40)
         print("%s: from %d to %d MiB" % (front.name, before, peak(front)))
@@ -169,7 +165,7 @@ def go_member_slow_tenant():
     site = site_of(GO)
     fill(site, b"/blue/", 70)
     keys = fill(site, b"/green/", 150)
-    front = TenantProxy(site, "gRPC")
+    front = TenantProxy(site)
     before = peak(front)
     with concurrent.futures.ThreadPoolExecutor(40) as pool:
         paused = list(pool.map(lambda _: unread(front, "blue"), range(40)))
@@ -185,9 +181,9 @@ def go_member_slow_tenant():
 
 def empty_key():
     site = site_of(OURS)
-    front = TenantProxy(site, "gRPC").wait_ready()
-    isolated = GRPC(proxy(site.members[0], "--namespace=/blue/", "--namespace-isolation"))
-    plain = GRPC(proxy(site.members[0], "--namespace=/blue/"))
+    front = site.proxy()
+    isolated = GRPC(proxy(site.members[0], "--namespace=/blue/"))
+    plain = GRPC(proxy(site.members[0], "--namespace=/blue/", "--namespace-isolation=false"))
     writes = {"KV/Put": {}, "KV/Txn": {"failure": [{"request_txn": {"success": [{"request_put": {"value": b"v"}}]}}]},
               "Election/Proclaim": {"leader": {"name": b"e"}}}
     for caller in [isolated, *(encoding(front, "blue") for encoding in ENCODINGS)]:

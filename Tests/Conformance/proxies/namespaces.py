@@ -6,7 +6,7 @@ import json
 import pathlib
 import signal
 
-from support.fronts import FrontProcess, proxy
+from support.fronts import etcd_proxy, proxy
 from support.lib import GO, OURCTL, OURS, Client, Score, Server, free_port, message, need, run, scratch, until
 from support.proxies import Proxy, ask
 from support.websockets import JSONSocket
@@ -23,6 +23,12 @@ def http_proxy(member, *flags, mode="on"):
     return front
 
 
+def unified(member, *flags):
+    front = etcd_proxy(member.endpoint, *flags)
+    until(lambda: ask(front.port, "GET", "/health").status == 200)
+    return front
+
+
 def spellings():
     """No spelling of a path reaches a key outside the namespace."""
     paths = ["/%763/kv/put", "/v3%2Fkv/put", "/%763beta/kv/put", "/v3/kv/%70ut", "//v3/kv/put", "/./v3/kv/put", "/v2/keys/../../v3/kv/put",
@@ -30,7 +36,7 @@ def spellings():
     for binary in (GO, OURS):
         member = Server(binary)
         direct = Client(member.endpoint)
-        for front in (http_proxy(member, "--proxy-namespace", "ns/"), proxy(OURS, member.endpoint, "--namespace", "ns/", "--forward-pages")):
+        for front in (unified(member, "--namespace", "ns/"), proxy(OURS, member.endpoint, "--namespace", "ns/")):
             statuses = [ask(front.port, "POST", path, b'{"key":"aw=="}').status for path in paths]
             score.equal("escapes are decoded, and everything else is unknown", statuses, [200] * 4 + [404] * 7 + [200])
             # Once the proxy shares an HTTP/2 connection for pages, the member would take this for a gRPC call.
@@ -49,25 +55,17 @@ def foreign_keys():
         direct.call("KV/Txn", success=[{"request_put": {"key": b"secret/%d" % number}} for number in range(start, start + 100)])
     direct.call("KV/DeleteRange", key=b"secret/", range_end=b"secret0")
     score.check("the member shows the prefix", until(lambda: "secret" in member.get("/debug/top") and "secret" in member.get("/diagnosis/cluster")))
-    for front in (http_proxy(member, "--proxy-namespace", "ns/", "--proxy-namespace-isolation=false"),
-                  proxy(OURS, member.endpoint, "--namespace", "ns/", "--forward-pages")):
+    for front in (unified(member, "--namespace", "ns/", "--namespace-isolation=false"), proxy(OURS, member.endpoint, "--namespace", "ns/")):
         for page in ("/debug/top", "/debug/%74op", "/diagnosis/events", "/diagnosis/cluster", "/console/load", "/console/%73pace"):
             score.check("%s names no foreign key" % page, b"secret" not in ask(front.port, "GET", page).body)
         _, out, err = run([OURCTL, "--endpoints", front.endpoint, "doctor", "-w", "json"])
         score.check("nor does the doctor", "members" in out and "secret" not in out + err, out + err)
-    readonly = Client(http_proxy(member, "--proxy-namespace", "ns/", mode="readonly").endpoint)
+    readonly = Client(unified(member, "--namespace", "ns/", "--readonly").endpoint)
     try:
         next(readonly.download("Maintenance/Snapshot", message("SnapshotRequest")()))
         score.check("a readonly proxy with a namespace refuses snapshots", False)
     except readonly.grpc.RpcError as error:
         score.equal("a readonly proxy with a namespace refuses snapshots", error.code().name, "PERMISSION_DENIED")
-
-
-def unified(member, *flags):
-    port = free_port()
-    front = FrontProcess([OURS, "proxy", "--endpoints", member.endpoint, "--listen-addr", "127.0.0.1:%d" % port, *flags], port)
-    until(lambda: ask(port, "GET", "/health").status == 200)
-    return front
 
 
 def listed(front):
@@ -92,7 +90,6 @@ def defaults():
             ("a namespace with the members", unified(member, "--namespace=ns/", "--advertise-self=false"), False, True),
             ("a shared namespace", unified(member, "--namespace=ns/", "--namespace-isolation=false"), True, False),
             ("Go's namespace", proxy(OURS, member.endpoint, "--namespace=ns/", "--advertise-client-url="), True, False),
-            ("the HTTP proxy's namespace", http_proxy(member, "--proxy-namespace=ns/"), True, True),
             ("the environment of a member", http_proxy(member, "--advertise-client-urls=http://localhost:%d" % member.client, mode="readonly"), True, False),
             ("the sample file's URL", http_proxy(member, "--advertise-client-urls=http://localhost:2379", mode="readonly"), True, False)]:
         score.equal(name, behavior(front), (hides_members, hides_leases))
@@ -138,14 +135,12 @@ def isolation():
     # A slow fsync would fail the health check.
     member = Server(OURS, flags=["--unsafe-no-fsync"])
     direct = Client(member.endpoint)
-    other = Client(proxy(OURS, member.endpoint, "--namespace", "other/", "--namespace-isolation").endpoint)
+    other = Client(unified(member, "--namespace", "other/").endpoint)
     foreign = [direct.call("Lease/LeaseGrant", TTL=600).ID, direct.call("Lease/LeaseGrant", TTL=600, ID=7).ID, other.call("Lease/LeaseGrant", TTL=600).ID]
     missing = ("error", 5, "etcdserver: requested lease not found")
-    flags = ["--namespace", "ns/", "--namespace-isolation", "--forward-pages"]
-    fronts = {"gRPC proxy": proxy(OURS, member.endpoint, *flags), "HTTP proxy": http_proxy(member, "--proxy-namespace", "ns/", "--proxy-namespace-isolation"),
-              "mirror": proxy(OURS, member.endpoint, *flags, "--mirror", "all", "--data-dir", scratch("proxy"))}
+    fronts = {"proxy": unified(member, "--namespace", "ns/"), "mirror": unified(member, "--namespace", "ns/", "--mirror", "all")}
     # Every proxy of the namespace knows the leases of the others.
-    own = Client(fronts["gRPC proxy"].endpoint).call("Lease/LeaseGrant", TTL=600).ID
+    own = Client(fronts["proxy"].endpoint).call("Lease/LeaseGrant", TTL=600).ID
     for name, front in fronts.items():
         client = Client(front.endpoint)
 
@@ -174,16 +169,16 @@ def isolation():
         score.equal("%s: in JSON too" % name, post("kv/compaction", {"revision": 2})["code"], 7)
         score.equal("%s: health checks work" % name, [client.attempt("Maintenance/" + call)[0] for call in ("Alarm", "Status")], ["ok"] * 2)
         score.equal("%s: pages" % name, [ask(front.port, "GET", page).status for page in ("/v2/keys/", "/diagnosis", "/health")], [403, 403, 200])
-    leasing = Client(proxy(OURS, member.endpoint, *flags, "--experimental-leasing-prefix", "lz/").endpoint)
+    leasing = Client(unified(member, "--namespace", "ns/", "--leasing-prefix", "lz/").endpoint)
     score.equal("leasing checks leases too", [leasing.attempt("KV/Put", key=b"k", lease=7), leasing.attempt("KV/Put", key=b"k", lease=own)[0]], [missing, "ok"])
     score.check("the foreign leases are untouched", all(direct.call("Lease/LeaseTimeToLive", ID=lease).TTL > 0 for lease in foreign))
-    code, _, err = run([OURS, "grpc-proxy", "start", "--namespace-isolation"])
+    code, _, err = run([OURS, "proxy", "--endpoints", member.endpoint, "--namespace-isolation"])
     score.check("isolation needs a namespace", code == 1 and "requires --namespace" in err, err)
 
 
 def statuses(front, host, fields=()):
     """Of a write, a read, a WebSocket and a read of the v2 API, of which a namespace has only the statistics."""
-    v2_path = "/v2/stats/self" if "--namespace" in front.process.args else "/v2/keys/"
+    v2_path = "/v2/stats/self" if "--namespace=ns/" in front.process.args else "/v2/keys/"
     return [ask(front.port, "POST", "/v3/kv/put", b'{"key":"aw=="}', fields, host=host).status,
             ask(front.port, "POST", "/v3/kv/range", b'{"key":"aw=="}', fields, host=host).status,
             JSONSocket(front.port, "/v3/watch", fields, host=host).status, ask(front.port, "GET", v2_path, b"", fields, host=host).status]
@@ -192,13 +187,13 @@ def statuses(front, host, fields=()):
 def host_whitelist():
     for binary in (OURS, GO):
         member = Server(binary, flags=["--host-whitelist", "127.0.0.1,good.test", "--enable-v2"])
-        for flags in ([], ["--namespace", "ns/"], ["--mirror", "all", "--data-dir", scratch("proxy")]):
-            front = proxy(OURS, member.endpoint, "--forward-pages", "--host-whitelist", "*", *flags)
+        for flags in (["--share"], ["--namespace=ns/", "--namespace-isolation=false"], ["--mirror", "all"]):
+            front = etcd_proxy(member.endpoint, "--host-whitelist", "*", *flags)
             for _ in range(2):
                 score.equal("the member's list refuses a name, %s" % flags, statuses(front, "other.test:1"), [421] * 4)
                 score.equal("and allows another, %s" % flags, statuses(front, "good.test:1"), [200, 200, 101, 200])
     member = Server(OURS)
-    front = proxy(OURS, member.endpoint, "--forward-pages", "--namespace", "ns/", "--host-whitelist", "good.test")
+    front = etcd_proxy(member.endpoint, "--namespace=ns/", "--namespace-isolation=false", "--host-whitelist", "good.test")
     score.equal("the proxy's own list", [statuses(front, host) for host in ("other.test", "good.test")], [[421] * 4, [200, 200, 101, 200]])
     score.equal("it covers the proxy's own pages", [ask(front.port, "GET", "/metrics", host=host).status for host in ("other.test", "good.test")], [421, 200])
     value = b"A" * 1_200_000
@@ -208,8 +203,7 @@ def host_whitelist():
 
 def host_whitelist_in_an_outage():
     member = Server(OURS, flags=["--host-whitelist", "127.0.0.1,good.test"])
-    front = proxy(OURS, member.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", scratch("proxy"),
-                  "--host-whitelist", "*,good.test,other.test")
+    front = etcd_proxy(member.endpoint, "--mirror", "all", "--stale", "always", "--host-whitelist", "*,good.test,other.test")
 
     def read(host, fields=BROWSER):
         return ask(front.port, "POST", "/v3/kv/range", b'{"key":"aw=="}', fields, host=host).status
@@ -223,9 +217,8 @@ def host_whitelist_in_an_outage():
 def host_whitelist_behind_a_proxy():
     """The error page of a proxy that has lost its member is not the member's consent."""
     member = Server(OURS, flags=["--host-whitelist", "127.0.0.1,good.test"])
-    middle = proxy(OURS, member.endpoint, "--forward-pages")
-    front = proxy(OURS, middle.endpoint, "--mirror", "all", "--stale", "always", "--data-dir", scratch("proxy"),
-                  "--host-whitelist", "*,good.test")
+    middle = etcd_proxy(member.endpoint, "--share")
+    front = etcd_proxy(middle.endpoint, "--mirror", "all", "--stale", "always", "--host-whitelist", "*,good.test")
 
     def read(host):
         return ask(front.port, "POST", "/v3/kv/range", b'{"key":"aw=="}', BROWSER, host=host).status

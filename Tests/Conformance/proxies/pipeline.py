@@ -4,7 +4,6 @@ key_reads.py has the cases that concern only /kv/.
 
 usage: pipeline.py [CASE ...]
 """
-import functools
 import json
 import os
 import pathlib
@@ -13,8 +12,7 @@ import urllib.request
 from unittest import mock
 
 from support.clusters import STEADY, Cluster
-from support.callers import GRPC, Front, WebSocket, callers, failure_of
-from support.callers import fronts as start_fronts
+from support.callers import GRPC, Front, WebSocket, callers, failure_of, fronts
 from support.faults import Faults
 from support.lib import GO, OURS, Client, Score, Server, until
 from support.proxies import ask
@@ -27,12 +25,16 @@ LEADER = [("hasleader", "true")]
 TOKEN = [("token", "unused")]
 MIRROR_REVISION = "etcd_proxy_mirror_revision"
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
-fronts = functools.partial(start_fronts, commands=("HTTP", "gRPC", "etcd"))
+COMMANDS = tuple(Front.SOURCES)
 
 
 def serves_keys(caller):
     """True for one caller of each proxy that has /kv/."""
     return caller.front.command == "etcd" and isinstance(caller, GRPC)
+
+
+def readonly_fronts(member):
+    return fronts([member], "--readonly") + fronts([member], "--proxy=readonly", commands=["HTTP"])
 
 
 def start_member(*flags):
@@ -52,7 +54,7 @@ def namespace(score):
     for start in range(0, len(listed), 100):
         direct.call("KV/Txn", success=[{"request_put": {"key": b"ns/" + key, "value": text}} for key, text in listed[start:start + 100]])
     whole = {"key": b"l/", "range_end": b"l0"}
-    for number, caller in enumerate(callers(fronts([member], "--namespace=ns/", sources=DECODING))):
+    for number, caller in enumerate(callers(fronts([member], "--namespace=ns/", sources=DECODING, commands=("etcd", "gRPC")))):
         key = b"k%d" % number
         watches = [caller.watch(metadata, key=key, prev_kv=True) for metadata in ((), TOKEN)]
         caller.call("KV/Put", key=key, value=b"1")
@@ -81,7 +83,7 @@ def namespace(score):
 def admission(score):
     member, direct = start_member()
     foreign = direct.call("Lease/LeaseGrant", TTL=600).ID
-    for caller in callers(fronts([member], "--readonly")):
+    for caller in callers(readonly_fronts(member)):
         nested = [{"request_txn": {"failure": [{"request_put": {"key": b"k"}}]}}]
         before = caller.front.metric("etcd_proxy_readonly_refused_total")
         refusals = [failure_of(caller.call, "KV/Put", key=b"k"), failure_of(caller.call, "KV/Txn", success=nested),
@@ -90,7 +92,7 @@ def admission(score):
         score.equal("%s: and counts them" % caller, caller.front.metric("etcd_proxy_readonly_refused_total") - before, 3)
         score.equal("%s: only etcd proxy serves /kv/" % caller, caller.front.get("/kv/?prefix").status == 200, caller.front.command == "etcd")
         score.equal("%s: a transaction reads" % caller, caller.call("KV/Txn", success=[{"request_range": {"key": b"k"}}]).responses[0].response_range.count, 0)
-    for caller in callers(fronts([member], "--namespace=ns/", "--namespace-isolation", sources=DECODING)):
+    for caller in callers(fronts([member], "--namespace=ns/", sources=DECODING)):
         refusals = [failure_of(caller.call, "KV/Compact", revision=1), failure_of(caller.call, "Lease/LeaseRevoke", ID=foreign),
                     failure_of(caller.call, "KV/Put", key=b"k", lease=foreign)]
         score.equal("%s: isolation" % caller, [code for code, _ in refusals], [7, 5, 5])
@@ -104,25 +106,24 @@ def member_list(score):
 
     def urls(caller):
         return [url for each in caller.call("Cluster/MemberList").members for url in each.clientURLs]
-    for caller in callers(fronts([member], sources=("plain", "shared"))):
+    for caller in callers(fronts([member], sources=("plain", "shared"), commands=COMMANDS)):
         is_own = caller.front.command == "gRPC" and isinstance(caller, GRPC)
         score.equal("%s: the default" % caller, urls(caller), ["127.0.0.1:23790" if is_own else member.url])
-    hiding = fronts([member], "--readonly")
-    for caller in callers(hiding + fronts([member], "--namespace=ns/", "--namespace-isolation", sources=["shared"])):
+    hiding = readonly_fronts(member)
+    for caller in callers(hiding + fronts([member], "--namespace=ns/", sources=["shared"])):
         score.equal("%s: only the proxy is listed" % caller, urls(caller), ["http://" + caller.front.endpoint])
     for front in hiding:
         listed = [each["clientURLs"] for each in json.loads(ask(front.port, "GET", "/v2/%6dembers").body)["members"]]
         url = "http://" + front.endpoint
         score.equal("%s: the v2 API" % front.name, (listed, ask(front.port, "GET", "/v2/machines").body.decode()), ([[url]], url))
-    for front in (Front([member], "gRPC", "shared", ["--advertise-self", "--advertise-client-url=etcd.test:1"]),
-                  Front([member], "HTTP", "plain", ["--advertise-self"], ["--advertise-client-urls=http://etcd.test:1"])):
+    for front in fronts([member], "--advertise-self", "--advertise-client-urls=http://etcd.test:1", sources=("plain", "shared")):
         score.equal("%s: the advertised URL" % front.name, urls(front.callers[1]), ["http://etcd.test:1"])
 
 
 def records(score):
     member, _ = start_member()
     counter = 'etcd_grpc_proxy_calls_total{grpc_service="etcdserverpb.Lease",grpc_method="LeaseGrant"}'
-    for front in fronts([member], sources=("plain", "shared")) + fronts([member], "--namespace=ns/", sources=DECODING):
+    for front in fronts([member], sources=("plain", "shared"), commands=("etcd", "HTTP")) + fronts([member], "--namespace=ns/", sources=DECODING):
         for caller in front.callers:
             caller.call("Lease/LeaseGrant", TTL=60)
             # The handshake of a WebSocket is answered before a member is chosen.
@@ -139,7 +140,7 @@ def records(score):
 def sharing(score):
     member, direct = start_member()
     hits = {"shared": "etcd_grpc_proxy_cache_hits_total", "mirror": "etcd_proxy_mirror_reads_total", "leasing": "etcd_grpc_proxy_leasing_hits_total"}
-    for front in fronts([member], "--namespace=ns/", sources=DECODING):
+    for front in fronts([member], "--namespace=ns/", sources=DECODING, commands=("etcd", "gRPC")):
         key = front.name.encode()
         for caller in front.callers:
             def read(caller=caller, key=key):
@@ -173,7 +174,7 @@ def sharing(score):
 def writes_beside_the_cache(score):
     """Without a feature that needs their messages, calls in JSON pass as bytes."""
     member, _ = start_member()
-    for caller in callers(fronts([member], sources=["shared"])):
+    for caller in callers(fronts([member], sources=["shared"], commands=COMMANDS)):
         front = caller.front
 
         def read(front=front):
@@ -208,7 +209,8 @@ def ordering(score):
     cluster = Cluster([OURS] * 3, STEADY + ["--unsafe-no-fsync"])
     read = {"key": b"k", "serializable": True}
     # A mirror of this namespace learns late of the writes beside it.
-    started = fronts(cluster.members, "--experimental-serializable-ordering", sources=DECODING, mirror_flags=["--namespace=ns/"])
+    started = fronts(cluster.members, "--serializable-ordering", sources=DECODING, mirror_flags=["--namespace=ns/"])
+    started += fronts(cluster.members, "--experimental-serializable-ordering", commands=["gRPC"])
     direct = Client(cluster.members[0].endpoint)
     for caller in callers(started):
         revisions = []
@@ -221,15 +223,15 @@ def ordering(score):
 
 def limits(score):
     member, _ = start_member("--max-request-bytes=5000000", "--max-txn-ops=400")
-    started = [Front([member], command, source, ["--readonly"] * (source == "plain")) for source in Front.SOURCES for command in ("HTTP", "etcd")]
-    started += [Front([member], "gRPC", source, ["--max-send-bytes=3000000"]) for source in DECODING]
-    for caller in callers(front.wait_ready() for front in started):
+    unlimited = fronts([member], sources=DECODING) + fronts([member], "--readonly", sources=["plain"])
+    limited = fronts([member], "--max-request-bytes=3000000", sources=DECODING) + fronts([member], "--max-send-bytes=3000000", commands=["gRPC"])
+    for caller in callers(unlimited + limited):
         def compare(size, caller=caller):
             return failure_of(caller.call, "KV/Txn", compare=[{"key": b"k", "target": "VALUE", "value": bytes(size)}])[0]
         codes = [failure_of(caller.call, "KV/Txn", success=[{"request_range": {"key": b"k"}}] * count)[0] for count in (300, 401)]
         score.equal("%s: the members' --max-txn-ops decides" % caller, codes, [0, 3])
         score.equal("%s: and their --max-request-bytes" % caller, compare(2_200_000), 0)
-        if caller.front.command == "gRPC":
+        if caller.front in limited:
             score.equal("%s: unless the proxy has a limit" % caller, compare(3_100_000), 8)
 
 
@@ -248,8 +250,8 @@ def next_revisions(watch, count):
 def backpressure(score):
     """Only anonymous memory counts, because the kernel can reclaim the mapped pages of a mirror's file."""
     member, direct = start_member()
-    mirror = Front([member], "gRPC", "mirror")
-    started = [Front([member], "HTTP", "plain"), Front([member], "HTTP", "shared", ["--namespace=ns/"]), mirror]
+    mirror = Front([member], "etcd", "mirror")
+    started = [Front([member], "HTTP", "plain"), Front([member], "etcd", "shared", ["--namespace=ns/"]), mirror]
     watches = [(caller, caller.watch(metadata, **EVERYTHING)) for caller in callers(front.wait_ready() for front in started) for metadata in ((), TOKEN)]
     before = [anonymous(front.server) for front in started]
     # The worst case for a mirror is to get all changes at once.
@@ -269,7 +271,7 @@ def stalled_mirror_disk(score):
     member, direct = start_member()
     faults = Faults()
     with mock.patch.dict(os.environ, faults.env):
-        front = Front([member], "gRPC", "mirror").wait_ready()
+        front = Front([member], "etcd", "mirror").wait_ready()
     caller = front.callers[0]
     watch = caller.watch(key=b"quiet")
     faults.set("hang", 1)
@@ -292,7 +294,7 @@ def unbuffered_streams(score):
                ("/v2/keys/k?wait=true", None, {}), ("/v2/keys/k?wait=true&stream=true", None, {})]
     for kind, binary in (("Swift", OURS), ("Go", GO)):
         member = Server(binary, flags=["--enable-v2"])
-        routes = [(front.name, front.endpoint) for front in fronts([member], sources=("plain", "shared", "mirror"))]
+        routes = [(front.name, front.endpoint) for front in fronts([member], sources=("plain", "shared", "mirror"), commands=("etcd", "HTTP"))]
         for name, endpoint in routes + [("directly", member.endpoint)] * (binary == OURS):
             for path, body, fields in streams:
                 with urllib.request.urlopen(urllib.request.Request("http://" + endpoint + path, body, fields), timeout=60) as response:
@@ -301,7 +303,7 @@ def unbuffered_streams(score):
 
 def progress(score):
     member, direct = start_member("--experimental-watch-progress-notify-interval=300ms")
-    started = fronts([member]) + fronts([member], "--namespace=ns/", sources=["mirror"])
+    started = fronts([member], commands=COMMANDS) + fronts([member], "--namespace=ns/", sources=["mirror"])
     watches = [(caller, caller.watch(key=b"quiet", progress_notify=True)) for caller in callers(started)]
     revision = direct.call("KV/Put", key=b"busy").header.revision
     for caller, watch in watches:
@@ -310,7 +312,7 @@ def progress(score):
 
 def outage(score, stop):
     member, direct = start_member()
-    started = fronts([member], sources=DECODING, mirror_flags=["--stale=always"])
+    started = fronts([member], sources=DECODING, mirror_flags=["--stale=always"], commands=COMMANDS)
     bound = [(caller, caller.watch(LEADER, key=b"k"), caller.watch(LEADER + TOKEN, key=b"k")) for caller in callers(started)]
     patient = [(caller, caller.watch(key=b"k")) for caller in callers(started)]
     member.process.send_signal(stop)
@@ -347,7 +349,7 @@ def silent_member(score):
 def replaced_cluster(score):
     member, direct = start_member()
     direct.call("KV/Put", key=b"k", value=b"old")
-    watches = [(caller, caller.watch(key=b"k")) for caller in callers(fronts([member], sources=DECODING))]
+    watches = [(caller, caller.watch(key=b"k")) for caller in callers(fronts([member], sources=DECODING, commands=COMMANDS))]
     for caller, _ in watches * 2:
         caller.call("KV/Range", key=b"k", serializable=caller.front.source == "shared")
     member.kill()
@@ -361,7 +363,7 @@ def replaced_cluster(score):
 
 def permissions(score):
     member, direct = start_member("--bcrypt-cost=4")
-    everyone = callers(fronts([member], mirror_flags=["--mirror-user=root:secret"]))
+    everyone = callers(fronts([member], mirror_flags=["--mirror-user=root:secret"], commands=COMMANDS))
     watches = [(caller, caller.watch(key=b"k")) for caller in everyone]
     for caller in everyone * 2:
         caller.call("KV/Range", key=b"k", serializable=caller.front.source == "shared")
@@ -380,7 +382,7 @@ def permissions(score):
 
 def shutdown(score):
     member, _ = start_member()
-    for front in fronts([member]):
+    for front in fronts([member], commands=COMMANDS):
         watches = [(caller, caller.watch(metadata, key=b"k")) for caller in front.callers for metadata in ((), TOKEN)]
         front.server.process.terminate()
         for caller, watch in watches:

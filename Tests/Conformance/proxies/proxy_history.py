@@ -20,23 +20,27 @@ FAST = ["--heartbeat-interval", "50", "--election-timeout", "500", "--enable-v2"
 
 
 class Front:
-    """A proxy that can be restarted with the same port and directory. `kind` is "http", "grpc" or "gateway"."""
+    """A proxy that can be restarted with the same port and directory.
+
+    `kind` is "http" or "grpc" for one of Go's commands. `etcd proxy` is "proxy" with client URLs, "peers" with peer URLs, or "tcp"."""
 
     def __init__(self, kind, members, *flags):
         self.kind, self.port, self.data = kind, free_port(), scratch("proxy")
         self.endpoint = self.pages = "127.0.0.1:%d" % self.port
         self.name = " ".join((kind,) + flags)
-        common = ["start", "--listen-addr", self.endpoint, "--endpoints", ",".join(member.endpoint for member in members)]
-        if kind == "http":
+        by_clients = ["--listen-addr", self.endpoint, "--endpoints", ",".join(member.endpoint for member in members)]
+        if kind in ("http", "peers"):
             initial = ",".join("m%d=http://127.0.0.1:%d" % (number, member.peer) for number, member in enumerate(members))
-            self.arguments = ["--proxy", "on", "--data-dir", self.data, "--listen-client-urls", "http://" + self.endpoint,
-                              "--initial-cluster", initial, "--proxy-refresh-interval", "500", "--proxy-failure-wait", "500"]
-        elif kind == "grpc":
-            self.arguments = ["grpc-proxy"] + common + ["--data-dir", self.data]
-        else:
+            flags = ("--initial-cluster", initial, *flags)
+        if kind == "tcp":
             self.pages = "127.0.0.1:%d" % free_port()
-            self.arguments = ["gateway"] + common + ["--metrics-addr", self.pages, "--retry-delay", "500ms"]
-        self.arguments += flags
+        command = {
+            "http": ["--proxy", "on", "--listen-client-urls", "http://" + self.endpoint, "--proxy-refresh-interval", "500", "--proxy-failure-wait", "500"],
+            "grpc": ["grpc-proxy", "start", *by_clients],
+            "proxy": ["proxy", *by_clients, "--refresh-interval", "0s"],
+            "peers": ["proxy", "--listen-addr", self.endpoint, "--refresh-interval", "500ms", "--failure-wait", "500ms"],
+            "tcp": ["proxy", "--tcp", *by_clients, "--refresh-interval", "0s", "--metrics-addr", self.pages, "--failure-wait", "500ms"]}[kind]
+        self.arguments = [*command, "--data-dir", self.data, *flags]
         self.start()
 
     def start(self):
@@ -61,7 +65,7 @@ class Front:
         return until(lambda: [found for found in [self.read(**fields)] if not isinstance(found, str)], 60)
 
     def saved_peers(self):
-        with open(os.path.join(self.data, "proxy", "cluster")) as file:
+        with open(os.path.join(self.data, "proxy/cluster" if self.kind == "http" else "cluster")) as file:
             return sorted(json.load(file)["PeerURLs"])
 
 
@@ -134,10 +138,10 @@ def restores(binaries=(OURS, GO), writes=8, save=snapshot_of):
         saved = save(member)
         inner = Front("grpc", [member])
         sharing = [
-            inner, Front("grpc", [inner], "--mirror", "all"), Front("grpc", [member], "--mirror", "k"),
-            Front("grpc", [member], "--namespace", "ns/", "--mirror", "all"), Front("grpc", [member], "--experimental-serializable-ordering"),
-            Front("grpc", [member], "--experimental-leasing-prefix", "owners/"), Front("http", [member], "--proxy-mirror", "all")]
-        stopped, plain_proxy = Front("grpc", [member], "--mirror", "all"), Front("http", [member], "--threads", "2")
+            inner, Front("proxy", [inner], "--mirror", "all"), Front("proxy", [member], "--mirror", "k"),
+            Front("proxy", [member], "--namespace", "ns/", "--mirror", "all"), Front("grpc", [member], "--experimental-serializable-ordering"),
+            Front("grpc", [member], "--experimental-leasing-prefix", "owners/"), Front("peers", [member], "--mirror", "all")]
+        stopped, plain_proxy = Front("proxy", [member], "--mirror", "all"), Front("http", [member], "--threads", "2")
         fronts = sharing + [stopped, plain_proxy]
         watches = [open_watch(front) for front in sharing]
         for key in (b"k", b"ns/k"):
@@ -193,8 +197,8 @@ def rollbacks():
 
 
 def every_kind(members):
-    return [Front("http", members), Front("http", members, "--threads", "2", "--proxy", "readonly"), Front("http", members, "--proxy-mirror", "all"),
-            Front("grpc", members), Front("grpc", members, "--endpoints-auto-sync-interval", "500ms"), Front("gateway", members)]
+    return [Front("http", members), Front("http", members, "--threads", "2", "--proxy", "readonly"), Front("peers", members, "--mirror", "all"),
+            Front("grpc", members), Front("grpc", members, "--endpoints-auto-sync-interval", "500ms"), Front("tcp", members)]
 
 
 def json_read(front):
@@ -219,10 +223,10 @@ def strangers():
         reinstall(members[0])
         for front in restarted:
             front.start()
-        for front in running + restarted + [Front("http", members), Front("grpc", members), Front("gateway", members)]:
+        for front in running + restarted + [Front("http", members), Front("grpc", members), Front("tcp", members)]:
             score.check(front.name + at + "the stranger is counted", until(lambda: front.metric("etcd_proxy_history_refused_endpoints") == 1, 60))
             score.equal(front.name + at + "reads", [front.read() for _ in range(6)], [b"v"] * 6)
-            if front.kind == "http":
+            if front.kind in ("http", "peers"):
                 score.equal(front.name + at + "reads in JSON", [json_read(front) for _ in range(6)], [["dg=="]] * 6)
                 score.equal(front.name + at + "the saved peers", front.saved_peers(), [member.peer_url for member in members])
             if front not in restarted:
@@ -255,7 +259,7 @@ def recreated():
     for binary in (OURS, GO):
         member = Server(binary, flags=FAST)
         put(member, b"old")
-        fronts = [Front("http", [member]), Front("grpc", [member]), Front("grpc", [member], "--mirror", "all", "--mirror-user", "root:pw")]
+        fronts = [Front("http", [member]), Front("grpc", [member]), Front("proxy", [member], "--mirror", "all", "--mirror-user", "root:pw")]
         for front in fronts:
             assert front.first_answer() == [b"old"], front.name
         member.kill()

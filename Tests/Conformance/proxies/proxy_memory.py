@@ -4,8 +4,8 @@ usage: proxy_memory.py [part ...]
 """
 import signal
 
-from support.fronts import Watch, fetch, proxy
-from support.lib import OURS, Client, Score, Server, message, scratch, until, value
+from support.fronts import Watch, etcd_proxy, fetch, proxy
+from support.lib import OURS, Client, Score, Server, message, until, value
 from support.readonly_fronts import enable_users
 
 score = Score("proxy_memory")
@@ -66,7 +66,7 @@ def tables():
     direct = Client(member.endpoint)
     enable_users(direct)
     token = [("token", direct.call("Auth/Authenticate", name="root", password="secret").token)]
-    front = proxy(OURS, member.endpoint, "--mirror", "all", "--mirror-user", "root:secret", "--stale", "always", "--data-dir", scratch("proxy"))
+    front = etcd_proxy(member.endpoint, "--mirror", "all", "--mirror-user", "root:secret", "--stale", "always")
     client = Client(front.endpoint)
     for number in range(400):
         client.call("KV/Range", key=b"%06d" % number + LONG[:700_000], metadata=token)

@@ -20,7 +20,9 @@ from support.lib import GO, OURS, Client, Score, Server, free_port, message, nee
 from support.own_releases import EARLIER
 from support.proxies import ask
 
-COMMANDS = {"http": [], "grpc": ["grpc-proxy", "start"], "gateway": ["gateway", "start"]}
+# `etcd proxy` in each of its modes, and `etcd --proxy`, which reads its file as a member does.
+MODES = ("plain", "shared", "tcp")
+KINDS = ("http", *MODES)
 OUTCOMES = {signal.SIGHUP: "configuration (not )?reloaded", signal.SIGUSR2: "upgrade (complete|refused)"}
 OWN_CONNECTION = [("grpc.use_local_subchannel_pool", 1)]
 READONLY = ("error", 7, "etcdproxy: readonly")
@@ -114,20 +116,13 @@ def listening(kind, host, port):
     return {"listen-client-urls": "http://%s:%d" % (host, port)} if kind == "http" else {"listen-addr": "%s:%d" % (host, port)}
 
 
-def readonly(kind):
-    return {"proxy": "readonly"} if kind == "http" else {"readonly": True}
-
-
-def spelled(kind, settings):
-    return {("proxy-" if kind == "http" else "") + key: item for key, item in settings.items()}
-
-
 def start(kind, member, settings=(), **options):
     port, metrics = free_port(), free_port()
-    own = {"http": {"proxy": "on", "data-dir": scratch("proxy"), "threads": 2}, "grpc": {"readonly": False, "data-dir": scratch("proxy")},
-           "gateway": {"metrics-addr": "127.0.0.1:%d" % metrics}}[kind]
-    front = Service(COMMANDS[kind], {**own, **listening(kind, "127.0.0.1", port), **naming(kind, member), **dict(settings)}, port, **options)
-    if kind == "gateway":
+    own = {"http": {"proxy": "on", "threads": 2}, "plain": {"readonly": False, "threads": 2}, "shared": {"readonly": False, "share": True},
+           "tcp": {"tcp": True, "metrics-addr": "127.0.0.1:%d" % metrics}}[kind]
+    settings = {**own, "data-dir": scratch("proxy"), **listening(kind, "127.0.0.1", port), **naming(kind, member), **dict(settings)}
+    front = Service([] if kind == "http" else ["proxy"], settings, port, **options)
+    if kind == "tcp":
         front.server.wait_port(metrics, 60)
         front.status_port = metrics
     assert front.becomes("/readyz", 200), front.page("/readyz")
@@ -144,13 +139,13 @@ def linger(front):
 
 def check_config(score):
     member = Server(OURS)
-    for kind in COMMANDS:
+    for kind in KINDS:
         front = start(kind, member)
         code, out, err = run(front.words + ["--check-config"])
         score.check(kind + ": the check passes beside the running proxy", code == 0 and "# file, key listen" in out and "is running" in err, err)
         missing = {"client-transport-security": {"trusted-ca-file": "/missing.pem"}} if kind == "http" else {"cert": "/missing.pem", "key": "/missing.pem"}
-        for changes, words in ((listening(kind, "127.0.0.1", member.peer), "address already in use"), (missing, "missing.pem"),
-                               (spelled(kind, {"drain-timeout": 30}), "unit")):
+        mistakes = [(listening(kind, "127.0.0.1", member.peer), "address already in use"), (missing, "missing.pem")]
+        for changes, words in mistakes + [({"drain-timeout": 30}, "unit")] * (kind != "http"):
             front.write(changes)
             code, _, err = run(front.words + ["--check-config"])
             score.check("%s: the check reports %s" % (kind, words), code == 1 and words in err, err)
@@ -162,7 +157,7 @@ def check_config(score):
 
 def reload_mode(score):
     member = Server(OURS)
-    for kind in ("http", "grpc"):
+    for kind in ("plain", "shared"):
         front = start(kind, member)
         clients = [Client(front.server.endpoint, options=OWN_CONNECTION) for _ in range(2)]
         for client in clients * 3:
@@ -171,9 +166,9 @@ def reload_mode(score):
         renewals = clients[0].stream("Lease/LeaseKeepAlive", iter(requests.get, None), timeout=120)
         requests.put(renewal)
         next(renewals)
-        front.send(signal.SIGHUP, {**readonly(kind), "access-log": "/missing/log"})
+        front.send(signal.SIGHUP, {"readonly": True, "access-log": "/missing/log"})
         score.equal(kind + ": an invalid file changes nothing", front.put(), 200)
-        log = front.send(signal.SIGHUP, {**readonly(kind), **spelled(kind, {"namespace": "n/"})})
+        log = front.send(signal.SIGHUP, {"readonly": True, "namespace": "n/"})
         score.check(kind + ": the log names both kinds of change", re.search("until a restart.*namespace", log) and re.search("reloaded.*readonly", log), log)
         score.equal(kind + ": so do metrics", [front.metric("etcd_config_" + name) for name in ("last_reload_successful", "restart_required")], [1, 1])
         score.equal(kind + ": open connections cannot write", [client.attempt("KV/Put", key=b"k", timeout=None) for client in clients], [READONLY] * 2)
@@ -185,30 +180,33 @@ def reload_mode(score):
             score.check(kind + ": nor can an open stream", "readonly" in error.details(), error)
         score.equal(kind + ": the namespace is not applied", clients[0].call("KV/Range", key=b"k").count, 1)
         for number in OUTCOMES:
-            front.send(number, {"proxy": None, "raedonly": True})
+            front.send(number, {"readonly": None, "raedonly": True})
             score.equal("%s: %s with a misspelled key leaves it readonly" % (kind, number.name), front.put(), 403)
-        score.check(kind + ": nor does a missing key make it writable", "is missing" in front.send(signal.SIGHUP, {"proxy": None, "readonly": None}))
+        score.check(kind + ": nor does a missing key make it writable", "is missing" in front.send(signal.SIGHUP, {"readonly": None}))
         front.send(signal.SIGHUP, {})
         score.equal(kind + ": writable again", [client.attempt("KV/Put", key=b"k")[0] for client in clients], ["ok"] * 2)
+    front = start("http", member)
+    for changes, status in (({"proxy": "readonly"}, 403), ({"proxy": None, "raedonly": True}, 403), ({"proxy": None}, 403), ({}, 200)):
+        front.send(signal.SIGHUP, changes)
+        score.equal("http: a write after a reload with %s" % changes, front.put(), status)
 
 
 def reload_limits(score):
     member = Server(OURS)
-    for kind, size in (("http", "max-request-bytes"), ("grpc", "max-send-bytes")):
-        front, access = start(kind, member, {"proxy-share": True} if kind == "http" else {}), pathlib.Path(scratch("access"))
-        front.client.call("KV/Put", key=b"k", value=bytes(600_000))
-        front.send(signal.SIGHUP, {size: 1000, "access-log": str(access)})
-        score.equal(kind + ": the size limit", front.client.attempt("KV/Put", key=b"k", value=bytes(600_000))[1], 8)
-        score.check(kind + ": the access log covers open connections", until(lambda access=access: "KV/Put" in access.read_text()))
-        front.send(signal.SIGHUP, {"max-open-requests-per-client": 1})
-        requests = queue.Queue()
-        requests.put(message("WatchRequest")(create_request={"key": b"w"}))
-        watch = front.client.stream("Watch/Watch", iter(requests.get, None))
-        next(watch)
-        score.equal(kind + ": the limit per client", front.client.attempt("KV/Range", key=b"w")[1], 14)
-        front.send(signal.SIGHUP, {})
-        score.equal(kind + ": the limits are lifted", front.client.attempt("KV/Put", key=b"w", value=bytes(600_000))[0], "ok")
-        score.equal(kind + ": the watch has stayed open", next(watch).events[0].kv.key, b"w")
+    front, access = start("shared", member), pathlib.Path(scratch("access"))
+    front.client.call("KV/Put", key=b"k", value=bytes(600_000))
+    front.send(signal.SIGHUP, {"max-request-bytes": 1000, "access-log": str(access)})
+    score.equal("the size limit", front.client.attempt("KV/Put", key=b"k", value=bytes(600_000))[1], 8)
+    score.check("the access log covers open connections", until(lambda: "KV/Put" in access.read_text()))
+    front.send(signal.SIGHUP, {"max-open-requests-per-client": 1})
+    requests = queue.Queue()
+    requests.put(message("WatchRequest")(create_request={"key": b"w"}))
+    watch = front.client.stream("Watch/Watch", iter(requests.get, None))
+    next(watch)
+    score.equal("the limit per client", front.client.attempt("KV/Range", key=b"w")[1], 14)
+    front.send(signal.SIGHUP, {})
+    score.equal("the limits are lifted", front.client.attempt("KV/Put", key=b"w", value=bytes(600_000))[0], "ok")
+    score.equal("the watch has stayed open", next(watch).events[0].kv.key, b"w")
     front, path = start("http", member), pathlib.Path(scratch("log"))
     front.send(signal.SIGHUP, {"log-outputs": [str(path)]}, awaited="SIGHUP")
     score.check("the log moves to a file", until(lambda: path.exists() and '"configuration reloaded' in path.read_text()))
@@ -223,7 +221,7 @@ def reload_timeout(score):
 def reload_endpoints(score):
     first, second = Server(OURS), Server(OURS)
     Client(second.endpoint).call("KV/Put", key=b"second")
-    for kind in COMMANDS:
+    for kind in KINDS:
         front = start(kind, first)
         assert front.client.call("KV/Range", key=b"second").count == 0
         front.send(signal.SIGHUP, naming(kind, second))
@@ -237,7 +235,7 @@ def refused_upgrades(score):
     old = pathlib.Path(scratch("etcd"))
     old.write_text("#!/bin/sh\necho etcd-swift Version: 0.5.0\n")
     old.chmod(0o755)
-    for kind in COMMANDS:
+    for kind in KINDS:
         front = start(kind, member)
         for program, words in (("/missing", "no such file"), (shutil.which("false"), "exit status 1"), (GO, "not etcd-swift"),
                                (str(old), "needs 0.6.0 or later")):
@@ -251,7 +249,7 @@ def refused_upgrades(score):
 def earlier_release(score):
     need(EARLIER, "the last release")
     member = Server(OURS)
-    for kind in COMMANDS:
+    for kind in KINDS:
         front = start(kind, member)
         for program in (EARLIER, OURS):
             front.install(program)
@@ -263,11 +261,10 @@ def changed_defaults(score):
     """In release 0.6.0, a readonly proxy lists the members, and a namespace is not isolated."""
     need(EARLIER, "the last release")
     member = Server(OURS)
-    port = free_port()
-    namespaced = Service(["proxy"], {**naming("proxy", member), **listening("proxy", "127.0.0.1", port), "namespace": "n/", "data-dir": scratch("proxy")}, port)
-    for front, change, former in (
-            (start("http", member, readonly("http")), "advertise-self from false to true", {"proxy-advertise-self": False}),
-            (namespaced, "namespace-isolation from false to true", {"namespace-isolation": False, "advertise-self": False})):
+    for settings, change, former in (
+            ({"readonly": True}, "advertise-self from false to true", {"advertise-self": False}),
+            ({"namespace": "n/"}, "namespace-isolation from false to true", {"namespace-isolation": False, "advertise-self": False})):
+        front = start("shared", member, settings)
         front.install(EARLIER)
         front.send(signal.SIGUSR2, awaited="upgrade complete")
         front.install(OURS)
@@ -276,17 +273,11 @@ def changed_defaults(score):
         score.check("the old program keeps running", os.path.samefile("/proc/%d/exe" % front.pid, EARLIER))
         said = front.send(signal.SIGUSR2, former)
         score.check("it succeeds with the former values in the file", "upgrade complete" in said, said)
-    for setting in ("namespace-isolation", "advertise-self"):
-        front = start("grpc", member, {"namespace": "n/", "advertise-client-url": "", setting: True})
-        for program in (EARLIER, OURS):
-            front.install(program)
-            said = front.send(signal.SIGUSR2)
-            score.check("a gRPC proxy that already hides the members is upgraded", "upgrade complete" in said, said)
 
 
 def listen_address(score):
     member = Server(OURS)
-    for kind in COMMANDS:
+    for kind in KINDS:
         front = start(kind, member)
         for host in ("0.0.0.0", "127.0.0.1"):
             score.check("%s: upgraded to %s" % (kind, host), "upgrade complete" in front.send(signal.SIGUSR2, listening(kind, host, front.port)))
@@ -296,32 +287,31 @@ def listen_address(score):
 def during_upgrade(score):
     """A lingering connection holds the upgrade in its drain, while other things happen."""
     member = Server(OURS)
-    for kind in ("http", "grpc"):
-        front = start(kind, member, spelled(kind, {"drain-timeout": "10m", "mirror": ["all"]}))
+    for number in (signal.SIGTERM, signal.SIGKILL):
+        front = start("shared", member, {"drain-timeout": "10m", "mirror": ["all"]})
         with linger(front):
             front.send(signal.SIGUSR2, awaited="draining")
-            score.equal(kind + ": a new connection is served during the drain", front.put(), 200)
+            score.equal("a new connection is served during the drain", front.put(), 200)
             front.file.write_text("[invalid")
         front.logged("upgrade complete")
-        score.check(kind + ": a file that broke meanwhile does no harm", until(lambda front=front: front.metric("etcd_proxy_mirror_following")))
+        score.check("a file that broke meanwhile does no harm", until(lambda front=front: front.metric("etcd_proxy_mirror_following")))
         with linger(front):
             front.send(signal.SIGUSR2, {}, awaited="draining")
-            front.send(signal.SIGHUP, readonly(kind))
-            score.check(kind + ": a reload reaches the bridge", until(lambda front=front: front.put() == 403))
+            front.send(signal.SIGHUP, {"readonly": True})
+            score.check("a reload reaches the bridge", until(lambda front=front: front.put() == 403))
             front.logged("(?s)configuration reloaded.*configuration reloaded")
             front.file.write_text("[invalid")
-        score.check(kind + ": the mirror keeps its copy", "the mirror continues" in front.logged("upgrade complete"))
-        score.equal(kind + ": the reload reaches the new program too", front.put(), 403)
+        score.check("the mirror keeps its copy", "the mirror continues" in front.logged("upgrade complete"))
+        score.equal("the reload reaches the new program too", front.put(), 403)
         with linger(front):
             front.send(signal.SIGUSR2, {}, awaited="draining")
             os.kill(children(front.pid)[0], signal.SIGKILL)
-            score.equal(kind + ": the upgrade survives its bridge", (bool(front.logged("upgrade complete")), front.put()), (True, 200))
-        number = signal.SIGTERM if kind == "http" else signal.SIGKILL
+            score.equal("the upgrade survives its bridge", (bool(front.logged("upgrade complete")), front.put()), (True, 200))
         with linger(front):
             front.send(signal.SIGUSR2, awaited="draining")
             os.kill(front.pid, number)
-            score.check("%s: %s frees the port" % (kind, number.name), until(lambda front=front: not accepts("127.0.0.1", front.port)))
-        score.equal("%s: and ends the process" % kind, front.server.process.wait(60), -number)
+            score.check(number.name + " frees the port", until(lambda front=front: not accepts("127.0.0.1", front.port)))
+        score.equal("and ends the process", front.server.process.wait(60), -number)
 
 
 def supervised(score):
@@ -331,11 +321,11 @@ def supervised(score):
         print("NOTICE: no PID namespace is available, so the proxy does not run as process 1", flush=True)
         container = []
     member = Server(OURS)
-    for kind in COMMANDS:
+    for kind in MODES:
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifications:
             notifications.bind(scratch("notify"))
             notifications.settimeout(60)
-            front = start(kind, member, spelled(kind, {"drain-timeout": "10m"}), prefix=container,
+            front = start(kind, member, {"drain-timeout": "10m"}, prefix=container,
                           env=dict(os.environ, NOTIFY_SOCKET=notifications.getsockname()))
             with linger(front):
                 front.send(signal.SIGUSR2, awaited="draining")
@@ -351,7 +341,7 @@ def supervised(score):
 
 def check_probe_methods(score, fronts, readiness):
     """HAProxy probes with OPTIONS, and a dashboard on another origin needs the CORS headers."""
-    for kind in ("http", "grpc"):
+    for kind in ("plain", "shared"):
         for path, status in (("/livez", 200), ("/readyz", readiness)):
             for method in ("GET", "HEAD", "OPTIONS"):
                 reply = ask(fronts[kind].port, method, path)
@@ -364,11 +354,11 @@ def probes(score):
     member = Server(OURS)
     direct = Client(member.endpoint)
     identity = direct.call("KV/Put", key=b"k").header.member_id
-    fronts = {kind: start(kind, member, {**spelled(kind, {"drain-delay": "10m"}), **({} if kind == "gateway" else readonly(kind))}) for kind in COMMANDS}
-    mirror = start("grpc", member, {"mirror": "all", "stale": "always", "drain-timeout": "10m"})
+    fronts = {kind: start(kind, member, {"drain-delay": "10m", "readonly": None if kind == "tcp" else True}) for kind in MODES}
+    mirror = start("shared", member, {"mirror": "all", "stale": "always", "drain-timeout": "10m"})
     assert until(lambda: mirror.metric("etcd_proxy_mirror_following") and mirror.client.call("KV/Range", key=b"k"))
     direct.call("Maintenance/Alarm", action="ACTIVATE", memberID=identity, alarm="NOSPACE")
-    score.check("NOSPACE fails /health", fronts["http"].becomes("/health", 503))
+    score.check("NOSPACE fails /health", fronts["plain"].becomes("/health", 503))
     for kind, front in fronts.items():
         score.check(kind + ": ready despite NOSPACE", front.becomes("/readyz", 200))
     # A proxy fails over only to healthy members.
@@ -394,7 +384,7 @@ def probes(score):
 
 
 def stop_during_upgrade(score):
-    front = start("grpc", Server(OURS), {"drain-delay": "10m", "drain-timeout": "10m"})
+    front = start("shared", Server(OURS), {"drain-delay": "10m", "drain-timeout": "10m"})
     with linger(front):
         front.send(signal.SIGUSR2, awaited="draining")
         assert front.put() == 200
@@ -408,7 +398,7 @@ def hung_endpoint(score):
     """The new program has never had a response from this endpoint."""
     member = Server(OURS)
     with socket.create_server(("127.0.0.1", free_port())) as hung:
-        front = start("gateway", member, {"endpoints": [member.endpoint, "%s:%d" % hung.getsockname()]})
+        front = start("tcp", member, {"endpoints": [member.endpoint, "%s:%d" % hung.getsockname()]})
         assert "upgrade complete" in front.send(signal.SIGUSR2)
         score.equal("it gets no connections", [front.put() for _ in range(4)], [200] * 4)
         member.kill()
@@ -438,7 +428,7 @@ def members(score):
 def reload_command(score):
     member = Server(OURS)
     reports(score, "a member without a file", reload(member.process.pid), 0, "no --config-file")
-    for kind in COMMANDS:
+    for kind in KINDS:
         front = start(kind, member)
         reports(score, kind + ": a bad file", front.reload({"log-level": "loud"}), 1, "^configuration not reloaded.*valid values: debug")
         result = front.reload({"log-level": "error", **listening(kind, "127.0.0.1", free_port())})
@@ -447,7 +437,7 @@ def reload_command(score):
 
 
 def reload_overlap(score):
-    front, pipe = start("grpc", Server(OURS), {"drain-timeout": "1s"}), scratch("pipe")
+    front, pipe = start("shared", Server(OURS), {"drain-timeout": "1s"}), scratch("pipe")
     os.mkfifo(pipe)
     front.send(signal.SIGHUP, {"cacert": pipe}, "received SIGHUP")
     # That reload blocks on the pipe, and fails when the pipe is closed.

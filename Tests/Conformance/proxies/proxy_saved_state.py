@@ -18,15 +18,17 @@ PATIENCE_SECONDS = 60
 
 
 class Proxy(FrontProcess):
-    """`kind` is "http", "grpc" or "gateway"."""
+    """`kind` is "http", "grpc" or "gateway" for one of Go's commands, or "shared" or "tcp" for a mode of `etcd proxy`."""
 
     def __init__(self, kind, data, *flags, wrapper=()):
         port = free_port()
         address = "127.0.0.1:%d" % port
-        self.kind, self.pages = kind, "127.0.0.1:%d" % free_port() if kind == "gateway" else address
+        self.kind, self.pages = kind, "127.0.0.1:%d" % free_port() if kind == "tcp" else address
         words = {"http": ["--proxy", "on", "--data-dir", data, "--listen-client-urls", "http://" + address, "--proxy-failure-wait", "500"],
                  "grpc": ["grpc-proxy", "start", "--data-dir", data, "--listen-addr", address],
-                 "gateway": ["gateway", "start", "--listen-addr", address, "--metrics-addr", self.pages, "--retry-delay", "500ms"]}
+                 "gateway": ["gateway", "start", "--listen-addr", address, "--retry-delay", "500ms"],
+                 "shared": ["proxy", "--share", "--data-dir", data, "--listen-addr", address],
+                 "tcp": ["proxy", "--tcp", "--listen-addr", address, "--metrics-addr", self.pages, "--failure-wait", "500ms"]}
         super().__init__([*wrapper, OURS, *words[kind], *flags], port)
 
     def read(self, timeout=3):
@@ -140,11 +142,11 @@ def mirrors():
     for binary in (OURS, GO):
         production, staging, data = cluster("production", binary), cluster("staging", binary), scratch("proxy")
         flags = ["--mirror=all", "--stale=always"]
-        first = Proxy("grpc", data, *flags, "--endpoints", production.endpoint)
+        first = Proxy("shared", data, *flags, "--endpoints", production.endpoint)
         assert until(lambda: first.read() and "etcd_proxy_mirror_revision 2" in fetch("http://%s/metrics" % first.pages)[1], PATIENCE_SECONDS)
         first.expect_first("the first start", "production").finish()
         staging.kill()
-        second = Proxy("grpc", data, *flags, "--endpoints", staging.endpoint)
+        second = Proxy("shared", data, *flags, "--endpoints", staging.endpoint)
         score.equal("the copy of another cluster is not served in an outage", second.read(), None)
         staging.start()
         second.expect_first("nor afterwards", "staging").finish()
@@ -168,7 +170,7 @@ def names():
     switch.write_text("hosts: files\n")
     script = 'mount --bind "$0" /etc/hosts && mount --bind "$1" /etc/nsswitch.conf && shift && exec "$@"'
     wrapper = ["unshare", "-rm", "sh", "-c", script, str(hosts), str(switch)]
-    proxies = [Proxy(kind, scratch("proxy"), "--join=peers:%d" % member.peer, wrapper=wrapper) for kind in ("http", "grpc", "gateway")]
+    proxies = [Proxy(kind, scratch("proxy"), "--join=peers:%d" % member.peer, wrapper=wrapper) for kind in ("http", "shared", "tcp")]
     for proxy in proxies:
         proxy.expect_first("the first start", "production")
         assert until(lambda: "etcd_proxy_history_info{" in fetch("http://%s/metrics" % proxy.pages)[1], PATIENCE_SECONDS)

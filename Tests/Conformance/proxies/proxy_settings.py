@@ -21,8 +21,9 @@ from support.lib import OURS, Client, Score, Server, free_port, run, scratch, un
 from support.proxies import ask
 
 RESTRICTIONS = {
-    "proxy": {"readonly": "true", "namespace": "n/"}, "grpc-proxy": {"readonly": "true", "namespace": "n/"},
-    "http": {"proxy": "readonly", "proxy-namespace": "n/"}, "gateway": {}, "member": {}}
+    "proxy": {"readonly": "true", "namespace": "n/"}, "grpc-proxy": {"namespace": "n/"}, "http": {"proxy": "readonly"}, "gateway": {}, "member": {}}
+# These take only flags.
+GO_SUBCOMMANDS = ("grpc-proxy", "gateway")
 
 
 class Files:
@@ -40,24 +41,23 @@ class Files:
 
 def choices(command, member, files):
     """Lists of settings that exclude each other. Many of them are wrong."""
-    prefix, taken = "proxy-" * (command == "http"), member.endpoint
-    rows = [[{"threads": "1"}, {"threads": "x"}], [{"log-level": "debug"}]]
-    if command != "gateway":
-        rows += [[{"access-log": path} for path in (scratch("log"), "/missing/log")], [{"host-whitelist": "localhost, 127.0.0.1"}],
-                 [{"enable-distributed-tracing": "true", "distributed-tracing-address": address} for address in ("127.0.0.1:1", "a b")],
-                 [{"data-dir": files.plain + "/below"}]]
-    if command in ("proxy", "grpc-proxy", "http"):
-        rows += [[{prefix + "mirror": "all"}, {prefix + "mirror": "/a/, /b/", prefix + "stale": "1h"}, {prefix + "stale": "soon"}],
-                 [{prefix + "tenants-file": "/missing"}], [{prefix + "forward-identity": "true"}]]
-    if command in ("proxy", "grpc-proxy", "gateway"):
-        rows += [files.pairs("cert", "key"), [{"endpoints": text} for text in ("http://127.0.0.1:port", "", "http://%s, http://127.0.0.1:1" % taken)],
-                 [{"metrics-addr": "http://" * (command != "gateway") + address} for address in (taken, "127.0.0.1:%d" % free_port())]]
+    taken, rows = member.endpoint, [[{"data-dir": files.plain + "/below"}]] * (command != "gateway")
+    if command not in GO_SUBCOMMANDS:
+        rows += [[{"threads": "1"}, {"threads": "x"}], [{"log-level": "debug"}], [{"access-log": path} for path in (scratch("log"), "/missing/log")],
+                 [{"host-whitelist": "localhost, 127.0.0.1"}],
+                 [{"enable-distributed-tracing": "true", "distributed-tracing-address": address} for address in ("127.0.0.1:1", "a b")]]
+    if command in ("proxy", "grpc-proxy"):
+        rows += [files.pairs("cert", "key"), [{"metrics-addr": "http://" + address} for address in (taken, "127.0.0.1:%d" % free_port())]]
+    if command in ("proxy", *GO_SUBCOMMANDS):
+        rows += [[{"endpoints": text} for text in ("http://127.0.0.1:port", "", "http://%s, http://127.0.0.1:1" % taken)]]
     else:
         rows += [files.pairs("cert-file", "key-file"), files.pairs("peer-cert-file", "peer-key-file"), [{"auto-tls": "true"}],
                  [{"trusted-ca-file": path, "client-cert-auth": "true"} for path in (files.ca, "/missing")],
                  [{"listen-metrics-urls": url} for url in ("http://" + taken, "https://127.0.0.1:%d" % free_port())]]
     return rows + {
-        "proxy": [[{"tcp": "true"}], [{"cacert": "/missing"}], [{"cors": "https://a.example"}, {"cors": "a"}]],
+        "proxy": [[{"tcp": "true"}], [{"cacert": "/missing"}], [{"cors": "https://a.example"}, {"cors": "a"}],
+                  [{"mirror": "all"}, {"mirror": "/a/, /b/", "stale": "1h"}, {"stale": "soon"}], [{"tenants-file": "/missing"}],
+                  [{"forward-identity": "true"}]],
         "http": [[{"initial-cluster": "m=nonsense"}]],
         "member": [[{"backup-dir": scratch("backups"), "backup-encryption-key-file": files.plain}], [{"auth-token": "jwt,priv-key=/missing"}],
                    [{"wal-dir": files.plain + "/wal"}], [{"initial-cluster": "other=http://127.0.0.1:1"}]]}.get(command, [])
@@ -84,9 +84,9 @@ class Start:
         self.place(chance, {**settings, **requested}, requested)
 
     def place(self, chance, settings, requested):
-        usual, lines = chance.choice(["flag", "flag", "file"]), []
+        usual, lines = "flag" if self.command in GO_SUBCOMMANDS else chance.choice(["flag", "flag", "file"]), []
         # With a file, `etcd --proxy` would ignore the flag with its port.
-        places = ["flag", "variable", usual if self.command == "http" else "file"]
+        places = ["flag", "variable", "file" if self.command == "proxy" else usual]
         for name, value in settings.items():
             where = chance.choice(places) if name in requested or self.command == "proxy" else usual
             if where == "variable":
@@ -95,8 +95,8 @@ class Start:
             elif where == "file":
                 lines.append("%s: %s\n" % (name, value if value == "true" or value.isdigit() else json.dumps(value)))
             else:
-                # As after `--access-log $EMPTY`.
-                self.words += ["--access-log"] * (name in requested and chance.random() < 0.2) + ["--%s=%s" % (name, value)]
+                # As after `--data-dir $EMPTY`.
+                self.words += ["--data-dir"] * (name in requested and chance.random() < 0.2) + ["--%s=%s" % (name, value)]
         if lines:
             pathlib.Path(path := scratch("settings")).write_text("".join(lines))
             self.words.append("--config-file=" + path)
@@ -188,7 +188,7 @@ def refusals_and_warnings(score):
     file, address = scratch("file"), "127.0.0.1:%d" % free_port()
     pathlib.Path(file).write_text("namespace: n/\n")
     for words, is_refused, text in (
-            (["gateway", "start", "--discovery-srv", "--readonly"], True, "followed by the flag --readonly"),
+            (["proxy", "--discovery-srv", "--readonly"], True, "followed by the flag --readonly"),
             (["--name", "--readonly"], True, "followed by the flag --readonly"),
             (["proxy", "--endpoints=a:1", "--listen-addr", address, "--metrics-addr", address], True, "both clients and metrics"),
             (["proxy", "--endpoints=a:1", "--listen-addr", address, "--metrics-addr", address.replace("127.0.0.1", "[::]")], True, "(metrics) overlap"),
@@ -198,6 +198,25 @@ def refusals_and_warnings(score):
             (["proxy", "--endpoints=a:1", "--listen-addr", address, "--config-file", file, "--namespace="], False, 'removes its value "n/"')):
         code, _, err = run([OURS, *words, "--check-config"])
         score.check(" ".join(words), (code != 0) == is_refused and text in err, (code, err[-300:]))
+
+
+def removed_settings(score):
+    """A setting that only `etcd proxy` has stops each of Go's commands, because it may be a restriction."""
+    address, file = "127.0.0.1:%d" % free_port(), scratch("file")
+    http = {"proxy": "on", "data-dir": scratch("data"), "listen-client-urls": "http://" + address, "initial-cluster": "m=http://127.0.0.1:%d" % free_port()}
+    pathlib.Path(file).write_text("".join("%s: '%s'\n" % each for each in {**http, "proxy-namespace": "n/"}.items()))
+    http_proxy = ["--%s=%s" % each for each in http.items()]
+    grpc_proxy, gateway = ([name, "start", "--listen-addr", address, "--endpoints=127.0.0.1:%d" % free_port()] for name in GO_SUBCOMMANDS)
+    for name, words, variables in (
+            ("proxy-namespace", [*http_proxy, "--proxy-namespace=n/"], {}), ("ETCD_PROXY_NAMESPACE", http_proxy, {"ETCD_PROXY_NAMESPACE": "n/"}),
+            ("proxy-namespace", ["--config-file", file], {}),
+            ("readonly", [*grpc_proxy, "--readonly"], {}), ("ETCD_PROXY_READONLY", grpc_proxy, {"ETCD_PROXY_READONLY": "true"}),
+            ("config-file", [*grpc_proxy, "--config-file", file], {}),
+            ("send-proxy-protocol", [*gateway, "--send-proxy-protocol"], {}), ("ETCD_PROXY_READONLY", gateway, {"ETCD_PROXY_READONLY": "true"}),
+            ("config-file", [*gateway, "--config-file", file], {})):
+        for check in ([], ["--check-config"]):
+            code, _, err = run([OURS, *words, *check], env=variables, timeout=20)
+            score.check("%s stops %s" % (name, words + check), code in (1, 2) and name in err and "`etcd proxy" in err, (code, err[-400:]))
 
 
 def overlaps(score):
@@ -264,4 +283,5 @@ def process_limit(score):
 
 
 if __name__ == "__main__":
-    Score("proxy_settings").run([agreement, many_seeds, origins_and_tags, what_it_reports, refusals_and_warnings, overlaps, first_requests, process_limit])
+    Score("proxy_settings").run([agreement, many_seeds, origins_and_tags, what_it_reports, refusals_and_warnings, removed_settings, overlaps, first_requests,
+                                 process_limit])

@@ -7,8 +7,8 @@ import json
 import re
 
 from support.clusters import STEADY
-from support.fronts import proxy
-from support.lib import GO, NEWERCTL, OURCTL, OURS, Client, Score, Server, message, need, need_newer, pb, run, scratch, until
+from support.fronts import etcd_proxy
+from support.lib import GO, NEWERCTL, OURCTL, OURS, Client, Score, Server, message, need, need_newer, pb, run, until
 from support.proxies import Proxy, ask
 from support.readonly_fronts import REFUSAL, enable_users, mixed_cluster, only_reads
 from support.websockets import JSONSocket
@@ -21,8 +21,8 @@ def fronts(member):
     """Readonly proxies of each design, by name."""
     http = Proxy(OURS, "readonly", ["http://127.0.0.1:%d" % member.peer])
     http.wait_endpoints()
-    return {"HTTP proxy": http, "gRPC proxy": proxy(OURS, member.endpoint, "--readonly", "--forward-pages"),
-            "mirror": proxy(OURS, member.endpoint, "--readonly", "--forward-pages", "--mirror", "all", "--data-dir", scratch("proxy"))}
+    return {"HTTP proxy": http, "sharing proxy": etcd_proxy(member.endpoint, "--readonly", "--share"),
+            "mirror": etcd_proxy(member.endpoint, "--readonly", "--mirror", "all")}
 
 
 def outcome(client, path, request):
@@ -78,7 +78,7 @@ def inspected_bodies():
     """A JSON request that the proxy has read to check it reaches the member with its body."""
     member = Server(OURS)
     Client(member.endpoint).call("KV/Put", key=b"k", value=b"value")
-    others = {"gRPC proxy %s" % flags: proxy(OURS, member.endpoint, "--readonly", *flags) for flags in ([], ["--mirror", "other/", "--data-dir", scratch("p")])}
+    others = {flag: etcd_proxy(member.endpoint, "--readonly", "--forward-pages=false", flag) for flag in ("--share", "--mirror=other/")}
     for name, front in (fronts(member) | others).items():
         reply = ask(front.port, "POST", "/v3/kv/txn", b'{"success": [{"request_range": {"key": "aw=="}}]}')
         score.check(name + ": a transaction", base64.b64encode(b"value") in reply.body, reply.body)

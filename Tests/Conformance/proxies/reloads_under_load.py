@@ -1,4 +1,4 @@
-"""Each kind of proxy is reloaded and upgraded while Go and Python clients use it. Every fifth configuration is invalid.
+"""Each mode of `etcd proxy` is reloaded and upgraded while Go and Python clients use it. Every fifth configuration is invalid.
 
 usage: reloads_under_load.py [CASE ...]       10 reloads and 5 upgrades, with a short drain timeout
        reloads_under_load.py CASE_full ...    50 reloads and 20 upgrades, with the default drain timeout
@@ -15,7 +15,7 @@ from support.lib import GOCTL, OURS, Client, Score, free_port, need, scratch, un
 from support.proxies import ask
 from support.steady_load import SteadyLoad
 
-KINDS = ("http_proxy", "grpc_proxy", "gateway", "mirror")
+KINDS = {"plain": {}, "shared": {"share": True}, "tcp": {"tcp": True}, "mirror": {"mirror": "all"}}
 # For each signal, the log lines of success and of refusal.
 OUTCOMES = {signal.SIGHUP: ("configuration reloaded", "configuration not reloaded"), signal.SIGUSR2: ("upgrade complete", "upgrade refused")}
 # The preface, SETTINGS and its acknowledgement, and GET /.
@@ -29,10 +29,9 @@ class ConfiguredProxy:
         self.kind, self.members, self.drain_timeout = kind, members, drain_timeout
         self.file, self.data, self.version = pathlib.Path(scratch("config")), scratch("proxy"), 0
         self.port = free_port()
-        self.status_port = free_port() if kind == "gateway" else self.port
+        self.status_port = free_port() if kind == "tcp" else self.port
         self.write(is_valid=True)
-        command = {"http_proxy": [], "gateway": ["gateway", "start"]}.get(kind, ["grpc-proxy", "start"])
-        self.server = FrontProcess([OURS, *command, "--config-file", str(self.file)], self.port)
+        self.server = FrontProcess([OURS, "proxy", "--config-file", str(self.file)], self.port)
         self.server.wait_port(self.status_port, 60)
 
     @property
@@ -41,26 +40,24 @@ class ConfiguredProxy:
 
     def settings(self):
         members = [member for number, member in enumerate(self.members) if number != self.version % len(self.members)]
-        address = "127.0.0.1:%d" % self.port
-        serving = {"data-dir": self.data, "access-log": str(self.access_log), "max-open-requests-per-client": 1000 + self.version}
-        if self.kind == "http_proxy":
-            return {**serving, "proxy": "on", "listen-client-urls": "http://" + address, "proxy-dial-timeout": 5000 + self.version,
-                    "initial-cluster": ",".join("%s=%s" % (member.name, member.peer_url) for member in members)}
-        addresses = {"listen-addr": address, "endpoints": [member.endpoint for member in members]}
-        if self.kind == "gateway":
-            return {**addresses, "metrics-addr": "127.0.0.1:%d" % self.status_port, "retry-delay": "%ds" % self.version}
-        return {**addresses, **serving, "forward-pages": True, **({"mirror": "all"} if self.kind == "mirror" else {})}
+        common = {**KINDS[self.kind], "listen-addr": "127.0.0.1:%d" % self.port, "data-dir": self.data, "dial-timeout": "%dms" % (5000 + self.version)}
+        if self.kind == "plain":
+            common["initial-cluster"] = ",".join("%s=%s" % (member.name, member.peer_url) for member in members)
+        else:
+            common |= {"endpoints": [member.endpoint for member in members], "refresh-interval": "0s"}
+        if self.kind == "tcp":
+            return {**common, "metrics-addr": "127.0.0.1:%d" % self.status_port, "failure-wait": "%ds" % self.version}
+        return {**common, "access-log": str(self.access_log), "max-open-requests-per-client": 1000 + self.version}
 
     def write(self, is_valid):
         self.version += 1
         settings = {**self.settings(), "log-level": ("debug", "info")[self.version % 2]}
-        drain_key = "proxy-drain-timeout" if self.kind == "http_proxy" else "drain-timeout"
         if self.drain_timeout:
-            settings[drain_key] = self.drain_timeout
+            settings["drain-timeout"] = self.drain_timeout
         lines = {key: json.dumps(setting) for key, setting in settings.items()}
         if not is_valid:
             # An invalid value or invalid YAML, after changes that are valid.
-            lines[drain_key] = ("soon", "[unclosed")[self.version % 2]
+            lines["drain-timeout"] = ("soon", "[unclosed")[self.version % 2]
         self.file.write_text("".join("%s: %s\n" % line for line in lines.items()))
 
     def accepts(self, number):
@@ -102,7 +99,7 @@ def reconfigure(score, front, load, number, count):
         score.check(name + " leaves the proxy ready", front.becomes_ready())
         if number == signal.SIGHUP:
             score.equal(name + " sets the metric", front.metric("etcd_config_last_reload_successful"), int(is_valid))
-        if is_valid and front.kind != "gateway":
+        if is_valid and front.kind != "tcp":
             score.check(name + " takes effect", until(lambda: front.access_log.exists() and front.access_log.stat().st_size))
     load.wait_for_traffic()
 

@@ -4,8 +4,8 @@ usage: stale_connections.py [part ...]
 """
 import signal
 
-from support.fronts import Watch, proxy
-from support.lib import OURS, Client, Score, Server, free_port, scratch, until
+from support.fronts import Watch, etcd_proxy, proxy
+from support.lib import OURS, Client, Score, Server, free_port, until
 from support.proxies import Proxy
 from support.relays import Relay
 
@@ -32,7 +32,7 @@ def behind_firewall():
 def fronts(member, endpoint):
     peers = ["http://127.0.0.1:%d" % member.peer]
     return {"HTTP proxy": Proxy(OURS, "readonly", peers, ["--threads", "1"]), "HTTP proxy with threads": Proxy(OURS, "on", peers, ["--threads", "2"]),
-            "gRPC proxy": proxy(OURS, endpoint), "mirror": proxy(OURS, endpoint, "--mirror", "all", "--data-dir", scratch("proxy"))}
+            "gRPC proxy": proxy(OURS, endpoint), "mirror": etcd_proxy(endpoint, "--mirror", "all")}
 
 
 def dropped_flows():

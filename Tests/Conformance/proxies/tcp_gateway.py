@@ -284,7 +284,7 @@ def service():
         notify.settimeout(30)
         pages = free_port()
         port = free_port()
-        front = FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", echo.endpoint,
+        front = FrontProcess([OURS, "proxy", "--tcp", "--refresh-interval=0s", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", echo.endpoint,
                               "--metrics-addr", "127.0.0.1:%d" % pages], port, env=dict(os.environ, NOTIFY_SOCKET=path))
         score.equal("systemd is told", notify.recv(100), b"READY=1")
         ask(front.port, b"y" * 1000)

@@ -9,7 +9,7 @@ import grpc
 
 from support.callers import failure_of
 from support.lib import OURCTL, OURS, Score, run, until
-from support.tenancy import GRPC, Site, TenantProxy, tenant, under
+from support.tenancy import GRPC, Site, tenant, under
 
 score = Score("tenant_history")
 QUOTA = 16 << 20
@@ -22,7 +22,7 @@ NAMES = ("compacts", "never", "stopped")
 
 def hosting(members=1):
     site = Site(*map(tenant, NAMES), binaries=[OURS] * members, flags=["--quota-backend-bytes=%d" % QUOTA])
-    front = TenantProxy(site, "gRPC").wait_ready()
+    front = site.proxy()
     assert until(lambda: site.call("KV/Range", **under("\0tenants/")).count == len(NAMES)), site.tails()
     return site, front
 

@@ -1,4 +1,4 @@
-"""Tenants at both kinds of proxies: who is admitted, reloads, quotas, the write rate, compaction and isolation.
+"""Tenants at proxies: who is admitted, reloads, quotas, the write rate, compaction and isolation.
 
 usage: tenants.py [case ...]    TENANTS_SEED selects other requests for the random cases
 """
@@ -14,7 +14,7 @@ import time
 from support.callers import failure_of
 from support.lib import GO, ROOT, Score, need, run, until
 from support.readonly_fronts import REFUSAL, only_reads
-from support.tenancy import (ENCODINGS, EVERYTHING, GRPC, JSON, KINDS, PASSWORD, Site, TenantProxy, file_with, json_paths, methods, tenant,
+from support.tenancy import (ENCODINGS, EVERYTHING, GRPC, JSON, PASSWORD, Site, TenantProxy, file_with, json_paths, methods, tenant,
                              tenants_text, types, under)
 from support.tenant_model import TenantModel
 
@@ -60,7 +60,7 @@ def listed(caller):
 def certificates():
     for has_users in (False, True):
         site = Site(BLUE, GREEN, READERS, has_users=has_users, has_passwords=False)
-        fronts = site.proxies(*["forward-identity"] * has_users)
+        fronts = [site.proxy(*["forward-identity"] * has_users)]
         for blue, green, reader in zip(*(everywhere(fronts, user) for user in ("blue", "green", "readers"))):
             mark = str(blue).encode()
             blue.put(b"k", mark)
@@ -76,8 +76,8 @@ def certificates():
     site.call("Auth/UserRevokeRole", name="blue", role="blue")
     for blue in everywhere(fronts, "blue"):
         expect("%s: the members still check permissions" % blue, (7, "etcdserver: permission denied"), blue.pairs)
-    for front in site.proxies():
-        expect(front.name + ": without forwarding, a certificate is no user", (7, "etcdserver: permission denied"), GRPC(front, "green").pairs)
+    front = site.proxy()
+    expect(front.name + ": without forwarding, a certificate is no user", (7, "etcdserver: permission denied"), GRPC(front, "green").pairs)
 
 
 def passwords():
@@ -85,7 +85,7 @@ def passwords():
         site = Site(BLUE, GREEN, has_users=True, flags=["--unsafe-no-fsync", "--auth-token", tokens])
         site.add_user("stranger", EVERYTHING)
         site.call("KV/Put", key=b"/green/k", value=b"green")
-        fronts = [TenantProxy(site, "gRPC", "forward-identity").wait_ready(), TenantProxy(site, "HTTP").wait_ready()]
+        fronts = [site.proxy("forward-identity"), site.proxy()]
         for front, issuer in (fronts, reversed(fronts)):
             def token(user):
                 return GRPC(issuer).call("Auth/Authenticate", name=user, password=PASSWORD).token
@@ -99,7 +99,7 @@ def passwords():
                 expect(name + ": or if it is invalid", INVALID_TOKEN, encoding(front, "blue", "invalid.1").pairs)
             score.equal(name + ": who sees which tenants", [listed(JSON(front, token=each)) for each in (*map(token, ("root", "blue", "stranger")), "x.1")],
                         [["blue", "green"], ["blue"], 403, 401])
-        green = GRPC(TenantProxy(site, "gRPC", has_tls=False).wait_ready(), token=site.token("green"))
+        green = GRPC(TenantProxy(site, has_tls=False).wait_ready(), token=site.token("green"))
         score.equal("a token needs no TLS", green.pairs(), {b"k": b"green"})
         site.call("Auth/UserDelete", name="green")
         score.check("a deleted user reads nothing", failure_of(green.pairs) != OK)
@@ -154,29 +154,29 @@ def every_page():
     health = ["/health", "/livez", "/readyz", "/version"]
     # These show nothing about keys or tenants. The console must load before its user can authenticate.
     public = {*health, "/proxy/health", "/history", "/", "/console/user"}
-    for front in site.proxies():
-        for user, permitted in (("stranger", public), ("blue", public | {"/proxy/tenants", "/diagnosis/revision", "/v2/config/local/proxy"})):
-            caller = JSON(front, user)
-            score.equal("%s: health checks" % caller, [caller.page(path)[0] for path in health], [200] * len(health))
-            for path in pages:
-                for method in ("GET", "POST"):
-                    status, text = caller.page(path, method)
-                    score.check("%s: %s %s" % (caller, method, path), (path in permitted or status in (403, 404, 405)) and "/green/" not in text,
-                                (status, text[:200]))
-        score.equal(front.name + ": a tenant cannot read the metrics", [caller.page(path)[0] for path in ("/metrics", "/proxy/metrics", "/%6detrics")],
-                    [403] * 3)
-        score.equal(front.name + ": an admin can", JSON(front, "root").page("/metrics")[0], 200)
+    front = site.proxy()
+    for user, permitted in (("stranger", public), ("blue", public | {"/proxy/tenants", "/diagnosis/revision", "/v2/config/local/proxy"})):
+        caller = JSON(front, user)
+        score.equal("%s: health checks" % caller, [caller.page(path)[0] for path in health], [200] * len(health))
+        for path in pages:
+            for method in ("GET", "POST"):
+                status, text = caller.page(path, method)
+                score.check("%s: %s %s" % (caller, method, path), (path in permitted or status in (403, 404, 405)) and "/green/" not in text,
+                            (status, text[:200]))
+    score.equal(front.name + ": a tenant cannot read the metrics", [caller.page(path)[0] for path in ("/metrics", "/proxy/metrics", "/%6detrics")],
+                [403] * 3)
+    score.equal(front.name + ": an admin can", JSON(front, "root").page("/metrics")[0], 200)
 
 
 def go_members():
     site = Site(tenant("blue", max_bytes=1000), binaries=[GO], flags=[])
-    for front in [TenantProxy(site, kind) for kind in KINDS]:
-        blue = GRPC(front, "blue")
-        score.check(front.name + ": the report says why usage is unknown", until(lambda: UNSUPPORTED[1] in front.report()["problem"]), front.report())
-        score.equal(front.name + ": it is not shown as measured", (front.usage("blue")["isMeasured"], front.metric("etcd_proxy_tenant_usage_current")),
-                    (False, 0))
-        expect(front.name + ": a write under a quota gets the reason", UNSUPPORTED, blue.put, b"k")
-        expect(front.name + ": so does a compaction", UNSUPPORTED, blue.call, "KV/Compact", revision=1)
+    front = TenantProxy(site)
+    blue = GRPC(front, "blue")
+    score.check(front.name + ": the report says why usage is unknown", until(lambda: UNSUPPORTED[1] in front.report()["problem"]), front.report())
+    score.equal(front.name + ": it is not shown as measured", (front.usage("blue")["isMeasured"], front.metric("etcd_proxy_tenant_usage_current")),
+                (False, 0))
+    expect(front.name + ": a write under a quota gets the reason", UNSUPPORTED, blue.put, b"k")
+    expect(front.name + ": so does a compaction", UNSUPPORTED, blue.call, "KV/Compact", revision=1)
     score.equal("nothing was written", site.pairs(), {})
 
 
@@ -192,23 +192,23 @@ def bad_files():
                 (tenant("x", same_keys_as="nobody"), "nobody"), (tenant("x", same_keys_as="x"), "same-keys-as"),
                 (tenant("x", same_keys_as="blue", prefix="/x/"), "same-keys-as"), ({"users": ["x"], "prefix": "/x/"}, "name")]
     texts = [(tenants_text([GREEN, BLUE, entry]), "line 4: .*" + word) for entry, word in mistakes] + [("tenants: [\n", r"yaml: line \d"), ("", ".")]
-    for front in site.proxies():
-        site.write(BLUE)
-        score.equal(front.name + ": a good file passes the check", run([*front.process.args, "--check-config"])[0], 0)
-        for text, reason in texts:
-            site.file.write_text(text)
-            logged = front.reload()
-            score.check("%s: a reload names the mistake: %s" % (front.name, reason), re.match("tenants not reloaded: %s: %s" % (site.file, reason), logged),
-                        text + logged)
-        site.file.unlink()
-        score.check(front.name + ": a missing file is a mistake", "not reloaded" in front.reload())
-        expect(front.name + ": the old tenants stay", OK, GRPC(front, "blue").put, b"k")
-        expect(front.name + ": no part of a bad file applies", UNKNOWN, GRPC(front, "green").pairs)
-        front.kill()
-        site.file.write_text(texts[0][0])
-        for flags in (["--check-config"], []):
-            code, out, err = run([*front.process.args, *flags])
-            score.check("%s: a bad file stops the start %s" % (front.name, flags), code and re.search(texts[0][1], out + err), out + err)
+    front = site.proxy()
+    site.write(BLUE)
+    score.equal(front.name + ": a good file passes the check", run([*front.process.args, "--check-config"])[0], 0)
+    for text, reason in texts:
+        site.file.write_text(text)
+        logged = front.reload()
+        score.check("%s: a reload names the mistake: %s" % (front.name, reason), re.match("tenants not reloaded: %s: %s" % (site.file, reason), logged),
+                    text + logged)
+    site.file.unlink()
+    score.check(front.name + ": a missing file is a mistake", "not reloaded" in front.reload())
+    expect(front.name + ": the old tenants stay", OK, GRPC(front, "blue").put, b"k")
+    expect(front.name + ": no part of a bad file applies", UNKNOWN, GRPC(front, "green").pairs)
+    front.kill()
+    site.file.write_text(texts[0][0])
+    for flags in (["--check-config"], []):
+        code, out, err = run([*front.process.args, *flags])
+        score.check("%s: a bad file stops the start %s" % (front.name, flags), code and re.search(texts[0][1], out + err), out + err)
 
 
 def open_streams(front, user):
@@ -225,7 +225,7 @@ def open_streams(front, user):
 
 def reloads():
     site = Site(tenant("blue", users=["blue", "removed", "moved"]), GREEN, tenant("gone"), tenant("shifted"), tenant("frozen"))
-    fronts = [*site.proxies(), TenantProxy(site, "gRPC", "mirror=all").wait_ready()]
+    fronts = [site.proxy(), site.proxy("mirror=all")]
     site.write(tenant("new"), tenant("green", users=["green", "moved"]), tenant("blue", max_keys=1), tenant("shifted", prefix="/elsewhere/"),
                tenant("frozen", readonly=True))
     site.call("KV/Txn", success=[put(b"/%s/k" % name, name) for name in (b"blue", b"green", b"shifted", b"elsewhere")])
@@ -322,9 +322,9 @@ def filling():
 
 
 def leases_and_watches():
-    for kind, features in (("gRPC", []), ("HTTP", []), ("HTTP", ["mirror=all"])):
+    for features in ([], ["mirror=all"]):
         site = Site(tenant("blue", max_leases=3, max_watches=3), GREEN)
-        front = TenantProxy(site, kind, *features).wait_ready()
+        front = site.proxy(*features)
         callers, green = everywhere([front], "blue"), GRPC(front, "green")
         leases, watches = [caller.grant() for caller in callers], [caller.watch(key=b"k") for caller in callers]
         for caller in callers:
@@ -350,7 +350,7 @@ def leases_and_watches():
 
 def implicit_leases():
     site = Site(tenant("blue", max_leases=2))
-    blue = GRPC(TenantProxy(site, "gRPC").wait_ready(), "blue")
+    blue = GRPC(site.proxy(), "blue")
     blue.call("Lock/Unlock", key=blue.call("Lock/Lock", name=b"l").key)
     leader = blue.call("Election/Campaign", name=b"e").leader
     score.equal("the leases that members grant for locks are the tenant's", len(blue.call("Lease/LeaseLeases").leases), 2)
@@ -365,10 +365,10 @@ def unlisted_proxy():
     site.members[0].kill()
     site.members[0].listed_proxy = "another"
     site.start()
-    for front in [TenantProxy(site, kind) for kind in KINDS]:
-        score.check(front.name + ": the advice fits", until(lambda: "in the members' --identity-proxies" in front.report()["problem"]), front.report())
-        status, text = JSON(front, "blue").page("/readyz")
-        score.check(front.name + ": it is not ready", status == 503 and "--identity-proxies" in text, text)
+    front = TenantProxy(site)
+    score.check(front.name + ": the advice fits", until(lambda: "in the members' --identity-proxies" in front.report()["problem"]), front.report())
+    status, text = JSON(front, "blue").page("/readyz")
+    score.check(front.name + ": it is not ready", status == 503 and "--identity-proxies" in text, text)
 
 
 def restarts():
@@ -408,53 +408,53 @@ def restarts():
 
 def write_rate():
     site = Site(tenant("blue", write_bytes_per_second=100_000), tenant("slow", write_bytes_per_second=1000), GREEN)
-    for front in site.proxies():
-        blue, slow, began = GRPC(front, "blue"), GRPC(front, "slow"), time.monotonic()
-        writes = [blue.begin("KV/Put", key=b"k", value=bytes(10_000)) for _ in range(22)]
-        score.equal(front.name + ": writes above the rate succeed", {write.code().name for write in writes}, {"OK"})
-        # The bytes of one second may pass at once.
-        score.check(front.name + ": they are delayed", time.monotonic() - began > 1 and front.usage("blue")["delayed"] > 0, front.usage("blue"))
-        if front.name.startswith("HTTP"):
-            for caller in (slow, JSON(front, "slow")):
-                expect("%s: a rejected write uses none of the rate" % caller, (3, "etcdserver: request is too large"), caller.put, b"k", bytes(1_900_000))
-        lease = slow.grant()
-        writes = [slow.begin("KV/Put", key=b"k", value=bytes(1000)) for _ in range(30)]
-        assert until(lambda: front.usage("slow")["queued"] > 1), front.usage("slow")
-        slow.pairs()
-        slow.call("KV/DeleteRange", key=b"k")
-        slow.call("KV/Txn", success=[{"request_range": EVERYTHING}])
-        slow.call("Lease/LeaseKeepAlive", ID=lease)
-        GRPC(front, "green").put(b"k", bytes(100_000))
-        score.check(front.name + ": reads, deletions, renewals and other tenants pass waiting writes", front.usage("slow")["queued"] > 0, front.usage("slow"))
-        flood = [slow.begin("KV/Put", key=b"k", value=bytes(1_000_000)) for _ in range(40)]
-        refused = until(lambda: [(write.code().value[0], write.details()) for write in flood if write.done() and write.exception()])
-        score.equal(front.name + ": a full queue refuses", {(code, text[:len(OVERLOADED[1])]) for code, text in refused}, {OVERLOADED})
-        score.equal(front.name + ": but not a renewal", slow.call("Lease/LeaseKeepAlive", ID=lease).TTL, 600)
-        expect(front.name + ": or a read", OK, slow.pairs)
-        score.check(front.name + ": refusals are counted", front.metric('etcd_proxy_tenant_rejected_total{tenant="slow",reason="overload"}') > 0)
-        for write in writes + flood:
-            write.cancel()
-        score.check(front.name + ": canceled writes leave the queue", until(lambda: front.usage("slow")["queued"] == 0), front.usage("slow"))
+    front = site.proxy()
+    blue, slow, began = GRPC(front, "blue"), GRPC(front, "slow"), time.monotonic()
+    writes = [blue.begin("KV/Put", key=b"k", value=bytes(10_000)) for _ in range(22)]
+    score.equal(front.name + ": writes above the rate succeed", {write.code().name for write in writes}, {"OK"})
+    # The bytes of one second may pass at once.
+    score.check(front.name + ": they are delayed", time.monotonic() - began > 1 and front.usage("blue")["delayed"] > 0, front.usage("blue"))
+    if front.name.startswith("HTTP"):
+        for caller in (slow, JSON(front, "slow")):
+            expect("%s: a rejected write uses none of the rate" % caller, (3, "etcdserver: request is too large"), caller.put, b"k", bytes(1_900_000))
+    lease = slow.grant()
+    writes = [slow.begin("KV/Put", key=b"k", value=bytes(1000)) for _ in range(30)]
+    assert until(lambda: front.usage("slow")["queued"] > 1), front.usage("slow")
+    slow.pairs()
+    slow.call("KV/DeleteRange", key=b"k")
+    slow.call("KV/Txn", success=[{"request_range": EVERYTHING}])
+    slow.call("Lease/LeaseKeepAlive", ID=lease)
+    GRPC(front, "green").put(b"k", bytes(100_000))
+    score.check(front.name + ": reads, deletions, renewals and other tenants pass waiting writes", front.usage("slow")["queued"] > 0, front.usage("slow"))
+    flood = [slow.begin("KV/Put", key=b"k", value=bytes(1_000_000)) for _ in range(40)]
+    refused = until(lambda: [(write.code().value[0], write.details()) for write in flood if write.done() and write.exception()])
+    score.equal(front.name + ": a full queue refuses", {(code, text[:len(OVERLOADED[1])]) for code, text in refused}, {OVERLOADED})
+    score.equal(front.name + ": but not a renewal", slow.call("Lease/LeaseKeepAlive", ID=lease).TTL, 600)
+    expect(front.name + ": or a read", OK, slow.pairs)
+    score.check(front.name + ": refusals are counted", front.metric('etcd_proxy_tenant_rejected_total{tenant="slow",reason="overload"}') > 0)
+    for write in writes + flood:
+        write.cancel()
+    score.check(front.name + ": canceled writes leave the queue", until(lambda: front.usage("slow")["queued"] == 0), front.usage("slow"))
 
 
 def rewritten_values():
     site = Site(tenant("blue", write_bytes_per_second=100_000))
-    for front in site.proxies():
-        blue, began = GRPC(front, "blue"), time.monotonic()
-        blue.put(b"k", bytes(20_000))
-        writes = [blue.begin("KV/Put", key=b"k", ignore_value=True) for _ in range(6)]
-        writes += [blue.begin("KV/Txn", success=[put(b"k", ignore_value=True)]) for _ in range(6)]
-        score.equal(front.name + ": puts with ignore_value succeed", {write.code().name for write in writes}, {"OK"})
-        score.check(front.name + ": the values that they store count against the rate", time.monotonic() - began > 1.3)
+    front = site.proxy()
+    blue, began = GRPC(front, "blue"), time.monotonic()
+    blue.put(b"k", bytes(20_000))
+    writes = [blue.begin("KV/Put", key=b"k", ignore_value=True) for _ in range(6)]
+    writes += [blue.begin("KV/Txn", success=[put(b"k", ignore_value=True)]) for _ in range(6)]
+    score.equal(front.name + ": puts with ignore_value succeed", {write.code().name for write in writes}, {"OK"})
+    score.check(front.name + ": the values that they store count against the rate", time.monotonic() - began > 1.3)
 
 
 def idle_neighbor():
-    for front in Site(tenant("blue"), GREEN).proxies():
-        blue = GRPC(front, "blue")
-        GRPC(front, "green").pairs()
-        for write in [blue.begin("KV/Put", key=b"k", value=bytes(8192)) for _ in range(200)]:
-            write.result()
-        score.equal(front.name + ": no write waits because of an idle tenant", front.usage("blue")["delayed"], 0)
+    front = Site(tenant("blue"), GREEN).proxy()
+    blue = GRPC(front, "blue")
+    GRPC(front, "green").pairs()
+    for write in [blue.begin("KV/Put", key=b"k", value=bytes(8192)) for _ in range(200)]:
+        write.result()
+    score.equal(front.name + ": no write waits because of an idle tenant", front.usage("blue")["delayed"], 0)
 
 
 # Compaction
@@ -470,7 +470,7 @@ def first_news(caller, revision):
 
 def compaction():
     site = Site(BLUE, GREEN, READERS, has_users=True)
-    fronts = [*site.proxies("forward-identity"), TenantProxy(site, "gRPC", "forward-identity", "mirror=all").wait_ready()]
+    fronts = [*site.proxies("forward-identity"), site.proxy("forward-identity", "mirror=all")]
     blue, green = GRPC(fronts[0], "blue"), JSON(fronts[1], "green")
     first, second, third, last = [site.call("KV/Txn", success=[put(b"/blue/k", b"%d" % n), put(b"/green/k", b"%d" % n)]).header.revision for n in range(4)]
     expect("a future revision", (11, "etcdserver: mvcc: required revision is a future revision"), blue.call, "KV/Compact", revision=last + 100)
@@ -505,8 +505,8 @@ def random_requests(has_users):
     site = Site(*(tenant(name, prefix=prefix, max_bytes="1MiB") for name, prefix in prefixes.items()), has_users=has_users)
     site.call("KV/Txn", success=[put(*pair) for pair in outside.items()])
     identity = ["forward-identity"] * has_users
-    caches, mirrors = site.proxies("share", *identity), site.proxies("mirror=all", *identity)
-    fronts = [*caches, *mirrors, TenantProxy(site, "HTTP", *identity).wait_ready()]
+    caches, mirrors = site.proxies(*identity), site.proxies("mirror=all", *identity)
+    fronts = caches + mirrors
     seed, models = int(os.environ.get("TENANTS_SEED", has_users)), []
     dice = random.Random(seed)
     for name in prefixes:

@@ -21,13 +21,13 @@ from support.relays import Relay, RelayedCluster, cut_off
 from support.zones import DNSMASQ
 
 need(DNSMASQ, "dnsmasq")
-MODES = {"readonly": ["--proxy=readonly", "--threads=2"], "sharing": ["--proxy=on", "--proxy-share"], "gRPC": ["grpc-proxy", "start"],
+MODES = {"readonly": ["--proxy=readonly", "--threads=2"], "sharing": ["proxy", "--share"], "TCP": ["proxy", "--tcp"], "gRPC": ["grpc-proxy", "start"],
          "gateway": ["gateway", "start"]}
 
 
 def start(mode, *flags, env=None):
     port = free_port()
-    own = ["--listen-addr=127.0.0.1:%d" % port] if "start" in MODES[mode] else ["--listen-client-urls=http://127.0.0.1:%d" % port]
+    own = ["--listen-client-urls=http://127.0.0.1:%d" % port] if mode == "readonly" else ["--listen-addr=127.0.0.1:%d" % port]
     directory = [] if mode == "gateway" else ["--data-dir", scratch("proxy")]
     return FrontProcess([OURS, *MODES[mode], *own, *directory, *flags], port, env)
 
@@ -63,16 +63,13 @@ class Matrix:
         FrontProcess([DNSMASQ, "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--local=/#/", "--bind-interfaces",
                       "--listen-address=127.0.0.1", "--port=%d" % dns, *records], dns)
         env = dict(os.environ, LD_PRELOAD=faults.library("dns_port"), DNS_PORT=str(dns))
-        for mode, words in MODES.items():
-            sources = {"join": ["--join", members[0].peer_url], "SRV": ["--discovery-srv=example.test"]}
-            if "start" in words:
-                sources["SRV"].append("--insecure-discovery")
-                sources.update({"list": ["--endpoints", ",".join("127.0.0.1:%d" % port for port in self.ports)], "URL": ["--join", token]})
-            else:
-                sources.update({"list": ["--initial-cluster", self.cluster.initial], "URL": ["--discovery", token]})
-            if mode == "gRPC":
-                sources["auto-sync"] = ["--endpoints", members[0].endpoint, "--endpoints-auto-sync-interval=1s"]
-            self.fronts.update({"%s by %s" % (mode, name): start(mode, *flags, env=env) for name, flags in sources.items()})
+        join, srv = ["--join", members[0].peer_url], "--discovery-srv=example.test"
+        by_peers = {"join": join, "list": ["--initial-cluster", self.cluster.initial], "URL": ["--discovery", token]}
+        by_clients = {"SRV": [srv, "--insecure-discovery"], "list": ["--endpoints", ",".join("127.0.0.1:%d" % port for port in self.ports)]}
+        sources = {"readonly": {**by_peers, "SRV": [srv]}, "sharing": {**by_peers, "SRV": [srv, "--discovery-srv-records=server"]},
+                   "TCP": {"join": join, "URL": ["--join", token]}, "gateway": by_clients,
+                   "gRPC": {**by_clients, "auto-sync": ["--endpoints", members[0].endpoint, "--endpoints-auto-sync-interval=1s"]}}
+        self.fronts = {"%s by %s" % (mode, name): start(mode, *flags, env=env) for mode in MODES for name, flags in sources[mode].items()}
         return self
 
     def each(self, check):
@@ -178,7 +175,7 @@ def gateway_health(score):
     for mode in ("readonly", "sharing", "gRPC"):
         source = "--endpoints=" + member.endpoint if mode == "gRPC" else "--initial-cluster=m=http://127.0.0.1:%d" % member.peer
         pages[mode] = "127.0.0.1:%d" % free_port()
-        start("gateway", "--endpoints", start(mode, source).endpoint, "--metrics-addr", pages[mode])
+        start("TCP", "--refresh-interval=0s", "--endpoints", start(mode, source).endpoint, "--metrics-addr", pages[mode])
     for status, step in ((200, lambda: None), (503, member.kill), (200, member.start)):
         step()
         for mode, address in pages.items():
@@ -208,7 +205,7 @@ def gateway_without_new_connections(score):
     """The probe's connection keeps working, but no client can be connected."""
     member, port, pages = Server(OURS), free_port(), "127.0.0.1:%d" % free_port()
     relay = Relay(port, member.client)
-    front = start("gateway", "--endpoints=127.0.0.1:%d" % port, "--metrics-addr", pages)
+    front = start("TCP", "--refresh-interval=0s", "--endpoints=127.0.0.1:%d" % port, "--metrics-addr", pages)
     watch = Watch(front.endpoint)
     watch.create(b"w")
     assert watch.next(30).created and until(lambda: fetch("http://%s/health" % pages)[0] == 200)
@@ -226,8 +223,8 @@ def gateway_without_new_connections(score):
 
 def idle(score):
     members = {}
-    for mode, extra in [(mode, extra) for mode in MODES for extra in ("", "--join")] + [("gRPC", "--mirror=all"), ("gRPC", "--mirror=a/"),
-                                                                                        ("sharing", "--proxy-mirror=all")]:
+    listed = [(mode, "") for mode in MODES if mode != "TCP"] + [("sharing", "--mirror=all"), ("sharing", "--mirror=a/")]
+    for mode, extra in listed + [(mode, "--join") for mode in ("readonly", "sharing", "TCP")]:
         member = members[mode + " " + extra] = CountedMember()
         member.wait_ready()
         front = start(mode, *(["--join", member.peer_url] if extra == "--join" else [member.source(mode), *extra.split()]))
@@ -247,9 +244,9 @@ def rejected_certificate(score):
     files, trusted, port = certificate_files("/O=etcd"), scratch("ca"), free_port()
     run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/O=other", "-keyout", os.devnull, "-out", trusted])
     member = CountedMember("--listen-client-urls=https://127.0.0.1:%d" % port, "--cert-file", files["cert"], "--key-file", files["key"], scheme="https")
-    fronts = [start("gRPC", member.source("gRPC"), "--cacert", trusted, "--mirror=all"),
-              start("sharing", member.source("sharing"), "--peer-trusted-ca-file", trusted)]
-    assert all(until(lambda: "no connection to a member" in front.tail()) for front in fronts)
+    fronts = [start("sharing", "--endpoints", member.client_url, "--cacert", trusted, "--mirror=all"),
+              start("sharing", member.source("sharing"), "--cacert", trusted)]
+    assert all(until(lambda: "unavailable" in front.tail()) for front in fronts)
     member.relays[0].target = port
     score.check("the log names the new cause of the outage", all(until(lambda: "x509" in front.tail()) for front in fronts))
     time.sleep(25)

@@ -254,7 +254,7 @@ def removed_files(score):
 def mirror(score):
     cluster, _ = filled()
     directory, port = scratch("proxy"), free_port()
-    arguments = [OURS, "grpc-proxy", "start", "--endpoints", cluster.endpoints, "--listen-addr", "127.0.0.1:%d" % port, "--mirror", "all",
+    arguments = [OURS, "proxy", "--endpoints", cluster.endpoints, "--listen-addr", "127.0.0.1:%d" % port, "--mirror", "all",
                  "--data-dir", directory]
     proxy = FrontProcess(arguments, port)
 

@@ -121,26 +121,24 @@ class WebSocket(JSON):
 
 
 class Front:
-    """A proxy with one source of answers. `flags` are those of the gRPC proxy, and are translated for the other commands."""
-    SOURCES = {"plain": [], "shared": ["--share"], "mirror": ["--mirror=all"], "leasing": ["--experimental-leasing-prefix=lz/"]}
-    GENERAL = ("--access-log", "--max-request", "--host-whitelist", "--enable-distributed-tracing", "--distributed-tracing")
+    """A proxy with one source of answers. `command` is "etcd" for `etcd proxy`, or "HTTP" or "gRPC" for one of Go's commands."""
+    # The flags that select each source that a command has.
+    SOURCES = {"etcd": {"plain": ["--threads=2"], "shared": ["--share"], "mirror": ["--mirror=all"], "leasing": ["--leasing-prefix=lz/"]},
+               "HTTP": {"plain": []}, "gRPC": {"shared": [], "leasing": ["--experimental-leasing-prefix=lz/"]}}
 
-    def __init__(self, members, command, source, flags=(), http_flags=()):
+    def __init__(self, members, command, source, flags=()):
         self.name, self.command, self.source = "%s proxy, %s" % (command, source), command, source
         self.access_log = scratch("access")
-        flags = self.SOURCES[source] + list(flags) + ["--access-log=" + self.access_log]
+        flags, logging = [*self.SOURCES[command][source], *flags], "--access-log=" + self.access_log
+        endpoints = [member.endpoint for member in members]
         if command == "gRPC":
-            flags = [flag for flag in flags if flag != "--share"] + ["--forward-pages", "--data-dir", scratch("proxy")]
-            self.server = proxy(OURS, [member.endpoint for member in members], *flags)
-        elif command == "etcd":
+            self.server = proxy(OURS, endpoints, *flags)
+        elif command == "HTTP":
+            self.server = Proxy(OURS, "on", ["http://127.0.0.1:%d" % member.peer for member in members], [logging, *flags])
+        else:
             port = free_port()
             self.server = FrontProcess([OURS, "proxy", "--listen-addr=127.0.0.1:%d" % port, "--data-dir", scratch("proxy"),
-                                        "--endpoints", ",".join(member.endpoint for member in members), *["--threads=2"] * (source == "plain"),
-                                        *(flag.replace("--experimental-", "--") for flag in flags)], port)
-        else:
-            mode = "readonly" if "--readonly" in flags else "on"
-            flags = [flag if flag.startswith(self.GENERAL) else "--proxy-" + flag[2:].removeprefix("experimental-") for flag in flags if flag != "--readonly"]
-            self.server = Proxy(OURS, mode, ["http://127.0.0.1:%d" % member.peer for member in members], flags + list(http_flags))
+                                        "--endpoints", ",".join(endpoints), logging, *flags], port)
         self.port, self.endpoint = self.server.port, self.server.endpoint
         self.callers = [kind(self) for kind in (GRPC, JSON, WebSocket)]
 
@@ -157,10 +155,10 @@ class Front:
         return self
 
 
-def fronts(members, *flags, sources=tuple(Front.SOURCES), mirror_flags=(), commands=("HTTP", "gRPC")):
-    """Each command line with each source. The gRPC proxy cannot be plain."""
+def fronts(members, *flags, sources=tuple(Front.SOURCES["etcd"]), mirror_flags=(), commands=("etcd",)):
+    """Each command with each of the sources that it has."""
     started = [Front(members, command, source, [*flags, *(mirror_flags if source == "mirror" else ())])
-               for source in sources for command in commands if (command, source) != ("gRPC", "plain")]
+               for source in sources for command in commands if source in Front.SOURCES[command]]
     return [front.wait_ready() for front in started]
 
 

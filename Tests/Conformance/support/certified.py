@@ -85,15 +85,15 @@ def ready(server):
     return server
 
 
-def http_proxy(members, *flags, mode="on", name=EDGE, binary=OURS):
+def http_proxy(members, *flags, name=EDGE):
     port = free_port()
-    return FrontProcess([binary, f"--proxy={mode}", f"--data-dir={scratch('proxy')}", f"--listen-client-urls=https://127.0.0.1:{port}",
+    return FrontProcess([OURS, "--proxy=on", f"--data-dir={scratch('proxy')}", f"--listen-client-urls=https://127.0.0.1:{port}",
                          f"--initial-cluster={members[0].cluster}", *files(name), *files("", "--peer-"), *flags], port)
 
 
-def grpc_proxy(members, *flags, name=EDGE):
+def etcd_proxy(members, *flags, name=EDGE):
     port = free_port()
-    return FrontProcess([OURS, "grpc-proxy", "start", f"--data-dir={scratch('proxy')}", f"--listen-addr=127.0.0.1:{port}", "--forward-pages",
+    return FrontProcess([OURS, "proxy", f"--data-dir={scratch('proxy')}", f"--listen-addr=127.0.0.1:{port}", "--refresh-interval=0s",
                          "--endpoints=" + ",".join(member.endpoint for member in members), *files(""), *shown(name), *flags], port)
 
 

@@ -10,10 +10,10 @@ import sys
 import urllib.request
 
 from support.clusters import STEADY, Cluster
-from support.fronts import FrontProcess, proxy
-from support.lib import GO, OURS, Server, free_port, release, scratch, until
+from support.fronts import FrontProcess, etcd_proxy, proxy
+from support.lib import GO, OURS, Server, free_port, release, until
 from support.proxies import Proxy
-from support.readonly_fronts import BehindReadOnlyGRPCProxy, BehindReadOnlyProxy, BehindReadOnlyProxyWithUsers
+from support.readonly_fronts import BehindReadOnlySharingProxy, BehindReadOnlyProxy, BehindReadOnlyProxyWithUsers
 from support.table import PATIENCE, Twin, with_version
 
 # How often a lane or script may ask Go etcd again. Each time replays the earlier cases, which is too slow if many really differ.
@@ -53,7 +53,7 @@ class BehindMirror(Fronted):
         assert until(lambda: client.call("KV/Range", key=b"\0", serializable=True).header.revision >= revision, PATIENCE), "the mirror lags"
 
     def begin(self):
-        return proxy(OURS, self.endpoint, "--mirror", "all", "--data-dir", scratch("proxy"))
+        return etcd_proxy(self.endpoint, "--mirror", "all")
 
 
 class BehindHTTPProxy(Fronted):
@@ -102,7 +102,7 @@ class GoFollower(Follower):
 KINDS = {
     "member": Twin, "follower": Follower, "follower-of-go": FollowerOfGo, "go-follower": GoFollower, "grpc-proxy": BehindGRPCProxy, "mirror": BehindMirror,
     "http-proxy": BehindHTTPProxy, "gateway": BehindGateway, "readonly-proxy": BehindReadOnlyProxy,
-    "readonly-proxy-with-users": BehindReadOnlyProxyWithUsers, "readonly-grpc-proxy": BehindReadOnlyGRPCProxy, "namespace": BehindNamespace,
+    "readonly-proxy-with-users": BehindReadOnlyProxyWithUsers, "readonly-sharing-proxy": BehindReadOnlySharingProxy, "namespace": BehindNamespace,
 }
 # Groups of cases that say the same at every kind of endpoint. The others are about the member itself: its flags, restarts, connections.
 GROUPS = ("KV", "TXN", "WATCH", "LEASE")

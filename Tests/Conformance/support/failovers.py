@@ -123,7 +123,7 @@ class Deployment(Cluster):
 
 
 class Proxy(FrontProcess):
-    """`kind` is "grpc", "http", or "share" for the HTTP proxy with `--proxy-share`."""
+    """`kind` is "grpc" or "http" for one of Go's commands, or "plain" or "share" for `etcd proxy` without and with `--share`."""
 
     def __init__(self, cluster, kind, flags):
         self.cluster, self.kind, self.port = cluster, kind, free_port()
@@ -131,9 +131,11 @@ class Proxy(FrontProcess):
             words = ["grpc-proxy", "start", "--listen-addr", self.endpoint, "--advertise-client-url", self.endpoint,
                      "--endpoints", ",".join(member.advertised_url for member in cluster.members)]
             words += certified.files("") + certified.shown("") if cluster.tls else []
-        else:
+        elif kind == "http":
             words = ["--proxy=on", "--initial-cluster", cluster.initial, "--listen-client-urls", f"{cluster.peer_scheme}://{self.endpoint}", *cluster.flags]
-            words += ["--proxy-share"] if kind == "share" else []
+        else:
+            words = ["proxy", f"--share={kind == 'share'}", "--initial-cluster", cluster.initial, "--listen-addr", self.endpoint, *cluster.flags]
+            words += certified.shown("") if cluster.tls else []
         super().__init__([*cluster.launcher, cluster.binary, *words, *flags, "--data-dir", scratch("proxy")], self.port)
         with contextlib.closing(self.client()) as client:
             assert until(lambda: client.attempt("KV/Range", key=b"k", metadata=cluster.metadata)[0] == "ok"), self.tail()

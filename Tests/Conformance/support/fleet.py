@@ -198,8 +198,8 @@ class Load(threading.Thread):
     PROXIES = {
         "readonly": ["--proxy", "readonly", "--listen-client-urls", "http://0.0.0.0:2379"],
         "http": ["--proxy", "on", "--listen-client-urls", "http://0.0.0.0:2379"],
-        "grpc": ["grpc-proxy", "start", "--listen-addr", "0.0.0.0:2379"],
-        "gateway": ["gateway", "start", "--listen-addr", "0.0.0.0:2379"]}
+        "shared": ["proxy", "--share", "--listen-addr", "0.0.0.0:2379"],
+        "tcp": ["proxy", "--tcp", "--listen-addr", "0.0.0.0:2379"]}
 
     def __init__(self, target=NAME):
         super().__init__(daemon=True)
@@ -223,7 +223,7 @@ class Load(threading.Thread):
         return outcome[1]
 
     def run(self):
-        for number, kind in enumerate(itertools.cycle(["http", "grpc", "gateway"])):
+        for number, kind in enumerate(itertools.cycle(["http", "shared", "tcp"])):
             if self.is_stopped.wait(0.05):
                 return
             key = b"load/%d" % number

@@ -1,4 +1,4 @@
-"""Front ends as processes: what the scripts about the gateway and the gRPC proxy share."""
+"""Front ends as processes: what the scripts about proxies share."""
 import queue, threading
 from support.lib import *
 from support.lib import _running
@@ -73,7 +73,17 @@ def fetch(url, timeout=30):
         return error.code, error.read().decode()
 
 
+def etcd_proxy(endpoints, *flags, binary=OURS, wait=True, port=None):
+    """`etcd proxy`, which uses only these endpoints. `flags` may name another --data-dir."""
+    port = port or free_port()
+    if isinstance(endpoints, str):
+        endpoints = [endpoints]
+    return FrontProcess([binary, "proxy", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(endpoints), "--refresh-interval=0s",
+                         "--data-dir", scratch("proxy"), *flags], port, wait=wait)
+
+
 def proxy(binary, endpoints, *flags, wait=True, port=None):
+    """`etcd grpc-proxy start`, which has only Go's flags."""
     port = port or free_port()
     if isinstance(endpoints, str):
         endpoints = [endpoints]

@@ -1,4 +1,4 @@
-"""Three members with `--join`, mutual TLS and encrypted backups, a standby, and every kind of proxy that 0.3.0 has.
+"""Three members with `--join`, mutual TLS and encrypted backups, a standby, and every kind of proxy.
 
 Each process keeps its flags, ports and directory when it is restarted with another release.
 """
@@ -22,17 +22,13 @@ LAST = Release("the last release", EARLIER, EARLIER_CTL, os.path.join(os.path.di
 THIS = Release("this release", OURS, OURCTL, OURUTL)
 # The user `app` may access only this prefix, which is also the namespace of the proxies that have one.
 PREFIX = b"app/"
-HTTP_PROXIES = {
-    "http": "--proxy=on",
-    "readonly": "--proxy=readonly",
-    "http-mirror": "--proxy=on --proxy-mirror=all --proxy-mirror-user=root:root",
-}
-GRPC_PROXIES = {
-    "grpc": "",
-    "mirror": "--mirror=all --mirror-user=root:root --forward-pages",
-    "namespace": "--namespace=app/ --namespace-isolation",
+HTTP_PROXIES = {"http": "--proxy=on", "readonly": "--proxy=readonly"}
+GRPC_PROXIES = {"grpc": "", "namespace": "--namespace=app/", "leasing": "--experimental-leasing-prefix=app/owners/"}
+# The flags of `etcd proxy`.
+OWN_PROXIES = {
+    "mirror": "--mirror=all --mirror-user=root:root",
     "namespace-mirror": "--namespace=app/ --mirror=all --mirror-user=root:root",
-    "leasing": "--experimental-leasing-prefix=app/owners/",
+    "gateway": "--tcp",
 }
 # These listen without TLS, as a proxy beside its application does.
 SIDECARS = ("http-sidecar", "grpc-sidecar")
@@ -102,7 +98,7 @@ class Deployment:
         self.join = ["--join=" + ",".join(member.peer_url for member in self.members), *files("", "--peer-")]
         for member in (*self.members, self.standby):
             member.flags = [*self.member_flags(member), *member_flags]
-        self.proxies = [Node(name, release) for name in (*HTTP_PROXIES, *GRPC_PROXIES, "gateway")]
+        self.proxies = [Node(name, release) for name in (*HTTP_PROXIES, *GRPC_PROXIES, *OWN_PROXIES)]
         for proxy in self.proxies:
             proxy.flags = self.proxy_flags(proxy)
         if has_sidecars:
@@ -141,8 +137,9 @@ class Deployment:
         if node.name in GRPC_PROXIES:
             return ["grpc-proxy", "start", *GRPC_PROXIES[node.name].split(), *self.upstream(node), *files(""), *shown(""), "--data-dir", node.data,
                     "--listen-addr", node.endpoint, "--advertise-client-url", node.endpoint, "--metrics-addr", node.metrics_url]
-        return ["gateway", "start", *self.upstream(node), "--cert", pair(""), "--key", pair(""), "--listen-addr", node.endpoint,
-                "--metrics-addr", node.metrics_url.removeprefix("http://")]
+        tls = ["--cert", pair(""), "--key", pair("")] if node.name == "gateway" else [*files(""), *shown("")]
+        return ["proxy", *OWN_PROXIES[node.name].split(), *self.upstream(node), *tls, "--data-dir", node.data,
+                "--listen-addr", node.endpoint, "--metrics-addr", node.metrics_url]
 
     def sidecars(self, release):
         http_proxy, grpc_proxy = nodes = [Node(name, release) for name in SIDECARS]

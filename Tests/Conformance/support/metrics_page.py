@@ -44,14 +44,14 @@ SECTIONS = [
      ["WaitingPages"]),
     ("All proxies and the TCP gateway", "The TCP gateway does not export `etcd_proxy_hedged_requests_total` and `etcd_proxy_history_changes_total`.",
      ["MetricsPage", "CertificateWatch", "HistoryChoice+Metrics", "UpstreamHistory", "Forwarder"]),
-    ("HTTP proxy", "A gRPC proxy with `--forward-pages` also exports these metrics.", ["ForwarderMetrics"]),
-    ("gRPC proxy", "An HTTP proxy that uses gRPC proxy features, such as `--proxy-share`, also exports these metrics. The `leasing` metrics\n"
+    ("HTTP proxy", "`etcd proxy` also exports these metrics, unless it has `--forward-pages=false`.", ["ForwarderMetrics"]),
+    ("gRPC proxy", "`etcd proxy` also exports these metrics with `--share`, or a feature that implies it. The `leasing` metrics\n"
      "require a leasing prefix. `etcd_grpc_proxy_member_scrape_success` appears only at the gRPC proxy's `--metrics-addr`.",
      ["RequestPipeline", "CachedReads", "SharedWatches", "SharedRenewals", "LeasedKeys", "MemberMetrics"]),
-    ("Readonly proxy", "Exported by an HTTP or gRPC proxy in readonly mode.", ["Admission"]),
-    ("Mirror", "Exported by an HTTP or gRPC proxy that has a [mirror](mirror.md).", ["MirrorMetrics"]),
-    ("Tenants", "Exported by an HTTP or gRPC proxy that has [tenants](tenants.md).", ["Tenants+Reports"]),
-    ("TCP gateway", "The gateway serves metrics only if `--metrics-addr` is set.", ["TCPGateway+Metrics"]),
+    ("Readonly proxy", "Exported by a proxy in readonly mode.", ["Admission"]),
+    ("Mirror", "Exported by a proxy that has a [mirror](mirror.md).", ["MirrorMetrics"]),
+    ("Tenants", "Exported by a proxy that has [tenants](tenants.md).", ["Tenants+Reports"]),
+    ("TCP gateway", "`etcd proxy --tcp` serves metrics only if `--metrics-addr` is set.", ["TCPGateway+Metrics"]),
 ]
 INTRODUCTION = """# Metrics reference
 

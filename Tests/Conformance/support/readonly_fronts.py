@@ -4,7 +4,7 @@ Every read of a case goes through the proxy. Every write goes to the proxy first
 """
 import re
 
-from support.fronts import proxy
+from support.fronts import etcd_proxy
 from support.lib import OURS, Client, until
 from support.proxies import Proxy
 from support.witnesses import WitnessCluster
@@ -113,6 +113,6 @@ class BehindReadOnlyProxyWithUsers(BehindReadOnlyProxy):
     has_users = True
 
 
-class BehindReadOnlyGRPCProxy(BehindReadOnlyProxyWithUsers):
+class BehindReadOnlySharingProxy(BehindReadOnlyProxyWithUsers):
     def begin(self):
-        return proxy(OURS, [member.endpoint for member in reversed(self.cluster.everyone)], "--readonly")
+        return etcd_proxy([member.endpoint for member in reversed(self.cluster.everyone)], "--readonly", "--share")

@@ -161,7 +161,7 @@ class Routes:
 
     def start_mirror(self, number, stale):
         return Host("mirror%d" % number, number, [
-            OURS, "grpc-proxy", "start", "--endpoints", self.urls(*map(address, MEMBERS)), "--data-dir", scratch("data"),
+            OURS, "proxy", "--refresh-interval=0s", "--endpoints", self.urls(*map(address, MEMBERS)), "--data-dir", scratch("data"),
             "--listen-addr", "%s:%d" % (address(number), CLIENT_PORT), "--mirror", "all", "--stale", stale,
             *self.security("--cert {0}/pair.pem --key {0}/pair.pem --cacert {0}/ca.pem --mirror-user root:secret")])
 

@@ -41,7 +41,7 @@ CONCURRENT_CASES = ["KV-15", "TXN-11", "LEASE-03", "LEASE-09"]
 CONCURRENT_KINDS = ["--at member", "--at follower", "@3.5 --at follower-of-go", "--at go-follower", "--at grpc-proxy", "--at mirror", "--at http-proxy",
                     "--at gateway", "--at namespace"]
 MATRIX = ["acceptance @3.5 --at go-follower"] + ["acceptance --at " + kind for kind in (
-    "readonly-grpc-proxy", "readonly-proxy", "follower", "follower-of-go", "mirror", "grpc-proxy", "namespace", "http-proxy", "gateway",
+    "readonly-sharing-proxy", "readonly-proxy", "follower", "follower-of-go", "mirror", "grpc-proxy", "namespace", "http-proxy", "gateway",
     "readonly-proxy-with-users KV")]
 MATRIX += [at_once(kind, CONCURRENT_CASES[number % len(CONCURRENT_CASES)]) for number, kind in enumerate(CONCURRENT_KINDS)]
 MATRIX += ["%s --at %s" % (cases, kind) for kind in ("follower", "http-proxy") for cases in (
@@ -60,7 +60,7 @@ LONG = [
     "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
     "backup_checks long_snapshot", "slow_disks", "broken_links", "lost_leaders", "shrinking", "restore_times earlier_release",
-    "transfers earlier_release", "forwarded_identity earlier_release", "helm_chart package templates tenants",
+    "transfers earlier_release", "helm_chart package templates tenants",
     "console_tenants callers certificates"] + MATRIX
 
 # One of these runs per core. They measure memory, flood a port, or run several clusters.
@@ -69,10 +69,10 @@ HEAVY = [
     "bad_clients", "chaos --seeds 14-15 --jobs 2", "crowded_ports", "workload_costs heap instructions memory", "memory_formulas", "witness costs",
     "witness costs_relied_on", "large_ranges", "slow_readers", "failing_disks copy_memory", "range_streams cost"]
 # Their leases of five seconds would expire on an overloaded machine.
-HEAVY += ["reloads_under_load http_proxy gateway", "reloads_under_load grpc_proxy mirror"]
+HEAVY += ["reloads_under_load plain tcp", "reloads_under_load shared mirror"]
 # These have leases of three seconds, and the default election timeout.
 HEAVY += ["fast_failover events_%s hedging_%s short_pause_%s" % (kind, kind, kind) for kind in ("grpc", "http", "share")]
-HEAVY += ["fast_failover events_grpc_secure hedging_http_secure", "fast_failover v2_watches_http v2_watches_share upgrades_share"]
+HEAVY += ["fast_failover events_grpc_secure hedging_http_secure", "fast_failover v2_watches_plain v2_watches_share upgrades_share"]
 
 # These run one at a time, because what they count depends on how requests are batched or scheduled.
 ALONE = ["request_costs", "workload_costs replicated_put", "threads", "auth guessing", "grpc_proxy profiles", "mirror reads"]
@@ -121,7 +121,7 @@ BUDGETS = [
     "bad_clients", "crowded_ports", "witness losses costs", "auth guessing load", "range_streams cost", "console million", "writes_once stalled ends",
     "threads http_proxy gateway", "slow_readers", "recovery killed ended behind", "followers cost", "backups away moments", "self_repair large",
     "http_proxy crowds kills", "grpc_upstream paces", "leasing owned", "join bootstrap large_volume", "crashes 200", "lost_leaders killed frozen"]
-BUDGETS += ["reloads_under_load %s_full" % kind for kind in ("http_proxy", "grpc_proxy", "gateway", "mirror")]
+BUDGETS += ["reloads_under_load %s_full" % kind for kind in ("plain", "shared", "tcp", "mirror")]
 
 # `make sanitize` leaves these out. They test the command-line tools or the test runner, and only `etcd` is instrumented.
 UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "reference_pages", "release_stages", "system_packages"]

@@ -19,7 +19,6 @@ from support.lib import OURS, ROOT, Client, free_port, message, pb, scratch, unt
 from support.websockets import JSONSocket
 
 PASSWORD = "secret"
-KINDS = ("gRPC", "HTTP")
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
 
 
@@ -219,25 +218,21 @@ class Member(ClusterMember):
 
 
 class TenantProxy(FrontProcess):
-    """`features` are flags of the gRPC proxy without their dashes, or "share"."""
+    """`features` are flags without their dashes."""
 
-    def __init__(self, site, kind, *features, has_tls=True, has_tenants=True):
-        self.name, self.has_tls, self.metrics_url = " ".join([kind, "proxy", *features]), has_tls, "http://127.0.0.1:%d" % free_port()
+    def __init__(self, site, *features, has_tls=True, has_tenants=True):
         port, own_name = free_port(), "proxy" if has_tenants else ""
-        features = [*features, *(["tenants-file=%s" % site.file] if has_tenants else [])]
+        self.name, self.has_tls, self.metrics_url = " ".join(["proxy %d" % port, *features]), has_tls, "http://127.0.0.1:%d" % free_port()
+        features = [*features, "tenants-file=%s" % site.file if has_tenants else "share"]
         if site.has_users and "mirror=all" in features:
             features.append("mirror-user=root:" + PASSWORD)
-        if kind != "HTTP":
-            command = ["grpc-proxy", "start", "--forward-pages"] if kind == "gRPC" else ["proxy"]
-            words = [*command, "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(member.secure_url for member in site.members),
-                     "--cert", pair_file(own_name), "--key", pair_file(own_name), "--cacert", ca_file(), *(server_flags("") if has_tls else []),
-                     "--metrics-addr", self.metrics_url, *("--" + each for each in features if each != "share")]
+        if getattr(site, "link", None):
             # The members' certificate names only the loopback address.
-            words += ["--insecure-skip-tls-verify"] if getattr(site, "link", None) else []
-        else:
-            words = ["--proxy", "on", "--listen-client-urls", "%s://127.0.0.1:%d" % ("https" if has_tls else "http", port), "--initial-cluster", site.initial,
-                     *server_flags(own_name), "--listen-metrics-urls", self.metrics_url, *("--proxy-" + each for each in features)]
-        super().__init__([OURS, *words, "--data-dir", scratch("proxy")], port)
+            features.append("insecure-skip-tls-verify")
+        super().__init__([
+            OURS, "proxy", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(member.secure_url for member in site.members),
+            "--cert", pair_file(own_name), "--key", pair_file(own_name), "--cacert", ca_file(), *(server_flags("") if has_tls else []),
+            "--metrics-addr", self.metrics_url, "--data-dir", scratch("proxy"), *("--" + each for each in features)], port)
 
     def restart(self):
         self.kill()
@@ -315,9 +310,12 @@ class Site(Cluster):
         self.call("Auth/AuthEnable")
         self.has_users = True
 
+    def proxy(self, *features):
+        return TenantProxy(self, *features).wait_ready()
+
     def proxies(self, *features):
-        """One of each kind."""
-        return [front.wait_ready() for front in [TenantProxy(self, kind, *features) for kind in KINDS]]
+        """Two proxies, for what they must agree on."""
+        return [self.proxy(*features) for _ in range(2)]
 
     def pairs(self, prefix=None):
         """Leaves out the members' records of the tenants' compactions."""

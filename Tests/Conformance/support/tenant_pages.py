@@ -6,7 +6,7 @@ import mimetypes
 import pathlib
 import threading
 
-from support.fronts import proxy
+from support.fronts import etcd_proxy
 from support.lib import OURCTL, OURS, ROOT, Server, free_port, run, scratch, started, until
 from support.pki_files import certificate_files
 
@@ -83,4 +83,4 @@ def proxy_with_users():
                   "role grant-permission blue readwrite /blue/ --prefix", "user grant-role ann blue", "auth enable"):
         assert run(ctl + words.split())[0] == 0, words
     tenants.write_text("tenants:\n- {name: blue, users: [ann], prefix: /blue/, max-keys: 4}\n- {name: green, users: [bob], prefix: /green/}\n")
-    return proxy(OURS, member.url, *tls, f"--tenants-file={tenants}")
+    return etcd_proxy(member.url, *tls, f"--tenants-file={tenants}")

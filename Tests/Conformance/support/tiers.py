@@ -30,7 +30,7 @@ API = [
 
 PROXIES = [
     "tcp_gateway", *each("http_proxy", "v2 v3 tls drain golden loops"), *each("grpc_proxy", "cache failover watches leases secure users"),
-    *each("readonly", "inspected_bodies websockets"), *each("mirror", "outage rights http_proxy"), *each("mirror_users", "keeps_following granted_permission"),
+    *each("readonly", "inspected_bodies websockets"), *each("mirror", "outage rights encodings"), *each("mirror_users", "keeps_following granted_permission"),
     *each("namespaces", "isolation foreign_keys defaults restart_without_the_flag"), "leasing others",
     *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
     *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
@@ -42,7 +42,7 @@ PROXIES = [
     *each("live_watches", "oversized as_at_a_member read_your_writes behind_go_proxy compacted_at_go_member mirror_without_access wrong_password"),
     "freed_memory", "outage_logins behind_a_namespace",
     *each("outage_logins", "restart_in_an_outage changed_users lost_quorum without_the_setting tenant first_questions several_prefixes"),
-    *each("proxy_settings", "agreement origins_and_tags what_it_reports refusals_and_warnings first_requests"),
+    *each("proxy_settings", "agreement origins_and_tags what_it_reports refusals_and_warnings removed_settings first_requests"),
     "member_metrics client_port", "unsent_writes", "proxy_history restores", *each("upstream_matrix", "frozen cut_off_proxy")]
 
 CLUSTERS = [

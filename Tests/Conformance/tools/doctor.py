@@ -9,7 +9,7 @@ from support import damage, remedies
 from support.pki import make, root
 from support.clusters import *
 from support.faults import Faults
-from support.fronts import FrontProcess, proxy
+from support.fronts import FrontProcess, etcd_proxy, proxy
 from support.mounts import may_mount
 from member_replace import Replacement
 
@@ -500,7 +500,7 @@ def proxies(score):
     """A gRPC proxy lists itself as the only member."""
     cluster = Cluster([OURS] * 3, flags=CALM)
     Doctor(score, cluster).wait_settled()
-    front = proxy(OURS, cluster.endpoints, "--mirror", "all", "--data-dir", scratch("proxy"))
+    front = etcd_proxy(cluster.endpoints, "--mirror", "all")
     words = [OURCTL, "--endpoints", front.endpoint, "doctor"]
     code, out, err = run(words)
     score.check("a healthy cluster", code == 0 and out.startswith("healthy: 3 members") and "not checked: " in out, (out, err))

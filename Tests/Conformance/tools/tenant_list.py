@@ -7,7 +7,7 @@ import os
 import pathlib
 
 from support.clusters import PATIENT_ETCDCTL
-from support.fronts import proxy
+from support.fronts import etcd_proxy, proxy
 from support.lib import OURCTL, OURS, ROOT, Score, Server, run, until
 from support.proxies import Proxy
 from support.tenant_pages import BLUE, TenantPage, proxy_with_users, tenant
@@ -56,7 +56,7 @@ def without_tenants(score):
     peers = ["http://127.0.0.1:%d" % member.peer]
     servers = {"a member": member, "a gRPC proxy": proxy(OURS, member.endpoint), "an HTTP proxy": Proxy(OURS, "on", peers),
                "a readonly proxy": Proxy(OURS, "readonly", peers),
-               "an isolated namespace": proxy(OURS, member.endpoint, "--namespace=a/", "--namespace-isolation", "--forward-pages")}
+               "an isolated namespace": etcd_proxy(member.endpoint, "--namespace=a/")}
     for name, server in servers.items():
         fails(score, name, listing(server.endpoint), server.endpoint + ": no list of tenants", "--tenants-file")
     stopped = servers["a gRPC proxy"]

@@ -19,7 +19,7 @@ import time
 import grpc
 
 from support import bulk, lib, object_store, pki
-from support.fronts import proxy
+from support.fronts import etcd_proxy, proxy
 from support.lib import GO, OURCTL, OURS, Client, Score, Server, free_port, message, need, run, scratch, until
 from support.proxies import Proxy
 
@@ -211,7 +211,7 @@ def rules(score):
     http = Proxy(OURS, "on", ["http://127.0.0.1:%d" % ours.peer])
     http.wait_endpoints()
     for name, server, front in [("ours", ours, ours), ("go", go, go), ("grpc-proxy", go, proxy(OURS, go.endpoint)), ("http-proxy", ours, http),
-                                ("mirror", ours, proxy(OURS, ours.endpoint, "--mirror", "all", "--data-dir", scratch("proxy")))]:
+                                ("mirror", ours, etcd_proxy(ours.endpoint, "--mirror", "all"))]:
         check_rules(score, name, server, front)
     for name, server in [("ours", ours), ("go", go)]:
         keys = Keys(server)
@@ -222,7 +222,7 @@ def rules(score):
     code, _, err = undelete(go, "/go/", "--at", "1s")
     score.check("a Go member knows no times", code == 1 and "Give --rev" in err, err)
     revision = Keys(ours).delete(b"/ours/")
-    code, counts, err = undelete(proxy(OURS, ours.endpoint, "--readonly"), "/ours/", "--rev", str(revision - 1))
+    code, counts, err = undelete(etcd_proxy(ours.endpoint, "--readonly", "--share"), "/ours/", "--rev", str(revision - 1))
     score.check("a readonly proxy refuses", code == 1 and "readonly" in err and "written" not in counts, (counts, err))
 
 
@@ -312,8 +312,10 @@ def backups(score):
     code, _, err = undelete(server, "/b/", "--from", server.log)
     score.check("a file that is no snapshot", code == 1 and server.log in err, err)
 
-    for flags, words in (([], []), (["--enable-console=false"], []), ([], ["--other-cluster"])):
-        code, _, err = undelete(proxy(OURS, server.endpoint, "--namespace", "empty/", *flags), "", "--from", place, "--rev", str(before), *words)
+    confined = proxy(OURS, server.endpoint, "--namespace", "empty/")
+    without_pages = etcd_proxy(server.endpoint, "--namespace", "empty/", "--namespace-isolation=false", "--forward-pages=false", "--enable-console=false")
+    for front, words in ((confined, []), (without_pages, []), (confined, ["--other-cluster"])):
+        code, _, err = undelete(front, "", "--from", place, "--rev", str(before), *words)
         score.check("a name space gets no keys from outside", code == 1 and "name space" in err and not Keys(server).pairs(b"empty/"), err)
     score.equal("another proxy may be used", undelete(proxy(OURS, server.endpoint), "/b/", "--dry-run", "--from", place), (0, {"gone": 5}, ""))
 
