@@ -11,7 +11,6 @@ struct MirrorRecord {
   var history: History?
 
   private static let key = "mirror".bytes
-  /// A row of its own, which earlier releases ignore.
   private static let historyKey = "mirrorHistory".bytes
 
   /// Marks a copy with absolute keys. Before 0.4.0, a proxy with a namespace stored its keys without the prefix.

@@ -1,6 +1,6 @@
 import EtcdBase
 
-/// What an endpoint reports about the data that it serves. Go etcd and earlier releases report only the cluster ID.
+/// What an endpoint reports about the data that it serves. Go etcd reports only the cluster ID.
 package struct ClusterIdentity: Hashable, Sendable {
   package var cluster: UInt64?
   package var history: History?

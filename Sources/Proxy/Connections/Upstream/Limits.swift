@@ -105,7 +105,7 @@ extension Limits.GRPCProxy {
   static var outageWaitTime: TimeSpan { .seconds(1) }
   /// Proxies in front of this one that are named in these checks. A loop over further ones does not show.
   static var downstreamProxies: Int { 100 }
-  /// They are forgotten after this time. Releases up to 0.4.0 may check only every 30 seconds.
+  /// They are forgotten after this time. A proxy that still leads here repeats its check well before.
   static var downstreamProxyTime: TimeSpan { .seconds(100) }
 }
 

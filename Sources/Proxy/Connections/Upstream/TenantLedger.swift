@@ -133,7 +133,7 @@ package final class TenantLedger {
     .internalError, "etcdproxy: a member sent a malformed reply about tenants")
   private static let unsupported: RPCStatus = RPCStatus(
     .failedPrecondition,
-    "etcdproxy: no reachable member supports tenants: the endpoints must be members of etcd-swift later than 0.3.0"
+    "etcdproxy: no reachable member supports tenants: the endpoints must be members of etcd-swift"
   )
 }
 

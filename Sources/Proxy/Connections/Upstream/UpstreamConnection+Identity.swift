@@ -15,7 +15,7 @@ extension UpstreamConnection {
       } else if finding?.listing == .unlisted {
         "does not list the common name of this proxy's certificate in --identity-proxies"
       } else {
-        "does not support --identity-proxies (it is Go etcd, an earlier release or another proxy)"
+        "does not support --identity-proxies (it is Go etcd or another proxy)"
       }
     return "cannot forward the identity in the client's certificate: \(pool.label) \(reason)"
   }

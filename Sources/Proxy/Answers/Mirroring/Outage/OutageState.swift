@@ -14,8 +14,8 @@ package final class OutageState {
   var storedAt: Instant?
   /// A part has changed since its row was written.
   var isChanged: Bool = false
-  /// The content of the row with the copy's age, and the time that it stands for. Each part repeats it, because an earlier release
-  /// updates only that row.
+  /// The content of the row with the copy's age, and the time that it stands for. Each part repeats it, because a proxy
+  /// without `--stale` updates only that row.
   var stamp: (row: Bytes, time: Instant)? { didSet { isChanged = true } }
 
   private static let usersRow: Bytes = "mirrorUsers".bytes

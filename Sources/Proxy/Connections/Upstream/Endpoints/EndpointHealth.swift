@@ -33,7 +33,7 @@ package struct EndpointHealth: Equatable, Sendable {
   /// Nil if the probe did not show it.
   var role: EndpointRole?
   var roundTrip: TimeSpan?
-  /// Only members of release 0.6.0 and later report this.
+  /// Go etcd does not report this.
   var isLeader: Bool = false
   /// The endpoint makes a proposal for each probe, as Go etcd 3.4 does.
   var isCostly: Bool = false

@@ -8,7 +8,7 @@ import EtcdWire
 /// What the process at the other end of a connection says about itself. No step of the check needs a permission or a quorum. A member
 /// never changes its history, so one check before the first request covers all requests on the connection.
 ///
-/// Members of this release answer `GET /history`. Go etcd and earlier releases name their cluster ID only in the header of a gRPC reply,
+/// Members of etcd-swift answer `GET /history`. Those of Go etcd name their cluster ID only in the header of a gRPC reply,
 /// and with authentication they refuse every unary call without one. A watch is refused with a header, so the check asks for a watch of
 /// an empty range. A learner serves no watches, and is asked for its status instead.
 struct ConnectionCheck {

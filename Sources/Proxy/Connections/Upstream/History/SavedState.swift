@@ -8,8 +8,8 @@ import Glibc
 /// What a proxy keeps about its cluster for the next start.
 ///
 /// Several proxies may share a directory, and flags may change between two starts. Each `ClusterSource` therefore has a record of its own
-/// in `sources/`. The files `cluster` and `history` describe whichever proxy wrote last. They are written for Go etcd and earlier releases,
-/// and select the cluster only if the directory has no records yet or the flags name no cluster.
+/// in `sources/`. The files `cluster` and `history` describe whichever proxy wrote last. Go etcd reads `cluster` too. They
+/// select the cluster only if the directory has no records yet or the flags name no cluster.
 package final class SavedState {
   struct Record: Equatable, Sendable {
     var identity: ClusterIdentity?
@@ -101,7 +101,7 @@ package final class SavedState {
     write(ClusterFile.content(peers), to: ClusterFile(directory: directory, name: "cluster"))
   }
 
-  /// The record goes first, so that no other proxy takes the shared file for one of an earlier release.
+  /// The record goes first, so that no other proxy takes the shared file for one of a directory without records.
   private func write(_ content: Bytes, to shared: ClusterFile) {
     if let file { post(record.json.serialized(), to: file) }
     post(content, to: shared)

@@ -4,8 +4,8 @@ import EtcdWire
 
 /// Repeats a linearizable read at one endpoint until it is answered.
 ///
-/// This exposes a member that passes every probe and challenge, but is cut off from the leader or behind with its log. Go etcd and earlier
-/// releases do not report that themselves. A refusal counts as an answer, because it needs no further waiting.
+/// This exposes a member that passes every probe and challenge, but is cut off from the leader or behind with its log. Go etcd does not
+/// report that itself. A refusal counts as an answer, because it needs no further waiting.
 final class ReadTest {
   let pool: ConnectionPool
   let since: Instant

@@ -11,7 +11,7 @@ package struct InitialPeers {
   private(set) var urls: [EndpointURL] = []
   /// The peers that `--initial-cluster` or the token names, or that the SRV records named a moment ago.
   private(set) var configured: [EndpointURL] = []
-  /// The peers in `proxy/cluster`, which another release or an operator may have updated. Nil unless `urls` were saved.
+  /// The peers in `proxy/cluster`, which Go etcd or an operator may have updated. Nil unless `urls` were saved.
   private(set) var shared: [EndpointURL]?
   private(set) var doubt: HistoryChoice<EndpointURL>.Doubt?
   let state: SavedState?
