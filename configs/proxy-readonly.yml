@@ -1,5 +1,5 @@
 # A readonly proxy for the three members of configs/cluster, in the form of Go etcd: `etcd --config-file`. etcd.conf.yml
-# describes each key. For a new installation, use proxy.yml.
+# describes each key. For a new installation, or for a mirror, a namespace or tenants, use proxy.yml.
 proxy: readonly
 data-dir: proxy.etcd
 listen-client-urls: http://127.0.0.1:2379
@@ -29,9 +29,3 @@ proxy-read-timeout: 0
 #  cert-file: peer.pem
 #  key-file: peer-key.pem
 #  trusted-ca-file: peer-ca.pem
-
-# To let clients authenticate with their certificates, or to confine them to tenants, set the following. Replace
-# proxy.pem and its key with a certificate from pki/named-certificate.sh, and list its name in the members'
-# --identity-proxies. See docs/identity.md and tenants/tenants.yml.
-#proxy-forward-identity: true
-#proxy-tenants-file: tenants.yml

@@ -7,8 +7,6 @@ protocol CommonFlagOwner: Sendable {
   var discovery: DiscoverySettings { get set }
   var clientPorts: ClientPortSettings { get set }
   var tls: TLSOptions { get set }
-  var proxyFeatures: ProxyFeatures { get set }
-  var drain: DrainSettings { get set }
 }
 
 extension Array {
@@ -209,85 +207,6 @@ extension CommonFlagOwner {
         "distributed-tracing-sampling-rate", .int(\.clientPorts.tracing.samplesPerMillion), "0",
         "Number of requests per million to trace, among those without a trace context. Other requests follow their caller's decision."
       ),
-    ]
-  }
-
-  /// `etcd --proxy` has these with the prefix `proxy-`.
-  static var drainFlags: [Flag<Self>] {
-    [
-      Flag(
-        "drain-timeout", .duration(\.drain.timeout), "5s",
-        "Maximum time that open requests and connections get to finish when the proxy stops or is upgraded.",
-        [.reloads, .tcp]),
-      Flag(
-        "drain-delay", .duration(\.drain.delay), "0s",
-        "Time between SIGTERM and the start of the drain. The proxy keeps serving but fails /readyz, so that a load balancer moves away first.",
-        [.reloads, .tcp]),
-    ]
-  }
-
-  /// These too.
-  static var featureFlags: [Flag<Self>] {
-    [
-      Flag(
-        "endpoint-weights", .list(\.proxyFeatures.preference.weightTexts), "",
-        "Load-balancing weights by member client address, such as 10.0.0.1:2379=5. Members that are not listed have weight 1.",
-        [.reloads, .tcp]),
-      Flag(
-        "share", .bool(\.proxyFeatures.sharesCalls), "false",
-        "Coalesce watches and lease renewals, and cache serializable reads. A mirror, a namespace, tenants, ordering and leasing imply this."
-      ),
-      Flag(
-        "nearest-first", .bool(\.proxyFeatures.preference.prefersNearest), "false",
-        "Use only the members with the lowest round-trip time, whatever their weights and load, unless those are unreachable.",
-        [.reloads, .tcp]),
-      Flag(
-        "namespace", .text(\.proxyFeatures.namespace), "", "Prefix added to all keys in all requests.", .guarded
-      ),
-      Flag(
-        "namespace-isolation", .bool(\.proxyFeatures.isolatesNamespace), "false",
-        "Hide the leases of other namespaces, and reject compaction, maintenance and changes to users. Unless it is set, it is true with a namespace.",
-        .guarded),
-      Flag(
-        "forward-identity", .bool(\.proxyFeatures.forwardsIdentity), "false",
-        "Forward the common name of each client's certificate, so that members apply that user's permissions. The members must list this proxy in --identity-proxies."
-      ),
-      Flag(
-        "tenants-file", .text(\.proxyFeatures.tenantsFile), "",
-        "YAML file that maps certificate names and users to isolated namespaces with limits. Other callers are refused. SIGHUP reloads it.",
-        .guarded),
-      Flag(
-        "advertise-self", .bool(\.proxyFeatures.advertisesSelf), "false",
-        "Return this proxy's advertised URLs as the member list over gRPC, JSON and the v2 API, so that clients that follow the list stay behind the proxy. Unless it is set, it is true if the proxy is readonly or has a namespace.",
-        .restricts),
-      Flag(
-        "serializable-ordering", .bool(\.proxyFeatures.ordersReads), "false",
-        "Ensure that the revisions returned by serializable reads never decrease."),
-      Flag(
-        "leasing-prefix", .text(\.proxyFeatures.leasingPrefix), "",
-        "Key prefix for ownership records, which let a proxy serve linearizable reads of the keys it owns without contacting a member. The proxy writes under this prefix and holds a lease, even if it is readonly."
-      ),
-      Flag(
-        "mirror", .list(\.proxyFeatures.mirror.prefixes), "",
-        "Comma-separated key prefixes to mirror, or 'all'. The proxy serves reads and watches of these keys from its local copy.",
-        .restricts),
-      Flag(
-        "mirror-max-bytes", .int(\.proxyFeatures.mirror.maxBytes), "8589934592",
-        "Maximum disk space for the mirror, including five minutes of history."),
-      Flag(
-        "mirror-user", .text(\.proxyFeatures.mirror.user), "",
-        "NAME:PASSWORD of a user with read permission for the mirrored keys, if authentication is enabled."),
-      Flag(
-        "stale", .text(\.proxyFeatures.mirror.stale), "never",
-        "Maximum age of the data that the mirror serves while the cluster is unreachable: 'never' (serve none), 'always' (no limit) or a duration such as '10m'."
-      ),
-      Flag(
-        "cache-credentials", .bool(\.proxyFeatures.mirror.cachesCredentials), "false",
-        "Save a password hash and the permissions of each user of the mirror, so that they can authenticate and read during an outage."
-      ),
-      Flag(
-        "max-staleness", .duration(\.proxyFeatures.mirror.maxStaleness), "10s",
-        "Maximum staleness of a serializable read from the mirror."),
     ]
   }
 }

@@ -10,7 +10,7 @@
 // `configs/etcd.conf.yml` follow from the row; `Tests/Unit/Common/Config` writes the last two.
 //
 // `CommonFlags.swift` declares the flags that members and proxies share, and `Proxies/` the others of `etcd proxy`, with the translations
-// of the older commands. `Validation.swift` refuses settings that contradict each other.
+// of Go's commands. `Validation.swift` refuses settings that contradict each other.
 
 // The properties of `Settings` have its types.
 @_exported import EtcdSettings

@@ -76,6 +76,11 @@ struct ConfigFile {
         ["reuse-port": "socket-reuse-port", "reuse-address": "socket-reuse-address"])
     default: break
     }
+    if let foreign = ForeignSetting("the key " + pair.key, key: name) {
+      let text: String? = pair.value.isNull ? "" : try? ProxyFile.text(of: pair.value, for: foreign.flag)
+      guard let text, foreign.isDefault(text) else { throw .bare(foreign.refusal) }
+      return warn(foreign.warning)
+    }
     switch MemberFlag.named(Self.irregularKeys[name] ?? name) {
     case let flag? where flag.file == .top:
       try store(pair.value, in: flag, "configYAML", path: name)
@@ -185,14 +190,14 @@ struct ConfigFile {
     try store(text, in: flag, path: path)
   }
 
-  /// A duration without a unit counts nanoseconds, as in Go etcd, so a small number is almost certainly a mistake. Where an earlier
-  /// release accepted such a value, it causes only a warning.
+  /// A duration without a unit counts nanoseconds, as in Go etcd, so a small number is almost certainly a mistake. Go etcd accepts
+  /// it, so it usually causes only a warning.
   private mutating func checkUnit(of number: String, _ flag: MemberFlag, path: String) throws(ConfigFailure) {
     guard let count = Int64(number), (1..<TimeSpan.milliseconds(1).nanoseconds).contains(count) else { return }
     let text =
       "\(path): \(number) has no unit, so it means nanoseconds. Add a unit, as in \(number)s or \(number)ms"
     switch flag.name {
-    case "join-replace-after" where !isProxy, "proxy-drain-timeout", "proxy-drain-delay": throw .verifying(text)
+    case "join-replace-after" where !isProxy: throw .verifying(text)
     // `BackupSettings` explains what it would delete.
     case "backup-retention": break
     default: warn(text)

@@ -48,10 +48,14 @@ struct ConfigReader {
           code: 0, standardOutput: Help.introduction + Help.flags, standardError: plainNotes + Help.usage + "\n"
         )
       case .malformed(let text):
+        let foreign: ForeignSetting? = parser.unknownName.flatMap {
+          ForeignSetting("--" + $0, key: "proxy-" + $0.trimmingPrefix("proxy-"))
+        }
         // Scripts read the first line, and people the last.
         return .exit(
           code: 2, standardOutput: "",
-          standardError: "\(plainNotes)\(text)\n\(Help.usage)\n\(text)\(parser.suggestion)\n")
+          standardError:
+            "\(plainNotes)\(text)\n\(Help.usage)\n\(foreign?.refusal ?? text + parser.suggestion)\n")
       }
     }
     if let word = operands.first?.text {
@@ -101,10 +105,9 @@ struct ConfigReader {
       try readEnvironment()
       applyDependentDefaults()
       findEarlierData()
-      // The other variables have been applied, or have conflicted with a flag.
-      let unread: [Restriction] = Restriction.inEnvironment(input).filter {
-        $0.name.hasSuffix("READONLY") || !$0.name.hasPrefix("ETCD_PROXY")
-      }
+      try checkForeignVariables()
+      // ETCD_PROXY has been applied, or has conflicted with its flag.
+      let unread: [Restriction] = Restriction.inEnvironment(input).filter { $0.name != "ETCD_PROXY" }
       if isProxy { try require(unread, reason: "this command line does not read it") }
       try Restriction.Security.require(
         securityVariables.filter { !Self.variables.contains($0.name) }, of: settings,
@@ -125,6 +128,17 @@ struct ConfigReader {
     settings.clientPorts.browserHosts = settings.browserHosts(
       settings.clientPorts.hostWhitelist,
       addresses: advertised.map(\.text) + [settings.join.target?.dnsName].compactMap(\.self))
+  }
+
+  /// A member that can never become a proxy may share its environment with `etcd proxy`.
+  private mutating func checkForeignVariables() throws(ConfigFailure) {
+    let mayJoinAsProxy: Bool = settings.join.isOn && settings.isStandbyProxy
+    let mayServeAsProxy: Bool = isProxy || settings.mayBeProxy || mayJoinAsProxy
+    for (name, text) in input.environment.compactMap({ $0.cut(at: "=") }) where !text.isEmpty {
+      guard let foreign = ForeignSetting(variable: name) else { continue }
+      if mayServeAsProxy, !foreign.isDefault(text) { throw .bare(foreign.refusal) }
+      note(.warning, "etcdmain", foreign.warning)
+    }
   }
 
   /// An HTTP proxy may have been given the variables of `etcd proxy`.
@@ -203,7 +217,7 @@ struct ConfigReader {
           "conflicting environment variable \(goQuoted(name)) is shadowed by corresponding command-line flag (either unset environment variable or disable flag)"
         )
       }
-      if name.hasPrefix("ETCD_"), !Self.otherVariables.contains(name) {
+      if name.hasPrefix("ETCD_"), !Self.otherVariables.contains(name), ForeignSetting(variable: name) == nil {
         let meant: String = didYouMean(name, Self.variables)
         note(.warning, "pkg/flags", "unrecognized environment variable \(entry)\(meant)")
       }
@@ -278,20 +292,13 @@ struct ConfigReader {
       settings.initialCluster = ""
     }
     if let failure { throw failure }
+    try checkForeignVariables()
     var outside: [Restriction] = Restriction.inEnvironment(input)
     if input.isUnitDefault("ETCD_PROXY"), settings.proxy == "on" {
       outside.removeAll { $0.name == "ETCD_PROXY" }
     }
-    outside += given.compactMap { Restriction("--" + $0, key: $0, value: commandLine.text(ofFlag: $0)) }
-    let isConfined: Bool =
-      !settings.proxyFeatures.namespace.isEmpty || settings.proxyFeatures.hasTenants
-      || outside.contains { $0.name.hasPrefix("--") }
-    if !isProxy, commandLine.proxy == "on", isConfined {
-      throw .bare(
-        "--proxy and its restrictions would be ignored, because only the configuration file counts. Add \"proxy: on\" to the file"
-      )
-    }
-    // Nor may a member start in the place of a readonly proxy.
+    if let mode = Restriction("--proxy", key: "proxy", value: commandLine.proxy) { outside.append(mode) }
+    // A member must not start in the place of a readonly proxy.
     try require(
       outside.filter { isProxy || ["--proxy", "ETCD_PROXY"].contains($0.name) },
       reason: "only the configuration file counts")
@@ -310,7 +317,7 @@ struct ConfigReader {
   }
 
   private func require(_ restrictions: [Restriction], reason: String) throws(ConfigFailure) {
-    var features: ProxyFeatures = settings.proxyFeatures
+    var features = ProxyFeatures()
     features.isReadOnly = settings.proxy == "readonly"
     try Restriction.require(restrictions, of: features, reason: reason, isHTTPProxy: true)
   }
@@ -368,7 +375,7 @@ struct ConfigReader {
   private func page() -> ConfigOutcome {
     let warnings = notes.filter { ($0.level ?? .warning) >= .notice }
     return .check(
-      settings, standardOutput: Help.page(of: settings.withImpliedRestrictions),
+      settings, standardOutput: Help.page(of: settings),
       standardError: warnings.map { $0.line(.capnslog, at: input.now) }.joined())
   }
 }

@@ -82,7 +82,7 @@ extension ProgramSettings {
 extension Settings: ProgramSettings {
   package var commandName: String { "etcd" }
   package var flags: [Flag<Settings>] { MemberFlag.all.map(\.flag) }
-  package var warnings: [String] { proxyFeatures.mirror.warnings(flagPrefix: "proxy-") }
+  package var warnings: [String] { [] }
 }
 
 /// Reads the configuration of a running program again. Returns it with its warnings.

@@ -131,9 +131,6 @@ package struct Settings: CommonFlagOwner {
   // Proxy
   package var proxy = ""
   var proxyTimings: ProxyTimings = ProxyTimings()
-  var drain: DrainSettings = DrainSettings()
-  /// `isReadOnly` follows from `proxy`.
-  package var proxyFeatures = ProxyFeatures()
 
   // Experimental
   /// As given. `FeatureGates.apply` has copied them to the settings that they stand for.

@@ -8,6 +8,6 @@ extension Settings {
     if identityProxiesMayBeRoot, identityProxies.isEmpty {
       return "--identity-proxies-allow-root requires --identity-proxies"
     }
-    return proxyFeatures.faultOfIdentity(flagPrefix: "proxy-", trustedCAFile: clientTLS.trustedCAFile)
+    return nil
   }
 }

@@ -35,12 +35,7 @@ extension ConfigReader {
     }
     try checkLeases()
     try checkBump()
-    let features = settings.proxyFeatures
-    if let fault = features.preference.fault(flag: "proxy-endpoint-weights") ?? features.fault(
-      flagPrefix: "proxy-") ?? settings.drain
-      .fault(flagPrefix: "proxy-")
-      ?? settings.clientPorts.fault ?? settings.backup.fault ?? settings.faultOfIdentity
-    {
+    if let fault = settings.clientPorts.fault ?? settings.backup.fault ?? settings.faultOfIdentity {
       throw .verifying(fault)
     }
     try checkWitness()

@@ -19,7 +19,7 @@ package struct PipelineSettings: Sendable {
   /// Otherwise members get only calls, `/version`, `/history` and the requests of the console.
   package var forwardsPages: Bool = true
   /// `/health` is the proxy's own, and `--host-whitelist` covers its status endpoints too.
-  package var hasOwnHealth: Bool = false
+  package var hasOwnHealth: Bool { !forwardsPages }
   package var hasProfiles: Bool = false
   /// `GET /kv/` reads keys.
   package var servesKeys: Bool = false

@@ -45,9 +45,7 @@ package struct ProxyConfiguration: Sendable {
   /// What a start does before it serves, and what `--check-config` and a reload do: throws whatever keeps the proxy from starting, as far
   /// as that is known without its members and its ports. It creates no files.
   package static func checked(_ settings: ProxySettings) throws -> ProxyConfiguration {
-    if settings.forwardsPages, !settings.isTCP, settings.compatibility.checksDescriptors,
-      let problem = HTTPServer.tooFewDescriptors()
-    {
+    if settings.forwardsPages, !settings.isTCP, let problem = HTTPServer.tooFewDescriptors() {
       throw ProxyFailure(problem)
     }
     let made = try ProxyConfiguration(settings)
@@ -116,7 +114,7 @@ package struct ProxyConfiguration: Sendable {
   }
 
   private func portTLS(isTrial: Bool) -> PortTLS {
-    // The data directory may have belonged to either of the older proxies.
+    // The data directory may have belonged to Go's HTTP proxy or its gRPC proxy.
     let hasOlderPair: Bool = (try? localDisk.value.exists(settings.dataDirectory + "/clientCerts")) == true
     let folder: String =
       settings.compatibility.pairFolder ?? (hasOlderPair ? "/clientCerts" : "/fixtures/proxy")

@@ -29,7 +29,7 @@ extension ClusterSource {
     if hasMirror || settings.hasDirectory || namesPeers && settings.join.isEmpty {
       directory = settings.dataDirectory
     }
-    savesPeers = directory != nil && namesPeers && !compatibility.syncsEndpoints
+    savesPeers = directory != nil && namesPeers
     isDefault = compatibility.usesSavedPeers
     refreshInterval = settings.timings.refreshInterval
     self.ownURLs = ownURLs
@@ -79,7 +79,7 @@ extension UpstreamSettings {
     self.init(
       failureWait: given.failureWait,
       dialTimeout: given.dialTimeout > .zero ? given.dialTimeout : .seconds(3_600),
-      settings.compatibility.wording.styles ?? [settings.isTCP ? .gateway : .httpProxy])
+      settings.compatibility.wording.style ?? (settings.isTCP ? .gateway : .httpProxy))
     weights = features.preference.weights
     prefersNearest = features.preference.prefersNearest
     // A dropped address may lead to a copy of the cluster.
@@ -174,7 +174,6 @@ extension PipelineSettings {
     hasConsole = settings.clientPorts.enableConsole
     mirrorDirectory = settings.dataDirectory + "/mirror"
     forwardsPages = settings.forwardsPages
-    hasOwnHealth = compatibility.hasOwnHealth || !settings.forwardsPages
     hasProfiles = settings.servesProfiles
     servesKeys = compatibility.servesKeys
   }

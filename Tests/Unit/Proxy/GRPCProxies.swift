@@ -44,8 +44,10 @@ final class GRPCProxies {
 
   /// Starts a proxy, and returns a client of it.
   @discardableResult
-  func start(at address: String = "10.0.0.9:2379", _ flags: [String]) throws -> Client {
-    let words = ["grpc-proxy", "start", "--listen-addr", address] + flags
+  func start(
+    at address: String = "10.0.0.9:2379", _ flags: [String], as name: [String] = ["grpc-proxy", "start"]
+  ) throws -> Client {
+    let words = name + ["--listen-addr", address] + flags
     let command = try ProxyEngine(loop, configuration(words), seed: 1, log: .silent)
     commands.append(command)
     serve(flush: loop.onTurnEnd ?? {})

@@ -51,21 +51,19 @@ package struct FlagParser<Target: Sendable> {
   }
 
   /// The flag that a word names, with one dash or two.
-  private func named(by word: Argument) -> Flag<Target>? {
+  private func named(by word: Argument) -> (name: String, traits: FlagTraits)? {
     guard word.bytes.first == UInt8(ascii: "-") else { return nil }
-    let name = word.text.trimmingPrefix("-").trimmingPrefix("-").prefix { $0 != "=" }
-    return flags.first { $0.name == name }
+    let name = String(word.text.trimmingPrefix("-").trimmingPrefix("-").prefix { $0 != "=" })
+    if let own = flags.first(where: { $0.name == name }) { return (name, own.traits) }
+    // A server must not start without a restriction that only `etcd proxy` has.
+    guard Target.self is any ProgramSettings.Type else { return nil }
+    return ProxyFlag.all.first { $0.name == name.trimmingPrefix("proxy-") }.map { (name, $0.traits) }
   }
 
   /// The name of the flag in a word that must not become the value of `flag`, because a restriction would be lost.
   private func flagName(in word: Argument, after flag: Flag<Target>) -> String? {
-    if let next = named(by: word) {
-      return flag.traits.union(next.traits).contains(.restricts) ? next.name : nil
-    }
-    // A server must not start without a restriction that only `etcd proxy` has.
-    guard Target.self is any ProgramSettings.Type else { return nil }
-    let name = word.text.prefix { $0 != "=" }
-    return ProxyFlag.all.first { $0.traits.contains(.restricts) && "--" + $0.name == name }?.name
+    guard let next = named(by: word), flag.traits.union(next.traits).contains(.restricts) else { return nil }
+    return next.name
   }
 
   private var longNames: [String] {

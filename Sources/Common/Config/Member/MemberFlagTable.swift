@@ -8,7 +8,6 @@ extension MemberFlag {
     + servingFlags
     + Settings.clientPortFlags.map { MemberFlag($0, .clientPorts, "Not in Go etcd.") } + tracingFlags
     + proxyFlags
-    + proxyFeatureFlags
     + experimentalFlags
     + unbuiltFlags + startupFlags
     + ignoredFlags
@@ -326,10 +325,6 @@ extension MemberFlag {
       "Timeout for reading an HTTP/1.1 response from a member, in milliseconds. 0 disables the timeout, which watches require.",
       .reloads),
   ]
-
-  private static let proxyFeatureFlags: [MemberFlag] = (Settings.drainFlags + Settings.featureFlags).map {
-    MemberFlag($0.spelled(name: "proxy-" + $0.name), .proxy, "Not in Go etcd.")
-  }
 
   private static let experimentalFlags: [MemberFlag] = [
     MemberFlag(

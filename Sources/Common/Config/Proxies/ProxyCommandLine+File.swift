@@ -1,7 +1,7 @@
 import EtcdBase
 
 extension ProxySettings {
-  /// The result of `--print-config` on an older command line: the file with which `etcd proxy` has these settings.
+  /// The result of `--print-config` on one of Go's commands: the file with which `etcd proxy` has these settings.
   var printed: ConfigOutcome {
     let defaults: ProxyCommandLine = ProxyCommand.proxy.defaults
     var line = ProxyCommandLine(command: .proxy, given: self)

@@ -69,16 +69,9 @@ extension ProxyCommandLine {
       return "--listen-addr and --data-dir must not be empty"
     }
     if given.resolverTTL < .seconds(1) { return "--resolver-ttl must be at least 1s" }
-    return proxyFeatures.preference.fault(flag: "--endpoint-weights") ?? faultOfSharedValues ?? tls.fault
-  }
-
-  /// The checks that the older commands make in the same words.
-  var faultOfSharedValues: String? {
-    let faults: [String?] = [
-      proxyFeatures.fault(flagPrefix: ""),
-      proxyFeatures.faultOfIdentity(flagPrefix: "", trustedCAFile: given.clientTLS.trustedCAFile),
-      drain.fault(flagPrefix: ""), clientPorts.fault,
-    ]
-    return faults.compactMap(\.self).first
+    if proxyFeatures.forwardsIdentity, given.clientTLS.trustedCAFile.isEmpty {
+      return "--forward-identity requires --trusted-ca-file, to verify the clients' certificates"
+    }
+    return proxyFeatures.fault ?? given.drain.fault ?? clientPorts.fault ?? tls.fault
   }
 }

@@ -8,7 +8,7 @@ struct ProxyCommand: Sendable {
   let flags: [Flag<ProxyCommandLine>]
   /// Returns the first conflict between the values, or nil.
   var verify: @Sendable (ProxyCommandLine) -> String? = { _ in nil }
-  /// Completes the settings with what the flags of an older command imply.
+  /// Completes the settings with what the flags of Go's command imply.
   var translate: @Sendable (ProxyCommandLine, inout ProxySettings) -> Void = { _, _ in }
 
   static let proxy: ProxyCommand = ProxyCommand(name: "proxy", flags: ProxyFlag.all)
@@ -52,12 +52,10 @@ package struct ProxyCommandLine: ProgramSettings, CommonFlagOwner {
   /// Starts the proxy, or prints the page of `--check-config`.
   var outcome: ConfigOutcome {
     var line: Self = self
-    line.warnings += given.features.mirror.warnings(flagPrefix: "")
+    line.warnings += given.features.mirror.warnings
     guard checksOnly else { return .proxy(line) }
     let shown: Self = withImpliedRestrictions
-    let page: [String] = flags.filter {
-      !$0.traits.contains(.startup) || $0.name == "config-file" && command.name != "proxy"
-    }.map {
+    let page: [String] = flags.filter { !$0.traits.contains(.startup) }.map {
       Help.setting($0.name, SecretFlags.redacted($0.text(of: shown), of: $0.name), shown.origin(of: $0.name))
     }
     return .check(line, standardOutput: page.joined(), standardError: "")
@@ -82,9 +80,5 @@ package struct ProxyCommandLine: ProgramSettings, CommonFlagOwner {
   var proxyFeatures: ProxyFeatures {
     get { given.features }
     set { given.features = newValue }
-  }
-  var drain: DrainSettings {
-    get { given.drain }
-    set { given.drain = newValue }
   }
 }

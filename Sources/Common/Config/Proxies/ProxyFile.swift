@@ -1,16 +1,11 @@
 import EtcdBase
 
-/// The configuration file of `etcd proxy`, the gateway and the gRPC proxy. Go etcd has none, so it can be stricter than a member's: a
+/// The configuration file of `etcd proxy`. It is stricter than a member's, which must be read as Go etcd reads it: a
 /// misspelled `readonly` or a truncated file must not result in a writable proxy.
 struct ProxyFile {
   let path: String
-  /// Returns what follows an unknown key in the error; nil for a similar key.
-  var advice: (_ key: String) -> String? = { _ in nil }
 
-  /// A key must not contradict a flag that `target` has.
-  func read(_ input: ConfigInput, into target: inout ProxyCommandLine)
-    throws(ConfigFailure)
-  {
+  func read(_ input: ConfigInput, into target: inout ProxyCommandLine) throws(ConfigFailure) {
     let (bytes, root): (Bytes, JSONValue)
     do throws(ConfigInput.FileFailure) { bytes = try input.readFile(path).get() } catch {
       throw .bare(error.text)
@@ -27,26 +22,22 @@ struct ProxyFile {
     for pair in pairs {
       guard let flag = known.first(where: { $0.name == pair.name.lowercased() }) else {
         throw .bare(
-          "\(path): unknown key \(goQuoted(pair.name))\(advice(pair.name) ?? didYouMean(pair.name, known.map(\.name)))"
+          "\(path): unknown key \(goQuoted(pair.name))\(ProxyFlag.suggestion(for: pair.name) ?? didYouMean(pair.name, known.map(\.name)))"
         )
       }
       guard seen.insert(flag.name).inserted else { throw .bare("\(path): \(flag.name) appears twice") }
       guard !pair.value.isNull else { throw .bare("\(path): \(flag.name) has no value") }
-      let before = flag.text(of: target)
       do throws(InvalidFlagValue) {
         try flag.set(Self.text(of: pair.value, for: flag), on: &target, .pflag)
       } catch {
         throw .bare("\(path): \(flag.name): \(error.reason)\(flag.valueHint)")
       }
-      if target.origins[flag.name] == .flag, flag.text(of: target) != before {
-        throw .bare("\(path): \(flag.name) contradicts the flag --\(flag.name); remove one of them")
-      }
-      target.origins[flag.name] = target.origins[flag.name] ?? .file(key: pair.name)
+      target.origins[flag.name] = .file(key: pair.name)
     }
   }
 
   /// The value in the form that the command line accepts.
-  private static func text(of value: JSONValue, for flag: ProxyFlag.Row) throws(InvalidFlagValue) -> String {
+  static func text(of value: JSONValue, for flag: ProxyFlag.Row) throws(InvalidFlagValue) -> String {
     if case .array(let items) = value, let list = flag.text(ofList: items) { return list }
     switch (flag.kind, value) {
     case (_, .string(let word)): return word

@@ -12,7 +12,7 @@ enum ProxyFlag {
 
   private static let declared: [Row] =
     ProxyCommandLine.discoveryFlags + ProxyCommandLine.securityFlags + ProxyCommandLine.clientPortFlags
-    + ProxyCommandLine.featureFlags
+    + extras
 
   private static func shared(_ names: String...) -> [Row] { names.map { declared[flag: $0] } }
 
@@ -176,8 +176,8 @@ enum ProxyFlag {
     ]
     + shared("max-open-requests-per-client", "max-requests-per-second-per-client")
     + ProxyCommandLine.connectionFlags
-    + shared("host-whitelist", "cors", "proxy-protocol", "trusted-proxies", "threads")
-    + ProxyCommandLine.drainFlags
+    + shared(
+      "host-whitelist", "cors", "proxy-protocol", "trusted-proxies", "threads", "drain-timeout", "drain-delay")
 
   private static let discovery: [Row] =
     [

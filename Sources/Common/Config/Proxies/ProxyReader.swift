@@ -40,9 +40,7 @@ struct ProxyReader {
     let isReadOnly: Bool = input.variable("ETCD_PROXY") == "readonly"
     let path: String =
       flags.contains("config-file") ? given.configFile : input.variable("ETCD_PROXY_CONFIG_FILE") ?? ""
-    if !path.isEmpty {
-      try ProxyFile(path: path) { ProxyFlag.suggestion(for: $0) }.read(input, into: &settings)
-    }
+    if !path.isEmpty { try ProxyFile(path: path).read(input, into: &settings) }
     if isReadOnly, !input.isUnitDefault("ETCD_PROXY") || settings.origins["readonly"] == nil {
       settings.given.features.isReadOnly = true
       settings.origins["readonly"] = .environment("ETCD_PROXY")

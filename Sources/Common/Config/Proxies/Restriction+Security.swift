@@ -19,7 +19,6 @@ extension Restriction {
       "tls-min-version", "host-whitelist", "auth-token", "auth-token-ttl", "join-secret-file",
       "backup-encryption-key-file", "backup-s3-credentials-file", "discovery-cert", "discovery-key",
       "discovery-cacert", "discovery-user", "discovery-password", "discovery-insecure-transport",
-      "proxy-forward-identity", "proxy-mirror-user",
     ]
 
     /// Nil if the key and value protect nothing.
@@ -187,8 +186,6 @@ extension Restriction {
       case "client-cert-auth": return !files.trustedCAFile.isEmpty || files.requiresClientCertificate
       case "ca-file": return value.map { $0 == files.trustedCAFile } ?? !files.trustedCAFile.isEmpty
       case "join-secret-file" where !settings.join.isOn: return true
-      case "proxy-forward-identity" where !settings.mayBeProxy, "proxy-mirror-user" where !settings.mayBeProxy:
-        return true
       default: break
       }
       let effective: String = flag.flag.text(of: settings)

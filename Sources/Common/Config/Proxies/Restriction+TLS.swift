@@ -30,9 +30,7 @@ extension Restriction {
       files: settings.clientTLS, urls: settings.listenClientURLs,
       remedy: "Write https:// in --listen-client-urls",
       hasOtherUse: !hasSeparatePairs || settings.listenMetricsURLs.contains(where: \.scheme.isSecure))
-    try refuse(
-      clients.fault ?? fault(ofPeers: proxy)
-        ?? fault(ofDiscovery: proxy.discovery) ?? fault(ofMirror: proxy, flagPrefix: "proxy-"))
+    try refuse(clients.fault ?? fault(ofPeers: proxy) ?? fault(ofDiscovery: proxy.discovery))
   }
 
   /// For `etcd proxy`, the gRPC proxy and the gateway.
@@ -47,7 +45,7 @@ extension Restriction {
     let members: String? = proxy.isTCP ? fault(ofTCPProxy: line) : fault(ofEndpoints: proxy)
     try refuse(
       clients.fault ?? members ?? fault(ofPeers: proxy) ?? fault(ofDiscovery: proxy.discovery)
-        ?? fault(ofMirror: proxy, flagPrefix: ""))
+        ?? fault(ofMirror: proxy))
     // Go's commands are documented to terminate TLS.
     guard line.command.name == "proxy", let url = proxy.openings.first?.url else { return }
     throw .bare(
@@ -165,9 +163,9 @@ extension Restriction {
       "\(flag) cannot apply, because --discovery-endpoints begins with http://. Write https://, or remove it"
   }
 
-  private static func fault(ofMirror proxy: ProxySettings, flagPrefix: String) -> String? {
+  private static func fault(ofMirror proxy: ProxySettings) -> String? {
     guard !proxy.features.mirror.user.isEmpty, !proxy.features.mirror.isOn else { return nil }
-    return "--\(flagPrefix)mirror-user applies only to --\(flagPrefix)mirror. Set that too, or remove it"
+    return "--mirror-user applies only to --mirror. Set that too, or remove it"
   }
 
   private static func fault(ofTokens settings: Settings) -> String? {

@@ -33,28 +33,21 @@ struct Restriction {
     }
   }
 
-  /// Checks the environment of a command that reads no variables. Services often share one environment file, so variables that
-  /// configure an HTTP proxy, including its cluster or its file, are taken to be meant for that proxy.
-  /// - Returns: a warning for each restriction of that proxy that is not in effect here.
+  /// Checks the environment of a command that reads no variables. Services often share one environment file, so `ETCD_PROXY` is taken to
+  /// be meant for an HTTP proxy if other variables name that proxy's cluster or file.
+  /// - Returns: a warning if that proxy is readonly.
   static func checkEnvironment(_ input: ConfigInput, of features: ProxyFeatures, reason: String)
     throws(ConfigFailure) -> [String]
   {
-    let configuresHTTPProxy: Bool =
-      ["on", "readonly"].contains(input.variable("ETCD_PROXY"))
-      && ["ETCD_INITIAL_CLUSTER", "ETCD_DISCOVERY", "ETCD_DISCOVERY_SRV", "ETCD_JOIN", "ETCD_CONFIG_FILE"]
-        .contains {
-          input.variable($0)?.isEmpty == false
-        }
-    var warnings: [String] = []
-    for restriction in inEnvironment(input) where !restriction.holds(in: features) {
-      guard configuresHTTPProxy, restriction.name.hasPrefix("ETCD_PROXY") else {
-        throw restriction.refusal(reason: reason, isHTTPProxy: false)
-      }
-      warnings.append(
-        "\(restriction.name)=\(restriction.value) restricts only the HTTP proxy that this environment configures, because \(reason)"
-      )
-    }
-    return warnings
+    let configuresHTTPProxy: Bool = ["INITIAL_CLUSTER", "DISCOVERY", "DISCOVERY_SRV", "JOIN", "CONFIG_FILE"]
+      .contains { input.variable("ETCD_" + $0)?.isEmpty == false }
+    let isShared: Bool = configuresHTTPProxy && input.variable("ETCD_PROXY") == "readonly"
+    try require(
+      inEnvironment(input).filter { !isShared || $0.name != "ETCD_PROXY" }, of: features, reason: reason)
+    guard isShared else { return [] }
+    return [
+      "ETCD_PROXY=readonly restricts only the HTTP proxy that this environment configures, because \(reason)"
+    ]
   }
 
   /// - Parameter reason: why the restrictions were not applied.
@@ -62,16 +55,10 @@ struct Restriction {
     _ all: [Restriction], of features: ProxyFeatures, reason: String, isHTTPProxy: Bool = false
   ) throws(ConfigFailure) {
     guard let lost = all.first(where: { !$0.holds(in: features) }) else { return }
-    throw lost.refusal(reason: reason, isHTTPProxy: isHTTPProxy)
-  }
-
-  private func refusal(reason: String, isHTTPProxy: Bool) -> ConfigFailure {
     let setting: String =
-      !isHTTPProxy
-      ? "`etcd proxy --\(kind.rawValue)`"
-      : kind == .readonly ? "\"proxy: readonly\"" : "proxy-" + kind.rawValue
-    return .bare(
-      "the restriction \(name)=\(value) would be ignored, because \(reason). Set it with \(setting), or remove it"
+      isHTTPProxy && lost.kind == .readonly ? "\"proxy: readonly\"" : "`etcd proxy --\(lost.kind.rawValue)`"
+    throw .bare(
+      "the restriction \(lost.name)=\(lost.value) would be ignored, because \(reason). Set it with \(setting), or remove it"
     )
   }
 

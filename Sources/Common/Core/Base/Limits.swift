@@ -98,7 +98,7 @@ package enum Limits {
     package static var goneTime: TimeSpan { .seconds(3) }
   }
 
-  /// The mirror of a proxy (`--proxy-mirror`).
+  /// The mirror of a proxy (`--mirror`).
   package enum Mirror {
     /// A confirmation without a reply for this long has failed.
     package static var confirmationTimeout: TimeSpan { .seconds(2) }

@@ -4,7 +4,7 @@ package enum SecretFlags {
   package static func redacted(_ value: String, of flag: String) -> String {
     switch flag {
     case "discovery-password": "***"
-    case "discovery-user", "mirror-user", "proxy-mirror-user":
+    case "discovery-user", "mirror-user":
       value.contains(":") ? value.prefix { $0 != ":" } + ":***" : value
     case "discovery", "discovery-proxy", "join": redacted(url: value)
     default: value

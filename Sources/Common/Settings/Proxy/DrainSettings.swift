@@ -7,10 +7,10 @@ package struct DrainSettings: Sendable {
 
   package init() {}
 
-  package func fault(flagPrefix: String) -> String? {
+  package var fault: String? {
     for (name, span) in [("timeout", timeout), ("delay", delay)]
     where span < TimeSpan.zero || span > TimeSpan.seconds(24 * 3600) {
-      return "invalid --\(flagPrefix)drain-\(name) \(GoDuration.text(span)): it must be between 0s and 24h"
+      return "invalid --drain-\(name) \(GoDuration.text(span)): it must be between 0s and 24h"
     }
     return nil
   }

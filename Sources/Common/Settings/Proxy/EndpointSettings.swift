@@ -19,9 +19,9 @@ package struct EndpointSettings: Sendable, Equatable {
   }
 
   /// Why the weights cannot be used; nil if they can.
-  package func fault(flag: String) -> String? {
+  var fault: String? {
     if weightTexts.count == weights.keys.count(where: { splitHostPort($0) != nil }) { return nil }
-    return "invalid \(flag) \(goQuoted(weightTexts.joined(separator: ","))): "
+    return "invalid --endpoint-weights \(goQuoted(weightTexts.joined(separator: ","))): "
       + "each must be HOST:PORT=WEIGHT, with a member's client address and a number from 1 to 65535"
   }
 }

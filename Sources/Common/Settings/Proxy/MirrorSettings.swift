@@ -30,10 +30,10 @@ package struct MirrorSettings: Sendable, Equatable {
   }
 
   /// About prefixes that are valid, but probably not what was meant.
-  package func warnings(flagPrefix: String) -> [String] {
+  package var warnings: [String] {
     prefixes.compactMap { prefix in
       Self.apparentMeaning(of: prefix).map {
-        "--\(flagPrefix)mirror takes key prefixes, not \($0), so \(goQuoted(prefix)) matches only keys that begin with exactly that text. "
+        "--mirror takes key prefixes, not \($0), so \(goQuoted(prefix)) matches only keys that begin with exactly that text. "
           + "Write 'all' to mirror every key, and separate prefixes with commas"
       }
     }
@@ -49,9 +49,9 @@ package struct MirrorSettings: Sendable, Equatable {
 
   /// Refuses what is almost certainly no prefix, because such a mirror would look healthy and have no keys during an outage. A shorter prefix
   /// covers keys that really begin with such a text.
-  private func faultOfPrefixes(flagPrefix: String) -> String? {
+  private var faultOfPrefixes: String? {
     for prefix in prefixes {
-      let invalid = "invalid value \(goQuoted(prefix)) for --\(flagPrefix)mirror: "
+      let invalid = "invalid value \(goQuoted(prefix)) for --mirror: "
       if prefix != "all", prefix.lowercased() == "all" {
         return invalid + "write 'all' in lowercase to mirror every key"
       }
@@ -65,17 +65,16 @@ package struct MirrorSettings: Sendable, Equatable {
   }
 
   /// Why the settings cannot be used; nil if they can.
-  func fault(flagPrefix: String) -> String? {
+  var fault: String? {
     if outageStaleness == nil {
-      return "invalid value \(goQuoted(stale)) for --\(flagPrefix)stale: "
-        + "expected 'never', 'always' or a time such as '10m'"
+      return "invalid value \(goQuoted(stale)) for --stale: expected 'never', 'always' or a time such as '10m'"
     }
     if cachesCredentials, !isOn || outageStaleness == .zero {
-      return "--\(flagPrefix)cache-credentials requires --\(flagPrefix)mirror and --\(flagPrefix)stale"
+      return "--cache-credentials requires --mirror and --stale"
     }
     if !user.isEmpty, !user.contains(":") {
-      return "--\(flagPrefix)mirror-user must be NAME:PASSWORD"
+      return "--mirror-user must be NAME:PASSWORD"
     }
-    return faultOfPrefixes(flagPrefix: flagPrefix)
+    return faultOfPrefixes
   }
 }

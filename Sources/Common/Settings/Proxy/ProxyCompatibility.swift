@@ -10,7 +10,7 @@ package struct ProxyCompatibility: Sendable {
   // Finding the members
   /// No flag names the cluster, so the peers in the data directory apply, whichever flags have saved them.
   package var usesSavedPeers: Bool = false
-  /// The member list replaces the endpoints instead of adding to them, and the start waits for the cluster instead of using saved peers.
+  /// The member list replaces the endpoints instead of adding to them.
   package var syncsEndpoints: Bool = false
   /// Whether the endpoints in SRV records must show a valid certificate before they are used. Nil leaves that to the TLS settings.
   package var checksRecords: Bool?
@@ -25,12 +25,8 @@ package struct ProxyCompatibility: Sendable {
 
   // Clients
   package var servesKeys: Bool = true
-  /// The start fails if the limit on open files leaves too few for HTTP/1.1 clients.
-  package var checksDescriptors: Bool = true
   /// A listen address is replaced by its IP address even if its host is `localhost`.
   package var resolvesListenHost: Bool = false
-  /// `/health` and the metrics port behave as without `forwardsPages`.
-  package var hasOwnHealth: Bool = false
   /// With ordered reads, clients wait in the backlog for the first read instead of being refused.
   package var bindsEarly: Bool = false
   /// Replaces `maxRequestBytes` for gRPC.
@@ -47,13 +43,13 @@ package struct ProxyCompatibility: Sendable {
   package init() {}
 }
 
-/// The log lines and flag names by which the older commands are known to scripts and operators.
+/// The log lines and flag names by which Go's commands are known to scripts and operators.
 package struct ProxyWording: Sendable {
   /// Each has its own lines about the state of an endpoint.
   package enum Style: Sendable { case httpProxy, grpcProxy, gateway }
 
   /// Nil selects one by `ProxySettings.isTCP`.
-  package var styles: [Style]?
+  package var style: Style?
   package var logPackage: String = "etcdmain"
   /// The package that logs the problems of client connections.
   package var portsPackage: String?

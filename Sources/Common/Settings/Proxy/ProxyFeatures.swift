@@ -33,23 +33,16 @@ package struct ProxyFeatures: Sendable, Equatable {
   package var hasTenants: Bool { !tenantsFile.isEmpty }
 
   /// Why the features cannot be used; nil if they can.
-  package func fault(flagPrefix: String) -> String? {
+  package var fault: String? {
     if isolatesNamespace, namespace.isEmpty {
-      return "--\(flagPrefix)namespace-isolation requires --\(flagPrefix)namespace"
+      return "--namespace-isolation requires --namespace"
     }
     if hasTenants, !namespace.isEmpty {
-      return
-        "--\(flagPrefix)tenants-file cannot be used with --\(flagPrefix)namespace; each tenant has its own prefix"
+      return "--tenants-file cannot be used with --namespace; each tenant has its own prefix"
     }
     if hasTenants, !leasingPrefix.isEmpty {
-      return
-        "--\(flagPrefix)tenants-file cannot be used with a leasing prefix, whose records would be outside every quota"
+      return "--tenants-file cannot be used with a leasing prefix, whose records would be outside every quota"
     }
-    return mirror.fault(flagPrefix: flagPrefix)
-  }
-
-  package func faultOfIdentity(flagPrefix: String, trustedCAFile: String) -> String? {
-    guard forwardsIdentity, trustedCAFile.isEmpty else { return nil }
-    return "--\(flagPrefix)forward-identity requires --trusted-ca-file, to verify the clients' certificates"
+    return preference.fault ?? mirror.fault
   }
 }

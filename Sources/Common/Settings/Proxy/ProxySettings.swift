@@ -1,6 +1,6 @@
 import EtcdBase
 
-/// Everything that configures a proxy. The flags of `etcd proxy` set these properties, and the three older commands are translated into them.
+/// Everything that configures a proxy. The flags of `etcd proxy` set these properties, and Go's three commands are translated into them.
 package struct ProxySettings: Sendable {
   // Finding the members. At most one way is set.
   package var endpoints: [String] = []

@@ -28,11 +28,11 @@ package final class Mirror {
     package var prefixes: [(text: String, keys: KeyRange)] = []
     /// Each revision of the cluster changes a mirrored key.
     package var hasAllRevisions: Bool { coverage.isEverything }
-    /// Bytes that the mirror may take in its store. If the keys need more, it stops (`--proxy-mirror-max-bytes`).
+    /// Bytes that the mirror may take in its store. If the keys need more, it stops (`--mirror-max-bytes`).
     package var maxBytes: Int64 = .max
-    /// A serializable read gets a state that is at most this old (`--proxy-max-staleness`).
+    /// A serializable read gets a state that is at most this old (`--max-staleness`).
     package var maxStaleness = TimeSpan.seconds(10)
-    /// While the cluster cannot be reached, all reads get a state that is at most this old (`--proxy-stale`): zero for
+    /// While the cluster cannot be reached, all reads get a state that is at most this old (`--stale`): zero for
     /// `never`, `TimeSpan.always` for `always`.
     package var outageStaleness = TimeSpan.zero
     package var historyTime = Limits.Mirror.historyTime

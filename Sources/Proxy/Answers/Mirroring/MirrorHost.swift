@@ -279,7 +279,7 @@ package final class MirrorHost {
       log(
         .warning,
         "the mirror has stopped, and members answer everything: the keys need \(bytes) bytes, and it may have "
-          + "\(mirror.options.maxBytes). Raise --mirror-max-bytes (etcd --proxy: --proxy-mirror-max-bytes), or mirror fewer prefixes"
+          + "\(mirror.options.maxBytes). Raise --mirror-max-bytes, or mirror fewer prefixes"
       )
     }
   }
@@ -333,7 +333,7 @@ package final class MirrorHost {
     log(
       .warning,
       "the mirror may not read the keys, so members answer everything: \(failure). With authentication, --mirror-user "
-        + "(etcd --proxy: --proxy-mirror-user) must be NAME:PASSWORD of a user who may read all mirrored keys")
+        + "must be NAME:PASSWORD of a user who may read all mirrored keys")
   }
 
   // MARK: The watch stream

@@ -8,13 +8,11 @@ struct EndpointLog {
   let log: Log
   var settings: UpstreamSettings
 
-  private func log(as wording: ProxyWording.Style) -> Log {
-    settings.wordings.contains(wording) ? log : .silent
-  }
+  private func log(as wording: ProxyWording.Style) -> Log { settings.wording == wording ? log : .silent }
   private var http: Log { log(as: .httpProxy).named("proxy/httpproxy") }
   private var grpc: Log { log(as: .grpcProxy) }
   private var gateway: Log { log(as: .gateway) }
-  private var proxy: Log { settings.wordings.contains(.gateway) ? .silent : log }
+  private var proxy: Log { settings.wording == .gateway ? .silent : log }
 
   func changed(_ pool: ConnectionPool, from old: EndpointTable.Record, to new: EndpointTable.Record) {
     let suffix: String = pool.endpoint.address.map { " (\($0))" } ?? ""
@@ -64,7 +62,8 @@ struct EndpointLog {
     // A member that is stopping may reject a probe or two.
     if new.state == .opaque, new.repeats == 2, old.repeats == 1 {
       let advice: String =
-        settings.endpointTLS.isEmpty ? "; if members require client certificates, set --cert and --key" : ""
+        settings.endpointTLS.isEmpty
+        ? "; if members require client certificates, set --cert and --key on `etcd proxy --tcp`" : ""
       gateway(
         .warning,
         "cannot tell whether the endpoint is a learner or a witness" + advice,
@@ -81,7 +80,7 @@ struct EndpointLog {
 
   func couldNotList(_ reason: String, hasEndpoints: Bool) {
     let kept: String = hasEndpoints ? "the endpoints known before stay in use" : "no endpoint is known"
-    settings.wordings.first == .httpProxy
+    settings.wording == .httpProxy
       ? log(.warning, "proxy: could not get the list of members (\(kept)): \(reason)")
       : log(.warning, "waiting for the cluster", LogField("error", reason))
   }

@@ -7,7 +7,7 @@ import EtcdTLS
 /// The part of a `ProxyConfiguration` that says how members are probed, chosen and called.
 package struct UpstreamSettings: Sendable {
   package var timings: EndpointTable.Timings
-  package var wordings: [ProxyWording.Style]
+  package var wording: ProxyWording.Style
   /// Voters are probed with `GET /health`, which also reports alarms, instead of gRPC's health check.
   package var probesPage: Bool = false
   /// Clients make their own TLS connections to the members. The proxy has to find out whether an endpoint uses TLS, and may lack a
@@ -35,7 +35,9 @@ package struct UpstreamSettings: Sendable {
   /// The files of `endpointTLS` are read at the start, so that a mistake shows.
   package var certificateCheck: ProxyCompatibility.CertificateCheck = .calls
 
-  package init(failureWait: TimeSpan, dialTimeout: TimeSpan, _ wordings: [ProxyWording.Style]) {
-    (timings, self.dialTimeout, self.wordings) = (.init(failureWait: failureWait), dialTimeout, wordings)
+  package init(failureWait: TimeSpan, dialTimeout: TimeSpan, _ wording: ProxyWording.Style) {
+    timings = EndpointTable.Timings(failureWait: failureWait)
+    self.dialTimeout = dialTimeout
+    self.wording = wording
   }
 }

@@ -65,7 +65,6 @@ import Testing
   @Test(arguments: [
     ("--data-dri x", "flag provided but not defined: -data-dri (did you mean --data-dir?)"),
     ("--INITIAL_CLUSTER_TOKEN=x", "-INITIAL_CLUSTER_TOKEN (did you mean --initial-cluster-token?)"),
-    ("--mirror all", "-mirror (did you mean --proxy-mirror?)"),
     ("grpc-prox start", "'grpc-prox' is not a valid flag (did you mean grpc-proxy?). See 'etcd --help'."),
     ("grpc-proxy start --endpoint x", "unknown flag: --endpoint (did you mean --endpoints?)"),
     ("gateway start --listen x", "unknown flag: --listen (did you mean --listen-addr?)"),
@@ -147,21 +146,16 @@ import Testing
   }
 
   @Test func `weights and trusted proxies are checked, and the message says what is expected`() throws {
-    let proxy = ["grpc-proxy", "start", "--endpoints=a:1,b:2"]
-    guard case .proxy(let given) = outcome(proxy + ["--endpoint-weights=5,1"])
-    else {
+    let proxy = ["proxy", "--endpoints=a:1,b:2"]
+    guard case .proxy(let line) = outcome(proxy + ["--endpoint-weights=10.0.0.1:2379=5,[::1]:2379=2"]) else {
       Issue.record("no proxy")
       return
     }
-    #expect(
-      given.proxySettings.features.preference.weights == ["a:1": 5, "b:2": 1]
-        && !given.proxyFeatures.preference.prefersNearest)
-    for weights in ["5", "5,0", "5,x"] {
-      #expect(try ending(proxy + ["--endpoint-weights=\(weights)"]).errors.contains("endpoint-weights"))
+    let preference: EndpointSettings = line.proxyFeatures.preference
+    #expect(preference.weights == ["10.0.0.1:2379": 5, "[::1]:2379": 2] && !preference.prefersNearest)
+    for weights in ["5,1", "a:1=0", "a:1=x"] {
+      #expect(try ending(proxy + ["--endpoint-weights=\(weights)"]).errors.contains("must be HOST:PORT=WEIGHT"))
     }
-    let named = try settings(["--proxy-endpoint-weights=10.0.0.1:2379=5,[::1]:2379=2"])
-    #expect(named.proxyFeatures.preference.weights == ["10.0.0.1:2379": 5, "[::1]:2379": 2])
-    #expect(try ending(["--proxy-endpoint-weights=5,1"]).errors.contains("must be HOST:PORT=WEIGHT"))
     #expect(try settings(["--trusted-proxies=10.0.0.0/8,::1"]).clientPorts.trustedProxies.count == 2)
     for text in ["proxy.local", "10.0.0.0/33", "10.0.0.0/", "::1/129"] {
       #expect(try ending(["--trusted-proxies=\(text)"]).errors.contains("invalid trusted-proxies"))
@@ -229,21 +223,6 @@ import Testing
       try ending(["grpc-proxy", "start", "--max-concurrent-streams=4294967296"]).errors.hasPrefix(
         "Error: invalid argument \"4294967296\" for \"--max-concurrent-streams\" flag: strconv.ParseUint: parsing "
           + "\"4294967296\": value out of range\n"))
-  }
-
-  @Test func `both proxies get the same features by their flags`() throws {
-    let own = [
-      "--proxy=on", "--proxy-namespace=n/", "--proxy-mirror=a,b", "--proxy-stale=10m", "--proxy-share",
-    ]
-    let http = try settings(own).proxySettings.features
-    guard
-      case .proxy(let grpc) = outcome([
-        "grpc-proxy", "start", "--namespace=n/", "--namespace-isolation", "--mirror=a,b", "--stale=10m",
-      ])
-    else { return #expect(Bool(false), "grpc-proxy") }
-    #expect(http == grpc.proxySettings.features && http.mirror.prefixes == ["a", "b"])
-    #expect(try !settings([]).proxyFeatures.handlesCalls)
-    #expect(try ending(["--proxy=on", "--proxy-stale=x"]).errors.contains("--proxy-stale"))
   }
 
   @Test func `numbers are read as Go reads them with base 0`() throws {

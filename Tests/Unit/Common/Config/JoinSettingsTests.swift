@@ -68,8 +68,7 @@ import Testing
     ),
     ("--join http://a", "invalid --join"), ("--join e --witness", "cannot be used with --witness"),
     ("--join e --initial-cluster a=http://a:1", "cannot be used with --initial-cluster"),
-    ("--join e --join-replace-after 1s", "at least 3s"), ("gateway start --join e:x", "invalid --join"),
-    ("grpc-proxy start --peer-cert-file c", "need --join"),
+    ("--join e --join-replace-after 1s", "at least 3s"), ("proxy --join e:x", "invalid --join"),
   ])
   func `a mistake is refused with its reason`(line: String, reason: String) {
     guard case .exit(let code, let output, let errors) = outcome(line) else {

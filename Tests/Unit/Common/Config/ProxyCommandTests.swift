@@ -44,7 +44,7 @@ import Testing
     ("--tcp --readonly", "", "", "cannot be used with --tcp"),
     ("--tcp", "ETCD_PROXY=readonly", "", "cannot be used with --tcp"),
     ("--join=p", "", "", "use only one"), ("--trusted-ca-file=a", "", "", "needs a port with TLS"),
-    ("--readonly false", "", "", "unexpected argument"),
+    ("--readonly false", "", "", "unexpected argument"), ("--mirror=all --stale=x", "", "", "for --stale"),
   ])
   func `a mistake is refused with advice`(flags: String, variables: String, key: String, advice: String) throws
   {
@@ -61,9 +61,6 @@ import Testing
       ending(words("proxy --endpoints=a:1") + ["--mirror", value]),
       ending(words("proxy --endpoints=a:1"), environment: ["ETCD_PROXY_MIRROR=" + value]),
       ending(words("proxy --endpoints=a:1 --config-file=f"), file: "mirror: " + value),
-      ending(words("grpc-proxy start") + ["--mirror", value]),
-      ending(["--proxy=on", "--proxy-mirror", value]),
-      ending(["--config-file=f"], file: "proxy: readonly\nproxy-mirror: [\(value)]"),
     ]
     for end in endings { #expect(end.code != 0 && end.errors.contains(advice), "\(end.errors)") }
   }
@@ -90,7 +87,6 @@ import Testing
 
   @Test(arguments: [
     "proxy --discovery=https://u:hunter2@d/t --mirror=all --mirror-user=u:hunter2",
-    "grpc-proxy start --mirror=all --mirror-user=u:hunter2",
     "--proxy=on --discovery-token=t --discovery-endpoints=a:1 --discovery-user=u --discovery-password=hunter2",
   ])
   func `the printed file has no password`(line: String) throws {
@@ -100,12 +96,12 @@ import Testing
 
   @Test(arguments: [
     ("--config-file=f", "ETCD_PROXY=readonly", ""), ("--config-file=f --proxy=readonly", "", ""),
-    ("--config-file=f --proxy-namespace=n", "", ""),
-    ("--config-file=f", "ETCD_PROXY_TENANTS_FILE=t", ""), ("--config-file=f", "", "readonly: true"),
+    ("--config-file=f", "", "readonly: true"),
     ("--config-file=f", "", "namespace: n"),
     ("--config-file=f", "", "proxy_tenant_file: t"), ("--proxy=on", "ETCD_PROXY_READONLY=true", ""),
     ("grpc-proxy start", "ETCD_PROXY=readonly", ""), ("--proxy=on", "ETCD_TENANTS_FILE=t", ""),
     ("grpc-proxy start", "ETCD_PROXY_NAMESPACE=n ETCD_DISCOVERY_SRV=example.com", ""),
+    ("grpc-proxy start", "ETCD_PROXY=readonly ETCD_DISCOVERY_SRV=example.com ETCD_PROXY_NAMESPACE=n", ""),
     ("gateway start", "ETCD_PROXY=on ETCD_DISCOVERY_SRV=example.com ETCD_READONLY=true", ""),
   ])
   func `an older command line never drops a restriction`(line: String, variables: String, key: String) throws {
@@ -128,21 +124,23 @@ import Testing
     "proxy --endpoints=a:1 --mirror --readonly", "proxy --endpoints=a:1 --namespace --share",
     "proxy --endpoints=a:1 --access-log -readonly",
     "grpc-proxy start --data-dir --namespace=n", "--name --proxy=readonly",
-    "--proxy=on --proxy-mirror -proxy-tenants-file=t",
-    "--data-dir --client-cert-auth", "gateway start --metrics-addr --config-file=f",
+    "--proxy=on --name -proxy-tenants-file=t", "grpc-proxy start --namespace --threads=1",
+    "--data-dir --client-cert-auth", "gateway start --discovery-srv-name --config-file=f",
   ])
   func `a flag without its value does not consume a restriction`(line: String) throws {
     let end = try ending(words(line))
     #expect(end.code != 0 && end.errors.contains("needs an argument"))
   }
 
-  @Test func `a member does not start in the place of a proxy with a namespace`() throws {
-    #expect(
-      try ending(words("--proxy=on --config-file=f"), file: "proxy-namespace: app").errors.contains(
-        "would be ignored"))
-    #expect(
-      try ending(words("--proxy=on --proxy-namespace=n --config-file=f"), file: "name: a").errors.contains(
-        "would be ignored"))
+  @Test(arguments: [
+    ("--listen-addr=localhost:23790", 0), ("--listen-addr=0.0.0.0:23790", 1), ("--listen-addr=127.0.0.1:1", 1),
+    ("--listen-addr=0.0.0.0:1 --advertise-client-url=p:1", 0), ("--listen-addr=0.0.0.0:1 --namespace=n", 0),
+  ])
+  func `the default advertised address gets a warning where it cannot be right`(flags: String, count: Int)
+    throws
+  {
+    guard case .proxy(let line) = outcome(words("grpc-proxy start " + flags)) else { throw Started() }
+    #expect(line.warnings.count == count)
   }
 
   @Test func `a value may look like a flag, but a restriction cannot hide behind two dashes`() throws {
@@ -156,12 +154,10 @@ import Testing
     #expect(
       line.proxyFeatures.mirror.prefixes == ["/app/", "/svc/"] && line.given.endpoints == ["a:1", "b:2"]
         && line.warnings.isEmpty)
-    #expect(try settings(["--proxy-mirror=/app/, /svc/"]).proxyFeatures.mirror.prefixes == ["/app/", "/svc/"])
   }
 
   @Test func `a prefix that looks like a pattern gets a warning`() throws {
     #expect(try read("--endpoints=a:1 --mirror=/app/*,/svc/").warnings.count == 1)
-    #expect(try settings(["--proxy=on", "--proxy-mirror=*"]).warnings.count == 1)
   }
 
   @Test func `an origin needs no port, and has no path`() throws {

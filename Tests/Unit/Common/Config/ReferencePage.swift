@@ -11,7 +11,7 @@ enum ReferencePage {
 
       Each member flag has an environment variable, and most have a key in the configuration file. Setting both a
       flag and its variable is an error. With `--config-file`, a member or HTTP proxy ignores other flags and variables,
-      and logs a warning for each. A proxy refuses to start if that would drop readonly mode, a namespace or tenants.
+      and logs a warning for each. A proxy refuses to start if that would drop readonly mode.
       `--check-config` prints the effective settings and their sources.
 
       "Since" gives the Go etcd release that introduced a flag.
@@ -63,7 +63,7 @@ extension ProxyCommand {
       ReferencePage.table([flag]).split(separator: "\n").allSatisfy(described.contains)
     }
     return
-      "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables. Its [configuration file](proxy-compatibility.md#configuration-files) has the flag names as keys.\n\n"
+      "\n## `etcd \(name) start`\n\n\(purpose) This command does not read environment variables.\n\n"
       + ReferencePage.table(flags.filter { !isShared($0) })
       + "\nThese flags are the same as in [`etcd proxy`](#etcd-proxy): "
       + flags.filter(isShared).map { "`--\($0.name)`" }.joined(separator: ", ") + ".\n"

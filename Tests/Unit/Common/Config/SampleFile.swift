@@ -4,7 +4,7 @@ import EtcdBase
 
 /// The text of `configs/etcd.conf.yml`, made from the table of flags.
 enum SampleFile {
-  /// Every key with its help text and its default. Old names are commented out, and so are defaults that depend on other keys.
+  /// Every key with its help text and its default. Old names are commented out.
   static let text: String = {
     var out = """
       # Sample configuration file that lists every member setting with its default value.
@@ -47,9 +47,8 @@ enum SampleFile {
     // An explicit `*` would let browsers use any name.
     if flag.name == "host-whitelist" { return out + "#host-whitelist: '*,etcd.example.com'\n" }
     let isOld = if case .alias = flag.support { true } else { flag.group == .deprecated }
-    let isImplied = ["proxy-namespace-isolation", "proxy-advertise-self"].contains(flag.name)
     let value = value(flag)
-    return out + "\(indent)\(isOld || isImplied ? "#" : "")\(key(flag)):\(value.isEmpty ? "" : " " + value)\n"
+    return out + "\(indent)\(isOld ? "#" : "")\(key(flag)):\(value.isEmpty ? "" : " " + value)\n"
   }
 
   private static func key(_ flag: MemberFlag) -> String {

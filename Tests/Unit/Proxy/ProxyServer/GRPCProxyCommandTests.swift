@@ -106,11 +106,11 @@ import Testing
     #expect(replies.map(\.events.count) == [0, 1, 0, 0, 1])
   }
 
-  /// Replies of a proxy with these flags to `PUT` and `GET` of a v2 key, and to `GET /health`.
-  private func replies(_ flags: [String]) throws -> [String] {
+  /// Replies of a proxy with this command line to `PUT` and `GET` of a v2 key, and to `GET /health`.
+  private func replies(_ command: String...) throws -> [String] {
     let setup = GRPCProxies()
     _ = try setup.members(1)
-    try setup.start(["--endpoints", "10.0.0.1:2379"] + flags)
+    try setup.start(["--endpoints", "10.0.0.1:2379"], as: command)
     let address = SocketAddress.ip([10, 0, 0, 9], port: 2379)
     return [("PUT", "/v2/keys/a"), ("GET", "/v2/keys/a"), ("GET", "/health")].map {
       String(reply(setup.loop, from: address, $0.0, $0.1).prefix { $0 != "\r\n" })
@@ -118,14 +118,14 @@ import Testing
   }
 
   @Test
-  func `it serves gRPC and its own pages, and with --forward-pages and --readonly what an HTTP proxy does`()
+  func `it serves gRPC and its own pages, whereas a sharing etcd proxy also forwards pages`()
     throws
   {
     let ok = "HTTP/1.1 200 OK"
-    #expect(try replies([]) == ["HTTP/1.1 404 Not Found", "HTTP/1.1 404 Not Found", ok])
-    #expect(try replies(["--forward-pages"]) == [ok, ok, ok])
+    #expect(try replies("grpc-proxy", "start") == ["HTTP/1.1 404 Not Found", "HTTP/1.1 404 Not Found", ok])
+    #expect(try replies("proxy", "--share", "--threads=1") == [ok, ok, ok])
     #expect(
-      try replies(["--forward-pages", "--readonly"]) == ["HTTP/1.1 501 Not Implemented", ok, ok])
+      try replies("proxy", "--share", "--threads=1", "--readonly") == ["HTTP/1.1 501 Not Implemented", ok, ok])
   }
 
   /// A proxy that is connected to two members.

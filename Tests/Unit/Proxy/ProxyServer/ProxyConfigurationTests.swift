@@ -5,11 +5,16 @@ import Testing
 @testable import EtcdUpstream
 
 @Suite struct ProxyConfigurationTests {
-  @Test(arguments: ["", "--proxy-namespace=n/", "--proxy-share", "--proxy-mirror=all"])
-  func `a timing that the user sets applies with every feature`(feature: String) throws {
-    let made = try configuration(
-      "--proxy=readonly --proxy-dial-timeout=500 --proxy-failure-wait=9000 --proxy-write-timeout=700 "
-        + "--proxy-read-timeout=800 --proxy-refresh-interval=900 " + feature)
+  private static let timings: String =
+    "proxy --endpoints=a:1 --dial-timeout=500ms --failure-wait=9s --write-timeout=700ms --read-timeout=800ms --refresh-interval=900ms"
+
+  @Test(arguments: [
+    "--proxy=readonly --proxy-dial-timeout=500 --proxy-failure-wait=9000 --proxy-write-timeout=700 "
+      + "--proxy-read-timeout=800 --proxy-refresh-interval=900",
+    timings + " --namespace=n/", timings + " --share", timings + " --mirror=all",
+  ])
+  func `a timing that the user sets applies with every feature`(line: String) throws {
+    let made = try configuration(line)
     let upstream = made.upstream
     let times = [
       upstream.dialTimeout, upstream.timings.failureWait, upstream.writeTimeout, upstream.readTimeout,
@@ -19,15 +24,14 @@ import Testing
     #expect(upstream.sharedDialTimeout == nil && upstream.sharedWriteTimeout == nil)
   }
 
-  @Test(arguments: ["--proxy=on", "--proxy=on --proxy-share", "grpc-proxy start"])
+  @Test(arguments: ["--proxy=on", "proxy --endpoints=a:1 --share", "grpc-proxy start"])
   func `connections for a single request have the same default timeouts everywhere`(line: String) throws {
     let upstream = try configuration(line).upstream
     #expect(upstream.dialTimeout == .seconds(1) && upstream.writeTimeout == .seconds(5))
   }
 
   @Test(arguments: [
-    ("--proxy=on", 5_000), ("--proxy=on --proxy-share", 2_000), ("grpc-proxy start --mirror=all", 500),
-    ("gateway start", 1_000),
+    ("--proxy=on", 5_000), ("grpc-proxy start", 2_000), ("gateway start", 1_000),
     ("gateway start --retry-delay=0", 300_000),
   ])
   func `each command line has its own failure wait`(line: String, milliseconds: Int64) throws {
@@ -50,12 +54,13 @@ import Testing
   @Test func `the check finds bad endpoints and missing files`() throws {
     func check(_ flags: String) throws {
       _ = try ProxyConfiguration.checked(
-        proxySettings(["grpc-proxy", "start"] + flags.split(separator: " ").map(String.init)))
+        proxySettings(flags.split(separator: " ").map(String.init)))
     }
-    try check("--endpoints=10.0.0.4:2379")
+    try check("grpc-proxy start --endpoints=10.0.0.4:2379")
     for flags in [
-      "--endpoints=", "--endpoints=10.0.0.1:port", "--endpoints=https://10.0.0.1:2379 --cacert=/missing",
-      "--join=peers --peer-trusted-ca-file=/missing",
+      "grpc-proxy start --endpoints=", "grpc-proxy start --endpoints=10.0.0.1:port",
+      "grpc-proxy start --endpoints=https://10.0.0.1:2379 --cacert=/missing",
+      "proxy --join=peers --peer-trusted-ca-file=/missing",
     ] {
       #expect(throws: (any Error).self) { try check(flags) }
     }

@@ -10,22 +10,21 @@ import Testing
 @testable import EtcdUpstream
 
 @Suite struct ProxyMigrationTests {
-  /// The shipped files, Compose, Kubernetes, the chart and the three units, and then the flags that need a translation.
+  /// The shipped files, the three units, and then the flags that need a translation.
   static let lines = [
     "--config-file configs/proxy-readonly.yml", "proxy --config-file configs/tenants/proxy.yml",
     "proxy --endpoints a:1 --mirror a,b --failure-wait 5s",
     "--proxy=on --join=etcd:2380 --listen-client-urls=http://0.0.0.0:2379",
     "--proxy=readonly --join=etcd-peers:2380 --data-dir=/d",
     "--proxy=readonly --join=p:2380 --listen-client-urls=https://0.0.0.0:2379 --listen-metrics-urls=http://0.0.0.0:2381 --peer-cert-file=pc --peer-key-file=pk "
-      + "--peer-trusted-ca-file=pa --proxy-advertise-self --proxy-drain-delay=5s --cert-file=c --key-file=k --trusted-ca-file=a --proxy-mirror=all "
-      + "--proxy-stale=1h --proxy-forward-identity --proxy-tenants-file=t --enable-distributed-tracing",
+      + "--peer-trusted-ca-file=pa --cert-file=c --key-file=k --trusted-ca-file=a --enable-distributed-tracing",
     "--proxy=readonly --listen-client-urls=http://localhost:23791", "gateway start",
     "grpc-proxy start --listen-addr 127.0.0.1:23792 --advertise-client-url 127.0.0.1:23792",
-    "--proxy=on --discovery=https://d/t --peer-trusted-ca-file=a --proxy-refresh-interval=9s --proxy-namespace=on --cors=http://a:1",
-    "--proxy=on --discovery-srv=e.test --cert-file=c --key-file=k --proxy-share --proxy-failure-wait=5000",
-    "grpc-proxy start --readonly --endpoints=http://a:1,b:2 --endpoint-weights=5,1 --experimental-leasing-prefix=l --resolver-prefix=r --resolver-ttl=9",
-    "grpc-proxy start --discovery-srv=e.test --cacert=a --mirror=all --forward-pages",
-    "gateway start --join=p --retry-delay=0 --send-proxy-protocol --cert=c --key=k",
+    "--proxy=on --discovery=https://d/t --peer-trusted-ca-file=a --proxy-refresh-interval=9s --cors=http://a:1",
+    "--proxy=on --discovery-srv=e.test --cert-file=c --key-file=k --proxy-failure-wait=5000",
+    "grpc-proxy start --endpoints=http://a:1,b:2 --experimental-leasing-prefix=l --resolver-prefix=r --resolver-ttl=9",
+    "grpc-proxy start --discovery-srv=e.test --cacert=a",
+    "gateway start --retry-delay=0",
   ]
 
   private func behavior(_ made: ProxyConfiguration) -> [String] {
@@ -64,33 +63,24 @@ import Testing
 
   /// Flags that differ only in their spelling have the same place. Nil: the command lacks it.
   private static let spellings: [(unified: String, http: String?, grpc: String?, gateway: String?)] = [
-    ("--readonly", "--proxy=readonly", "--readonly", nil),
-    ("--namespace=n/", "--proxy-namespace=n/", "--namespace=n/", nil),
-    ("--mirror=/a/, /b/", "--proxy-mirror=/a/, /b/", "--mirror=/a/, /b/", nil),
-    ("--stale=1h", "--proxy-stale=1h", "--stale=1h", nil),
-    ("--namespace-isolation", "--proxy-namespace-isolation", "--namespace-isolation", nil),
-    ("--namespace-isolation=false", "--proxy-namespace-isolation=false", nil, nil),
-    ("--share", "--proxy-share", nil, nil),
-    ("--tenants-file=t", "--proxy-tenants-file=t", "--tenants-file=t", nil),
+    ("--readonly", "--proxy=readonly", nil, nil), ("--namespace=n/", nil, "--namespace=n/", nil),
+    ("--mirror=/a/, /b/", nil, nil, nil), ("--stale=1h", nil, nil, nil),
+    ("--namespace-isolation", nil, nil, nil),
+    ("--namespace-isolation=false", nil, nil, nil), ("--share", nil, nil, nil),
+    ("--tenants-file=t", nil, nil, nil),
     ("--data-dir=/d", "--data-dir=/d", "--data-dir=/d", nil),
     ("--failure-wait=5s", "--proxy-failure-wait=5000", nil, "--retry-delay=5s"),
     ("--dial-timeout=0", "--proxy-dial-timeout=0", nil, nil),
     ("--refresh-interval=30s", "--proxy-refresh-interval=30000", "--endpoints-auto-sync-interval=30s", nil),
     ("--cacert=a", "--trusted-ca-file=a", "--cacert=a", "--trusted-ca-file=a"),
-    ("--threads=3", "--threads=3", "--threads=3", "--threads=3"),
-    ("--nearest-first", "--proxy-nearest-first", "--nearest-first", "--nearest-first"),
+    ("--threads=3", "--threads=3", nil, nil), ("--nearest-first", nil, nil, nil),
     ("--cors=https://a", "--cors=https://a", nil, nil),
-    ("--host-whitelist=a, b", "--host-whitelist=a, b", "--host-whitelist=a, b", nil),
-    ("--tcp", nil, nil, "--send-proxy-protocol"),
-    (
-      "--metrics-addr=:9", "--listen-metrics-urls=http://0.0.0.0:9", "--metrics-addr=http://0.0.0.0:9",
-      "--metrics-addr=0.0.0.0:9"
-    ),
+    ("--host-whitelist=a, b", "--host-whitelist=a, b", nil, nil), ("--tcp", nil, nil, nil),
+    ("--metrics-addr=:9", "--listen-metrics-urls=http://0.0.0.0:9", "--metrics-addr=http://0.0.0.0:9", nil),
     ("--dial-keepalive-time=1m", nil, "--dial-keepalive-time=1m", nil),
-    ("--forward-pages=false", nil, "--forward-pages", nil),
-    ("--leasing-prefix=l", "--proxy-leasing-prefix=l", "--experimental-leasing-prefix=l", nil),
-    ("--advertise-self", "--proxy-advertise-self", "--advertise-client-url=", nil),
-    ("--log-level=warn", "--debug", "--debug", "--log-level=warn"),
+    ("--forward-pages=false", nil, nil, nil),
+    ("--leasing-prefix=l", nil, "--experimental-leasing-prefix=l", nil),
+    ("--advertise-self", nil, "--advertise-client-url=", nil), ("--log-level=warn", "--debug", "--debug", nil),
   ]
 
   @Test(arguments: 0..<4)
@@ -99,7 +89,7 @@ import Testing
     var started = 0
     for _ in 0..<150 {
       let sources = [
-        "--join=p", "--discovery-srv=e.test",
+        command < 2 ? "--join=p" : "--endpoints=a:1", "--discovery-srv=e.test",
         command == 1 ? "--initial-cluster=m=http://a:1" : "--endpoints=a:1,b:2",
       ]
       var words =

@@ -42,11 +42,14 @@ import Testing
     func socketEnded(_ socket: Socket, errno: Int32) { socket.finishSending() }
   }
 
+  private static let command: String =
+    "proxy --tcp --threads=1 --listen-addr=127.0.0.1:23790 --refresh-interval=0s"
+
   private func gateway(_ loop: EventLoop, _ endpoints: [String], _ flags: String = "") throws -> (
     GatewayProgram, SocketAddress
   ) {
     let made = try configuration(
-      "gateway start --threads=1 --endpoints=\(endpoints.joined(separator: ",")) " + flags)
+      "\(Self.command) --endpoints=\(endpoints.joined(separator: ",")) " + flags)
     let program = try GatewayProgram(loop, made, seed: 1, log: .silent)
     program.prepare { _ in program.start() }
     #expect(run(loop) { program.gateway.ownAddress != nil })
@@ -74,13 +77,14 @@ import Testing
     #expect(run(loop) { clients.allSatisfy(\.didEnd) && program.gateway.connectionCount == 0 })
   }
 
-  @Test func `a reloaded retry delay applies to an endpoint that is already inactive`() throws {
+  @Test func `a reloaded failure wait applies to an endpoint that is already inactive`() throws {
     let loop = EventLoop()
     _ = MemoryNetwork(loop)
-    let (program, _) = try gateway(loop, ["127.0.0.1:1"], "--retry-delay=10m")
+    let (program, _) = try gateway(loop, ["127.0.0.1:1"], "--failure-wait=10m")
     defer { program.close() }
-    try program.reload(configuration("gateway start --endpoints=127.0.0.1:1 --retry-delay=5ms --nearest-first"))
-    {}
+    try program.reload(
+      configuration("\(Self.command) --endpoints=127.0.0.1:1 --failure-wait=5ms --nearest-first")
+    ) {}
     #expect(run(loop) { program.members.table.records[0].failureCount > 30 })
     #expect(program.members.settings.prefersNearest)
   }
@@ -109,7 +113,7 @@ import Testing
     _ = MemoryNetwork(loop)
     let (program, address) = try gateway(loop, ["127.0.0.1:1"])
     defer { program.close() }
-    try program.reload(configuration("gateway start --endpoints=\(address)")) {}
+    try program.reload(configuration("\(Self.command) --endpoints=\(address)")) {}
     let client = RawClient(loop, to: address, "hello")
     #expect(run(loop) { client.didEnd })
     #expect(program.gateway.counts.refused > 0 && program.gateway.bytesUpstream == 0)

@@ -9,19 +9,15 @@ extension ProxyCommand {
     name: "grpc-proxy",
     purpose: "Forward gRPC requests to the members of a cluster, coalescing watches and caching reads.",
     flags: addressFlags + grpcFlags + sameInGRPCProxy + ProxyCommandLine.connectionFlags
-      + ProxyCommandLine.clientPortFlags
-      + ProxyCommandLine.tracingFlags + processFlags,
+      + startupFlags,
     verify: conflictOfGRPCProxy, translate: translateGRPCProxy)
 
-  private static let sameInGRPCProxy: [ProxyFlag.Row] = same(
-    "readonly", "resolver-prefix", "host-whitelist", "enable-pprof", "data-dir", "cert", "key", "cacert",
-    "insecure-skip-tls-verify",
+  /// Flags that are spelled as in `etcd proxy`.
+  private static let sameInGRPCProxy: [ProxyFlag.Row] = [
+    "resolver-prefix", "enable-pprof", "data-dir", "cert", "key", "cacert", "insecure-skip-tls-verify",
     "cert-file", "key-file", "trusted-ca-file", "auto-tls", "client-crl-file", "self-signed-cert-validity",
-    "namespace",
-    "forward-identity", "tenants-file", "advertise-self", "mirror", "mirror-max-bytes", "mirror-user", "stale",
-    "cache-credentials",
-    "max-staleness",
-    "dial-keepalive-time", "permit-without-stream")
+    "namespace", "dial-keepalive-time", "permit-without-stream",
+  ].map { ProxyFlag.all[flag: $0] }
 
   private static let grpcFlags: [ProxyFlag.Row] = [
     Flag(
@@ -30,29 +26,24 @@ extension ProxyCommand {
     ),
     Flag(
       "advertise-client-url", .text(\.older.advertisedAddress), defaultAdvertisedAddress,
-      "Address of this proxy to advertise in the member list. If empty, the list contains the actual members, unless the proxy is readonly or has a namespace."
+      "Address of this proxy to advertise in the member list. If empty, the list contains the actual members, unless the proxy has a namespace."
     ),
     Flag("resolver-ttl", .int(\.older.resolverSeconds), "0", "TTL of the proxy's registration, in seconds."),
     Flag(
       "max-send-bytes", .int(\.older.sendBytes), String(defaultSendBytes),
-      "Maximum size of a message sent to a member, in bytes.", .reloads),
+      "Maximum size of a message sent to a member, in bytes."),
     Flag(
       "max-recv-bytes", .int(\.older.receiveBytes), "2147483647",
-      "Maximum size of a message received from a member, in bytes.", .reloads),
-    Flag("debug", .bool(\.logging.debug), "false", "Enable debug logging.", .reloads),
+      "Maximum size of a message received from a member, in bytes."),
+    Flag("debug", .bool(\.logging.debug), "false", "Enable debug logging."),
     Flag(
       "experimental-enable-grpc-logging", .bool(\.older.logsCalls), "false",
-      "Not supported. Use --access-log to log each request."),
-    ProxyFlag.all[flag: "forward-pages"].spelled(
-      default: "false",
-      help: "Also forward non-gRPC requests: the JSON API, the v2 API and the members' other HTTP endpoints."),
+      "Not supported. Use `etcd proxy --access-log` to log each request."),
     ProxyFlag.all[flag: "refresh-interval"].spelled(
       name: "endpoints-auto-sync-interval", default: "0s",
       help:
         "Interval at which the endpoints are replaced with the client URLs from the member list. 0 disables this."
     ),
-    ProxyFlag.all[flag: "namespace-isolation"].spelled(
-      help: "Hide the leases of other namespaces, and reject compaction, maintenance and changes to users."),
     ProxyFlag.all[flag: "dial-keepalive-timeout"].spelled(default: "20s"),
     ProxyFlag.all[flag: "cipher-suites"].spelled(name: "listen-cipher-suites"),
     ProxyFlag.all[flag: "tls-min-version"].spelled(kind: .text(\.tls.minVersion)),
@@ -65,7 +56,8 @@ extension ProxyCommand {
     line.translateAddresses(into: &settings)
     let older: OlderProxyFlags = line.older
     settings.features.sharesCalls = true
-    if !settings.features.mirror.isOn { settings.features.mirror.stale = "never" }
+    settings.forwardsPages = false
+    settings.metricsAddresses = older.metricsAddress.isEmpty ? [] : [older.metricsAddress]
     if ["", "default.proxy"].contains(settings.dataDirectory) {
       settings.dataDirectory = "default.proxy"
       settings.hasDirectory = false
@@ -95,8 +87,6 @@ extension ProxyCommand {
     result.limitsMemberCiphers = false
     result.sharesDialTimeout = false
     result.servesKeys = false
-    result.checksDescriptors = false
-    result.hasOwnHealth = true
     result.bindsEarly = true
     // OpenShift gives a proxy that only serves metrics a certificate with a common name. Metrics can be fetched with it; gRPC
     // connections are still refused, and the log says why.
@@ -106,7 +96,7 @@ extension ProxyCommand {
       condition ? [ConfigNote(level: .info, message: message, fields: [LogField(field, value)])] : []
     }
     result.wording.logPackage = "grpcproxy"
-    result.wording.styles = line.given.forwardsPages ? [.grpcProxy, .httpProxy] : [.grpcProxy]
+    result.wording.style = .grpcProxy
     result.wording.linesAtListening =
       note("gRPC proxy enabled pprof", "path", "/debug/pprof", if: line.given.servesProfiles)
       + note("listening for gRPC proxy client requests", "address", older.listenAddress)
@@ -157,7 +147,7 @@ extension ProxyCommand {
     }
     if line.older.logsCalls {
       return
-        "--experimental-enable-grpc-logging cannot be used: --access-log=stderr writes a line for each request"
+        "--experimental-enable-grpc-logging cannot be used: `etcd proxy --access-log=stderr` writes a line for each request"
     }
     return nil
   }
@@ -169,7 +159,7 @@ extension ProxyCommandLine {
     var warnings: [String] = []
     let advertised: String = older.advertisedAddress
     if advertised == ProxyCommand.defaultAdvertisedAddress,
-      !withImpliedRestrictions.proxyFeatures.advertisesSelf || !given.resolverPrefix.isEmpty,
+      proxyFeatures.namespace.isEmpty || !given.resolverPrefix.isEmpty,
       older.listenAddress.replacing("localhost", with: "127.0.0.1") != advertised
     {
       warnings.append(

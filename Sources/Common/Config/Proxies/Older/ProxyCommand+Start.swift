@@ -16,7 +16,11 @@ extension ProxyCommand {
       case .help:
         return .exit(
           code: 0, standardOutput: words.contains("start") ? help : overview, standardError: "")
-      case .malformed(let text): return malformed(text, parser.suggestion)
+      case .malformed(let text):
+        let foreign: ForeignSetting? = ProxyFlag.all.first { $0.name == parser.unknownName }.map {
+          ForeignSetting(name: "--" + $0.name, flag: $0, isTCP: name == "gateway")
+        }
+        return malformed(text, lastLine: foreign?.refusal ?? text + parser.suggestion)
       }
     }
     guard operands.first == "start" else {
@@ -31,10 +35,7 @@ extension ProxyCommand {
     }
     for flag in parser.given { target.origins[flag.name] = .flag }
     do throws(ConfigFailure) {
-      if !target.configFile.isEmpty { try ProxyFile(path: target.configFile).read(input, into: &target) }
-      if let conflict = verify(target) ?? target.faultOfAddresses ?? target.faultOfSharedValues {
-        throw .bare(conflict)
-      }
+      if let conflict = verify(target) ?? target.faultOfListenAddress { throw .bare(conflict) }
       let reason: String = "`etcd \(name)` reads no variables"
       target.warnings = try Restriction.checkEnvironment(input, of: target.proxyFeatures, reason: reason)
       try Restriction.Security.requireUnreadVariables(input, of: target, reason: reason)
@@ -46,8 +47,8 @@ extension ProxyCommand {
   }
 
   /// As in etcd 3.4, the error comes before the usage and after it.
-  private func malformed(_ text: String, _ suggestion: String = "") -> ConfigOutcome {
-    .exit(code: 1, standardOutput: "", standardError: "Error: \(text)\n\(usage)\n\(text)\(suggestion)\n")
+  private func malformed(_ text: String, lastLine: String? = nil) -> ConfigOutcome {
+    .exit(code: 1, standardOutput: "", standardError: "Error: \(text)\n\(usage)\n\(lastLine ?? text)\n")
   }
 
   private var usage: String {

@@ -17,11 +17,11 @@ extension Settings {
     settings.listenAddresses = listenClientURLs.map(\.text)
     settings.metricsAddresses = listenMetricsURLs.map(\.text)
     settings.clientPorts = clientPorts
-    settings.features = withImpliedRestrictions.proxyFeatures
     // The directory of a writable proxy starts one even without the flag.
     settings.features.isReadOnly = proxy == "readonly"
+    // The real member list would lead clients past a readonly proxy.
+    settings.features.advertisesSelf = settings.features.isReadOnly
     settings.compatibility.modeFile = proxy == "readonly" ? .readonly : .writable
-    if !proxyFeatures.mirror.isOn { settings.features.mirror.stale = "never" }
     if isSet("max-request-bytes") {
       settings.maxRequestBytes = maxRequestBytes + Limits.Request.grpcOverheadBytes
     }
@@ -29,7 +29,6 @@ extension Settings {
     if isSet("advertise-client-urls"), advertiseClientURLs != Settings.defaults.advertiseClientURLs {
       settings.advertisedURLs = advertiseClientURLs.map(\.text)
     }
-    settings.drain = drain
     settings.logging = logging
     settings.compatibility.usesSavedPeers =
       !join.isOn && !discovery.usesToken && discovery.domain.isEmpty
@@ -37,7 +36,7 @@ extension Settings {
     settings.compatibility.servesKeys = false
     settings.compatibility.pairFolder = "/clientCerts"
     translateTLS(into: &settings)
-    translateLogLines(into: &settings.compatibility.wording, handlesCalls: proxyFeatures.handlesCalls)
+    translateLogLines(into: &settings.compatibility.wording)
     return settings
   }
 
@@ -63,10 +62,9 @@ extension Settings {
       usesPeerFiles ? peerFlag : clientTLS.certificateFlag(prefix: "--")
   }
 
-  private func translateLogLines(into wording: inout ProxyWording, handlesCalls: Bool) {
+  private func translateLogLines(into wording: inout ProxyWording) {
     let mode = proxy == "readonly" ? "readonly" : "on"
     let isZap = logging.format == .zap
-    wording.styles = handlesCalls ? [.httpProxy, .grpcProxy] : [.httpProxy]
     wording.portsPackage = "embed"
     wording.logsFailure = true
     wording.linesAtLaunch = [

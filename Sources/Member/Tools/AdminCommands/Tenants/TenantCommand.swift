@@ -49,7 +49,7 @@ private func fetchReport(_ invocation: Invocation) throws(Failure) -> TenantRepo
       reason = "\(message(in: body)); use --user or --cert to identify an admin or a tenant's user"
     case .refused(status: 404, let body), .notUnderstood(let body):
       reason =
-        "no list of tenants (\(message(in: body))); set --endpoints to a proxy that runs with --tenants-file or --proxy-tenants-file"
+        "no list of tenants (\(message(in: body))); set --endpoints to a proxy that runs with --tenants-file"
     case .refused(_, let body), .noAnswer(let body): reason = message(in: body)
     }
     reasons.append("\(endpoint): \(reason)")

@@ -81,7 +81,7 @@ func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 
   }
 
   @Test(
-    arguments: ["--proxy=readonly", "--proxy=on --proxy-namespace=n", "grpc-proxy start", "gateway start"],
+    arguments: ["--proxy=readonly", "proxy --join=p --namespace=n", "grpc-proxy start", "gateway start"],
     Fault.allCases)
   func `every proxy avoids a faulty endpoint, and returns to it`(line: String, fault: Fault) throws {
     let settings = try configuration(line).upstream

@@ -45,7 +45,7 @@ import Testing
   private func http(_ host: Int, _ flags: String...) throws -> ProxyConfiguration {
     try configuration(
       [
-        "--proxy=on", "--proxy-share", "--data-dir", directory.path,
+        "proxy", "--share", "--data-dir", directory.path,
         "--initial-cluster=m=http://10.0.0.\(host):2379",
       ] + flags)
   }
@@ -123,7 +123,7 @@ import Testing
   @Test func `weights and the refresh interval apply at once`() throws {
     let members = try start(http(1))
     fakes[0].name = "renamed"
-    try reload(http(1, "--proxy-refresh-interval=50", "--proxy-endpoint-weights=10.0.0.2:2379=60000"))
+    try reload(http(1, "--refresh-interval=50ms", "--endpoint-weights=10.0.0.2:2379=60000"))
     #expect(run(loop) { members.pools.allSatisfy { $0.memberName == "renamed" && members.isConnected($0.id) } })
     #expect(try (0..<4).map { _ in try reader() } == [2, 2, 2, 2])
   }
