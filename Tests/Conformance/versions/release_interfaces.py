@@ -29,7 +29,10 @@ from support.witnesses import WitnessCluster
 
 # These lists hold patterns for "SUBJECT: ITEM". The first four name the intended changes of a release.
 METHOD_REFUSAL = r"(status 405|allows GET|header (allow|x-content-type-options|content-type))"
-CHANGED_IN_070 = []
+CHANGED_IN_070 = [
+    # Only releases before 0.6.0 used these.
+    r"unfitVoters|clusterProtocolLevel|/members/defragmentation|/leases/batch",
+]
 CHANGED_IN_060 = [
     # Members told each other whose data needs no check for later writes after a restore. Now all data is checked.
     r'^field: JSONField\("givenUp"',
@@ -288,7 +291,7 @@ def witness(release):
                 yield "%s, %s -w %s" % (state, command, form), output_items(run([release.etcdctl, "--endpoints", leader.url, *command.split(), "-w", form]))
         next(member for member in cluster.members if member is not leader).kill()
         # The leader judges a member by its last probe, which can be a second older than the loss of the streams.
-        assert until(lambda: leader.active_peers() == 1 and json.loads(leader.get("/diagnosis")).get("unfitVoters"))
+        assert until(lambda: leader.active_peers() == 1 and json.loads(leader.get("/status/cluster")).get("failureTolerance") == 0)
     cluster.kill()
 
 
