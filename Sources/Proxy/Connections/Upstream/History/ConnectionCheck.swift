@@ -44,7 +44,7 @@ struct ConnectionCheck {
       json["cluster"] != nil || headers.contains(Self.field)
     else { return }
     (identity, isFromPage, servesPages) = (ClusterIdentity(json: json), true, true)
-    isProxy = [Self.field, ConnectionPool.memberField].contains { headers.contains($0) }
+    isProxy = headers.contains(Self.field)
     mayChange = identity.history == nil || isProxy
     func id(_ json: JSONValue?) -> MemberID? {
       json?.string.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
