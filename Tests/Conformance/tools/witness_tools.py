@@ -36,7 +36,7 @@ def findings(at, *words):
     code, out, err = run([OURCTL, "--endpoints", ",".join(member.url for member in at), "doctor", "-w", "json", *words], env={"ETCDCTL_API": "3"})
     assert out, (code, err)
     # Slow syncs and a full disk are this machine's.
-    return [finding for finding in json.loads(out)["findings"] if finding["subject"] != "disk" and not finding["text"].startswith("one more failure")]
+    return [finding for finding in json.loads(out)["findings"] if finding["subject"] != "disk"]
 
 
 def found(at, words, seconds=60):
