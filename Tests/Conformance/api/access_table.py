@@ -224,6 +224,9 @@ def is_expected(route, row, who, traits):
         who = "nobody"
     if route == "Auth/AuthStatus" and who == "deleted" or route == "PUT /cluster/recovery" and "direct" not in traits:
         return False
+    # As in Go etcd, the gRPC proxy has no health service.
+    if "grpc" in traits and route.startswith("Health/"):
+        return False
     is_tenant_call = "tenants" in traits and route == "KV/Compact"
     is_isolated = "isolated" in traits and not is_tenant_call
     if "readonly" in traits and row.readonly == "No" or "namespace" in traits and (row.namespace == "No" or row.namespace == "Unless isolated" and is_isolated):
@@ -252,7 +255,8 @@ def check(site, front):
                 caller.token = site.tokens.get(who)
                 is_admitted, reply = ask_page(site, caller, who, route) if " " in route else ask_call(site, caller, route)
                 title = f"{front.name}: {route} ({type(caller).__name__}) as {who}"
-                if "few-pages" in front.traits and reply.startswith("404 "):
+                # The gRPC proxy serves only the HTTP routes that its console needs.
+                if "grpc" in front.traits and reply.startswith("404 "):
                     continue
                 score.check(title, is_admitted == is_expected(route, row, who, front.traits), f"is {'admitted' if is_admitted else 'refused'}: {reply[:200]!r}")
                 if who != "root" or "namespace" in front.traits:
@@ -277,8 +281,8 @@ def proxy_command():
 def go_commands():
     site = Deployment()
     for command, flags, traits in [("--proxy", ["on"], "anonymous"), ("--proxy", ["readonly"], "anonymous readonly"), ("gateway start", [], "direct"),
-                                   ("grpc-proxy start", ["--advertise-client-url="], "anonymous few-pages"),
-                                   ("grpc-proxy start", ["--namespace=ns"], "anonymous few-pages namespace")]:
+                                   ("grpc-proxy start", ["--advertise-client-url="], "anonymous grpc"),
+                                   ("grpc-proxy start", ["--namespace=ns"], "anonymous grpc namespace")]:
         check(site, site.proxy(" ".join([command, *flags]), command, flags, traits))
 
 
