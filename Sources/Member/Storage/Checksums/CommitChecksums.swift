@@ -1,6 +1,6 @@
 import EtcdBase
 
-/// The checksums of one commit, as the store's table `format` has them. Earlier releases ignore the record and leave it unchanged, so it
+/// The checksums of one commit, as the store's table `format` has them. Releases before 0.3.0 left the record unchanged, so it
 /// counts only for the transaction that it names.
 package struct CommitChecksums: Sendable {
   package let transaction: UInt64

@@ -2,8 +2,7 @@ import EtcdBase
 
 /// `member/snap/history`: the identity of a data directory and of the history in it, as JSON.
 ///
-/// Go etcd ignores the file. It lies beside the store, so that it goes wherever
-/// an operator moves that.
+/// Go etcd ignores the file. It lies beside the store, so that it goes wherever an operator moves that.
 package struct HistoryFile {
   private let file: RecordFile
   package var path: String { file.path }

@@ -28,7 +28,7 @@ struct LMDBFormat {
     if let record, record.transaction == transaction { checksums = record.sums }
   }
 
-  /// For a commit of cb27cf38, which has only the seal.
+  /// For a commit of release 0.2.0, which has only the seal.
   func checkSeal(_ found: StoreChecksums) throws(BoltError) {
     guard checksums == nil, let seal, seal.transaction == transaction, seal.sum != found.sumOfTables else {
       return

@@ -1,10 +1,10 @@
 import EtcdBackend
 import EtcdBase
 
-/// A checksum of all pairs that are no rows, which each commit stores beside its `CommitChecksums`. It is all that cb27cf38 verifies, and
-/// all that can be verified of a commit that cb27cf38 wrote.
+/// A checksum of all pairs that are no rows, which each commit stores beside its `CommitChecksums`. It is all that can be verified of a
+/// commit of release 0.2.0. Its transaction also shows `LMDBImage` that a later commit has reused a page.
 ///
-/// It counts only for the commit that wrote it: earlier releases write to the store without it.
+/// It counts only for the commit that wrote it: release 0.1.0 wrote to the store without it.
 struct LMDBSeal {
   var transaction: UInt64
   /// Of `StoreChecksums.term` over the pairs.
