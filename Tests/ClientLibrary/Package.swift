@@ -27,10 +27,6 @@ let package = Package(
         .product(name: "MetricsTestKit", package: "swift-metrics"),
       ],
       path: "Tests", swiftSettings: settings),
-    .target(
-      name: "Release030",
-      dependencies: ["EtcdClient", "EtcdServiceLifecycle", "EtcdConfiguration", "EtcdTesting"].map(library),
-      path: "Release030", swiftSettings: settings),
     .executableTarget(
       name: "example", dependencies: [library("EtcdClient")], path: "Example", swiftSettings: settings),
     .executableTarget(

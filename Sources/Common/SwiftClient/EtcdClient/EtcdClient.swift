@@ -1,6 +1,6 @@
 // EtcdClient: the client library for Swift applications. docs/swift-client.md is its guide.
 //
-// It imports none of the server's modules and uses nothing specific to Linux. Everything public is covered by the compatibility promise,
+// It imports none of the server's modules and uses nothing specific to Linux. Applications depend on everything public,
 // so no generated type and no type of grpc-swift appears in the API. `Call` decides what is retried, `WatchFollower` resumes watches,
 // and `Session` ends before its lease can. All of them run on the library's own threads: see `ClientThread`.
 
