@@ -1,16 +1,15 @@
 """A seeded fault test on real processes, in the manner of Jepsen. See docs/internals/chaos.md.
 
-Without seeds, it runs the self-tests, which show that the checks can fail. Those named old_* run release 0.2.0, and only on request.
+Without seeds, it runs the self-tests, which show that the checks can fail. Those named old_* guard against fixed bugs, and run only on request.
 """
 import argparse
-import dataclasses
 import itertools
 import random
 import time
 
 from harness import plans, sample_histories
 from harness.runner import Runner
-from harness.self_tests import HISTORICAL, PLANTED
+from harness.self_tests import FIXED, PLANTED
 from support.lib import Score, chosen
 
 
@@ -33,10 +32,10 @@ def seeded_run(seed, steps):
     return "seed %d" % seed, plan, arguments
 
 
-def self_test(name, is_fixed):
-    plan, expected = (PLANTED | HISTORICAL)[name]
-    if is_fixed and name in HISTORICAL:
-        return name, dataclasses.replace(plan, historical=False), name + " --fixed"
+def self_test(name):
+    if name in FIXED:
+        return name, FIXED[name], name
+    plan, expected = PLANTED[name]
     return name, plan, name, expected
 
 
@@ -48,7 +47,6 @@ def parse_options():
     parser.add_argument("--minutes", type=float, help="start fresh seeds for this long")
     parser.add_argument("--jobs", type=int, default=1, help="the number of clusters that run side by side")
     parser.add_argument("--steps", help="comma-separated steps to run in place of the seed's own")
-    parser.add_argument("--fixed", action="store_true", help="run the old_* cases on the current programs, where they must find nothing")
     return parser.parse_args()
 
 
@@ -57,10 +55,10 @@ def main():
     runner = Runner(score)
     seeds = fresh_seeds(options.minutes) if options.minutes else options.seeds
     if options.list or options.cases or not seeds:
-        names = chosen(["checkers", *PLANTED], ["--list"] if options.list else options.cases, HISTORICAL)
+        names = chosen(["checkers", *PLANTED], ["--list"] if options.list else options.cases, FIXED)
         if "checkers" in names:
             sample_histories.check(score)
-        runner.run_all((self_test(name, options.fixed) for name in names if name != "checkers"), options.jobs)
+        runner.run_all((self_test(name) for name in names if name != "checkers"), options.jobs)
     runner.run_all((seeded_run(seed, options.steps) for seed in seeds or ()), options.jobs)
     print("cluster time: %.1f minutes" % (runner.cluster_seconds / 60))
     score.close()

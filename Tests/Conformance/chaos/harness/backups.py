@@ -7,7 +7,6 @@ from harness import workload
 from harness.connection import Failed, fetch
 from harness.history import PREFIX, Violation
 from harness.processes import Member
-from support.lib import OURS
 
 GAP = re.compile("moments are missing|entries are missing|there is no snapshot")
 # A member cannot back up entries that it has no room for, has lost, or has skipped with a Raft snapshot.
@@ -29,7 +28,7 @@ def await_snapshots(cluster):
 def snapshot_revisions(cluster, member="*"):
     history = identity(cluster)
     return sorted(int(path.name.split(".")[1][1:]) for path in pathlib.Path(cluster.backup_folder).glob("*/%s/*/*.db" % member)
-                  if not history or any(path.parent.glob("*%s.history" % history["timeline"].lstrip("0"))))
+                  if any(path.parent.glob("*%s.history" % history["timeline"].lstrip("0"))))
 
 
 def restore_newest(cluster):
@@ -80,8 +79,8 @@ def restore_command(cluster, revision, source=None):
 
 
 def identity(cluster):
-    """The system and timeline of the cluster. Release 0.2.0 has none."""
-    return cluster.binary == OURS and json.loads(cluster.wait("the history", lambda: fetch(cluster.members[0], "/history")))["history"]
+    """The system and timeline of the cluster."""
+    return json.loads(cluster.wait("the history", lambda: fetch(cluster.members[0], "/history")))["history"]
 
 
 def history_flags(cluster):

@@ -98,9 +98,8 @@ class Writer(KeyClient):
         elif self.random.random() < 0.3:
             found = self.send(Get(key)).results[0]
             self.send(put(key), put(second), condition=Unchanged(key, found[0].mod_revision if found else 0))
-        elif self.random.random() < 0.25 and not (self.cluster.has_earlier_release or self.endpoint.may_reach_go):
-            # Earlier releases can refuse this as a read of a future revision. If the revision is compacted, a Go member that proposes it
-            # skips the put, and all other members apply it (etcd issue 18667).
+        elif self.random.random() < 0.25 and not self.endpoint.may_reach_go:
+            # If the revision is compacted, a Go member that proposes this skips the put, and all other members apply it (etcd issue 18667).
             self.send(Get(folder, self.acknowledged_revision()), put(key))
         else:
             self.send(*self.random.choice([[put(key)], [put(key)], [Delete(key)], [Get(folder), put(key), put(second), Delete(third)]]))
@@ -290,8 +289,8 @@ class Locker(LeaseClient):
     def acquire(self, method, lease):
         """Retries with the same lease. Short deadlines make the cleanup of an abandoned call race with the next call."""
         fields = {"name": self.connection.key(PREFIX + self.lock_name), "lease": lease.id}
-        # In Go etcd and in earlier releases, that cleanup can delete the key of the next call.
-        for _ in range(0 if self.cluster.plan.go_member or self.cluster.has_earlier_release else self.retries):
+        # In Go etcd, that cleanup can delete the key of the next call.
+        for _ in range(0 if self.cluster.plan.go_member else self.retries):
             try:
                 return self.connection.call_lock(method, timeout=self.random.choice([0.01, 0.1, 1]), **fields)
             except Failed:

@@ -12,7 +12,7 @@ from harness.connection import Connection, Failed, fetch
 from harness.history import PREFIX, Get, Operation, Outage, Violation
 from harness.network import Network
 from harness.processes import LEASING_PREFIX, PASSWORD, PATIENCE_SECONDS, TENANTS, Front, Member
-from support.lib import NEWER, OURS, run, scratch
+from support.lib import NEWER, OURCTL, OURS, OURUTL, run, scratch
 
 
 def may_be_leader(member):
@@ -26,10 +26,9 @@ class Cluster:
     def __init__(self, plan):
         self.plan, self.network, self.binary = plan, Network(), plan.first_binary
         # It stays true until the last member has been upgraded.
-        self.has_earlier_release = self.binary != OURS
         self.halted, self.outage_start = set(), None
         self.certificates = Certificates() if plan.tls else None
-        self.ctl, self.utl = plan.tools
+        self.ctl, self.utl = OURCTL, OURUTL
         self.backup_folder, self.tool_state = scratch("backups"), scratch("state")
         os.mkdir(self.backup_folder)
         self.secret_file = scratch("secret")
@@ -49,7 +48,7 @@ class Cluster:
         self.members = [self.new_member(number) for number in range(plan.members)]
         if plan.witness:
             self.members.append(Member(self, "witness", self.binary, ["--witness"]))
-        self.fronts = [Front(self, kind, plan.last_binary) for kind in plan.fronts]
+        self.fronts = [Front(self, kind, OURS) for kind in plan.fronts]
 
     def new_member(self, number):
         plan, name = self.plan, "m%d" % number

@@ -2,7 +2,7 @@
 from harness import clients, liveness
 from harness.connection import Failed, fetch
 from harness.history import Violation
-from support.lib import NEWER
+from support.lib import NEWER, OURS
 
 
 def compact(cluster, random):
@@ -53,13 +53,12 @@ def rotate_certificates(cluster, random):
 
 
 def upgrade(cluster, random):
-    cluster.binary = cluster.plan.last_binary
+    cluster.binary = OURS
     for member in random.sample(cluster.members, len(cluster.members)):
         if not member.is_go:
             member.binary = cluster.binary
             restart(cluster, member)
             cluster.hold(1)
-    cluster.has_earlier_release = False
 
 
 def bootstrap_with_go(cluster):

@@ -6,12 +6,10 @@ import random
 from harness import approvals, backup_faults, faults, joining, maintenance, mistakes, restores, volumes
 from harness.processes import FRONTS, PATIENCE_SECONDS
 from support import own_releases
-from support.lib import OURCTL, OURS, OURUTL
+from support.lib import OURS
 
 # `versions/upgrades.py build` makes this program.
 LAST_RELEASE = own_releases.EARLIER
-# The release whose known bugs the old_* self-tests must find.
-HISTORICAL_COMMIT = "cb27cf38"
 STEPS_PER_RUN = 8
 # These steps, and the restores, use `--initial-cluster` or change the membership by hand.
 MANUAL_STEPS = [maintenance.add_and_remove_member, maintenance.replace_member, volumes.emptied_volume, volumes.emptied_majority, volumes.stranger,
@@ -55,19 +53,10 @@ class Plan:
     targets_leader: bool = False
     targets_witness: bool = False
     mislabels_reads: bool = False
-    historical: bool = False
 
     @property
     def first_binary(self):
-        return LAST_RELEASE if "upgrade" in self.steps else self.last_binary
-
-    @property
-    def last_binary(self):
-        return own_releases.program(HISTORICAL_COMMIT) if self.historical else OURS
-
-    @property
-    def tools(self):
-        return [own_releases.program(HISTORICAL_COMMIT, name) for name in own_releases.TOOLS] if self.historical else (OURCTL, OURUTL)
+        return LAST_RELEASE if "upgrade" in self.steps else OURS
 
     def __str__(self):
         shown = [field.name for field in dataclasses.fields(self)[1:] if field.name == "members" or getattr(self, field.name) != field.default]
@@ -141,7 +130,6 @@ def from_seed(seed):
                 backups=dice.random() < 0.4, short_log=dice.random() < 0.6, fronts=dice.sample(list(FRONTS), dice.randint(2, 3)))
     if members > 1 and dice.random() < 0.4:
         plan.priorities = [dice.randint(1, 3), *dice.choices([0, 0, 1, 2], k=members - 1)]
-    # An earlier release may lack some features.
     upgrades = dice.random() < 0.15
     if not upgrades:
         plan.bucket = dice.choice(["", "", "", "plain", "apostrophe", "old-listing"]) if plan.backups else ""

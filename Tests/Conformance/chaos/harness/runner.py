@@ -9,7 +9,7 @@ import sys
 import tempfile
 import threading
 
-from harness.plans import HISTORICAL_COMMIT, LAST_RELEASE
+from harness.plans import LAST_RELEASE
 from support import originals
 from support.lib import started
 
@@ -56,8 +56,6 @@ def trial_environment():
 def missing_program(plan):
     if plan.first_binary == LAST_RELEASE and not os.path.exists(LAST_RELEASE):
         return "the last release is missing; run versions/upgrades.py build"
-    if not all(map(os.path.exists, plan.tools)) and plan.historical:
-        return "the release is missing; run EARLIER_RELEASE=%s versions/upgrades.py build_tools" % HISTORICAL_COMMIT
     if plan.go_member or plan.from_go or "restore_with_two_tools" in plan.steps:
         try:
             originals.fetched()

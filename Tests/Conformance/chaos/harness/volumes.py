@@ -88,9 +88,8 @@ def damaged_live_wal(cluster, random):
     with damage.frozen(member):
         zero_wal_block(cluster, random, member)
     maintenance.compact(cluster, random)
-    if not cluster.plan.historical:
-        passes = liveness.metric(cluster, member, "etcd_disk_scrub_passes_total")
-        cluster.wait("a whole scrub", lambda: liveness.metric(cluster, member, "etcd_disk_scrub_passes_total") >= passes + 2)
+    passes = liveness.metric(cluster, member, "etcd_disk_scrub_passes_total")
+    cluster.wait("a whole scrub", lambda: liveness.metric(cluster, member, "etcd_disk_scrub_passes_total") >= passes + 2)
     cluster.hold(2)
     maintenance.restart(cluster, member)
 
