@@ -40,7 +40,7 @@ MEANWHILE ?=
 PYTHON := /usr/bin/python3
 REQUIRE := @packaging/dependencies.sh
 ORIGINALS := $(PYTHON) Tests/Conformance/support/originals.py
-# What no change to this repository affects, shared by all clones: test servers, earlier releases, and the client library's dependencies.
+# What no change to this repository affects, shared by all clones: test servers, the last release, and the client library's dependencies.
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/etcd-swift
 
 # The programs and their tests need none of the packages on which the client library depends.
@@ -85,7 +85,7 @@ MAKEFLAGS += --no-print-directory
 
 .PHONY: run cluster build debug test proof unit conformance simulate mutants crash bench fuzz messages format lint lint-scripts docs
 .PHONY: install package clean libraries peers peer-packages proof-inputs chaos sanitize budgets release-check client client-build
-.PHONY: static arm64 proof-build simulators release-status demo demo-build soak test-packages go-etcd last-release earlier-releases
+.PHONY: static arm64 proof-build simulators release-status demo demo-build soak test-packages go-etcd last-release
 
 run: build
 	@echo
@@ -153,12 +153,6 @@ proof-inputs: peers last-release
 
 last-release: test-packages
 	$(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
-
-# Some of the soak's scenarios also need 0.5.0, 0.4.0 and 0.3.0.
-earlier-releases: last-release
-	EARLIER_RELEASE=fd6171af $(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
-	EARLIER_RELEASE=47e15770 $(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
-	EARLIER_RELEASE=b87d74b5 $(PYTHON) Tests/Conformance/versions/upgrades.py build_tools
 
 # Three members on this machine, from configs/cluster, and a readonly proxy in front; Ctrl-C stops them.
 cluster: build
@@ -233,7 +227,7 @@ crash: build go-etcd
 chaos: build peers last-release
 	$(PYTHON) Tests/Conformance/chaos/chaos.py $(CHAOS)
 
-sanitize: build peers earlier-releases
+sanitize: build peers last-release
 	Tests/Sanitize/run.sh address
 	Tests/Sanitize/run.sh thread
 

@@ -19,15 +19,9 @@ STAGE_SECONDS: int = 2 * 60 * 60
 MUTANT_STAGES: int = 8
 MUTANTS: list[str] = sorted(path.stem for path in (Path(__file__).resolve().parent.parent / "Simulate" / "Mutations").glob("*.patch"))
 FOLDERS: list[str] = ["proxies", "discovery", "cluster", "storage", "api", "clients", "tools", "operations", "versions", "chaos", "costs"]
-# The chaos test must find the known bugs of 0.2.0.
-FROM_020: str = "export EARLIER_RELEASE=cb27cf38; "
-FROM_030: str = "export EARLIER_RELEASE=b87d74b5; "
-FROM_040: str = "export EARLIER_RELEASE=47e15770; "
-FROM_050: str = "export EARLIER_RELEASE=fd6171af; "
 NEEDS_LATEST_GO: str = ('test -x "$GO_ETCD_36" -a -x "$GO_ETCD_37" || '
                         '{ echo "SKIPPED: set GO_ETCD_36 and GO_ETCD_37 to the paths of Go etcd 3.6 and 3.7"; exit; }; ')
 STATIC: str = "export SWIFT_ETCD=$PWD/.build-static/amd64/etcd SWIFT_ETCDCTL=$PWD/.build-static/amd64/etcdctl; "
-UPGRADES: list[str] = ["run.py upgrades", "storage/backup_histories.py releases"]
 # The runner sets this variable, so that an interrupted stage continues with the scenarios that have not passed.
 RESUME: str = 'run.py --resume "$STAGE_PROGRESS" '
 
@@ -39,15 +33,14 @@ def conformance(*scripts: str, targets: str = "", folders: tuple[str, ...] | lis
 
 
 def scenarios(folder: str) -> Stage:
-    targets = {"clients": "client-build", "proxies": "earlier-releases", "discovery": "earlier-releases", "cluster": "earlier-releases",
-               "operations": "earlier-releases proof-inputs static arm64", "api": "", "tools": "", "costs": ""}
+    targets = {"clients": "client-build", "operations": "proof-inputs static arm64", "api": "", "tools": "", "costs": ""}
     return conformance(RESUME + "--soak " + folder, targets=targets.get(folder, "last-release"), folders=[folder])
 
 
 def sanitizer(kind: str) -> dict[str, Stage]:
     parts = {"api": "api clients versions", "cluster": "cluster storage", "proxies": "proxies discovery", "tools": "tools operations chaos",
              "chaos": "--chaos"}
-    return {"%s-%s" % (kind, part): Stage("make peers build earlier-releases && Tests/Sanitize/run.sh %s %s" % (kind, arguments),
+    return {"%s-%s" % (kind, part): Stage("make peers build last-release && Tests/Sanitize/run.sh %s %s" % (kind, arguments),
                                           scripts_in(*arguments.lstrip("-").split()) + ["Tests/Sanitize"]) for part, arguments in parts.items()}
 
 
@@ -94,14 +87,6 @@ LONG: dict[str, Stage] = {
        for part in range(MUTANT_STAGES)},
     "mutants-none": Stage("make libraries && Tests/Simulate/mutants.sh none", SIMULATORS),
     "budgets": conformance(RESUME + "--budgets", folders=FOLDERS),
-    "upgrade-0.5.0": conformance(*UPGRADES, "versions/release_interfaces.py", "proxies/proxy_operation.py earlier_release",
-                                 "cluster/lease_timing.py beside_earlier_release", targets="last-release", first=FROM_050),
-    "upgrade-0.4.0": conformance(*UPGRADES, "versions/release_interfaces.py", "proxies/proxy_operation.py earlier_release",
-                                 "operations/helm_pods.py earlier_release", targets="last-release", first=FROM_040),
-    "upgrade-0.3.0": conformance(*UPGRADES, "versions/release_interfaces.py", "chaos/restore_times.py earlier_release", "storage/transfers.py earlier_release",
-                                 "cluster/broken_links.py earlier_followers", "discovery/join_neighbors.py rolling_upgrade",
-                                 targets="last-release", first=FROM_030),
-    "upgrade-0.2.0": conformance(*UPGRADES, targets="last-release", folders=["versions"], first=FROM_020),
     "storage-crashes": Stage("make peers crash", scripts_in("storage")),
     "storage-backups": conformance("storage/backups.py long"),
     "discovery-join": conformance("discovery/join.py ten_generations"),
@@ -112,8 +97,7 @@ LONG: dict[str, Stage] = {
                                " && /usr/bin/python3 Tests/Benchmarks/swift_client.py", scripts_in("clients") + ["Tests/Benchmarks"]),
     "clients-application": conformance("clients/swift_package.py long"),
     "versions-end-to-end": conformance("versions/end_to_end.py"),
-    "chaos-old-bugs-found": conformance("chaos/chaos.py old_ --jobs 2", targets="last-release", first=FROM_020),
-    "chaos-old-bugs-fixed": conformance("chaos/chaos.py old_ --fixed --jobs 2", targets="last-release"),
+    "chaos-old-bugs": conformance("chaos/chaos.py old_ --jobs 2"),
     # Beside other scenarios, a login can take longer than the timeout of the chaos clients.
     "chaos-seeds": conformance("chaos/chaos.py --seeds 16-17 --jobs 2", targets="last-release"),
 }

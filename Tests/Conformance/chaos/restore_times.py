@@ -26,7 +26,6 @@ from harness.machine import Machine
 from harness.network import Network
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, ClusterMember
 from support.lib import NEWER, OURCTL, OURS, Score, free_port, need, need_newer, run, scratch, until
-from support.own_releases import EARLIER, EARLIER_CTL
 
 need(OURS, "our etcd")
 os.environ["PYTHONPATH"] = os.path.dirname(os.path.abspath(__file__))
@@ -38,8 +37,8 @@ Write = collections.namedtuple("Write", "sent acked revision")
 Restored = collections.namedtuple("Restored", "revision highest output")
 
 
-def ctl(*words, tool=OURCTL):
-    code, out, err = run([tool, *words], env=dict(PATIENT_ETCDCTL, ETCDCTL_API="3"), timeout=120)
+def ctl(*words):
+    code, out, err = run([OURCTL, *words], env=dict(PATIENT_ETCDCTL, ETCDCTL_API="3"), timeout=120)
     return code, out + err
 
 
@@ -55,9 +54,9 @@ def quiet_moment():
     return moment
 
 
-def restore(place, moment, tool=OURCTL):
+def restore(place, moment):
     data = scratch("restored")
-    code, said = ctl("snapshot", "restore", "--from", place, "--at", stamp(moment), "--data-dir", data, tool=tool)
+    code, said = ctl("snapshot", "restore", "--from", place, "--at", stamp(moment), "--data-dir", data)
     assert code == 0, said
     shutil.rmtree(data)
     revision = int(re.search(r'replayed the log.*?"revision": ?"?(\d+)', said)[1])
@@ -265,9 +264,9 @@ def go_leader(score):
     healthy(score, [OURS, NEWER])
 
 
-def absent(score, binary=OURS):
+def absent(score):
     """The other members take writes while one is stopped."""
-    cluster = BackedUpCluster([OURS, OURS, binary], STEADY)
+    cluster = BackedUpCluster([OURS] * 3, STEADY)
     writer, _, away = cluster.members
     cluster.lead(writer)
     before = cluster.put(away)
@@ -278,36 +277,33 @@ def absent(score, binary=OURS):
     shutil.copytree(cluster.folder(away), (alone := scratch("alone")) + "/" + away.name)
     score.equal("its own backups name the revisions in doubt", restore(alone, moment)[:2], (before, missed))
     score.equal("all backups together are exact", restore(cluster.place, moment)[:2], (missed, None))
-    if binary == OURS:
-        score.check("the list shows the period", any(start < moment < end for start, end in uncertain_periods(alone))
-                    and re.search(r"uncertain between .* revision is between \d and %d\n" % missed, ctl("backup", "list", alone)[1]))
+    score.check("the list shows the period", any(start < moment < end for start, end in uncertain_periods(alone))
+                and re.search(r"uncertain between .* revision is between \d and %d\n" % missed, ctl("backup", "list", alone)[1]))
 
 
-def single(score, binary=OURS):
+def single(score):
     """The only member is stopped for a while. Later it loses power, and with it the time of its last write."""
-    cluster = BackedUpCluster([binary])
+    cluster = BackedUpCluster([OURS])
     member, = cluster.members
     first = cluster.put(member)
     with stopped(cluster, [member]):
         down = quiet_moment()
     second = cluster.put(member)
-    cluster.restart(member, binary)
+    cluster.restart(member, OURS)
     idle = quiet_moment()
     member.machine.sync()
     third = cluster.put(member)
     with without_power(cluster, [member]):
         pass
-    if binary == OURS:
-        for source in ([], ["--from", cluster.place]):
-            code, said = ctl("--endpoints", member.endpoint, "undelete", "k", "--at", stamp(idle), "--dry-run", "-w", "json", *source)
-            assert code == 0, said
-            used = int(re.search(r'"revision": ?"?(\d+)', said)[1])
-            score.check("undelete leaves the later write out", used == second or used < second and "to %d may" % third in said, said)
+    for source in ([], ["--from", cluster.place]):
+        code, said = ctl("--endpoints", member.endpoint, "undelete", "k", "--at", stamp(idle), "--dry-run", "-w", "json", *source)
+        assert code == 0, said
+        used = int(re.search(r'"revision": ?"?(\d+)', said)[1])
+        score.check("undelete leaves the later write out", used == second or used < second and "to %d may" % third in said, said)
     cluster.finish()
     found = cluster.judge(score, cluster.place, idle)
     score.equal("a restore leaves the later write out", found.revision, second)
-    if binary == OURS:
-        score.equal("nothing was committed while the member was stopped", restore(cluster.place, down)[:2], (first, None))
+    score.equal("nothing was committed while the member was stopped", restore(cluster.place, down)[:2], (first, None))
 
 
 def gap(score):
@@ -328,25 +324,4 @@ def gap(score):
     score.equal("a time in the gap", [restore(place, moment)[:2] for place in (cluster.place, cluster.folder(away))], [(missed, None), (1, missed)])
 
 
-def earlier_release(score):
-    """Backups without proofs, and a folder that both releases write to and read."""
-    need(EARLIER, "the last release")
-    need(EARLIER_CTL, "the last release's etcdctl")
-    absent(score, EARLIER)
-    single(score, EARLIER)
-    cluster, states = BackedUpCluster([OURS], ["--backup-interval", "2s"]), []
-    member, = cluster.members
-    for binary in (EARLIER, OURS, EARLIER):
-        states.append((cluster.put(member), quiet_moment()))
-        cluster.put(member)
-        time.sleep(PRECISION)
-        with crashed(cluster, [member]):
-            member.binary = binary
-    cluster.finish()
-    for tool in (OURCTL, EARLIER_CTL):
-        code, said = ctl("backup", "verify", cluster.place, tool=tool)
-        score.check("both releases verify the folder", code == 0, said)
-        score.equal("and restore from it", [(restore(cluster.place, moment, tool).revision, moment) for _, moment in states], states)
-
-
-Score("restore_times").run([faults, healthy, go_leader, absent, single, gap], also={"earlier_release": earlier_release})
+Score("restore_times").run([faults, healthy, go_leader, absent, single, gap])

@@ -1,9 +1,8 @@
 """Two followers that cannot reach each other: every tool and automatic action must see that the cluster depends on its leader."""
 import json
-import os
 import urllib.request
 
-from support import bulk, own_releases
+from support import bulk
 from support.clusters import STEADY
 from support.fronts import proxy
 from support.lib import GO, OURCTL, OURS, Score, need, run, until
@@ -86,12 +85,4 @@ def go_followers(score):
     cluster.kill()
 
 
-def earlier_followers(score):
-    if not os.path.exists(own_releases.EARLIER):
-        return print("SKIPPED: the last release is missing; run versions/upgrades.py build")
-    cluster = FirewalledCluster([OURS, own_releases.EARLIER, own_releases.EARLIER])
-    check_commands(score, cluster)
-    cluster.kill()
-
-
-Score("broken_links").run([ours, go_followers, earlier_followers])
+Score("broken_links").run([ours, go_followers])

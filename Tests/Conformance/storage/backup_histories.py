@@ -10,12 +10,11 @@ import shutil
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.lib import GO, GOCTL, OURCTL, OURS, OURUTL, Client, Score, Server, free_port, message, need, run, scratch, until
 from support.object_store import ObjectStore
-from support.own_releases import EARLIER, EARLIER_CTL, EARLIER_RELEASE
+from support.own_releases import EARLIER, EARLIER_CTL
 
 need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
 STEP = 10**9
-EARLIER_HAS_HISTORIES = EARLIER_RELEASE not in ("b4669b76", "cb27cf38")
 QUICK = ["--heartbeat-interval", "20", "--election-timeout", "200"]
 SHORT_RETENTION = ["--backup-interval", "1s", "--backup-retention", "1s"]
 # All twins advertise this URL, so they have the same cluster ID and member ID. Nobody connects to it.
@@ -46,7 +45,7 @@ def listed(place, env=None):
 
 def wait_for_backup(server, place, env=None):
     """Until the member's history has a snapshot."""
-    own = name(history(server)) if server.binary == OURS or EARLIER_HAS_HISTORIES else "unknown"
+    own = name(history(server))
     assert until(lambda: any(row["history"] == own and row["snapshots"] for row in listed(place, env)), 40), server.tail()
 
 
@@ -397,7 +396,7 @@ def releases(score):
         server.stop()
         server.binary = binary
         server.start()
-        assert binary == EARLIER or until(lambda: glob.glob(place + "/*/*/*/*.history")), server.tail()
+        assert until(lambda: glob.glob(place + "/*/*/*/*.history")), server.tail()
     own = history(server)
     file = save(server)
     server.stop()

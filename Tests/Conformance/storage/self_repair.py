@@ -1,7 +1,7 @@
 """A member whose data is damaged finds that within two compactions, and mends it with the state of a healthy one. Nobody restarts it.
 
 `long` damages random bytes of the store, ROUNDS times (300), from SEED. `cost` measures a compaction of a million keys; FORMER_ETCD names
-a program to compare with, and for `releases`.
+a program to compare with.
 """
 import contextlib
 import glob
@@ -682,20 +682,6 @@ def quiet(score):
         score.check("equal hashes", cluster.is_equal())
 
 
-def releases(score):
-    """A release without the store's checksums writes to the store in between. FORMER_ETCD names it."""
-    with Trials(score, three()) as trials:
-        member = trials.follower()
-        for number, binary in enumerate([os.environ["FORMER_ETCD"], OURS] * 2):
-            trials.cluster.restart(member, binary)
-            member.call("Auth/UserAdd", name="user%d" % number, password="secret")
-            trials.compact()
-            trials.sound(binary, member)
-        score.check("no damage is suspected", not SUSPICION.search(log_of(member)), member.tail())
-        trials.trial("the checksum counts again: a password", member, in_password, STOPPED, "checksum")
-        trials.trial("and so do those of the rows", member, in_value, STOPPED, "checksum mismatch in its keys")
-
-
 def cost(score):
     """Steady puts, and one compaction of a million keys in their midst."""
     figures = {}
@@ -785,4 +771,4 @@ def long(score):
 Score("self_repair").run(
     [values, rows, tables, pages, meta_pages, files, logs, superseded, snapshots, old_copy, five, learner, two_against_two, doubtful, together, witness,
      alone, go_leader,
-     check_flags, lagging_voter, secure, large, kills, no_source, requests, descriptors, quiet], also={"releases": releases, "cost": cost, "long": long})
+     check_flags, lagging_voter, secure, large, kills, no_source, requests, descriptors, quiet], also={"cost": cost, "long": long})

@@ -1,4 +1,4 @@
-"""The programs of etcd-swift's earlier releases, which are built from the Git history.
+"""The programs of etcd-swift's last release, which are built from the Git history.
 
 A release never changes, so each is built once per machine, into the user's cache directory. EARLIER_RELEASE selects the commit from which the
 upgrade tests start, and EARLIER_ETCD names an `etcd` that is built already.
@@ -22,14 +22,6 @@ def program(commit, name="etcd"):
 EARLIER_RELEASE = os.environ.get("EARLIER_RELEASE", LAST_RELEASE)
 EARLIER = os.environ.get("EARLIER_ETCD", program(EARLIER_RELEASE))
 EARLIER_CTL = os.path.join(os.path.dirname(EARLIER), "etcdctl")
-# For the cases about a release that lacks a later feature. Only the soak builds these.
-RELEASE_030 = "b87d74b5"
-RELEASE_040 = "47e15770"
-RELEASE_050 = "fd6171af"
-ETCD_030 = program(RELEASE_030)
-ETCD_040 = program(RELEASE_040)
-ETCD_050 = program(RELEASE_050)
-ETCDCTL_040 = program(RELEASE_040, "etcdctl")
 
 
 def starts(path):

@@ -57,9 +57,9 @@ LONG = [
     "v2_cluster snapshots", "etcdctl_long_commands", "self_repair doubtful together", "self_repair rows no_source check_flags kills",
     "self_repair meta_pages superseded learner witness go_leader secure descriptors", "witness quiet joining beside_go", "crashes 40",
     "http_transport readers large_reads", "live_fuzzing --seconds 2", "random_workloads 300 12", "doctor changes", "grpc_services @3.5",
-    "upgrades rolling", "upgrades under_load", "upgrades with_witness", "auth load", "followers cost long_entry", "grpc_upstream paces",
+    "upgrades rolling", "auth load", "followers cost long_entry", "grpc_upstream paces",
     "witness losses", "hanging_disks leader follower_beside_witness blocked_log", "join large_volume", "join_manifests",
-    "backup_checks long_snapshot", "slow_disks", "broken_links", "lost_leaders", "shrinking", "restore_times earlier_release",
+    "backup_checks long_snapshot", "slow_disks", "broken_links", "lost_leaders", "shrinking",
     "transfers earlier_release", "helm_chart package templates tenants",
     "console_tenants callers certificates"] + MATRIX
 

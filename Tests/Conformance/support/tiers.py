@@ -16,7 +16,7 @@ QUICK = [
 
 # These mostly wait, so they start first.
 SLOW = [
-    "http_pages", "v2", "acceptance", "release_volumes", "upgrades rolling", "restore_times earlier_release", "packages services", "package_histories own_unit",
+    "http_pages", "v2", "acceptance", "release_volumes", "upgrades rolling", "packages services", "package_histories own_unit",
     "package_histories changed_defaults", "hanging_disks single_member silent_behind_gateway full_disk_with_priority", "slow_disks", "swift_partitions short"]
 
 # With SLOW, these cover every row of the acceptance list, which `run.py --proof` checks.

@@ -15,7 +15,6 @@ import grpc
 
 from support.full_deployment import LAST, PREFIX, THIS, Deployment, connect, need_last_release
 from support.lib import Client, Score, Server, message, run, scratch, until
-from support.own_releases import ETCD_030
 from support.release_data import signed_in, succeed
 from support.repairs import SUSPICION
 from support.witnesses import log_of
@@ -168,9 +167,7 @@ class Rollout:
                 self.check_access("%s, seen at %s" % (step, application.node.name), application)
 
     def check_mirror(self, step, node, log):
-        # 0.3.0 stores a namespace's keys without the prefix, so it loads them again after a rollback.
-        if node.prefix or node.binary != ETCD_030:
-            self.score.check(step + ": it keeps its copy", "the mirror continues" in log, log)
+        self.score.check(step + ": it keeps its copy", "the mirror continues" in log, log)
         self.score.check(step + ": it follows the cluster", until(lambda: node.metric("etcd_proxy_mirror_following")), node.tail())
 
     def check_members(self, step, revision):

@@ -11,7 +11,7 @@ import shutil
 
 import release_files_cases
 from support import bulk, damage
-from support.fronts import FrontProcess, proxy
+from support.fronts import FrontProcess, etcd_proxy
 from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, free_port, message, plain, run, scratch, until
 from support.mounts import may_mount, mounted
 from support.own_releases import EARLIER, EARLIER_CTL
@@ -49,7 +49,7 @@ class MirroredMember(Server):
 
     def start_mirror(self, folder, flags=NAMESPACED_MIRROR):
         port = free_port()
-        return FrontProcess(["env", "-C", self.place, self.binary, "grpc-proxy", "start", "--listen-addr", "127.0.0.1:%d" % port,
+        return FrontProcess(["env", "-C", self.place, self.binary, "proxy", "--refresh-interval=0s", "--listen-addr", "127.0.0.1:%d" % port,
                              "--endpoints", self.SOCKET, *flags, "--data-dir", folder + "/mirror"], port)
 
 
@@ -105,7 +105,7 @@ def write_plain():
     place = scratch("release")
     server = filled_member(place)
     client = Client(server.endpoint)
-    front = proxy(EARLIER, server.endpoint, "--mirror", "all", "--data-dir", place + "/mirror")
+    front = etcd_proxy(server.endpoint, "--mirror", "all", "--data-dir", place + "/mirror", binary=EARLIER)
     assert server.watched(1)
     front.process.terminate()
     front.process.wait()
@@ -215,7 +215,7 @@ def files(score):
         for source in ([place + "/snapshot.db"], ["--from", place + "/backups"]):
             score.equal("%s: restored from %s" % (name, source), content(restored(*source, "--bump-revision", "0")), expected)
         server = Server(OURS, data=place + "/data", flags=["--backup-dir", place + "/backups"])
-        front = proxy(OURS, server.endpoint, "--mirror", "all", "--data-dir", place + "/mirror")
+        front = etcd_proxy(server.endpoint, "--mirror", "all", "--data-dir", place + "/mirror")
         score.check(name + ": the mirror is kept", until(lambda: "the mirror continues" in front.tail()), front.tail())
         score.equal(name + ": its keys", plain(Client(front.endpoint).call("KV/Range", key=b"\0", range_end=b"\0")), expected["keys"])
         score.equal(name + ": the data directory", content(server), expected)

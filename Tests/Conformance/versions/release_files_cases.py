@@ -9,7 +9,7 @@ import time
 from support import damage, tenancy
 from support.callers import failure_of
 from support.faults import Faults, library
-from support.fronts import fetch, proxy
+from support.fronts import etcd_proxy, fetch
 from support.lib import OURCTL, OURS, Client, Server, free_port, plain, run, scratch, until, value
 from support.own_releases import EARLIER
 from support.release_data import StoredCluster, describe, history_of, new_folder, pack, unpacked
@@ -32,7 +32,7 @@ def tenants_of(server):
     """Starts a proxy, and returns a client for each of its two tenants. Their certificates are created in each run."""
     names, metrics = ("blue", "green"), "http://127.0.0.1:%d" % free_port()
     file = tenancy.file_with(tenancy.tenants_text(map(tenancy.tenant, names)).encode())
-    front = proxy(server.binary, server.endpoint, "--tenants-file", file, *tenancy.server_flags(""), "--metrics-addr", metrics, "--data-dir", scratch("proxy"))
+    front = etcd_proxy(server.endpoint, "--tenants-file", file, *tenancy.server_flags(""), "--metrics-addr", metrics, binary=server.binary)
     front.has_tls = True
     assert until(lambda: value(fetch(metrics + "/proxy/metrics")[1], "etcd_proxy_tenant_usage_current")), front.tail()
     return [tenancy.GRPC(front, name) for name in names]

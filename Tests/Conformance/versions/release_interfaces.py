@@ -1,4 +1,4 @@
-"""No flag, route, status, header, metric, output field or exit code of the last release is gone.
+"""No flag, route, status, header, metric, output field or exit code of the last release is gone by accident.
 
 Each case surveys both releases in the same way, and requires everything that it found in the last one to be in this one too. The commands to
 survey come from the last release's help, and the routes from its source.
@@ -23,44 +23,15 @@ from support.clusters import PATIENT_ETCDCTL, STEADY
 from support.full_deployment import LAST, ORIGIN, THIS, Deployment, connect, http_connection, need_last_release
 from support.interfaces import commands_in, fields_in, flags_in
 from support.lib import GOCTL, NEWERCTL, ROOT, Score, Server, free_port, message, need_newer, run, scratch, until
-from support.own_releases import EARLIER_RELEASE, RELEASE_030, RELEASE_040, RELEASE_050
+from support.own_releases import EARLIER_RELEASE
 from support.release_data import signed_in, succeed
 from support.witnesses import WitnessCluster
 
-# These lists hold patterns for "SUBJECT: ITEM". The first four name the intended changes of a release.
-METHOD_REFUSAL = r"(status 405|allows GET|header (allow|x-content-type-options|content-type))"
-CHANGED_IN_070 = [
+# Both lists hold patterns for "SUBJECT: ITEM". These are the intended removals, which the changelog lists.
+CHANGED = [
     # Only releases before 0.6.0 used these.
     r"unfitVoters|clusterProtocolLevel|/members/defragmentation|/leases/batch",
 ]
-CHANGED_IN_060 = [
-    # Members told each other whose data needs no check for later writes after a restore. Now all data is checked.
-    r'^field: JSONField\("givenUp"',
-]
-CHANGED_IN_050 = [
-    # These restore what 0.3.0 did.
-    r"^(?!member|witness|standby).*OPTIONS /(livez|readyz)(\?verbose)?: " + METHOD_REFUSAL,
-    r"^standby client port, OPTIONS /(health|readyz)\S*: (status 200|header access-control)",
-    r"sidecar.* without a user, .*(Maintenance/Alarm: code|(alarm list|endpoint health): exit status 1)",
-    # Wherever a proxy translates a JSON call, listing the alarms follows the rule for gRPC.
-    r"^(?!member).* without a user, POST /v3/maintenance/alarm: (status 400|\.(code|error|message) |header trailer)",
-]
-CHANGED_IN_040 = [
-    # A proxy with an isolated namespace lists itself instead of the members, and a proxy has no member ID or peer URL.
-    r"^namespace client port.*, POST /v3/cluster/member/list: \.(header\.(member_id|raft_term)|members\[\]\.(ID|peerURLs))",
-    # It refuses a forbidden call before it parses the request.
-    r"^namespace client port.*, POST /v3/(auth/(disable|enable|role/|user/)|cluster/|kv/compaction|maintenance/).*: status 400",
-    r"^namespace client port.*, POST /v3/maintenance/snapshot: \.(code|error|message) ",
-    # These responses no longer come from a single member: proxies answer probes themselves, and share JSON watches and renewals.
-    r"((GET|HEAD) /(livez|readyz)(\?verbose)?|^grpc\S* client port.*, POST /v3/(watch|lease/keepalive)): header x-etcd-member",
-    # A proxy's probes accept HEAD, and a standby answers preflight requests.
-    r"(^(?!member|witness|standby).*HEAD /(livez|readyz)\S*|^standby client port, (cross-origin OPTIONS \S+|OPTIONS /(livez|metrics))): " + METHOD_REFUSAL,
-    # A closed security hole: a client without a user got the permissions of the proxy's certificate. Its refusals have other codes too.
-    r"^(?!member|m0|gateway).* without a user, .*((?i:lease/\w+|maintenance/status|member.?list)|endpoint status): (?!exists)",
-    r"^(?!member|gateway).* without a user, (POST /v3/kv/\w+: status 403|\S+/Downgrade: code)",
-]
-CHANGED = CHANGED_IN_070 + {RELEASE_030: CHANGED_IN_040 + CHANGED_IN_050 + CHANGED_IN_060, RELEASE_040: CHANGED_IN_050 + CHANGED_IN_060,
-                            RELEASE_050: CHANGED_IN_060}.get(EARLIER_RELEASE, [])
 # These differ between two runs of one release, and are compared elsewhere.
 VARYING = [
     # They depend on whether a proxy happens to ask the leader. The members' own ports show them all.
@@ -291,7 +262,7 @@ def witness(release):
                 yield "%s, %s -w %s" % (state, command, form), output_items(run([release.etcdctl, "--endpoints", leader.url, *command.split(), "-w", form]))
         next(member for member in cluster.members if member is not leader).kill()
         # The leader judges a member by its last probe, which can be a second older than the loss of the streams.
-        assert until(lambda: leader.active_peers() == 1 and json.loads(leader.get("/status/cluster")).get("failureTolerance") == 0)
+        assert until(lambda: leader.active_peers() == 1 and json.loads(leader.get("/diagnosis")).get("unfitVoters"))
     cluster.kill()
 
 
