@@ -23,12 +23,12 @@ package struct StateDigest: Equatable, Sendable {
   /// Whether the part `keys` is also what HashKV gives. Only then may it be compared with the hash of a Go member.
   package var keysMatchHashKV: Bool = true
 
-  /// The reply to a peer. Members of cb27cf38 read HashKV under the name `keys`, and get it where that is no different hash.
+  /// The reply to a peer.
   package var json: Bytes {
-    var named: [(String, UInt64?)] = Part.allCases.map { ($0.jsonName, parts[$0]) }
-    if keysMatchHashKV { named.append(("keys", parts[.keys])) }
-    return JSONValue.object(named.compactMap { name, hash in hash.map { .init(name, .integer($0)) } })
-      .serialized()
+    JSONValue.object(
+      Part.allCases.compactMap { part in parts[part].map { .init(part.jsonName, .integer($0)) } }
+    )
+    .serialized()
   }
 
   /// Reads a peer's reply. Nil if it has no part.

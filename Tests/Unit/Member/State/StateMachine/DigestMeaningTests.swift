@@ -49,7 +49,7 @@ import Testing
     #expect(try tree(["<\u{2028}\u{0}": "\u{7F}\"é"]) != tree(["<\u{2028}\u{0}": "\u{7F}\"e\u{301}"]))
   }
 
-  /// The digest at a compaction after a restore with `--bump-revision`. The marker is Go's row, or the tombstone of cb27cf38.
+  /// The digest at a compaction after a restore with `--bump-revision`. The marker is Go's row, or the tombstone that release 0.2.0 wrote.
   private func restored(withTombstone: Bool, _ request: InternalRaftRequest.Body) throws -> StateDigest {
     let (backend, tree, marker) = (MemoryBackend(), V2Store(), Revision(main: 100))
     let row = KeyValue(key: [1], createRevision: 2, modRevision: 2, version: 1, value: [7])
@@ -79,17 +79,7 @@ import Testing
   func `the marker of a bumped revision does not count`(request: InternalRaftRequest.Body) throws {
     let (ofGo, old) = (try restored(withTombstone: false, request), try restored(withTombstone: true, request))
     #expect(ofGo.parts == old.parts && ofGo.parts[.keys] != nil)
+    #expect(old.keysMatchHashKV && !ofGo.keysMatchHashKV)
     #expect(try restored(withTombstone: false, .put(PutRequest(key: [3]))).parts[.keys] != ofGo.parts[.keys])
-  }
-
-  @Test func `a changed hash is never compared with that of cb27cf38`() throws {
-    func oldNames(_ digest: StateDigest) throws -> [String] {
-      let json: JSONValue = try JSONValue(parsing: digest.json)
-      return ["revision", "keys", "leases", "users", "v2 keys"].filter { json[$0] != nil }
-    }
-    #expect(try oldNames(restored(withTombstone: true, Self.put)) == ["revision", "keys", "leases"])
-    #expect(try oldNames(restored(withTombstone: false, Self.put)) == ["revision", "leases"])
-    let reply: Bytes = #"{"revision":1,"keys":2,"leases":3,"users":4,"v2 keys":5}"#.bytes
-    #expect(StateDigest.parts(json: reply) == [.revision: 1, .leases: 3])
   }
 }
