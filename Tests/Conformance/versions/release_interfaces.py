@@ -31,6 +31,10 @@ from support.witnesses import WitnessCluster
 CHANGED = [
     # Only releases before 0.6.0 used these.
     r"unfitVoters|clusterProtocolLevel|/members/defragmentation|/leases/batch",
+    # Go's three proxy commands have only Go's flags, which `flags.py` compares. The others are those of `etcd proxy`.
+    r"^etcd (grpc-proxy|gateway) start: --(?!print-config|check-config)",
+    r"--proxy-(drain-|endpoint-weights|share|nearest-first|namespace|forward-identity|tenants-file|advertise-self|serializable-ordering|"
+    r"leasing-prefix|mirror|stale|cache-credentials|max-staleness)",
 ]
 # These differ between two runs of one release, and are compared elsewhere.
 VARYING = [
@@ -97,7 +101,7 @@ def help_pages(program, api, words=()):
 
 
 def flags(release):
-    for mode in ("", "grpc-proxy start", "gateway start"):
+    for mode in ("", "proxy", "grpc-proxy start", "gateway start"):
         found = flags_in(succeed(release.etcd, *mode.split(), "--help"))
         assert found, mode
         yield "etcd " + mode, found
@@ -262,7 +266,7 @@ def witness(release):
                 yield "%s, %s -w %s" % (state, command, form), output_items(run([release.etcdctl, "--endpoints", leader.url, *command.split(), "-w", form]))
         next(member for member in cluster.members if member is not leader).kill()
         # The leader judges a member by its last probe, which can be a second older than the loss of the streams.
-        assert until(lambda: leader.active_peers() == 1 and json.loads(leader.get("/diagnosis")).get("unfitVoters"))
+        assert until(lambda: leader.active_peers() == 1 and json.loads(leader.get("/status/cluster")).get("failureTolerance") == 0)
     cluster.kill()
 
 
