@@ -31,10 +31,12 @@ from support.witnesses import WitnessCluster
 CHANGED = [
     # Only releases before 0.6.0 used these.
     r"unfitVoters|clusterProtocolLevel|/members/defragmentation|/leases/batch",
-    # Go's three proxy commands have only Go's flags, which `flags.py` compares. The others are those of `etcd proxy`.
-    r"^etcd (grpc-proxy|gateway) start: --(?!print-config|check-config)",
-    r"--proxy-(drain-|endpoint-weights|share|nearest-first|namespace|forward-identity|tenants-file|advertise-self|serializable-ordering|"
-    r"leasing-prefix|mirror|stale|cache-credentials|max-staleness)",
+    # Go's three proxy commands have only Go's flags. These are flags of `etcd proxy`.
+    r"(--proxy-|^etcd (grpc-proxy|gateway) start: --)("
+    r"drain-|endpoint-weights|share|nearest-first|namespace-isolation|forward-|tenants-file|advertise-self|serializable-ordering|leasing-prefix|"
+    r"mirror|stale|cache-credentials|max-staleness|config-file|join|peer-|readonly|host-whitelist|access-log|(send-)?proxy-protocol|"
+    r"trusted-proxies|max-\S+-per-client|threads|enable-console|(enable-)?distributed-tracing|log-level)",
+    r"--proxy-namespace|^etcd gateway start: --(cert|key|metrics-addr)\b",
 ]
 # These differ between two runs of one release, and are compared elsewhere.
 VARYING = [
