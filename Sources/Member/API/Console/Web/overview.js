@@ -335,7 +335,7 @@ async function publicFacts(reason) {
     id: hex(ID), name, clientURLs, isLearner, isWitness, facts: hex(ID) === own ? facts : null, hidden: hex(ID) !== own && reason,
   }))
   const findings = (status.errors ?? []).map(text => ({ severity: 'problem', member: '', text, remedy: [] }))
-  return { members, findings, isPublic: true }
+  return { members, mergedFindings: findings, isPublic: true }
 }
 
 // Parts
