@@ -227,7 +227,7 @@ struct ConfigFile {
     }
     switch flag.flag.kind {
     case .uniqueList(let path, _), .list(let path):
-      settings[keyPath: path] = items.map { withoutOuterSpaces($0.string ?? "") }
+      settings[keyPath: path] = items.map { trimmed($0.string ?? "") }
     default: broken("--\(flag.name) is no list")
     }
   }

@@ -44,7 +44,7 @@ package struct FeatureGates: Hashable, Sendable {
 
   private static func pair(_ word: Substring) throws(InvalidFlagValue) -> (name: String, value: Bool) {
     let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-      .map { trimmingBlanks(String($0)) }
+      .map { trimmed($0) }
     guard parts.count == 2 else { throw InvalidFlagValue(reason: "missing bool value for \(parts[0])") }
     do throws(GoNumber.Failure) { return (parts[0], try GoNumber.bool(parts[1])) } catch {
       throw InvalidFlagValue(reason: "invalid value of \(parts[0])=\(parts[1]), err: \(error.text)")

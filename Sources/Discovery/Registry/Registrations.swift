@@ -34,7 +34,8 @@ package struct Registrations {
 
   /// Adds a member. Returns the reason why a pair is none, or nil.
   package mutating func add(_ pair: KeyValue) -> String? {
-    let (key, peers) = (trimmingBlanks(String(utf8: pair.key)), trimmingBlanks(String(utf8: pair.value)))
+    let key = trimmed(String(utf8: pair.key))
+    let peers = trimmed(String(utf8: pair.value))
     guard peers.utf8.contains(UInt8(ascii: "=")) else {
       return "invalid peer info returned from discovery service"
     }

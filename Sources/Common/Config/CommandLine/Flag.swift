@@ -213,17 +213,13 @@ extension Flag {
 package func listedWords(_ text: String) -> [String] {
   commaSeparated(text).map { word in
     let rest: Substring = word.trimmingPrefix("\"")
-    return withoutOuterSpaces(rest.hasSuffix("\"") ? rest.dropLast() : rest)
+    return trimmed(rest.hasSuffix("\"") ? rest.dropLast() : rest)
   }
 }
 
 /// In every list, spaces around an item are not part of it.
 func commaSeparated(_ text: String) -> [String] {
-  text.split(separator: ",", omittingEmptySubsequences: false).map(withoutOuterSpaces)
-}
-
-func withoutOuterSpaces(_ word: some StringProtocol) -> String {
-  String(word.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+  text.split(separator: ",", omittingEmptySubsequences: false).map(trimmed)
 }
 
 /// `SCHEME://HOST` with an optional port (RFC 6454).

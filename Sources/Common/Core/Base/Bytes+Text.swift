@@ -37,6 +37,13 @@ extension String {
   }
 }
 
+/// Removes white space at both ends. As Go: strings.TrimSpace.
+package func trimmed(_ text: some StringProtocol) -> String {
+  var rest: Substring = Substring(text).drop(while: \.isWhitespace)
+  while rest.last?.isWhitespace == true { rest.removeLast() }
+  return String(rest)
+}
+
 extension UInt8 {
   /// True for an ASCII letter or digit.
   package var isAlphanumeric: Bool {

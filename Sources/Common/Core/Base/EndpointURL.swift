@@ -48,7 +48,7 @@ package struct EndpointURL: Hashable, Comparable, Sendable {
 
   /// Parses one URL. Ignores white space around it.
   package init(parsing input: String) throws(Failure) {
-    let text = trimmingBlanks(input)
+    let text = trimmed(input)
     let parts = try GoURL(parsing: text)
     guard let scheme = Scheme(rawValue: parts.scheme) else {
       throw Failure(text: "URL scheme must be http, https, unix, or unixs: \(text)")
@@ -115,14 +115,6 @@ package func splitHostPort(_ text: String) -> (host: String, port: String)? {
   }
   guard !host.contains("["), !host.contains("]"), !port.contains("["), !port.contains("]") else { return nil }
   return (String(host), String(port))
-}
-
-package func trimmingBlanks(_ text: String) -> String {
-  let blanks: Set<UInt8> = [0x20, 0x09, 0x0A, 0x0B, 0x0C, 0x0D]
-  var bytes = Substring(text).utf8
-  while let first = bytes.first, blanks.contains(first) { bytes.removeFirst() }
-  while let last = bytes.last, blanks.contains(last) { bytes.removeLast() }
-  return String(Substring(bytes))
 }
 
 /// The parts of a URL that matter for an endpoint. As Go: net/url, parse.

@@ -20,7 +20,7 @@ struct ForwardedClient {
     var nearest: SocketAddress?
     let names = headers.values("x-forwarded-for").joined(separator: ",").split(separator: ",")
     for name in names.reversed() {
-      let text = trimmingBlanks(String(name))
+      let text = trimmed(name)
       guard !text.isEmpty, let address = SocketAddress(literal: text, port: 0) else { return nearest }
       nearest = address
       if !isProxy(address) { return address }

@@ -62,7 +62,7 @@ package struct ConsolePage {
 
   private static func accepts(_ exchange: Exchange, _ type: String) -> Bool {
     exchange.headers.values("accept").contains { field in
-      field.lowercased().split(separator: ",").contains { trimmingBlanks(String($0)).hasPrefix(type) }
+      field.lowercased().split(separator: ",").contains { trimmed($0).hasPrefix(type) }
     }
   }
 

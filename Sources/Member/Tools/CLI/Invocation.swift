@@ -300,11 +300,3 @@ package final class Invocation {
     return (user, secret.text, secret.markedText)
   }
 }
-
-/// Removes blanks at both ends.
-package func trimmed(_ text: some StringProtocol) -> String {
-  var rest = Substring(text)
-  while let first = rest.first, first.isWhitespace { rest.removeFirst() }
-  while let last = rest.last, last.isWhitespace { rest.removeLast() }
-  return String(rest)
-}

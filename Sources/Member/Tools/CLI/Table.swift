@@ -1,3 +1,5 @@
+import EtcdBase
+
 /// Draws a table with borders. The header is centred and in capitals, cells are aligned to the right, and cells wider
 /// than 30 characters are wrapped. As olekukonko/tablewriter with etcd's settings. The tables of 3.7 have
 /// box-drawing characters, and do not wrap.

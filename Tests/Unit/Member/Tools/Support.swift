@@ -116,7 +116,7 @@ final class ScriptedCluster: SocketDelegate {
     let lines = String(utf8: bytes[..<gap.lowerBound]).split(separator: "\r\n").map(String.init)
     var headers: [String: String] = [:]
     for (name, value) in lines.dropFirst().compactMap({ $0.cut(at: ":") }) {
-      headers[name.lowercased()] = trimmingBlanks(value)
+      headers[name.lowercased()] = trimmed(value)
     }
     let body = bytes[gap.upperBound...]
     guard body.count >= Int(headers["content-length"] ?? "") ?? 0 else { return nil }

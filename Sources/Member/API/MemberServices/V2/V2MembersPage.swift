@@ -114,7 +114,7 @@ struct V2MembersPage {
   private func urls(_ call: V2Call) -> [String]? {
     var type = call.exchange.headers["content-type"] ?? ""
     if let mark = type.utf8.firstIndex(of: UInt8(ascii: ";")) {
-      type = Self.trimmed(String(type[..<mark]).lowercased())
+      type = trimmed(type[..<mark].lowercased())
     }
     guard type == "application/json" else {
       call.refuse(415, "Bad Content-Type \(type), accept application/json")
@@ -134,10 +134,6 @@ struct V2MembersPage {
       call.refuse(400, "\(error)")
     }
     return nil
-  }
-
-  private static func trimmed(_ text: String) -> String {
-    String(text.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
   }
 }
 

@@ -137,15 +137,16 @@ struct AWSProfile {
     /// The last name without a value, and its indentation.
     var parent: (name: String, depth: Int)?
     for whole in text.split(whereSeparator: \.isNewline) {
-      let (line, depth): (String, Int) = (Self.trimmed(whole), whole.prefix(while: \.isWhitespace).count)
+      let line: String = trimmed(whole)
+      let depth: Int = whole.prefix(while: \.isWhitespace).count
       if line.isEmpty || line.hasPrefix("#") || line.hasPrefix(";") { continue }
       if depth <= parent?.depth ?? 0 { parent = nil }
       if parent == nil, line.hasPrefix("[") {
         let words: [String]? = CredentialProcess.words(String(line.dropFirst().prefix { $0 != "]" }))
         isOurs = words == [name] && kind == "profile" || words == [kind, name]
       } else if let (left, right): (String, String) = line.cut(at: "=") {
-        let key: String = Self.trimmed(left[...]).lowercased()
-        let value: String = Self.trimmed(right[...])
+        let key: String = trimmed(left).lowercased()
+        let value: String = trimmed(right)
         if isOurs { values[parent.map { "\($0.name).\(key)" } ?? key] = value }
         if parent == nil, value.isEmpty { parent = (key, depth) }
       }
@@ -160,11 +161,5 @@ struct AWSProfile {
     guard let key: String = values["aws_access_key_id"], let secret: String = values["aws_secret_access_key"]
     else { return nil }
     return S3Credentials(accessKey: key, secretKey: secret, sessionToken: values["aws_session_token"] ?? "")
-  }
-
-  private static func trimmed(_ text: Substring) -> String {
-    var rest: Substring = text.drop(while: \.isWhitespace)
-    while rest.last?.isWhitespace == true { rest.removeLast() }
-    return String(rest)
   }
 }
