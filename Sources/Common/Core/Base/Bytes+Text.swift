@@ -9,6 +9,14 @@ extension String {
   package func cut(at separator: Character) -> (before: String, after: String)? {
     firstIndex(of: separator).map { (String(self[..<$0]), String(self[index(after: $0)...])) }
   }
+
+  /// Adds spaces at the end, up to `width` characters.
+  package func padded(to width: Int) -> String { self + String(repeating: " ", count: max(0, width - count)) }
+
+  /// Adds `filler` at the start, up to `width` characters.
+  package func leftPadded(to width: Int, with filler: Character = " ") -> String {
+    String(repeating: filler, count: max(0, width - count)) + self
+  }
 }
 
 extension String {
@@ -83,7 +91,4 @@ package func bytes(hex text: some StringProtocol) -> Bytes? {
 }
 
 /// Sixteen digits with leading zeros, as in the names of log and snapshot files.
-package func hex16(_ value: UInt64) -> String {
-  let digits = String(value, radix: 16)
-  return String(repeating: "0", count: 16 - digits.utf8.count) + digits
-}
+package func hex16(_ value: UInt64) -> String { String(value, radix: 16).leftPadded(to: 16, with: "0") }

@@ -114,10 +114,7 @@ package struct RandomID: Hashable, Comparable, Sendable {
   }
 
   /// Sixteen lower-case digits.
-  package var hex: String {
-    let digits = String(rawValue, radix: 16)
-    return String(repeating: "0", count: 16 - digits.utf8.count) + digits
-  }
+  package var hex: String { hex16(rawValue) }
 
   package static func < (a: RandomID, b: RandomID) -> Bool { a.rawValue < b.rawValue }
 }

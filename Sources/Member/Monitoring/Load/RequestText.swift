@@ -98,9 +98,7 @@ enum RequestText {
       case 0x22: out += "\\\""
       case 0x5C: out += "\\\\"
       case 0x20..<0x7F: out.unicodeScalars.append(Unicode.Scalar(byte))
-      default:
-        let digits = String(byte, radix: 8)
-        out += "\\" + String(repeating: "0", count: 3 - digits.utf8.count) + digits
+      default: out += "\\" + String(byte, radix: 8).leftPadded(to: 3, with: "0")
       }
     }
     return out + "\""

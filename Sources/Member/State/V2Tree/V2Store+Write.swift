@@ -228,8 +228,5 @@ extension V2Store {
     return node
   }
 
-  private static func inOrderName(_ index: UInt64) -> String {
-    let digits = String(index)
-    return String(repeating: "0", count: 20 - digits.utf8.count) + digits
-  }
+  private static func inOrderName(_ index: UInt64) -> String { String(index).leftPadded(to: 20, with: "0") }
 }

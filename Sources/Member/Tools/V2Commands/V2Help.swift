@@ -57,7 +57,7 @@ enum V2Help {
   private static func rows(_ rows: [(String, String)]) -> String {
     let width = rows.map(\.0.count).max() ?? 0
     return rows.map { left, right in
-      "   \(left)\(String(repeating: " ", count: width - left.count + 2))\(right)\n"
+      "   \(left.padded(to: width + 2))\(right)\n"
     }.joined()
   }
 }

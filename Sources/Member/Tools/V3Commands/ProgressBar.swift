@@ -57,7 +57,7 @@ final class ProgressBar {
     let size = width - (counters.count + 2 + percent.count + end.count)
     if size > 0 { line += bar(current, of: total, size: size) }
     line += percent + end
-    return line + String(repeating: " ", count: max(0, width - line.count))
+    return line.padded(to: width)
   }
 
   private static func bar(_ current: Int, of total: Int, size: Int) -> String {
@@ -106,7 +106,7 @@ enum DecimalText {
     let whole = units / Int64(scale)
     let rest = String(units % Int64(scale))
     var text = "\(value < 0 && units > 0 ? "-" : "")\(whole)"
-    if digits > 0 { text += "." + String(repeating: "0", count: digits - rest.count) + rest }
-    return String(repeating: " ", count: max(0, width - text.count)) + text
+    if digits > 0 { text += "." + rest.leftPadded(to: digits, with: "0") }
+    return text.leftPadded(to: width)
   }
 }

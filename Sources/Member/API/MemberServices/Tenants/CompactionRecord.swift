@@ -34,14 +34,11 @@ struct CompactionRecord {
 
   /// The length keeps the records of nested prefixes apart.
   private static func key(_ prefix: Bytes, _ revision: Int64) -> Bytes {
-    func padded(_ number: Int64, _ digits: Int) -> Bytes {
-      let text = String(number).bytes
-      return Bytes(repeating: UInt8(ascii: "0"), count: digits - text.count) + text
-    }
-    var key = root + padded(Int64(prefix.count), lengthDigits)
+    var key = root
+    key.append(digits: prefix.count, width: lengthDigits)
     key += prefix
     key.append(UInt8(ascii: "@"))
-    return key + padded(revision, revisionDigits)
+    return key + String(revision).leftPadded(to: revisionDigits, with: "0").utf8
   }
 
   // MARK: Reading

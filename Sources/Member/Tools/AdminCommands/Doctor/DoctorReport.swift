@@ -86,7 +86,7 @@ struct DoctorReport {
     findings.flatMap { finding -> [Line] in
       let member: String = finding.member.isEmpty ? "" : finding.member + " "
       let parts: (text: Part, remedy: Part) = finding.severity == .note ? (.note, .note) : (.finding, .remedy)
-      return [(parts.text, Self.padded(finding.severity.rawValue, to: 9) + member + finding.text)]
+      return [(parts.text, finding.severity.rawValue.padded(to: 9) + member + finding.text)]
         + finding.remedy.map { (parts.remedy, "           " + $0.line) }
     }
   }
@@ -105,7 +105,7 @@ struct DoctorReport {
       var cells: [String] = [member.clientURLs.first ?? member.peerURLs.first ?? ""]
       if let store: StoreFacts = member.facts?.store { cells.append(sizeText(store.inUseBytes) + " in use") }
       if let disk: DiskFacts = member.facts?.disk { cells.append(sizeText(disk.freeBytes) + " free") }
-      let start: String = Self.padded(member.title, to: width) + Self.padded(role(of: member), to: 11)
+      let start: String = member.title.padded(to: width) + role(of: member).padded(to: 11)
       return (.member, "  " + start + cells.joined(separator: "  "))
     }
   }
@@ -117,10 +117,6 @@ struct DoctorReport {
     if case .unfit = facts.standing(of: member) { return "unfit" }
     return member.isWitness
       ? "witness" : member.isLearner ? "learner" : member.id == facts.leader ? "leader" : "follower"
-  }
-
-  static func padded(_ text: String, to width: Int) -> String {
-    text + String(repeating: " ", count: max(0, width - text.count))
   }
 
   /// Names and errors come from other programs, and must not steer the terminal.

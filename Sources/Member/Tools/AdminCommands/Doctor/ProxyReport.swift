@@ -39,7 +39,7 @@ struct ProxyReport {
     let widths: [Int] = heads.indices.dropLast().map { column in
       rows.reduce(0) { max($0, $1[column].count + 2) }
     }
-    return rows.map { zip($0, widths + [0]).map(DoctorReport.padded).joined() }
+    return rows.map { row in zip(row, widths + [0]).map { $0.padded(to: $1) }.joined() }
   }
 
   private static func cells(of endpoint: ProxyFacts.Endpoint, totalRequests: Double) -> [String] {

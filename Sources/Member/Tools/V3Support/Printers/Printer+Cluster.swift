@@ -23,7 +23,7 @@ extension Printer {
     throws(Failure)
   {
     // Padded with blanks to 16 characters, as Go's %16x.
-    func wide(_ id: UInt64) -> String { String(repeating: " ", count: 16 - hexText(id).count) + hexText(id) }
+    func wide(_ id: UInt64) -> String { hexText(id).leftPadded(to: 16) }
     // Only `member add` returns an ID that the caller does not have yet. The other replies keep their released form by default.
     let hasHexIDs: Bool = isHex && (version == .v37 || reply is MemberAddResponse)
     try show(
