@@ -114,7 +114,11 @@ extension Flag {
     case .int(let path): target[keyPath: path] = Int(try dialect.int64(text))
     case .int64(let path): target[keyPath: path] = try dialect.int64(text)
     case .uint(let path, _): target[keyPath: path] = Int(clamping: try dialect.uint64(text))
-    case .uint32(let path): target[keyPath: path] = try readUInt32(text)
+    case .uint32(let path):
+      // The error text is the same in both dialects. As etcd 3.4: pkg/flags/uint32.go.
+      target[keyPath: path] = try FlagDialect.pflag.number { () throws(GoNumber.Failure) in
+        try GoNumber.uint32(text)
+      }
     case .time(let path, _)
     where name.hasPrefix("proxy-") && text.first?.isNumber == true && "smh".contains(text.suffix(1)):
       target[keyPath: path] = try dialect.duration(text)
@@ -232,16 +236,6 @@ private func readOrigin(_ text: String) throws(InvalidFlagValue) -> String {
     !parts[1].contains(where: { "/?#@*".contains($0) || $0.isWhitespace })
   else { throw InvalidFlagValue(reason: "\(goQuoted(text)) is not an origin such as https://app.example") }
   return origin
-}
-
-/// The error text is the same in both dialects. As etcd 3.4: pkg/flags/uint32.go.
-private func readUInt32(_ text: String) throws(InvalidFlagValue) -> UInt32 {
-  let number = try FlagDialect.pflag.uint64(text)
-  guard let fitting = UInt32(exactly: number) else {
-    throw InvalidFlagValue(
-      reason: GoNumber.Failure(function: "ParseUint", input: text, isOutOfRange: true).text)
-  }
-  return fitting
 }
 
 private func readTime(_ count: UInt64, _ unit: TimeSpan) throws(InvalidFlagValue) -> TimeSpan {

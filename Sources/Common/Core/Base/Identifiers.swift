@@ -2,6 +2,10 @@
 package struct MemberID: Hashable, Comparable, Sendable {
   package var rawValue: UInt64
   package init(_ rawValue: UInt64) { self.rawValue = rawValue }
+  package init?(hex: some StringProtocol) {
+    guard let value = UInt64(hex, radix: 16) else { return nil }
+    rawValue = value
+  }
   /// No member; Raft's "none".
   package static let none = MemberID(0)
   /// Lower-case hex without leading zeros, as etcd prints ids.

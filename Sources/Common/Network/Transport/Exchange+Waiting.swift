@@ -19,7 +19,7 @@ extension Exchange {
   /// True if the request waits for a change of a v2 key. A quorum read never waits.
   package var isLongPoll: Bool {
     guard method == .get, let query = query.map({ Query($0.bytes) }) else { return false }
-    func isSet(_ name: String) -> Bool { ["1", "t", "T", "true", "TRUE", "True"].contains(query[name] ?? "") }
+    func isSet(_ name: String) -> Bool { (try? query[name].map(GoNumber.bool)) == true }
     return isSet("wait") && !isSet("quorum")
   }
 }

@@ -90,9 +90,7 @@ extension UInt64: JSONConvertible {
 
 /// In hex, as etcd prints IDs: JavaScript would round the number.
 extension MemberID: JSONConvertible {
-  package static func decoded(_ json: JSONValue) -> MemberID? {
-    json.string.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
-  }
+  package static func decoded(_ json: JSONValue) -> MemberID? { json.string.flatMap { MemberID(hex: $0) } }
   package var json: JSONValue { .string(hex) }
 }
 

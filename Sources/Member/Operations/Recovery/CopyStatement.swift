@@ -140,9 +140,7 @@ extension CopyStatement {
     term = json["term"]?.uint64 ?? 0
     edition = json["edition"]?.uint64 ?? 0
     uncommitted = LogLineage(json: json["uncommitted"])
-    voters = (json["voters"]?.array ?? []).compactMap { UInt64($0.string ?? "", radix: 16) }.map {
-      MemberID($0)
-    }
+    voters = (json["voters"]?.array ?? []).compactMap { MemberID(hex: $0.string ?? "") }
   }
 
   package var text: String {

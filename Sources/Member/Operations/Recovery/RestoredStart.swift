@@ -28,9 +28,7 @@ package struct RestoredStart: Equatable, Sendable {
     self.revision = revision
     self.compactRevision = compactRevision
     self.index = index
-    unverified = (json["unverified"]?.array ?? []).compactMap { UInt64($0.string ?? "", radix: 16) }.map {
-      MemberID($0)
-    }
+    unverified = (json["unverified"]?.array ?? []).compactMap { MemberID(hex: $0.string ?? "") }
   }
 
   var json: JSONValue {

@@ -38,8 +38,8 @@ package struct V2KeyRequest: Sendable {
       // Overflows as Go's does.
       request.expiration = unixNow &+ Int64(truncatingIfNeeded: ttl) &* 1_000_000_000
     }
-    request.prevExist = try Self.read(form[.prevExist], Self.flag, or: .invalidField, name: "prevExist")
-    request.refresh = try Self.read(form[.refresh], Self.flag, or: .invalidField, name: "refresh")
+    request.prevExist = try Self.read(form[.prevExist], GoNumber.bool, or: .invalidField, name: "prevExist")
+    request.refresh = try Self.read(form[.refresh], GoNumber.bool, or: .invalidField, name: "refresh")
     if request.refresh == true { try Self.checkRefresh(form) }
     guard V2Path.parts(place).count <= Limits.V2.pathDepth else {
       throw V2Error(.invalidForm, cause: "a key may lie \(Limits.V2.pathDepth) directories deep")
@@ -58,31 +58,18 @@ package struct V2KeyRequest: Sendable {
   }
 
   private static func flag(_ form: V2Form, _ field: V2Form.Field) throws(V2Error) -> Bool {
-    try read(form[field], flag, or: .invalidField, name: "\"\(field.rawValue)\"") ?? false
+    try read(form[field], GoNumber.bool, or: .invalidField, name: "\"\(field.rawValue)\"") ?? false
   }
+
+  private static func number(_ text: String) throws -> UInt64 { try GoNumber.uint64(text, base: 10) }
 
   /// Nil for a field that was not given. Go quotes the name of some fields in its error, and not that of others.
   private static func read<Value>(
-    _ text: String?, _ parse: (String) -> Value?, or code: V2Error.Code, name: @autoclosure () -> String
+    _ text: String?, _ parse: (String) throws -> Value, or code: V2Error.Code, name: @autoclosure () -> String
   ) throws(V2Error) -> Value? {
     guard let text else { return nil }
-    guard let value = parse(text) else { throw V2Error(code, cause: "invalid value for \(name())") }
+    guard let value = try? parse(text) else { throw V2Error(code, cause: "invalid value for \(name())") }
     return value
-  }
-
-  /// As Go: strconv.ParseUint in base ten.
-  private static func number(_ text: String) -> UInt64? {
-    guard !text.isEmpty, text.utf8.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }) else { return nil }
-    return UInt64(text)
-  }
-
-  /// As Go: strconv.ParseBool.
-  private static func flag(_ text: String) -> Bool? {
-    switch text {
-    case "1", "t", "T", "true", "TRUE", "True": true
-    case "0", "f", "F", "false", "FALSE", "False": false
-    default: nil
-    }
   }
 }
 

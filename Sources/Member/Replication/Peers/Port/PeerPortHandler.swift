@@ -348,5 +348,5 @@ package final class PeerPortHandler: ExchangeHandler {
 
 extension Exchange {
   /// The member that sent a request to the peer port, according to its headers. This is not verified.
-  var claimedSender: MemberID? { UInt64(headers["x-server-from"] ?? "", radix: 16).map { MemberID($0) } }
+  var claimedSender: MemberID? { MemberID(hex: headers["x-server-from"] ?? "") }
 }

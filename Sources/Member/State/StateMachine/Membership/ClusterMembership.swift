@@ -253,9 +253,7 @@ package enum MembershipPath {
   static func removed(_ id: MemberID) -> String { removed + "/" + id.hex }
 
   /// The id that a path ends with.
-  static func memberID(_ path: String) -> MemberID? {
-    UInt64(V2Path.split(path).name, radix: 16).map { MemberID($0) }
-  }
+  static func memberID(_ path: String) -> MemberID? { MemberID(hex: V2Path.split(path).name) }
 
   /// The member whose attributes a request sets, if its path is one of `attributes`. Go does not anchor its pattern,
   /// so a user's key below `/1` with the same end would change a member. Here it is an ordinary key.
@@ -265,6 +263,6 @@ package enum MembershipPath {
     guard (1...16).contains(digits.utf8.count), digits.utf8.allSatisfy({ hexValue($0) != nil }) else {
       return nil
     }
-    return UInt64(digits, radix: 16).map { MemberID($0) }
+    return MemberID(hex: digits)
   }
 }

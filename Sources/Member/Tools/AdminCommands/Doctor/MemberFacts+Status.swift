@@ -40,7 +40,7 @@ extension MemberFacts {
 
   /// The member ID in the last label of a sample.
   private static func lastID(in line: String) -> MemberID? {
-    line.split(separator: "\"").dropLast().last.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
+    line.split(separator: "\"").dropLast().last.flatMap { MemberID(hex: $0) }
   }
 }
 

@@ -46,11 +46,8 @@ struct ConnectionCheck {
     (identity, isFromPage, servesPages) = (ClusterIdentity(json: json), true, true)
     isProxy = headers.contains(Self.field)
     mayChange = identity.history == nil || isProxy
-    func id(_ json: JSONValue?) -> MemberID? {
-      json?.string.flatMap { UInt64($0, radix: 16) }.map { MemberID($0) }
-    }
-    member = isProxy ? nil : id(json["member"])
-    lostMembers = json["lost"]?.array?.compactMap(id) ?? []
+    member = isProxy ? nil : json["member"].flatMap(MemberID.decoded)
+    lostMembers = json["lost"].flatMap([MemberID].decoded) ?? []
   }
 
   /// Sends `GET /history`. Calls `done` once, with nil if the connection was lost.

@@ -1,5 +1,3 @@
-import EtcdBase
-
 /// Parses numbers and booleans. As Go: package strconv.
 extension GoNumber {
   package struct Failure: Error, Equatable {
@@ -32,6 +30,13 @@ extension GoNumber {
     return Int64(truncatingIfNeeded: isNegative ? 0 &- magnitude : magnitude)
   }
 
+  package static func uint32(_ text: String) throws(Failure) -> UInt32 {
+    guard let number = UInt32(exactly: try uint64(text)) else {
+      throw Failure(function: "ParseUint", input: text, isOutOfRange: true)
+    }
+    return number
+  }
+
   package static func uint64(_ text: String, base: Int = 0) throws(Failure) -> UInt64 {
     try magnitude(text[...], base, Failure(function: "ParseUint", input: text))
   }
@@ -45,7 +50,7 @@ extension GoNumber {
       if text.hasPrefix("_") || text.hasSuffix("_") || text.contains("__") { throw syntaxError }
       digits.removeAll { $0 == "_" }
     }
-    guard !digits.isEmpty, digits.allSatisfy({ $0.isASCII && $0.hexDigitValue ?? radix < radix }) else {
+    guard !digits.isEmpty, digits.utf8.allSatisfy({ Int(hexValue($0) ?? .max) < radix }) else {
       throw syntaxError
     }
     guard let value = UInt64(digits, radix: radix) else {
