@@ -10,11 +10,7 @@ package final class DirectoryTarget: BackupTarget {
   /// A file that is being written. Readers pass over it.
   private static let partSuffix = ".part"
 
-  package init(_ path: String) {
-    var path = path
-    while path.utf8.count > 1, path.hasSuffix("/") { path.removeLast() }
-    text = path
-  }
+  package init(_ path: String) { text = withoutTrailingSlashes(path) }
 
   package func scan(_ folder: String) throws(BackupError) -> [BackupObject] {
     try checkRoot()

@@ -13,9 +13,9 @@ package struct DataDirectory: Sendable {
 
   /// If `wal` is empty or nil, the log is in `member/wal`.
   package init(_ path: String, wal: String? = nil, isWitness: Bool = false) {
-    self.path = Self.trimmed(path)
+    self.path = withoutTrailingSlashes(path)
     member = self.path + (isWitness ? "/witness" : "/member")
-    self.wal = wal.map(Self.trimmed).flatMap { $0.isEmpty ? nil : $0 } ?? member + "/wal"
+    self.wal = wal.map(withoutTrailingSlashes).flatMap { $0.isEmpty ? nil : $0 } ?? member + "/wal"
   }
 
   package var snap: String { member + "/snap" }
@@ -105,12 +105,6 @@ package struct DataDirectory: Sendable {
   private static func modeText(_ mode: UInt32) -> String {
     "d"
       + String(zip((0..<9).reversed(), "rwxrwxrwx").map { bit, letter in mode >> bit & 1 == 1 ? letter : "-" })
-  }
-
-  private static func trimmed(_ path: String) -> String {
-    var path = path
-    while path.utf8.count > 1, path.hasSuffix("/") { path.removeLast() }
-    return path
   }
 }
 

@@ -197,6 +197,13 @@ extension DiskFile {
   }
 }
 
+/// Keeps the slash of the root directory.
+package func withoutTrailingSlashes(_ path: String) -> String {
+  var path = path
+  while path.utf8.count > 1, path.hasSuffix("/") { path.removeLast() }
+  return path
+}
+
 /// The parent directory of a path.
 package func parentPath(of path: String) -> String {
   guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }

@@ -50,11 +50,15 @@ package enum Child {
   }
 
   /// Interprets a status of `waitpid`.
-  static func result(ofStatus status: Int32) -> Result<Void, Failure> {
+  ///
+  /// - Parameter signalCode: the exit code for a command that this signal has ended. The default is Go's.
+  static func result(ofStatus status: Int32, signalCode: (Int32) -> Int32 = { _ in 255 }) -> Result<
+    Void, Failure
+  > {
     let (signal, code): (Int32, Int32) = (status & 0x7F, status >> 8 & 0xFF)
-    // As Go: the exit code is 255 if a signal ended the command.
     if signal != 0 {
-      return .failure(Failure(ExitCode(rawValue: 255), "signal: \(signalText(signal).lowercased())"))
+      return .failure(
+        Failure(ExitCode(rawValue: signalCode(signal)), "signal: \(signalText(signal).lowercased())"))
     }
     return code == 0 ? .success(()) : .failure(Failure(ExitCode(rawValue: code), "exit status \(code)"))
   }

@@ -22,12 +22,6 @@ package final class RunningChild {
   private func reap() {
     var status: Int32 = 0
     guard result == nil, waitpid(id, &status, WNOHANG) == id else { return }
-    let (signal, code): (Int32, Int32) = (status & 0x7F, status >> 8 & 0xFF)
-    result =
-      if signal != 0 {
-        .failure(Failure(ExitCode(rawValue: 128 + signal), "signal: \(signalText(signal).lowercased())"))
-      } else {
-        code == 0 ? .success(()) : .failure(Failure(ExitCode(rawValue: code), "exit status \(code)"))
-      }
+    result = Child.result(ofStatus: status) { 128 + $0 }
   }
 }
