@@ -78,9 +78,6 @@ struct RangeCache {
     return effects + [.watch(range)]
   }
 
-  /// Replies to this range may be kept.
-  func wants(_ range: KeyRange) -> Bool { tracked[range]?.isWatched ?? false }
-
   private mutating func drop(_ request: Key) {
     guard let reply = replies.removeValue(forKey: request) else { return }
     byteCount -= reply.message.count + request.bytes.count
