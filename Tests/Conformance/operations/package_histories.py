@@ -174,7 +174,7 @@ def too_old():
     machine = Machine(1)
     apt(machine, INSTALL)
     machine.must("sed -i '/^Package: etcd-swift$/,/^$/s/^Version: .*/Version: 0.5.0-1/' /var/lib/dpkg/status; " + FILL)
-    code, out, err = machine.run("apt-get -y " + INSTALL)
+    code, out, err = machine.run("dpkg -i etcd-swift_*.deb")
     score.check("an upgrade from 0.5.0 is refused", code != 0 and "Install etcd-swift 0.6.0 first" in out + err, out + err)
     serves(machine, "the refusal")
 
