@@ -55,16 +55,11 @@ package enum ReadOnlyRules {
 
   // MARK: The JSON gateway
 
-  /// Nil if the path is not one of the JSON gateway. The path must be normalized: one with escapes does not pass.
-  package static func verdict(gateway path: String) -> Verdict? {
-    guard path.hasPrefix("/v3/") || path.hasPrefix("/v3beta/") else { return nil }
-    return method(gateway: path).map { verdict(call: $0.path) } ?? .refuse
-  }
-
   package static func isSafe(gateway path: String) -> Bool {
     method(gateway: path).map { isSafe(call: $0.path) } ?? false
   }
 
+  /// Nil if the path is not one of the JSON gateway. The path must be normalized: one with escapes names no method.
   package static func method(gateway path: String) -> EtcdWire.Method? {
     EtcdWire.Method.atGateway(path.hasPrefix("/v3beta/") ? "/v3/" + path.dropFirst("/v3beta/".count) : path)
   }

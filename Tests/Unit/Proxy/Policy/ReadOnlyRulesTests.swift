@@ -26,16 +26,19 @@ import Testing
   }
 
   @Test func `the gateway's paths have the verdict of their calls, with either prefix, but not with escapes`() {
-    #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/range") == .pass)
-    #expect(ReadOnlyRules.verdict(gateway: "/v3beta/kv/range") == .pass)
-    #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/lease/leases") == .pass)
-    #expect(ReadOnlyRules.verdict(gateway: "/v3beta/kv/txn") == .inspect)
-    #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/put") == .refuse)
-    #expect(ReadOnlyRules.verdict(gateway: "/v3/kv/%72ange") == .refuse)
-    #expect(ReadOnlyRules.verdict(gateway: "/v3/../v3/kv/range") == .refuse)
-    #expect(ReadOnlyRules.verdict(gateway: "/v3/nothing") == .refuse)
-    #expect(ReadOnlyRules.verdict(gateway: "/v2/keys/v3/kv/range") == nil)
-    #expect(ReadOnlyRules.verdict(gateway: "/v3") == nil)
+    func verdict(_ path: String) -> ReadOnlyRules.Verdict? {
+      ReadOnlyRules.method(gateway: path).map { ReadOnlyRules.verdict(call: $0.path) }
+    }
+    #expect(verdict("/v3/kv/range") == .pass)
+    #expect(verdict("/v3beta/kv/range") == .pass)
+    #expect(verdict("/v3/kv/lease/leases") == .pass)
+    #expect(verdict("/v3beta/kv/txn") == .inspect)
+    #expect(verdict("/v3/kv/put") == .refuse)
+    #expect(verdict("/v3/kv/%72ange") == nil)
+    #expect(verdict("/v3/../v3/kv/range") == nil)
+    #expect(verdict("/v3/nothing") == nil)
+    #expect(verdict("/v2/keys/v3/kv/range") == nil)
+    #expect(verdict("/v3") == nil)
   }
 
   @Test func `an alarm request passes only if it lists the alarms`() throws {
