@@ -64,6 +64,7 @@ let member: [Target] = [
   module("Member/Operations/Recovery", uses: "StateMachine"),
   module("Member/Operations/Backup", uses: "Fetch", "WAL", "Backend", "V2Tree", "Times", "Diagnosis", "CExpat"),
   module("Member/Operations/Join", uses: "Diagnosis"),
+  module("Member/Operations/StartPlan", uses: "Config", "Recovery", "Join"),
   module("Member/Operations/JoinSecret", uses: "Config", "TLS"),
 
   module("Member/Consensus/Raft", uses: "Wire"),
@@ -83,8 +84,8 @@ let member: [Target] = [
   module("Member/API/MemberServices", uses: "Discovery", "Interfaces", "Crypt"),
   module("Member/API/MemberPages", uses: "Peers", "Console", "MemberServices"),
 
-  module("Member/Startup/JoinHost", uses: "Lifecycle", "Backup", "Join", "JoinSecret", "Bootstrap"),
-  module("Member/Startup/Bootstrap", uses: "Discovery", "Peers"),
+  module("Member/Startup/JoinHost", uses: "Lifecycle", "Backup", "JoinSecret", "Bootstrap"),
+  module("Member/Startup/Bootstrap", uses: "Discovery", "StartPlan", "Peers"),
 
   module("Member/Server", uses: "JoinHost", "MemberPages"),
 
@@ -158,11 +159,12 @@ let testing: [Target] = [
   tests("Member/Operations/Diagnosis", uses: "CertificateExpiry"),
   tests("Member/Operations/Join", uses: "Join"),
   tests("Member/Operations/Recovery", uses: "Recovery", "MemoryStore"),
+  tests("Member/Operations/StartPlan", uses: "StartPlan"),
   tests("Member/Replication/Peers", uses: "Peers", "MemoryMember"),
   tests("Member/Replication/Transfer", uses: "Transfer", "MemoryStore"),
   tests("Member/Server", uses: "Server", "MemoryStore", "MemoryMember"),
   tests("Member/Services", uses: "Services", "MemoryNetwork"),
-  tests("Member/Startup/Bootstrap", uses: "Bootstrap", "MemoryStore"),
+  tests("Member/Startup/Bootstrap", uses: "JoinHost", "MemoryStore"),
   tests("Member/State", uses: "Golden", "KeyIndexCheck", "MemoryStore", exclude: ["V2Tree", "Watchers"]),
   tests("Member/State/V2Tree", uses: "V2Tree", "Golden"),
   tests("Member/State/Watchers", uses: "Watchers"),

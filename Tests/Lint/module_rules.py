@@ -27,7 +27,7 @@ C_LIBRARY_FOLDERS = {
 }
 # Bytes and values in, values out.
 PURE_MODULES = ["Base", "Wire", "Diagnosis", "HTTP", "Console", "Raft", "V2Tree", "Watchers", "MVCC", "StateMachine", "Replica",
-                "Mirror", "Join", "Times"]
+                "Mirror", "Join", "StartPlan", "Times"]
 IMPURE_CALLS = [
     "clock_gettime", "gettimeofday", "cshim_monotonic_now", "cshim_realtime_now", "ContinuousClock",
     "SystemRandomNumberGenerator", ".random(in:", ".randomElement()", ".shuffled()",

@@ -39,10 +39,12 @@ package enum InstalledProgram {
   /// Starts the program as a child that shares the listening sockets.
   ///
   /// - Parameters:
+  ///   - path: of a file to run instead of the installed one.
   ///   - standard: the child's standard input, output and error.
   ///   - named: further descriptors, by the variable that tells the child their number.
   static func spawn(
-    _ arguments: [Bytes], standard: [Int32], named: [String: Int32] = [:], variables: [String: String] = [:],
+    _ arguments: [Bytes], path: String? = nil, standard: [Int32], named: [String: Int32] = [:],
+    variables: [String: String] = [:],
     _ loop: EventLoop
   )
     throws(UpgradeRefusal) -> ChildProcess
@@ -61,19 +63,20 @@ package enum InstalledProgram {
       environment.append("\(variable)=\(descriptors.count)")
       descriptors.append(descriptor)
     }
-    let lists = [ProcessArguments.words.prefix(1) + arguments, environment.map(\.bytes)].map(execList)
+    let program: Bytes = path?.bytes ?? ProcessArguments.words.first ?? []
+    let lists = [[program] + arguments, environment.map(\.bytes)].map(execList)
     defer { lists.forEach(freeExecList) }
     // A supervisor may have left SIGCHLD ignored, which discards exit statuses.
     signal(SIGCHLD, SIG_DFL)
     var id: pid_t = 0
     let error = cshim_spawn_with(lists[0], lists[1], descriptors, Int32(descriptors.count), 0, 1, &id)
-    guard error == 0 else { throw UpgradeRefusal("cannot run \(name): \(systemText(error))") }
+    guard error == 0 else { throw UpgradeRefusal("cannot run \(path ?? name): \(systemText(error))") }
     return ChildProcess(id, loop)
   }
 
   /// Starts the program as a child, and calls `done` with the last lines of its output when it has exited.
   package static func run(
-    _ arguments: [Bytes], variables: [String: String] = [:], _ loop: EventLoop,
+    _ arguments: [Bytes], path: String? = nil, variables: [String: String] = [:], _ loop: EventLoop,
     _ done: @escaping (_ failure: String?, _ output: [Substring], _ errors: [Substring]) -> Void
   ) throws -> ChildProcess {
     let outputs = [cshim_memory_file("output"), cshim_memory_file("errors")]
@@ -81,7 +84,8 @@ package enum InstalledProgram {
       guard !outputs.contains(-1) else {
         throw UpgradeRefusal("cannot create a memory file: \(systemText(errno))")
       }
-      let child = try spawn(arguments, standard: [STDIN_FILENO] + outputs, variables: variables, loop)
+      let child = try spawn(
+        arguments, path: path, standard: [STDIN_FILENO] + outputs, variables: variables, loop)
       child.onExit = { done($0, takeLines(outputs[0]), takeLines(outputs[1])) }
       return child
     } catch {

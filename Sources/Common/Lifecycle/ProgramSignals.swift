@@ -31,6 +31,7 @@ package final class ProgramSignals {
   private let stop: (Stop, _ signal: String) -> Void
   private var watches: [SignalWatch] = []
   private var received: Int32?
+  private var isChangingStage: Bool = false
 
   /// Call it first thing, before any thread starts.
   package static func prepareProcess() {
@@ -38,6 +39,7 @@ package final class ProgramSignals {
     PipedFiles.adopt()
     Upgrade.takeEnvironment()
     _ = BridgeChannel.toParent
+    RunningProgram.adopt()
   }
 
   /// Ends the process by SIGTERM or SIGINT.
@@ -84,9 +86,10 @@ package final class ProgramSignals {
     ThreadShortage.tolerate()
   }
 
-  /// Ends the program as an upgrade does, but without a check or a bridge.
+  /// Ends the program for its next stage. It drains as for an upgrade, but without a check or a bridge.
   package func restart() {
     guard received == nil else { return }
+    isChangingStage = true
     upgrade.cancel()
     ListeningSockets.keep()
     handOver(.handover)
@@ -99,7 +102,7 @@ package final class ProgramSignals {
     // Before the pending signals are raised: restoring an inherited SIG_IGN would discard them.
     watches = []
     upgrade.finish()
-    if received == SIGUSR2 { return .upgrade }
+    if received == SIGUSR2 { return isChangingStage ? .nextStage : .upgrade }
     guard let received, getpid() != 1, !isBridge else { return .code(0) }
     return .signal(received)
   }

@@ -11,6 +11,7 @@ import EtcdPeers
 import EtcdRecovery
 import EtcdReplica
 import EtcdServices
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdTimes
 import EtcdTransport
@@ -31,7 +32,7 @@ extension Member {
   func endTurn() {
     let replica = driver.replica
     if let verdict = peers.input.verdict, exit == nil { follow(verdict) }
-    if let join, let next = join.departure { stop(next.stage == .removed ? .removed : .departed, then: next) }
+    if let join, let next = join.departure { stop(next == .removed ? .removed : .departed, then: next) }
     if orders?.hasHandover == true { stop(.departed, then: handover) }
     if let reason = checks.history.reasonToStop { giveUp(reason) }
     if checks.repair.damage != nil { stop(.damaged) }

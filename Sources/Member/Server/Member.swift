@@ -5,6 +5,7 @@ import EtcdBootstrap
 import EtcdConfig
 import EtcdEvent
 import EtcdInterfaces
+import EtcdJoin
 import EtcdJoinHost
 import EtcdMemberPages
 import EtcdMemberServices
@@ -14,6 +15,7 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdServices
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdTLS
 import EtcdTelemetry
@@ -57,7 +59,7 @@ final class Member {
 
   /// - Parameter wake: other threads signal it when they have something for the loop.
   init(
-    _ start: MemberStart, _ settings: Settings, _ tokens: TokenProvider, _ tls: MemberTLS,
+    _ start: MemberStart, _ stage: Stage, _ settings: Settings, _ tokens: TokenProvider, _ tls: MemberTLS,
     _ phases: PhaseTracker, seed: UInt64,
     wake: Wake, backupKeys: BackupKeyFile? = nil, spans: SpanQueue? = nil,
     loop: EventLoop, log: Log
@@ -109,7 +111,7 @@ final class Member {
     ports = MemberPorts(context)
     ports.clients.onActivity = costs.record(client:requests:bytes:)
     checks = DataChecks(
-      context, driver, hashes, peers.transport, journal,
+      context, stage, driver, hashes, peers.transport, journal,
       replayedThrough: min(start.store.consistentIndex, start.raftLog.lastIndex))
     housekeeping = Housekeeping(
       context, driver, requests, services, v2API, checks, ports, peers, costs, recorder)
@@ -127,15 +129,16 @@ final class Member {
   /// Binds the ports first, so that an address in use is reported at once. Then starts the links and the timers.
   ///
   /// - Parameter isForced: `--force-new-cluster` has taken effect.
-  func start(_ tls: MemberTLS, isForced: Bool, held: StatusThread.Held) throws {
+  func start(_ tls: MemberTLS, _ handover: Handover?, isForced: Bool, held: StatusThread.Held) throws {
     let survey = ClusterSurvey(
       context, driver.replica, peers.transport, status: { [unowned self] in status },
       details: { [unowned self] in facts })
     let join = try JoinAgent(
       context, driver.replica, peers, survey, clients: ports.clients, journal, recorder,
+      routes: handover?.routes ?? PeerRoutes(),
       status: { [unowned self] in status }, propose: members.requests.propose)
     let orders = try MemberOrders(
-      context, join, survey, peers.transport.dialer, status: { [unowned self] in status },
+      context, after: handover, join, survey, peers.transport.dialer, status: { [unowned self] in status },
       requireRoot: requests.authorizer.requireRootAlways)
     self.orders = orders
     changeLog.started()
@@ -202,7 +205,7 @@ final class Member {
       logRemoval()
     }
     // With `--join`, the process goes on in the lobby when it is no longer this member.
-    let next = next ?? (join != nil && exit == .removed ? Handover(to: .removed) : nil)
+    let next = next ?? (join != nil && exit == .removed ? .removed : nil)
     orders?.handover = gracefulExit == nil && exit != .signal ? next : nil
     if handover != nil { ListeningSockets.keep() }
     join?.stop()
@@ -226,7 +229,7 @@ final class Member {
   }
 
   /// The member cannot go on with its data. With `--join`, the process stays, so that it can take an operator's command.
-  func giveUp(_ reason: String) { stop(.failure, then: join == nil ? nil : Handover(failure: reason)) }
+  func giveUp(_ reason: String) { stop(.failure, then: join == nil ? nil : .failed(reason)) }
 
   /// Tools such as `kubeadm reset` delete the data directory as soon as the member is removed, and fail if a file appears meanwhile. The
   /// data is still needed with `--join`, and after a removal by `--force-new-cluster`.

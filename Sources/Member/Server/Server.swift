@@ -15,6 +15,7 @@ import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
 import EtcdRecovery
+import EtcdStartPlan
 import EtcdStoreFiles
 import EtcdTelemetry
 import EtcdTracing
@@ -30,11 +31,11 @@ import Glibc
 /// Runs a member until it ends.
 ///
 /// - Parameter seed: a random number, for election timeouts and hashes.
-/// - Parameter restartReason: why the previous program of this process has ended, if there was one.
 package func runMember(
-  _ settings: Settings, _ configuration: LiveConfiguration, log: Log, seed: UInt64,
-  after restartReason: Restart.Reason?
+  _ facts: StartFacts, _ stage: Stage, _ configuration: LiveConfiguration, log: Log, seed: UInt64
 ) -> MemberEnd {
+  let settings = facts.settings
+  ListeningSockets.holdInherited()
   signal(SIGPIPE, SIG_IGN)
   // As in Go programs: this signal has no use here and must not end the process.
   signal(SIGUSR1, SIG_IGN)
@@ -44,7 +45,7 @@ package func runMember(
   let loop = EventLoop()
   defer { loop.close() }
   let main = log.named("etcdmain")
-  let isUsed = localDisk.value.hasWAL(in: settings.directory.wal)
+  let isUsed = facts.hasWAL
   announceStart(settings, isUsed: isUsed, log.named("embed"))
   if settings.enableProfiling { log.named("embed")(.notice, "pprof is enabled under /debug/pprof") }
   if let problem = HTTPServer.tooFewDescriptors() {
@@ -82,32 +83,19 @@ package func runMember(
     reporter = reporter ?? StatusThread(settings, tls, phases, log: log.named("embed"))
     let tokens = try loaded.tokens.get()
     let backupKeys: BackupKeyFile? = try loaded.backupKeys.get()
-    var bootstrap: Bootstrap = Bootstrap(settings, peerTLS: tls.peers.client, log: log.named("etcdserver"))
-    let joinFiles = JoinFiles(localDisk.value, settings.directory)
-    bootstrap.assignment = settings.join.isOn ? joinFiles.assignment : nil
-    bootstrap.recoveryBump = Handover.received.recoveryBump
-    bootstrap.recoveryRevision = Handover.received.recoveryRevision
-    if settings.join.isOn { bootstrap.locate = Handover.received.locate }
-    bootstrap.seed = seed
-    bootstrap.phases = phases
-    bootstrap.tokens = tokens.kind
-    bootstrap.hashPassword = { [cost = settings.bcryptCost] in try? Passwords.hash($0, cost: cost) }
-    bootstrap.onCommitted = { wake.signal() }
-    let isForced: Bool = bootstrap.isForced
-    if bootstrap.repairFiles.cluster != nil, !isForced { Restart.onDamage() }
-    // After damage or a crash, only a verification of every row shows whether the store is the cause. A forced start
-    // must find the damage too, because it is the last resort against it.
-    if restartReason != nil || isForced {
-      defaultStoreEngine.requireFullScan(path: settings.directory.snap + "/db")
-    }
-    let start: MemberStart = try bootstrap.openOrRepair(found: restartReason?.damage)
-    if !settings.join.isOn { try joinFiles.removeRecord() }
+    let bootstrap = Bootstrap(
+      facts, settings, peerTLS: tls.peers.client, phases: phases, seed: seed, tokens: tokens.kind,
+      hashPassword: { [cost = settings.bcryptCost] in try? Passwords.hash($0, cost: cost) },
+      onCommitted: { wake.signal() }, log: log.named("etcdserver"))
+    if facts.mayRepair { stage.restartOnDamage() }
+    let start: MemberStart = try bootstrap.carryOutPlan()
+    if !settings.join.isOn { try JoinFiles(localDisk.value, settings.directory).removeRecord() }
     DirectoryRecord.write(member: settings.directory.member, wal: settings.directory.wal, main)
-    if case .crash? = restartReason {
-      reportCrash(restartReason?.text ?? "", isRepaired: start.isRepaired, main)
+    if case .crashed(let signal) = stage.handover {
+      reportCrash(signal: Int32(signal) ?? 0, isRepaired: start.isRepaired, main)
     }
     member = Member(
-      start, settings, tokens, tls, phases, seed: seed, wake: wake, backupKeys: backupKeys,
+      start, stage, settings, tokens, tls, phases, seed: seed, wake: wake, backupKeys: backupKeys,
       spans: exporter?.queue,
       loop: loop,
       log: log.named("etcdserver"))
@@ -115,7 +103,7 @@ package func runMember(
     announceQuota(settings, log.named("etcdserver"))
     phases.enter(.starting, "this member is verifying its data")
     if isUsed { try member.checks.corruption.checkAtStart(bootstrap.remoteCluster, locate: bootstrap.locate) }
-    try member.start(tls, isForced: isForced, held: reporter?.finish() ?? ([], []))
+    try member.start(tls, stage.handover, isForced: facts.force != nil, held: reporter?.finish() ?? ([], []))
     announceServing(settings, member: member.driver.id.hex, log.named("embed"))
   } catch BootstrapError.discovery(let failure) {
     // Only etcd 3.6 knows the other kind of token, and it has no such proxy.
@@ -130,7 +118,7 @@ package func runMember(
   {
     main(.critical, "\(error)")
     ListeningSockets.keep()
-    return .ended(Handover(failure: "\(error)").enter())
+    return .ended(stage.enter(.failed("\(error)")))
   } catch {
     logFailedStart(error, settings, main)
     return .ended(.code(1))
@@ -145,16 +133,17 @@ package func runMember(
     log.named("embed")(.info, "closed etcd server", LogField("name", settings.name))
   }
   if let damage: Damage = member.checks.repair.damage, member.exit == .damaged {
-    Restart.now(because: damage.reason)
+    stage.restart(damage: damage.reason)
     main(.critical, "\(damage.reason). The next start repairs this member")
   }
   if member.exit == .failure && member.handover == nil || member.exit == .damaged { return .ended(.code(1)) }
   let end = signals.finish()
-  return .ended(member.handover?.enter() ?? end)
+  return .ended(member.handover.map(stage.enter) ?? end)
 }
 
 /// A damaged page of the mapped store can cause a crash, and so can a bug. The start has verified the store, which tells the two apart.
-private func reportCrash(_ text: String, isRepaired: Bool, _ log: Log) {
+private func reportCrash(signal: Int32, isRepaired: Bool, _ log: Log) {
+  let text = "the member crashed with signal \(signal) (\(signalText(signal)))"
   guard !isRepaired else {
     return log(.error, "\(text), probably because of the damage that was just repaired")
   }

@@ -3,16 +3,15 @@ import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
 import EtcdDisk
-import EtcdJoinHost
 import EtcdJoinSecret
 import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
+import EtcdStartPlan
 import EtcdTLS
 import EtcdTracing
 import EtcdTransport
-import EtcdWAL
 
 /// What a member loads before it opens its data. A start stops at the first failure, and `--check-config` reports them all.
 struct MemberPrerequisites {
@@ -36,20 +35,15 @@ struct MemberPrerequisites {
     peerTLS = attempt { try makePeerTLS(settings, log.named("embed"), isTrial: isTrial) }
     tokens = attempt { try TokenProvider(settings, log.named("auth")) }
     backupKeys = attempt { try BackupKeyFile(path: settings.backup.keyFile) }
-    let joinFiles = JoinFiles(localDisk.value, settings.directory)
-    if settings.join.isOn {
-      attempt { try JoinCredentials(settings) }
-    } else {
-      if settings.isNewCluster { attempt(joinFiles.refuseBootstrap) }
-      if !settings.forceNewCluster { attempt(joinFiles.refuseStartWithPledge) }
-    }
+    if settings.join.isOn { attempt { try JoinCredentials(settings) } }
     self.failures = failures
   }
 }
 
-/// The reasons why a member would refuse to start, one sentence each; empty if it would start. It leaves no files, opens no port and
+/// The reasons, beside `StartFacts.contradiction`, why a member would refuse to start, one sentence each. It leaves no files, opens no port and
 /// does not read the store.
-package func obstaclesToMember(_ settings: Settings) -> [String] {
+package func obstaclesToMember(_ facts: StartFacts) -> [String] {
+  let settings = facts.settings
   let loaded = MemberPrerequisites(settings, isTrial: true, .silent)
   let directory = settings.directory
   var found: [String?] = [HTTPServer.tooFewDescriptors()] + loaded.failures.map { "\($0)" }
@@ -61,8 +55,8 @@ package func obstaclesToMember(_ settings: Settings) -> [String] {
     // One DNS query, not half a minute of retries.
     var settings = settings
     settings.discovery.timeout = .zero
-    if !localDisk.value.hasWAL(in: directory.wal) { settings = try settingsWithSRVMembers(settings, .silent) }
-    try Bootstrap(settings, peerTLS: try? loaded.peerTLS.get().client, log: .silent).check()
+    if !facts.hasWAL { settings = try settingsWithSRVMembers(settings, .silent) }
+    try Bootstrap(facts, settings, peerTLS: try? loaded.peerTLS.get().client, log: .silent).check()
   } catch { found.append("\(error)") }
   return found.compactMap(\.self)
 }

@@ -10,6 +10,7 @@ import EtcdLifecycle
 import EtcdPlatform
 import EtcdProxyServer
 import EtcdServer
+import EtcdStartPlan
 import EtcdTelemetry
 
 /// What exists once in an operating-system process: its output, its ports and the file of its program.
@@ -22,8 +23,6 @@ package protocol ServerProcess: SendableMetatype {
   static func obstacles(to settings: any ProgramSettings) -> (found: [String], remarks: [String])
   /// Why this process cannot create files in a directory, which need not exist yet.
   func obstacle(toWritingIn path: String) -> String?
-  /// Enables a member to execute its program again for a repair. Returns the reason if the previous program has done that.
-  func prepareRestart() -> Restart.Reason?
 }
 
 extension ServerProcess {
@@ -38,6 +37,7 @@ extension ServerProcess {
     case .check(let settings, let output, let errors):
       write(output: output)
       write(errors: errors)
+      if let settings = settings as? Settings { complain("plan: \(StartFacts(reading: settings).plan)") }
       let (found, remarks) = Self.obstacles(to: settings)
       for line in remarks + found.map({ "a start would be refused: \($0)" }) { complain(line) }
       return .code(found.isEmpty ? 0 : 1)
@@ -49,8 +49,9 @@ extension ServerProcess {
         runProxy(settings, $0, log: $1, seed: seed, complain: complain)
       }
     case .run(let settings, let notes):
-      return serve(settings, as: "etcdmain", notes: JoinStage.current == nil ? notes : []) {
-        run(settings, $0, $1, in: self)
+      let stage = Stage()
+      return serve(settings, as: "etcdmain", notes: stage.handover == nil ? notes : []) {
+        run(settings, stage, $0, $1, in: self)
       }
     }
   }
@@ -68,7 +69,7 @@ extension ServerProcess {
       return .code(1)
     }
     for warning in settings.warnings { log(.warning, warning) }
-    let checks = ConfigurationChecks(obstacles: { Self.obstacles(to: $0).found }, conflict: Role.conflict)
+    let checks = ConfigurationChecks(obstacles: { Self.obstacles(to: $0).found }, conflict: conflict)
     return run(LiveConfiguration(settings, checks, log: log), log)
   }
 

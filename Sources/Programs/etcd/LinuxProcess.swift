@@ -1,7 +1,6 @@
 import EtcdBase
 import EtcdConfig
 import EtcdLaunch
-import EtcdLifecycle
 import EtcdPlatform
 import EtcdServer
 import EtcdTelemetry
@@ -35,6 +34,4 @@ struct LinuxProcess: ServerProcess {
   }
 
   func obstacle(toWritingIn path: String) -> String? { StartChecks.obstacle(toWritingIn: path) }
-
-  func prepareRestart() -> Restart.Reason? { Restart.takeReason() }
 }

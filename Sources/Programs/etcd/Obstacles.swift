@@ -2,13 +2,14 @@ import EtcdBase
 import EtcdConfig
 import EtcdDisk
 import EtcdEvent
-import EtcdLaunch
+import EtcdJoinHost
 import EtcdLifecycle
 import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
 import EtcdProxyServer
 import EtcdServer
+import EtcdStartPlan
 import EtcdTransport
 
 /// Every reason why a start with some settings would fail. `--check-config`, a reload and an upgrade all use it. It runs what a
@@ -29,10 +30,10 @@ struct Obstacles {
       checkProxy(settings.proxySettings)
       return
     }
-    var role = Role(member, use: .nothing)
-    do { role = try Role(member) } catch { found.append("\(error)") }
-    warn(role.warning.map { [$0] } ?? [])
-    role.isProxy ? checkProxy(member.proxySettings) : checkMember(member)
+    let facts = StartFacts(reading: member)
+    found += [facts.contradiction].compactMap(\.self)
+    warn([facts.warning].compactMap(\.self))
+    facts.isProxy ? checkProxy(member.proxySettings) : checkMember(facts)
   }
 
   private mutating func checkProxy(_ settings: ProxySettings) {
@@ -49,9 +50,10 @@ struct Obstacles {
     } catch { found.append("\(error)") }
   }
 
-  private mutating func checkMember(_ settings: Settings) {
+  private mutating func checkMember(_ facts: StartFacts) {
+    let settings = facts.settings
     let directory = settings.directory
-    found += obstaclesToMember(settings)
+    found += obstaclesToMember(facts)
     // A reload changes no member's standing.
     if ProcessArguments.texts.contains("--check-config") {
       found += PeerCertificateCheck(settings)?.obstacles ?? []

@@ -16,12 +16,16 @@ import Glibc
 // The program `etcd`: prepares its process, launches what the command line asks for, and ends the process.
 
 /// Ends the process with an exit code, or by the signal that stopped the program, so that the parent process sees that
-/// signal. For an upgrade, the process goes on as the program's present version.
+/// signal. For an upgrade or the next stage, the process executes a program instead.
 func end(_ end: ProgramEnd) -> Never {
   LogRelay.shared.flush()
   if end == .upgrade {
     let error = InstalledProgram.execute()
     LinuxProcess().complain("cannot start the program again: \(InstalledProgram.name): \(systemText(error))")
+  }
+  if end == .nextStage {
+    RunningProgram.executeNextStage()
+    LinuxProcess().complain("cannot start the program again: \(systemText(errno))")
   }
   if case .signal(let number) = end { ProgramSignals.exit(by: number) }
   guard case .code(let code) = end else { exit(1) }

@@ -454,7 +454,7 @@ def crash(score):
     member = cluster.members[1]
     until(lambda: glob.glob(member.data + "/member/peers"))
     member.kill()
-    member.env = dict(os.environ, MEMBER_CRASH="%02d" % signal.SIGSEGV)
+    member.env = dict(os.environ, MEMBER_JOIN_STAGE='crashed {"value": "%d"}' % signal.SIGSEGV)
     member.start(wait=False)
     score.check("a crash with an intact store is reported as one", until(lambda: "Its store is intact" in log_of(member)), member.tail())
     member.wait_ready()

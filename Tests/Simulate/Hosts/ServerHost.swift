@@ -77,7 +77,7 @@ class ServerHost {
       Restorer.launcher.value = process.launchRestore
       prepare()
       let end = SimulatedServer(host: self).launch()
-      if end == .upgrade, !isStopping, let variables = ProcessEnvironment.replacement.value {
+      if end == .nextStage, !isStopping, let variables = ProcessEnvironment.replacement.value {
         process.onExit = { [self] _ in
           processEnded()
           execute(arguments, variables: variables)
@@ -171,7 +171,6 @@ private struct SimulatedServer: ServerProcess, LogSink, @unchecked Sendable {
   func openLog(_ settings: LogSettings, notes: [ConfigNote]) -> Log { Log(self, package: "etcdmain") }
   static func obstacles(to settings: any ProgramSettings) -> (found: [String], remarks: [String]) { ([], []) }
   func obstacle(toWritingIn path: String) -> String? { nil }
-  func prepareRestart() -> Restart.Reason? { nil }
 
   // A quiet run formats the same lines as a loud one, so both have the same trace.
   func accepts(_ level: LogLevel, package: String) -> Bool { level >= .info }

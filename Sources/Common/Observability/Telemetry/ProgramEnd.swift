@@ -2,7 +2,8 @@
 package enum ProgramEnd: Sendable, Equatable {
   case code(Int32)
   case signal(Int32)
-  /// The program's present version starts in this process.
+  /// The installed program starts in this process.
   case upgrade
-
+  /// The running program starts again in this process.
+  case nextStage
 }

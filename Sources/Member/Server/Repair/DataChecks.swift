@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdBootstrap
 import EtcdConfig
 import EtcdInterfaces
+import EtcdJoinHost
 import EtcdMemberServices
 import EtcdMonitoring
 import EtcdPeers
@@ -19,11 +20,12 @@ final class DataChecks {
   let disk: DiskCheck
 
   init(
-    _ member: MemberContext, _ driver: ReplicaDriver, _ hashes: HashQueue, _ transport: PeerTransport,
+    _ member: MemberContext, _ stage: Stage, _ driver: ReplicaDriver, _ hashes: HashQueue,
+    _ transport: PeerTransport,
     _ journal: Journal, replayedThrough: UInt64
   ) {
     history = HistoryUpkeep(member, driver.replica, transport.histories, journal)
-    repair = SelfRepair(member, driver.files.disk)
+    repair = SelfRepair(member, stage, driver.files.disk)
     disk = DiskCheck(member, driver, repair)
     digest = DigestCheck(
       member, hashes.ofCompactions, transport, repair, disk, replayedThrough: replayedThrough)

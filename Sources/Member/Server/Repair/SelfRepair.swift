@@ -3,12 +3,12 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdDisk
 import EtcdInterfaces
-import EtcdLifecycle
+import EtcdJoinHost
 import EtcdPeers
 import EtcdRecovery
 import EtcdStateMachine
 
-/// Keeps this member ready to repair itself, and holds the damage that makes it do so. The repair is `Bootstrap`'s, after a `Restart`.
+/// Keeps this member ready to repair itself, and holds the damage that makes it do so. The repair is `Bootstrap`'s, in the next `Stage`.
 final class SelfRepair {
   let files: RepairFiles
   let quarantine: Quarantine
@@ -16,6 +16,7 @@ final class SelfRepair {
   private unowned let status: any ReplicaStatus
   private let releases: ClusterReleases
   private let state: StateMachine
+  private let stage: Stage
   private let log: Log
   /// As in `files`.
   private var cluster: RepairFiles.Cluster?
@@ -24,7 +25,8 @@ final class SelfRepair {
   private(set) var damage: Damage?
   private(set) var last: RepairFacts?
 
-  init(_ member: MemberContext, _ disk: any Disk) {
+  init(_ member: MemberContext, _ stage: Stage, _ disk: any Disk) {
+    self.stage = stage
     files = RepairFiles(disk, member.settings.directory)
     quarantine = Quarantine(disk, member.settings.directory)
     history = member.history
@@ -59,7 +61,7 @@ final class SelfRepair {
     // A full disk is logged elsewhere. The next second tries again.
     guard (try? files.write(cluster: present)) != nil else { return nextAttempt = now + .seconds(1) }
     cluster = present
-    if hasSource { Restart.onDamage() }
+    if hasSource { stage.restartOnDamage() }
   }
 
   /// Ends the member for a repair. The file keeps it from serving its data again, even after a crash.

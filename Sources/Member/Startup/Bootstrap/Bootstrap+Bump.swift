@@ -6,6 +6,7 @@ import EtcdEvent
 import EtcdMVCC
 import EtcdPlatform
 import EtcdRecovery
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdStoreFiles
 import EtcdV2Tree
@@ -35,12 +36,12 @@ extension Bootstrap {
 
   /// Only other voters can have committed revisions that this member lacks, so the default bumps only if there are any.
   private func requestedBump(dropsVoters: Bool) -> Int64 {
-    if let recoveryBump { return recoveryBump }
+    if let recovery { return recovery.bump }
     guard settings.forceNewCluster else { return 0 }
     return settings.forceNewClusterBump ?? (dropsVoters ? Self.forcedBump : 0)
   }
 
-  func check(bump amount: Int64, after revision: Int64) throws(BootstrapError) {
+  private func check(bump amount: Int64, after revision: Int64) throws(BootstrapError) {
     if amount == 0 || RevisionBump(amount: amount).fits(after: revision) { return }
     throw .refused(
       "cannot bump the revision by \(amount): the amount must be between 0 and \(Limits.History.revisionBump), and the new "
@@ -69,11 +70,11 @@ extension Bootstrap {
     let unapplied = entries.count { $0.index > state.backend.consistentIndex }
     try check(
       bump: amount, after: min(state.store.currentRevision, Int64(Limits.Raft.index)) + Int64(unapplied))
-    let distance = min(recoveryRevision - state.store.currentRevision, Limits.History.revisionBump)
+    let distance = min((recovery?.revision ?? 0) - state.store.currentRevision, Limits.History.revisionBump)
     if amount > 0, distance > 0 { amount = distance }
     var bump = RevisionBump(amount: amount)
     bump.skipped = skipped
-    bump.keepsCopy = recoveryBump == nil
+    bump.keepsCopy = recovery == nil
     try bumpFile.write(bump.json)
     return bump
   }

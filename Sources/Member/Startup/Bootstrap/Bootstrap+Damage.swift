@@ -5,6 +5,7 @@ import EtcdDiagnosis
 import EtcdDisk
 import EtcdPeers
 import EtcdRecovery
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdWAL
 import EtcdWire
@@ -16,7 +17,7 @@ extension Bootstrap {
 
   /// Opens the WAL, unless it has lost entries. A member applies an entry only after its own WAL has made it durable, so a store that is
   /// ahead of the WAL proves a loss.
-  func openLog(at position: SnapshotMetadata) throws -> (WAL, WALContents) {
+  func openLog(at position: SnapshotMetadata, isForced: Bool) throws -> (WAL, WALContents) {
     let applied: UInt64 = engine.lastApplied(path: storePath).index
     do throws(WALError) {
       return try WAL.open(
@@ -65,7 +66,7 @@ extension Bootstrap {
 
   /// Only for a member that no other one can repair.
   private func forceHint(_ remedy: Remedy) -> String {
-    guard repairFiles.cluster == nil, !isForced else { return "" }
+    guard !facts.hasRepairSource, facts.force == nil else { return "" }
     return ". " + renderer.advice(.when(.noOtherCopy, remedy))
   }
 

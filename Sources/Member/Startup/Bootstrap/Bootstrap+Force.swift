@@ -5,8 +5,8 @@ import EtcdDiagnosis
 import EtcdDisk
 import EtcdPeers
 import EtcdRecovery
+import EtcdStartPlan
 import EtcdStateMachine
-import EtcdStoreFiles
 import EtcdWAL
 import EtcdWire
 
@@ -19,24 +19,18 @@ struct OpenedLog {
   var snapshot: RaftSnapshot?
 }
 
-// `--force-new-cluster`. The flag is easily left in an environment file, so a later restart in a healthy cluster must not obey
-// it. A marker file records that the flag was used, and only a start without the flag removes the marker.
+// Carries out `StartPlan.force`.
 
 extension Bootstrap {
-  /// Makes a one-member cluster from this member's data: once until a start without the flag, and only if no other member of the
-  /// cluster replies. Returns the bump that the caller must `finish`.
+  /// Makes a one-member cluster from this member's data: for the flag, only if no other member of the cluster replies.
+  /// Returns the bump that the caller must `finish`.
   func force(
     _ log: OpenedLog, _ entries: inout [Entry], _ state: inout HardState, _ backend: any DurableStore,
     _ stateMachine: StateMachine, _ copy: inout CopyRecord
   ) throws -> RevisionBump? {
     if let skipped = pendingBump?.skipped { entries = ForcedCluster.skipping(skipped, in: entries) }
-    let membership = try ForcedCluster.possibleMembership(
-      of: log.clusterID, log.snapshot, entries, committed: state.commit)
+    let membership = try possibleMembership(log, entries, state)
     let others = membership.members.filter { $0.id != log.id }
-    guard isForced else {
-      warnOfIgnoredFlag(others)
-      return nil
-    }
     if membership.isRemoved(log.id) {
       throw BootstrapError.refused(
         "--force-new-cluster: member \(log.id.hex) was removed from its cluster. "
@@ -65,7 +59,7 @@ extension Bootstrap {
     _ = try log.wal.flush(mustSync: true)
     entries = forced.entries
     state = forced.state
-    copy.force(replacesParent: recoveryBump != nil)
+    copy.force(replacesParent: recovery != nil)
     try recordFiles.write(copy)
     try repairFiles.write(cluster: nil)
     try repairFiles.write(damage: nil)
@@ -79,21 +73,13 @@ extension Bootstrap {
     if !settings.forceNewCluster { try forceMarker.clear() }
   }
 
-  /// This start makes a one-member cluster, so this copy is the truth, whatever its damage.
-  package var isForced: Bool { isForceDecided || settings.forceNewCluster && !forceMarker.isSet }
-
-  /// `etcdctl cluster recover` or an interrupted start has already checked the other members.
-  private var isForceDecided: Bool { recoveryBump != nil || forceMarker.hasUnfinishedStart }
-
-  var forceMarker: ForceMarker { ForceMarker(disk, directory) }
-
-  func checkRecovery(isUsed: Bool) throws(BootstrapError) {
-    guard let recoveryBump else { return }
-    guard isUsed, !settings.isWitness else {
-      throw .refused("cannot recover the cluster from \(directory.path), which holds no keys")
-    }
-    try check(bump: recoveryBump, after: 0)
+  func possibleMembership(_ log: OpenedLog, _ entries: [Entry], _ state: HardState) throws -> ClusterMembership
+  {
+    try ForcedCluster.possibleMembership(of: log.clusterID, log.snapshot, entries, committed: state.commit)
   }
+
+  var recovery: OrderedRecovery? { if case .recovery(let order) = facts.force { order } else { nil } }
+  var forceMarker: ForceMarker { ForceMarker(disk, directory) }
 
   func warnOfIgnoredFlag(_ others: [MemberRecord]) {
     let advice =
@@ -108,7 +94,7 @@ extension Bootstrap {
   /// Refuses while another member of this cluster replies. A backup has a cluster id of its own, so the cluster that it was
   /// made from may keep running.
   func refuseWhileOthersReply(_ others: [MemberRecord], _ clusterID: ClusterID) throws {
-    if isForceDecided { return }
+    guard facts.force == .flag else { return }
     for other in locate(others) where !other.peerURLs.isEmpty {
       let urls = other.peerEndpoints
       guard let found = remoteCluster.members(from: urls, timeout: settings.peerDialTimeout),
@@ -119,19 +105,5 @@ extension Bootstrap {
           + "\(other.peerURLs.joined(separator: ",")). A new cluster would lose what the others hold. "
           + renderer.advice(.dropForceFlag, .when(.keeping([settings.name]), .forceNewCluster(settings.name))))
     }
-  }
-
-  /// Refuses a store without its log: the log's disk is not mounted, or a restore was interrupted. A new member in this
-  /// directory would skip its first entries as applied.
-  func refuseStoreWithoutLog() throws {
-    if let part = try NewDataDirectory.leftover(disk, directory) {
-      throw BootstrapError.refused(
-        "\(part) was left by a restore that was interrupted. " + renderer.advice(.finishRestore))
-    }
-    let index = try OfflineStore.consistentIndex(of: storePath, engine: engine)
-    guard index > 0 else { return }
-    throw BootstrapError.refused(
-      "\(storePath) holds a member's store up to log index \(index), but there is no log in \(directory.wal). "
-        + renderer.advice(.mountWAL(memberDirectory: directory.member)))
   }
 }

@@ -8,6 +8,7 @@ import EtcdMVCC
 import EtcdPeers
 import EtcdPlatform
 import EtcdRecovery
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdStoreFiles
 import EtcdWAL
@@ -55,27 +56,20 @@ extension Bootstrap {
     return record
   }
 
-  /// Refuses a WAL and a store that come from different data directories, before anything is replayed or repaired.
-  func refuseMismatchedVolumes() throws {
-    func text(_ record: CopyRecord) -> String {
-      "data directory \(record.directory.hex) (history \(record.history?.name ?? "unknown"))"
-    }
-    if try hasOldLogBesideRestoredStore() {
-      throw BootstrapError.refused(
-        "the store in \(directory.snap) was restored from a snapshot, but the WAL in \(directory.wal) is from before that restore, and would "
-          + "undo it. Nothing was changed. \(renderer.advice(.restoreWithWAL(directory.wal)))")
-    }
-    let problem: String
-    switch try recordFiles.mismatch() {
-    case nil: return
-    case .missingStore(let wal): problem = "\(text(wal)), but \(directory.snap) has no store"
-    case .otherDirectory(let store, let wal):
-      problem = "\(text(wal)), but the store in \(directory.snap) belongs to \(text(store))"
-    }
+  /// Unlike the `StartFacts`, this must open the files. Call it before anything is replayed or repaired.
+  func refuseOldLogBesideRestoredStore() throws {
+    guard try hasOldLogBesideRestoredStore() else { return }
     throw BootstrapError.refused(
-      "the WAL in \(directory.wal) belongs to \(problem). Nothing was changed. "
-        + "\(renderer.advice(.checkDirectories(record: recordFiles.copy.path))). \(repairAdvice())"
-    )
+      "the store in \(directory.snap) was restored from a snapshot, but the WAL in \(directory.wal) is from before that restore, and would "
+        + "undo it. Nothing was changed. \(renderer.advice(.restoreWithWAL(directory.wal)))")
+  }
+
+  /// The facts may be older than a wait for discovery, and do not tell whether a store of Go etcd is empty.
+  func refuseStoreWithoutLog() throws {
+    let remains = settings.remainsOfMember(disk) {
+      try OfflineStore.consistentIndex(of: $0, engine: engine) > 0
+    }
+    if let remains { throw BootstrapError.refused(remains) }
   }
 
   /// Every restore tool writes a bbolt file, and a log that ends in term 1. A member converts or changes that file when it first runs.
@@ -168,5 +162,38 @@ extension Bootstrap {
         of: members.filter { $0.id != own.id }, timeout: settings.peerDialTimeout
       )
       .contains { $0 > ClusterVersionPolicy.oldest }
+  }
+}
+
+extension Settings {
+  /// See `StartFacts.mismatch`.
+  package func mismatchOfVolumes(_ disk: any Disk) -> String? {
+    func text(_ record: CopyRecord) -> String {
+      "data directory \(record.directory.hex) (history \(record.history?.name ?? "unknown"))"
+    }
+    let files = RecordFiles(disk, directory)
+    let problem: String
+    do {
+      switch try files.mismatch() {
+      case nil: return nil
+      case .missingStore(let wal): problem = "\(text(wal)), but \(directory.snap) has no store"
+      case .otherDirectory(let store, let wal):
+        problem = "\(text(wal)), but the store in \(directory.snap) belongs to \(text(store))"
+      }
+    } catch { return "\(error)" }
+    return "the WAL in \(directory.wal) belongs to \(problem). Nothing was changed. "
+      + Renderer(self).advice(.checkDirectories(record: files.copy.path))
+  }
+
+  /// See `StartFacts.remains`. The WAL's disk may not be mounted, and a new member would skip its first entries as applied.
+  package func remainsOfMember(_ disk: any Disk, hasStore: (_ path: String) throws -> Bool) -> String? {
+    do {
+      if let part = try NewDataDirectory.leftover(disk, directory) {
+        return "\(part) was left by a restore that was interrupted. " + Renderer(self).advice(.finishRestore)
+      }
+      guard try hasStore(directory.snap + "/db") else { return nil }
+    } catch { return "\(error)" }
+    return "\(directory.snap)/db holds a member's store, but there is no log in \(directory.wal). "
+      + Renderer(self).advice(.mountWAL(memberDirectory: directory.member))
   }
 }

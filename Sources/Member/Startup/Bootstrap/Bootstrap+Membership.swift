@@ -3,8 +3,10 @@ import EtcdConfig
 import EtcdDiagnosis
 import EtcdDiscovery
 import EtcdDisk
+import EtcdJoin
 import EtcdMonitoring
 import EtcdPeers
+import EtcdStartPlan
 import EtcdStateMachine
 
 // The members of a first start: from the settings, from a discovery service, or from the running cluster.
@@ -27,22 +29,18 @@ extension Bootstrap {
   }
 
   /// This member, its cluster and all members.
-  package struct Membership {
+  struct Membership {
     var own: MemberRecord
     var members: [MemberRecord]
     var clusterID: ClusterID
     /// A new cluster: the log begins with the additions of all members. A member that joins gets them from the others.
     var isNewCluster: Bool
-
-    package init(own: MemberRecord, members: [MemberRecord], clusterID: ClusterID, isNewCluster: Bool) {
-      (self.own, self.members, self.clusterID, self.isNewCluster) = (own, members, clusterID, isNewCluster)
-    }
   }
 
   /// - Parameter isRepeated: an earlier start was interrupted, and others may know this member already.
   func membership(isRepeated: Bool = false) throws -> Membership {
     if settings.join.isOn {
-      if let assignment { return assignment }
+      if let assignment = facts.assignment { return membership(assignment) }
       try refuseStoreWithoutLog()
       throw BootstrapError.refused(
         "\(directory.member) is incomplete. " + renderer.advice(.run(.rejoin(settings.name))))
@@ -50,6 +48,21 @@ extension Bootstrap {
     return try phases.during(.waiting, "this member is contacting the other members of its initial cluster") {
       try configuredMembership(isRepeated: isRepeated)
     }
+  }
+
+  private func membership(_ assignment: InitialMembership) -> Membership {
+    let members = assignment.seats.sorted { $0.id < $1.id }.map { seat in
+      var member = MemberRecord(
+        id: seat.id, peerURLs: seat.peerURLs, isLearner: seat.isLearner, name: seat.name)
+      member.isWitness = seat.isWitness
+      return member
+    }
+    guard let own = members.first(where: { $0.id == facts.record.id }) else {
+      broken("an assignment has no seat")
+    }
+    return Membership(
+      own: own, members: members, clusterID: ClusterID(assignment.cluster),
+      isNewCluster: assignment.isNewCluster)
   }
 
   private func configuredMembership(isRepeated: Bool) throws -> Membership {

@@ -9,6 +9,7 @@ import EtcdPeers
 import EtcdPlatform
 import EtcdRaft
 import EtcdRecovery
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdTransfer
 import EtcdWAL
@@ -18,36 +19,12 @@ import Glibc
 // A member whose data is damaged fetches the state of a healthy one. Where it cannot, it ends with the command that replaces it.
 
 extension Bootstrap {
-  package var repairFiles: RepairFiles { RepairFiles(disk, directory) }
+  var repairFiles: RepairFiles { RepairFiles(disk, directory) }
   var quarantine: Quarantine { Quarantine(disk, directory) }
 
-  /// Opens the data directory, after a repair if it needs one. If there is no way, the error says how to go on.
-  ///
-  /// - Parameter found: the damage that ended this process's earlier program. A crash is none: only the verification of the store decides.
-  package func openOrRepair(found: String? = nil) throws -> MemberStart {
-    try refuseMismatchedVolumes()
-    let damage: Damage
-    var isLogUnreadable: Bool = false
-    if !isForced, let known: Damage = repairFiles.damage ?? found.map({ Damage($0) }) {
-      damage = known
-    } else {
-      do {
-        try phases.during(.starting, "this member is verifying its data", verifyStore)
-        return try open()
-      } catch BootstrapError.lostLog(let reason) {
-        damage = Damage(reason, isLogLost: true)
-      } catch  where Self.meansLostData(error) {
-        damage = Damage("\(error)")
-        if case WALError.damaged = error { isLogUnreadable = true }
-      }
-    }
-    // A log that is missing altogether may be on a disk that is not mounted. A repair notes the loss before it moves a log.
-    guard let cluster: RepairFiles.Cluster = repairFiles.cluster, !isForced,
-      damage.isLogLost || disk.hasWAL(in: directory.wal)
-    else {
-      throw BootstrapError.refused(
-        "\(damage.reason). \(repairAdvice())"
-          + (isLogUnreadable ? ". " + lastResort(isLogUnreadable: true) : ""))
+  func repairAndOpen(_ damage: Damage, isLogUnreadable: Bool) throws -> MemberStart {
+    guard let cluster: RepairFiles.Cluster = repairFiles.cluster else {
+      throw BootstrapError.refused("\(damage.reason). \(repairAdvice())")
     }
     log(.error, "\(damage.reason). This member serves nobody until it has fetched the state of a healthy one")
     phases.enter(.repairing, "this member is examining its damaged data")
@@ -59,7 +36,7 @@ extension Bootstrap {
       )
     }
     phases.enter(.starting, "this member is opening its repaired data")
-    var start: MemberStart = try open()
+    var start: MemberStart = try open(isNew: false)
     start.isRepaired = true
     return start
   }
@@ -77,7 +54,7 @@ extension Bootstrap {
   }
 
   /// `--force-new-cluster` accepts a log that has lost its end, but not one with a wrong record in it.
-  private func lastResort(isLogUnreadable: Bool) -> String {
+  func lastResort(isLogUnreadable: Bool) -> String {
     let start = "If no member has an intact copy, restore a backup, or "
     if settings.join.isOn {
       let advice = renderer.advice(isLogUnreadable ? .forceFromCopy : .run(.recover(settings.name)))
@@ -90,8 +67,8 @@ extension Bootstrap {
   }
 
   /// Only where a repair can follow: any other member serves what it can still read.
-  private func verifyStore() throws(BackendError) {
-    guard !isForced, repairFiles.cluster != nil else { return }
+  func verifyStore() throws(BackendError) {
+    guard facts.mayRepair else { return }
     do throws(BackendError) { try engine.verifyForStart(path: storePath, log: log.named("mvcc/backend")) } catch
     {
       // `open` reports the rest, such as a second process.
@@ -244,13 +221,14 @@ extension Bootstrap {
     }
   }
 
-  private static func meansLostData(_ error: any Error) -> Bool {
+  static func damage(in error: any Error) -> Damage? {
     switch error {
+    case BootstrapError.lostLog(let reason): Damage(reason, isLogLost: true)
     case BootstrapError.lostData, WALError.damaged, WALError.fileNotFound, SnapError.empty, SnapError.checksum,
       SnapError.undecodable, BackendError.damaged, BackendError.foreign, SnapshotError.damaged, is BoltError,
       is StoredMembersError:
-      true
-    default: false
+      Damage("\(error)")
+    default: nil
     }
   }
 

@@ -12,6 +12,7 @@ import EtcdPlatform
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdStoreFiles
 import EtcdTLS
@@ -20,7 +21,7 @@ import EtcdWAL
 import EtcdWatchers
 import EtcdWire
 
-// Bootstrap: opens the data directory, and returns the parts that a member starts with.
+// Bootstrap: carries out the plans that start a member. It opens the data directory, and returns the parts that a member starts with.
 //
 // It runs before the loop, so it may block: on other members, on a discovery service, on DNS. It refuses a start that could lose a write or
 // vote twice, and its errors say how to go on. Files are used through a `Disk`, the store through a `StoreEngine`.
@@ -56,6 +57,8 @@ package struct DataFiles {
 ///
 /// As etcd 3.4: etcdserver/server.go, NewServer, and etcdserver/raft.go, startNode and restartNode.
 package struct Bootstrap {
+  let facts: StartFacts
+  /// Those of `facts`, with the members that SRV records list.
   let settings: Settings
   let directory: DataDirectory
   let disk: any Disk
@@ -63,30 +66,33 @@ package struct Bootstrap {
   let log: Log
   /// Asks other members over their peer ports.
   package let remoteCluster: RemoteClusterClient
-  /// A random number, for election timeouts and hashes.
-  package var seed: UInt64 = 1
-  package var phases: PhaseTracker = PhaseTracker()
-  package var tokens: TokenKind = .none
-  /// Hashes a password that a member of 3.4 wrote into the log as clear text.
-  package var hashPassword: @Sendable (String) -> Bytes? = { _ in nil }
-  /// With `--join`: the membership of an empty directory.
-  package var assignment: Membership?
-  /// Forces this start, with this revision bump, whatever the flags say. The caller has checked that no quorum exists.
-  package var recoveryBump: Int64?
-  /// If this revision is above that of the store, a recovery continues there instead of adding `recoveryBump`.
-  package var recoveryRevision: Int64 = 0
-  /// With `--join`: gives members their current peer URLs, or none.
-  package var locate: ([MemberRecord]) -> [MemberRecord] = { $0 }
+  let seed: UInt64
+  let phases: PhaseTracker
+  private let tokens: TokenKind
+  private let hashPassword: PasswordHasher
+  private let onCommitted: @Sendable () -> Void
+  /// Gives members the peer URLs at which the lobby has found them. Tests replace it, like `walOptions`.
+  package internal(set) var locate: ([MemberRecord]) -> [MemberRecord]
   var walOptions: WALOptions = WALOptions()
-  /// Called on any thread when the store has committed.
-  package var onCommitted: @Sendable () -> Void = {}
 
+  /// - Parameters:
+  ///   - seed: a random number, for election timeouts and hashes.
+  ///   - hashPassword: for a password that a member of 3.4 wrote into the log as clear text.
+  ///   - onCommitted: called on any thread when the store has committed.
   package init(
-    _ settings: Settings, peerTLS: TLSContext?, disk: any Disk = localDisk.value,
-    engine: any StoreEngine = defaultStoreEngine,
-    log: Log
+    _ facts: StartFacts, _ settings: Settings, peerTLS: TLSContext?, phases: PhaseTracker = PhaseTracker(),
+    seed: UInt64 = 1, tokens: TokenKind = .none, hashPassword: @escaping PasswordHasher = { _ in nil },
+    onCommitted: @escaping @Sendable () -> Void = {}, disk: any Disk = localDisk.value,
+    engine: any StoreEngine = defaultStoreEngine, log: Log
   ) {
+    self.facts = facts
     self.settings = settings
+    self.phases = phases
+    self.seed = seed
+    self.tokens = tokens
+    self.hashPassword = hashPassword
+    self.onCommitted = onCommitted
+    locate = facts.locate
     directory = settings.directory
     self.disk = disk
     self.engine = engine
@@ -102,11 +108,38 @@ package struct Bootstrap {
 
   var storePath: String { directory.snap + "/db" }
 
-  func open() throws -> MemberStart {
-    try checkUse(directory.use(disk, log: log.named("etcdmain")))
-    let isUsed = disk.hasWAL(in: directory.wal)
-    try checkRecovery(isUsed: isUsed)
-    let membership = isUsed ? nil : try membership()
+  /// Opens the data directory, after a repair if it needs one. If there is no way, the error says how to go on.
+  package func carryOutPlan() throws -> MemberStart {
+    try refuseOldLogBesideRestoredStore()
+    // After damage or a crash, only a verification of every row shows whether the store is the cause. A forced start must find the damage
+    // too, because it is the last resort against it.
+    if facts.handover?.isFault == true || facts.force != nil { engine.requireFullScan(path: storePath) }
+    return try carryOut(facts.plan)
+  }
+
+  private func carryOut(_ plan: StartPlan, isLogUnreadable: Bool = false) throws -> MemberStart {
+    switch plan {
+    case .repair(let damage): return try repairAndOpen(damage, isLogUnreadable: isLogUnreadable)
+    case .refuseData(let reason):
+      let lastResort = isLogUnreadable ? ". " + lastResort(isLogUnreadable: true) : ""
+      throw BootstrapError.refused("\(reason). \(repairAdvice())\(lastResort)")
+    case .serve, .bootstrap, .force:
+      do {
+        try phases.during(.starting, "this member is verifying its data", verifyStore)
+        return try open(isNew: plan == .bootstrap)
+      } catch {
+        guard let damage = Self.damage(in: error) else { throw error }
+        let isLogUnreadable = if case WALError.damaged = error { true } else { false }
+        return try carryOut(facts.plan(for: damage), isLogUnreadable: isLogUnreadable)
+      }
+    default: broken("the plan to \(plan) starts no member")
+    }
+  }
+
+  func open(isNew: Bool) throws -> MemberStart {
+    // For its warnings about unknown files.
+    _ = try directory.use(disk, log: log.named("etcdmain"))
+    let membership = isNew ? try membership() : nil
     try directory.prepare(disk, log: log.named("pkg/fileutil"))
     let files: DataFiles = DataFiles(
       disk: disk, engine: engine, snapshots: SnapStore(disk, directory: directory.snap, log: log.named("snap")),
@@ -118,24 +151,10 @@ package struct Bootstrap {
     return start
   }
 
-  private func checkUse(_ use: DataDirectory.Use) throws(BootstrapError) {
-    let problem: String
-    switch use {
-    case .proxy: problem = "a proxy; this member needs one of its own"
-    case .witness where !settings.isWitness: problem = "a witness, which has no keys; start it with --witness"
-    case .member where settings.isWitness:
-      problem =
-        "a member with data; to make it a witness, remove the member and add it with `etcdctl member add --witness`"
-    default: return
-    }
-    throw .refused("the directory \(directory.path) belongs to \(problem)")
-  }
-
   /// Checks the settings as `open` does, but writes nothing. It may query other members, but not a discovery service: that
   /// would use up a place of the token.
   package func check() throws {
-    if let use: DataDirectory.Use = try? directory.use(disk) { try checkUse(use) }
-    guard !disk.hasWAL(in: directory.wal), !settings.join.isOn else { return }
+    guard !facts.hasWAL, !settings.join.isOn else { return }
     if settings.discovery.usesToken {
       _ = try checkInitialCluster()
       try checkTokenSettings(settings.discovery)
@@ -174,18 +193,17 @@ package struct Bootstrap {
   private func restart(_ files: DataFiles) throws -> MemberStart {
     if settings.discovery.usesToken { warnOfIgnoredToken(directory.wal) }
     try refuseLaterCluster()
-    let mayForce = try bumpFile.exists() || isForced || settings.forceNewCluster
-    guard let start = try load(files, mayForce: mayForce) ?? load(files, mayForce: false) else {
+    guard let start = try load(files, force: facts.force) ?? load(files, force: nil) else {
       broken("a start that is not forced has bumped the revision")
     }
     return start
   }
 
   /// Nil after a revision bump, which leaves the files closed.
-  private func load(_ files: DataFiles, mayForce: Bool) throws -> MemberStart? {
+  private func load(_ files: DataFiles, force: StartPlan.Force?) throws -> MemberStart? {
     let snapshot: RaftSnapshot? = try startingSnapshot(files.snapshots)
     let position = snapshot?.metadata ?? SnapshotMetadata()
-    let (wal, contents) = try openLog(at: position)
+    let (wal, contents) = try openLog(at: position, isForced: force != nil)
     if let copy = contents.brokenCopy {
       log(.warning, "the end of the log was torn and has been cut off; a copy of the file is \(copy)")
     }
@@ -198,8 +216,7 @@ package struct Bootstrap {
         .info, "restarting local member", LogField("cluster-id", clusterID.hex),
         LogField("local-member-id", id.hex), LogField("commit-index", contents.state.commit)))
     try check(contents, behind: snapshot?.metadata)
-    let isSalvaged: Bool =
-      try mayForce && isForced && salvageStore(of: id, in: clusterID, snapshot, contents)
+    let isSalvaged: Bool = try force != nil && salvageStore(of: id, in: clusterID, snapshot, contents)
     try installReceivedStore(files.snapshots, position)
     let (store, stateMachine) = try openStateMachine(clusterID: clusterID, snapshot: snapshot)
     let stored = store.consistentIndex
@@ -216,15 +233,15 @@ package struct Bootstrap {
     // the restart, with or without the others.
     if stored <= entries.last?.index ?? 0 { state.commit = max(state.commit, stored) }
     var copy = try openRecord(lastTerm: entries.last?.term ?? position.term, snapshot: snapshot, stateMachine)
-    if mayForce {
-      let log = OpenedLog(wal: wal, id: id, clusterID: clusterID, snapshot: snapshot)
-      if let bump = try force(log, &entries, &state, store, stateMachine, &copy) {
-        try finish(bump, log, entries, stateMachine, store, &copy, files.snapshots)
-        return nil
-      }
+    let opened = OpenedLog(wal: wal, id: id, clusterID: clusterID, snapshot: snapshot)
+    if force != nil, let bump = try self.force(opened, &entries, &state, store, stateMachine, &copy) {
+      try finish(bump, opened, entries, stateMachine, store, &copy, files.snapshots)
+      return nil
     }
-    try renumberIfAlone(
-      store, OpenedLog(wal: wal, id: id, clusterID: clusterID, snapshot: snapshot), entries, &state)
+    if settings.forceNewCluster, facts.force == nil {
+      warnOfIgnoredFlag(try possibleMembership(opened, entries, state).members.filter { $0.id != id })
+    }
+    try renumberIfAlone(store, opened, entries, &state)
     let raftLog = MemoryLog()
     if let snapshot { try raftLog.apply(snapshot) }
     raftLog.append(entries[...])

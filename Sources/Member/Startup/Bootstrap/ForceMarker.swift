@@ -1,5 +1,4 @@
 import EtcdDisk
-import EtcdRecovery
 
 /// A file that exists from a start with `--force-new-cluster` until the next start without it. Backups and restored snapshots do not have it.
 package struct ForceMarker {
@@ -12,9 +11,6 @@ package struct ForceMarker {
 
   /// Also true if the directory cannot be read, so that the flag never takes effect on a guess.
   package var isSet: Bool { (try? disk.exists(path)) != false }
-
-  /// A forced start with a revision bump was interrupted. The next start completes it, whatever its flags and this marker say.
-  package var hasUnfinishedStart: Bool { (try? RevisionBump.file(disk, directory).exists()) == true }
 
   /// Durable when it returns.
   package func set() throws(DiskError) {

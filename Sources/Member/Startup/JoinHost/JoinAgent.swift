@@ -10,6 +10,7 @@ import EtcdPeers
 import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdTelemetry
 import EtcdTransport
@@ -30,6 +31,8 @@ package final class JoinAgent {
   let clients: HTTPServer
   private let memberStatus: () -> MemberStatus
   private let log: Log
+  /// As the lobby has found them.
+  private let firstRoutes: PeerRoutes
   private var timers: [Timer] = []
   private var outage: Outage = Outage()
   private(set) var lostQuorum: Finding?
@@ -43,7 +46,7 @@ package final class JoinAgent {
   package init?(
     _ member: MemberContext, _ replica: Replica, _ peers: PeerNetwork, _ observer: any ClusterObserver,
     clients: HTTPServer, _ journal: Journal,
-    _ recorder: EventRecorder?, status: @escaping () -> MemberStatus,
+    _ recorder: EventRecorder?, routes: PeerRoutes, status: @escaping () -> MemberStatus,
     propose: @escaping AutopilotDriver.Proposal
   ) throws {
     guard let target = member.settings.join.target else { return nil }
@@ -53,6 +56,7 @@ package final class JoinAgent {
     self.clients = clients
     self.recorder = recorder
     memberStatus = status
+    firstRoutes = routes.withoutMembers
     log = member.log.named("join")
     surveyor = try Surveyor(member.settings, target, peers.transport.dialer, hasData: true)
     keeper = RecordKeeper(member, journal)
@@ -162,16 +166,15 @@ package final class JoinAgent {
         .warning,
         "an operator is restoring or recovering the cluster on \(takeover.coordinator.name), so this member stops"
       )
-      departure = Handover(to: .lobby)
-      departure?.pledge = takeover
+      departure = .pledged(takeover)
     } else if let twin = view.prevailingTwin {
       log(.error, "another process runs on a clone of this member's volume, so this one stops")
-      departure = Handover(twin: twin.title)
+      departure = .cloned(twin.title)
     } else if view.isSuperseded {
       log(.warning, "an operator has restored or recovered the cluster on another member, so this one stops")
-      departure = Handover(to: .lobby)
+      departure = .recheck
     } else if view.isRemoved {
-      departure = Handover(to: .removed)
+      departure = .removed
     }
     remember(view)
     settleResizes(view, now: now)
@@ -185,7 +188,7 @@ package final class JoinAgent {
     }
   }
 
-  private var routes: PeerRoutes { view?.routes ?? Handover.received.routes.withoutMembers }
+  private var routes: PeerRoutes { view?.routes ?? firstRoutes }
 
   private func useRoutes() { peers.setRoutes { [routes] in routes.urls(of: $0.id, recorded: $0.peerURLs) } }
 

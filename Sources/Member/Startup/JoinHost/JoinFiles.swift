@@ -1,6 +1,5 @@
 import EtcdBackend
 import EtcdBase
-import EtcdBootstrap
 import EtcdDiagnosis
 import EtcdDisk
 import EtcdJoin
@@ -34,31 +33,14 @@ package struct JoinFiles {
       && SnapStore(disk, directory: directory.snap, log: .silent).hasSnapshot(from: 2) == false
   }
 
-  /// The record of data that `etcdctl cluster restore` has installed, until its timeline has an identity.
-  var recordOfRestore: JoinRecord? {
-    guard hasData, let record = try? read(), record.receipt != nil else { return nil }
+  /// `etcdctl cluster restore` has installed the data, and its timeline has no identity yet.
+  var hasRecordOfRestore: Bool {
+    guard hasData, let record = try? read(), record.receipt != nil else { return false }
     // Either file may be the first to get the identity.
-    let branch = HistoryFile(disk, member: directory.member).branch
-    return record.isRestored || branch?.origin == .restored ? record : nil
+    return record.isRestored || HistoryFile(disk, member: directory.member).branch?.origin == .restored
   }
 
-  var needsRestoreCheck: Bool { isRestoredAlone || recordOfRestore != nil }
-
-  /// For a start without `--join`. A standby that has lost its flags would bootstrap an empty cluster at an address that clients use.
-  package func refuseBootstrap() throws {
-    guard !hasData, let cluster = (try? read())?.knownCluster else { return }
-    throw JoinFailure(
-      "this data directory has waited to join the cluster \(cluster). Start with --join, or remove \(file.path) to bootstrap a new cluster"
-    )
-  }
-
-  /// For a start without `--join`, which could not learn the outcome of a takeover.
-  package func refuseStartWithPledge() throws {
-    guard hasData, let pledge = try read().pledges.first else { return }
-    throw JoinFailure(
-      "this member has stopped for a restore or recovery on \(pledge.coordinator.name), and could form a second cluster. "
-        + "Start with --join, or remove \(file.path) if that command has not taken effect")
-  }
+  var needsRestoreCheck: Bool { isRestoredAlone || hasRecordOfRestore }
 
   /// An empty record if there is no file.
   func read() throws -> JoinRecord {
@@ -74,12 +56,11 @@ package struct JoinFiles {
     return record
   }
 
-  /// The record, if it describes the data beside it. Somebody may have moved a restored store and WAL into the directory.
-  var recordOfData: JoinRecord? {
-    guard let record = try? read(), record.cluster != nil || record.membership != nil else { return nil }
-    let history = HistoryFile(disk, member: directory.member).history?.name
-    return record.membership != nil || !record.pledges.isEmpty || record.cluster?.history == history
-      ? record : nil
+  func describesData(_ record: JoinRecord) -> Bool {
+    if record.membership != nil { return true }
+    guard let cluster = record.cluster else { return false }
+    return !record.pledges.isEmpty
+      || cluster.history == HistoryFile(disk, member: directory.member).history?.name
   }
 
   var logRepair: LogRepair {
@@ -111,22 +92,6 @@ package struct JoinFiles {
 
   /// For a member that runs without `--join`. Its cluster may be resized by hand, and must not shrink to the old size later.
   package func removeRecord() throws(DiskError) { try file.remove() }
-
-  /// The membership with which the lobby has let this member start.
-  package var assignment: Bootstrap.Membership? {
-    guard let record = try? read(), let membership = record.membership else { return nil }
-    let members = membership.seats.sorted { $0.id < $1.id }.map { seat in
-      var member = MemberRecord(
-        id: seat.id, peerURLs: seat.peerURLs, isLearner: seat.isLearner, name: seat.name)
-      member.isWitness = seat.isWitness
-      return member
-    }
-    return members.first { $0.id == record.id }.map {
-      Bootstrap.Membership(
-        own: $0, members: members, clusterID: ClusterID(membership.cluster),
-        isNewCluster: membership.isNewCluster)
-    }
-  }
 
   // MARK: Data that was set aside
 

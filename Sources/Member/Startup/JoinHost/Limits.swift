@@ -10,3 +10,8 @@ extension Limits.Join {
   /// An unchanged reason for waiting is logged again after this time, so that it appears in any recent part of the log.
   static var reminderInterval: TimeSpan { .seconds(60) }
 }
+
+extension Limits.Repair {
+  /// Repairs in one process. More point to a broken disk or to a bug, and the member exits at the next damage.
+  static var restarts: Int64 { 20 }
+}

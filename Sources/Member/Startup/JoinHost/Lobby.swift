@@ -11,6 +11,7 @@ import EtcdMonitoring
 import EtcdPeers
 import EtcdPlatform
 import EtcdRecovery
+import EtcdStartPlan
 import EtcdTLS
 import EtcdTelemetry
 import EtcdTransport
@@ -28,7 +29,10 @@ final class Lobby {
     case pledged(PledgeCheck)
   }
 
-  private let settings: Settings
+  /// As of the start of this stage.
+  private let facts: StartFacts
+  private var settings: Settings { facts.settings }
+  private var handover: Handover? { facts.handover }
   private let files: JoinFiles
   private let surveyor: Surveyor
   private let ports: WaitingPorts
@@ -49,23 +53,24 @@ final class Lobby {
   private var endOfLog: WALSnapshot?
   private var retry: StartRetry
   private var isStandby: Bool = false
-  private var hasStoodBy: Bool = false
+  /// It has announced that it stands by, or is the proxy that does.
+  private var hasStoodBy: Bool
   /// Called once, with the next stage or the reason why the process must exit.
   private let leave: (Result<Handover, any Error>) -> Void
 
   init(
-    _ settings: Settings, _ target: JoinTarget, _ loop: EventLoop, log: Log,
+    _ facts: StartFacts, _ loop: EventLoop, log: Log,
     leave: @escaping (Result<Handover, any Error>) -> Void
   ) throws {
-    self.settings = settings
+    guard let target = facts.settings.join.target else { broken("a lobby without --join") }
+    let settings = facts.settings
+    self.facts = facts
+    hasStoodBy = facts.handover == .standby
     self.loop = loop
     self.log = log
     self.leave = leave
     files = JoinFiles(localDisk.value, settings.directory)
-    let stored = try files.read()
-    record =
-      files.needsRestoreCheck
-      ? files.recordOfRestore ?? JoinRecord() : files.hasData ? files.recordOfData ?? JoinRecord() : stored
+    record = facts.validRecord
     restorer = Restorer(settings, loop, log: log)
     retry = StartRetry(now: loop.clock)
     let tls = try makePeerTLS(settings, log)
@@ -76,38 +81,47 @@ final class Lobby {
     backups = BackupVeto(settings)
     ports = WaitingPorts(settings, loop, log: log)
     phases = PhaseTracker(name: settings.name, isWitness: settings.isWitness)
-    dispatcher = try OrderDispatcher(self, settings, loop, dialer: dialer, restorer: restorer, log: log)
+    dispatcher = try OrderDispatcher(
+      self, after: handover, settings, loop, dialer: dialer, restorer: restorer, log: log)
     phases.enter(.waiting, waiting.reason)
     try listen(peerTLS: tls.server)
     // Only now is it certain that no other process runs with these settings.
-    if PreparedData(settings.directory).isCommitted {
-      let next = try switchData()
-      loop.post { [unowned self] in finish(.success(next)) }
-      return
-    }
-    if !Handover.received.installsData { restorer.cleanUp() }
-    if let pledge = Handover.received.pledge { try store(pledge) }
-    machine = firstMachine()
-    if Handover.received.setsDataAside, files.hasData { try setDataAside(because: "an operator asked for it") }
+    try carryOut(facts.plan)
     timers.append(Timer(loop, every: Limits.Join.busyInterval) { [unowned self] in tick() })
     loop.post { [unowned self] in tick() }
   }
 
-  /// Carries out the switch to restored data, or completes an interrupted one. Returns the next stage.
-  private func switchData() throws -> Handover {
+  private func carryOut(_ plan: StartPlan) throws {
+    let needsPreparedData = plan == .installRestore || handover?.order?.takeover.isRestore == true
+    if !needsPreparedData { restorer.cleanUp() }
+    switch plan {
+    case .wait(let wait), .standBy(let wait): machine = machine(for: wait)
+    case .pledge(let takeover):
+      try store(takeover)
+      replan()
+    case .setAside(let leavesCluster):
+      replan()
+      try setDataAside(because: "an operator asked for it", leavesCluster: leavesCluster)
+    case .installRestore:
+      // Only a fresh order may displace running members. After a crash, they may have gone on for days, so the `RestoreCheck` applies.
+      _ = try switchData()
+      loop.post { [unowned self] in enter(.recheck) }
+    default: broken("the plan to \(plan) needs no lobby")
+    }
+  }
+
+  /// Carries out the switch to restored data, or completes an interrupted one. False if it was canceled.
+  private func switchData() throws -> Bool {
     let prepared = PreparedData(settings.directory)
     if files.hasData, !prepared.isCommitted { LostWrites.prepare(settings, log: log) }
     do { try prepared.commit(unixSeconds: loop.wallSeconds, log: log) } catch {
       log(.error, "the restore is canceled: \(error)")
       restorer.cleanUp()
-      return Handover(to: .lobby)
+      return false
     }
     try prepared.install()
     restorer.cleanUp()
-    // Only a fresh order may displace running members. After a crash, they may have gone on for days, so the `RestoreCheck` applies.
-    var next = Handover(to: Handover.received.installsData ? .member : .lobby)
-    next.receipt = Handover.received.receipt
-    return next
+    return true
   }
 
   private func listen(peerTLS: TLSContext?) throws {
@@ -126,12 +140,12 @@ final class Lobby {
     try ports.listenForPeers(table, tls: peerTLS)
     ports.peers.recognizePeers(by: surveyor)
     ports.peers.start()
-    guard JoinStage.current != .proxy else { return }
+    guard handover != .standby else { return }
     try ports.listenForClients(tls: makeTLS(settings, log))
     let standIn = pages.clientStandIn(patience: .zero, then: .refuse, loop, log: log)
     // The clients of a member that merely restarts wait in the backlog. Accepted connections would not survive the change of stage.
     let delay: TimeSpan =
-      files.hasData && !Handover.received.preventsStart
+      files.hasData && handover?.preventsStart != true
       ? Limits.Join.startCheckTime * 2 : .zero
     timers.append(
       Timer(loop, after: delay) { [unowned self] in
@@ -142,30 +156,33 @@ final class Lobby {
 
   private func loadEndOfLog() { if files.hasData, endOfLog == nil { endOfLog = files.readEndOfLog() } }
 
-  private func firstMachine() -> Machine {
-    if let order = Handover.received.takeover {
+  private func replan() {
+    let current = StartFacts(reading: settings, after: handover)
+    machine = machine(for: current.wait(isPledged: !record.pledges.isEmpty))
+  }
+
+  private func machine(for wait: StartPlan.Wait) -> Machine {
+    switch wait {
+    case .admission: return newCandidate()
+    case .outcome: return .pledged(PledgeCheck(stoppedPresence, now: loop.clock))
+    case .restoreCheck: return .restored(RestoreCheck(surveyor.base))
+    case .takeover(let order):
       var own = stoppedPresence
       own.process = order.process
       return .takeover(
         TakeoverCheck(own, order.takeover, order.fence, isForced: order.isForced, now: loop.clock))
-    }
-    if !record.pledges.isEmpty, !files.hasData || !settings.mayForce {
-      return .pledged(PledgeCheck(stoppedPresence, now: loop.clock))
-    }
-    guard files.hasData else { return newCandidate() }
-    let failure = Handover.received.failure
-    if files.needsRestoreCheck, failure == nil { return .restored(RestoreCheck(surveyor.base)) }
-    if settings.mayForce, failure == nil {
+    case .forceCheck:
       let end = files.readEndOfLog()
       var base = surveyor.base
       (base.lastTerm, base.lastIndex, endOfLog) = (end.term, end.index, end)
       return .forced(ForceCheck(base, record, now: loop.clock))
+    case .membership:
+      let twin: String? = if case .cloned(let title) = handover { title } else { nil }
+      var check = StartCheck(
+        surveyor.base, record, wasRemoved: handover == .removed, twin: twin, now: loop.clock)
+      if case .failed(let reason) = handover { check.failure = reason }
+      return .check(check)
     }
-    var check = StartCheck(
-      surveyor.base, record, wasRemoved: JoinStage.current == .removed, twin: Handover.received.twin,
-      now: loop.clock)
-    check.failure = failure
-    return .check(check)
   }
 
   /// While a takeover keeps this process out of Raft.
@@ -245,17 +262,13 @@ final class Lobby {
       }
     } catch { finish(.failure(error)) }
     phases.enter(.waiting, waiting.reason)
-    let parties = record.pledges.flatMap(\.coordinator.peerURLs) + (Handover.received.takeover?.addresses ?? [])
+    let parties = record.pledges.flatMap(\.coordinator.peerURLs) + (handover?.order?.addresses ?? [])
     if let presence { surveyor.poll(as: presence, known: record.addresses + parties) }
   }
 
   func stop() { restorer.stop() }
 
-  private func enter(_ stage: JoinStage, _ routes: PeerRoutes = PeerRoutes()) {
-    var handover = Handover(to: stage)
-    handover.routes = routes
-    finish(.success(handover))
-  }
+  private func enter(_ next: Handover) { finish(.success(next)) }
 
   private func finish(_ result: Result<Handover, any Error>) {
     machine = nil
@@ -287,7 +300,7 @@ final class Lobby {
     var next = record
     next.pledges.removeAll { tickets.contains($0.ticket) }
     try save(next)
-    machine = firstMachine()
+    replan()
   }
 
   private func step(_ check: PledgeCheck) throws {
@@ -312,23 +325,20 @@ final class Lobby {
     machine = .takeover(check)
     switch step {
     case .wait(let reason): waiting.note(reason, now: loop.now, .warning, log)
-    case .resume: enter(.lobby)
-    case .commit: finish(.success(try Handover.received.installsData ? switchData() : commitRecovery()))
+    case .resume: enter(.recheck)
+    case .commit: enter(try commitTakeover())
     }
   }
 
-  private func commitRecovery() throws -> Handover {
-    let received = Handover.received
+  private func commitTakeover() throws -> Handover {
+    guard let order = handover?.order else { broken("a takeover commits without an order") }
+    guard let recovery = order.recovery else { return try switchData() ? .restored : .recheck }
     var next = record
-    next.supersedeOwnHistory(receipt: received.receipt)
-    next.ticket = received.takeover?.takeover.ticket
-    next.dropped = received.takeover?.dropped ?? []
+    next.supersedeOwnHistory(receipt: recovery.receipt)
+    next.ticket = order.takeover.ticket
+    next.dropped = order.dropped
     try save(next)
-    var handover = Handover(to: .member)
-    handover.recoveryBump = received.recoveryBump
-    handover.recoveryRevision = received.recoveryRevision
-    handover.receipt = received.receipt
-    return handover
+    return .recover(recovery)
   }
 
   private func step(_ former: Candidate) throws {
@@ -339,7 +349,7 @@ final class Lobby {
       (try? localDisk.value.exists(settings.directory.snap + "/db")) == true
     {
       log(.notice, "data has appeared in \(settings.dataDirectory)")
-      return enter(.lobby)
+      return enter(.recheck)
     }
     var candidate = former
     let isRunning = !Candidate.membersUnderName(surveyor.survey, now: loop.now).isEmpty
@@ -358,16 +368,16 @@ final class Lobby {
         .notice,
         record.membership?.isNewCluster == true
           ? "bootstrapping a cluster of \(names)" : "joining the cluster of \(names) as a learner")
-      enter(.member)
+      enter(.admitted(PeerRoutes()))
     }
   }
 
   private func standBy(_ reason: String) {
     isStandby = true
     waiting.note(reason, now: loop.now, .info, log)
-    guard !exchange(&hasStoodBy, with: true), JoinStage.current != .proxy else { return }
+    guard !exchange(&hasStoodBy, with: true) else { return }
     // `systemctl start` would otherwise block until a voter fails.
-    if settings.isStandbyProxy { enter(.proxy) } else { Notify.ready() }
+    if settings.isStandbyProxy { enter(.standby) } else { Notify.ready() }
   }
 
   private func step(_ former: RestoreCheck) {
@@ -376,7 +386,7 @@ final class Lobby {
       let reason = check.step(
         surveyor.survey, hasStopped: record.isUncontested ? record.superseded : nil, now: loop.clock)
     else {
-      return enter(.member)
+      return enter(.admitted(PeerRoutes()))
     }
     machine = .restored(check)
     let isInterrupted = check.presence.stage == .sidelined && !record.superseded.isEmpty
@@ -395,8 +405,8 @@ final class Lobby {
     switch step {
     case .wait(let reason):
       waiting.note(reason, now: loop.now, .warning, log)
-      if check.failure != nil, retry.isDue(roll, now: loop.now) { enter(.lobby) }
-    case .start: enter(.member, check.routes)
+      if check.failure != nil, retry.isDue(roll, now: loop.now) { enter(.recheck) }
+    case .start: enter(.admitted(check.routes))
     case .setAside(let reason): try setDataAside(because: reason)
     case .follow(let successor, let reason): try setDataAside(because: reason, following: successor)
     }
@@ -408,7 +418,7 @@ final class Lobby {
     machine = .forced(check)
     switch step {
     case .wait(let reason): return waiting.note(reason, now: loop.now, .warning, log)
-    case .force: return enter(.member, check.routes)
+    case .force: return enter(.admitted(check.routes))
     case .ignore(let leader):
       log(.warning, "--force-new-cluster is ignored, because \(leader) leads this member's cluster")
     case .yield(let other):
@@ -421,11 +431,13 @@ final class Lobby {
       try save(next)
     }
     try ForceMarker(localDisk.value, settings.directory).set()
-    machine = firstMachine()
+    replan()
   }
 
   /// - Parameter successor: a member of the timeline that has replaced this one.
-  private func setDataAside(because reason: String, following successor: Presence? = nil) throws {
+  private func setDataAside(
+    because reason: String, following successor: Presence? = nil, leavesCluster: Bool = false
+  ) throws {
     var next = record.withoutData
     next.knownCluster = next.knownCluster ?? "unknown"
     if files.hasData {
@@ -443,7 +455,7 @@ final class Lobby {
       next.addresses += successor.peerURLs.filter { !record.addresses.contains($0) }
       next.note(membershipOf: successor)
     }
-    let former = Handover.received.leavesCluster ? record.cluster : nil
+    let former = leavesCluster ? record.cluster : nil
     try save(next)
     machine = newCandidate(shunning: former)
   }
@@ -461,11 +473,6 @@ extension Lobby: OrderTaker {
   }
 
   func obey(_ handover: Handover) {
-    if machine != nil { finish(.success(handover)) }
+    if machine != nil { enter(handover) }
   }
-}
-
-extension Settings {
-  /// `--force-new-cluster` is set, and the previous start did not have it.
-  var mayForce: Bool { forceNewCluster && !ForceMarker(localDisk.value, directory).isSet }
 }

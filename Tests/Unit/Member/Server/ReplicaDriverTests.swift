@@ -3,11 +3,13 @@ import EtcdBase
 import EtcdConfig
 import EtcdEvent
 import EtcdInterfaces
+import EtcdJoinHost
 import EtcdMVCC
 import EtcdMemoryStore
 import EtcdMonitoring
 import EtcdRaft
 import EtcdReplica
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdV2Tree
 import EtcdWAL
@@ -31,11 +33,13 @@ final class DriverBench {
     (settings.name, settings.dataDirectory) = ("a", "/data")
     settings.advertisePeerURLs = [try EndpointURL(parsing: "http://127.0.0.1:2380")]
     settings.initialCluster = "a=http://127.0.0.1:2380"
-    var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
-    bootstrap.walOptions.segmentBytes = 8192
     let wake = Wake()
-    bootstrap.onCommitted = { wake.signal() }
-    let start = try bootstrap.openOrRepair()
+    var bootstrap = Bootstrap(
+      StartFacts(reading: settings, disk: disk, engine: engine), settings, peerTLS: nil,
+      onCommitted: { wake.signal() },
+      disk: disk, engine: engine, log: .silent)
+    bootstrap.walOptions.segmentBytes = 8192
+    let start = try bootstrap.carryOutPlan()
     driver = ReplicaDriver(
       start, settings, wake: wake, longWork: LongWork(Completions(wake)), metrics: Metrics(), loop: loop,
       log: .silent)

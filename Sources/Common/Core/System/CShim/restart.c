@@ -38,6 +38,7 @@ void cshim_restart_keep(int descriptor) {
 }
 
 int cshim_restart_prepare(int descriptor, const char *path, char *const *arguments) {
+  kept_descriptors = NULL;
   // O_PATH, because the permission to execute a file does not include reading it.
   if (descriptor < 0) descriptor = open("/proc/self/exe", O_PATH | O_CLOEXEC);
   if (descriptor < 0 && path != NULL) descriptor = open(path, O_PATH | O_CLOEXEC);
@@ -66,10 +67,11 @@ static void close_others_on_exec(void) {
   }
 }
 
-static int is_program_at_its_path(void) {
+const char *cshim_restart_path(void) {
   struct stat running, named;
-  return program_path != NULL && fstat(program, &running) == 0 && stat(program_path, &named) == 0 &&
-         running.st_dev == named.st_dev && running.st_ino == named.st_ino;
+  int is_at_its_path = program_path != NULL && fstat(program, &running) == 0 && stat(program_path, &named) == 0 &&
+                       running.st_dev == named.st_dev && running.st_ino == named.st_ino;
+  return is_at_its_path ? program_path : "/proc/self/exe";
 }
 
 static void execute(char *const *environment) {
@@ -85,10 +87,9 @@ static void execute(char *const *environment) {
     sigaddset(&held, SIGINT);
   }
   sigprocmask(SIG_SETMASK, &held, NULL);
-  if (is_program_at_its_path()) execve(program_path, next_arguments, environment);
+  execve(cshim_restart_path(), next_arguments, environment);
+  // The file has been replaced, and there is no /proc.
   syscall(SYS_execveat, program, "", next_arguments, environment, AT_EMPTY_PATH);
-  // A seccomp filter may forbid execveat. Another version of the program is then better than none.
-  if (program_path != NULL) execve(program_path, next_arguments, environment);
 }
 
 static void restart(char *const *environment, int crash_signal) {

@@ -5,6 +5,7 @@ import EtcdEvent
 import EtcdInterfaces
 import EtcdJoin
 import EtcdPeers
+import EtcdStartPlan
 import EtcdTelemetry
 import EtcdTransport
 
@@ -23,7 +24,8 @@ package final class MemberOrders: OrderTaker {
   private var dispatcher: OrderDispatcher?
 
   package init(
-    _ member: MemberContext, _ agent: JoinAgent?, _ observer: any ClusterObserver, _ dialer: PeerCall.Dialer,
+    _ member: MemberContext, after previous: Handover?, _ agent: JoinAgent?, _ observer: any ClusterObserver,
+    _ dialer: PeerCall.Dialer,
     status: @escaping () -> MemberStatus,
     requireRoot: @escaping RootCheck
   ) throws {
@@ -35,7 +37,8 @@ package final class MemberOrders: OrderTaker {
       : Restorer(member.settings, member.loop, isServing: true, log: member.log)
     try? PreparedData(member.settings.directory).remove()
     dispatcher = try OrderDispatcher(
-      self, member.settings, member.loop, dialer: dialer, restorer: restorer, requireRoot: requireRoot,
+      self, after: previous, member.settings, member.loop, dialer: dialer, restorer: restorer,
+      requireRoot: requireRoot,
       log: member.log)
   }
 

@@ -9,6 +9,7 @@ import EtcdJoinSecret
 import EtcdLifecycle
 import EtcdPeers
 import EtcdPlatform
+import EtcdStartPlan
 import EtcdTelemetry
 import EtcdTransport
 
@@ -40,13 +41,15 @@ final class OrderDispatcher {
   /// The surveys that are running, and the orders that wait for each.
   private var surveys: [RecoveryOrder.Action: (work: Timer, waiters: [Done])] = [:]
   private var departure: Timer?
-  private let startedAt: Instant
+  /// Until then, the others may not see the outcome of the order that has led to this stage.
+  private let settledAt: Instant
   /// The confirmed orders to recover, install or rejoin that have not been refused.
   private var recoveries: Int = 0
 
   /// - Parameter restorer: nil without `--join`.
   init(
-    _ taker: any OrderTaker, _ settings: Settings, _ loop: EventLoop, dialer: PeerCall.Dialer,
+    _ taker: any OrderTaker, after previous: Handover?, _ settings: Settings, _ loop: EventLoop,
+    dialer: PeerCall.Dialer,
     restorer: Restorer? = nil,
     requireRoot: RootCheck? = nil, log: Log
   ) throws {
@@ -55,7 +58,14 @@ final class OrderDispatcher {
     (self.gate, self.restorer, directory, self.loop, self.log) = (gate, restorer, settings.directory, loop, log)
     relay = OrderRelay(dialer, gate.credentials)
     backup = settings.backup
-    startedAt = loop.clock
+    let settlingTime: TimeSpan =
+      switch previous {
+      case .recover: Limits.Join.restartTime
+      case .takeover(let order) where order.recovery != nil: Limits.Join.restartTime
+      case .takeover, .restored: Limits.Join.replyLifetime
+      default: .zero
+      }
+    settledAt = loop.clock + settlingTime
   }
 
   /// It has accepted an order that ends this stage.
@@ -75,12 +85,7 @@ final class OrderDispatcher {
     if request.exchange.method == .get {
       var reply = RecoveryReply()
       (reply.challenge, reply.isEmpty) = (gate.challenge, taker.roll.own.stage == .empty)
-      // After this time, the others see the new leader.
-      reply.isRecovering =
-        recoveries > 0
-        || Handover.received.recoveryBump != nil && loop.now - startedAt < Limits.Join.restartTime
-        || taker.roll.own.takeover != nil
-        || Handover.received.receipt != nil && loop.now - startedAt < Limits.Join.replyLifetime
+      reply.isRecovering = recoveries > 0 || taker.roll.own.takeover != nil || loop.clock < settledAt
       if case let roll = taker.roll, roll.own.hasLeader, roll.own.activity == nil,
         roll.own.cluster?.history != nil,
         roll.doubt == nil, roll.straggler(behind: roll.own) == nil
@@ -159,15 +164,13 @@ final class OrderDispatcher {
   }
 
   private func install(_ order: RecoveryOrder, _ done: @escaping Done) {
-    var handover = Handover(to: .lobby)
-    handover.installsData = true
-    handover.receipt = order.receipt
+    var handover: Handover = .recheck
     judge(order) { [unowned self] roll, _ in
       guard let restorer else { return "only a process with --join can be restored" }
       if let refusal = roll.refusalToInstall(replacing: order.replaces) { return refusal }
       if !order.isForced, let refusal = roll.refusalToTakeOver(isRestore: true) { return refusal }
       let ticket = System.random(in: 1...UInt64.max)
-      handover.takeover = OrderedTakeover(roll, ticket: ticket, isRestore: true, isForced: order.isForced)
+      handover = .takeover(OrderedTakeover(roll, ticket: ticket, recovery: nil, isForced: order.isForced))
       do { try restorer.seal(order, roll, ticket: ticket) } catch { return "\(error)" }
       return nil
     } then: { [unowned self] in
@@ -191,17 +194,19 @@ final class OrderDispatcher {
 
   private func recover(_ order: RecoveryOrder, _ done: @escaping Done) {
     let usesJoin = restorer != nil
-    var handover = Handover(to: usesJoin ? .lobby : .member)
     let bump = order.bump ?? Limits.Backup.skippedRevisions
-    handover.recoveryBump = bump
-    handover.recoveryRevision = order.bump == nil ? min(firstRevision(order), Limits.History.revisionBump) : 0
-    handover.receipt = order.receipt
+    var recovery = OrderedRecovery()
+    recovery.bump = bump
+    recovery.revision = order.bump == nil ? min(firstRevision(order), Limits.History.revisionBump) : 0
+    recovery.receipt = order.receipt
+    var handover: Handover = .recover(recovery)
     judge(order) { roll, _ in
       let isValid = bump >= 0 && bump <= Limits.History.revisionBump - (roll.own.revision ?? 0)
       guard isValid else { return "--bump-revision \(bump) is out of range" }
       if usesJoin {
-        handover.takeover = OrderedTakeover(
-          roll, ticket: System.random(in: 1...UInt64.max), isRestore: false, isForced: !order.needsMajority)
+        let ticket = System.random(in: 1...UInt64.max)
+        handover = .takeover(
+          OrderedTakeover(roll, ticket: ticket, recovery: recovery, isForced: !order.needsMajority))
       }
       return roll.refusalToRecover ?? (order.needsMajority ? roll.refusalToTakeOver(isRestore: false) : nil)
     } then: { [unowned self] in
@@ -210,8 +215,6 @@ final class OrderDispatcher {
   }
 
   private func rejoin(_ order: RecoveryOrder, _ done: @escaping Done) {
-    var handover = Handover(to: .lobby)
-    (handover.setsDataAside, handover.leavesCluster) = (true, order.leavesCluster)
     let checkRoom: @Sendable (DataDirectory) throws -> [DataCopy] = {
       try JoinFiles(localDisk.value, $0).checkRoomForCopy()
       return []
@@ -220,7 +223,8 @@ final class OrderDispatcher {
       judge(order) {
         $0.refusalToRejoin(hazard: $1, isForced: order.isForced) ?? room.refusal
       } then: { [unowned self] in
-        leave(handover, "set this member's data aside", order, unless: $0, done)
+        leave(
+          .rejoin(leavesCluster: order.leavesCluster), "set this member's data aside", order, unless: $0, done)
       }
     }
   }

@@ -12,9 +12,10 @@ struct PreparedData {
   let scratch: String
   let directory: DataDirectory
   private let target: DataDirectory
-  private let disk: any Disk = localDisk.value
+  private let disk: any Disk
 
-  init(_ target: DataDirectory) {
+  init(_ target: DataDirectory, _ disk: any Disk = localDisk.value) {
+    self.disk = disk
     self.target = target
     scratch = target.path + "/" + NewDataDirectory.uploadName
     let hasOwnVolume = !target.wal.hasPrefix(target.member + "/")

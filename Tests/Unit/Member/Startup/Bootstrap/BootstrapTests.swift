@@ -2,8 +2,10 @@ import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDisk
+import EtcdJoinHost
 import EtcdMemoryStore
 import EtcdRaft
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdWAL
 import EtcdWire
@@ -21,9 +23,10 @@ import Testing
     (settings.name, settings.dataDirectory) = (name, "/data")
     settings.advertisePeerURLs = [try EndpointURL(parsing: "http://127.0.0.1:2380")]
     settings.initialCluster = "\(name)=http://127.0.0.1:2380"
-    var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
+    let facts = StartFacts(reading: settings, disk: disk, engine: engine)
+    var bootstrap = Bootstrap(facts, settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
     bootstrap.walOptions.segmentBytes = 8192
-    return try bootstrap.openOrRepair()
+    return try bootstrap.carryOutPlan()
   }
 
   private func close(_ start: MemberStart) {
@@ -61,11 +64,6 @@ import Testing
     let store = engine.open(path: "/data/member/snap/db", unsafeNoSync: false, log: .silent) {}
     store.consistentIndex = 3
     store.close()
-    #expect(refusal().contains("up to log index 3, but there is no log"))
-  }
-
-  @Test func `the directory of a proxy is refused`() {
-    disk.put("/data/proxy/cluster", [])
-    #expect(refusal().contains("belongs to a proxy"))
+    #expect(refusal().contains("holds a member's store, but there is no log"))
   }
 }

@@ -2,10 +2,12 @@ import EtcdBackend
 import EtcdBase
 import EtcdConfig
 import EtcdDisk
+import EtcdJoinHost
 import EtcdMVCC
 import EtcdMemoryStore
 import EtcdRaft
 import EtcdRecovery
+import EtcdStartPlan
 import EtcdStateMachine
 import EtcdWAL
 import EtcdWire
@@ -58,14 +60,19 @@ private final class Survivor {
     settings.initialCluster = "a=http://127.0.0.1:2380"
     settings.forceNewCluster = flag != nil
     settings.forceNewClusterBumpText = flag ?? "auto"
-    var bootstrap = Bootstrap(settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
+    let order = recovery.map { bump in
+      var order = OrderedRecovery()
+      order.bump = bump
+      return Handover.recover(order)
+    }
+    let facts = StartFacts(reading: settings, after: order, disk: disk, engine: engine)
+    var bootstrap = Bootstrap(facts, settings, peerTLS: nil, disk: disk, engine: engine, log: .silent)
     bootstrap.walOptions.segmentBytes = 8192
-    bootstrap.recoveryBump = recovery
     bootstrap.locate = { [self] members in
       located += members
       return members.map { MemberRecord(id: $0.id, peerURLs: []) }
     }
-    return try bootstrap.openOrRepair()
+    return try bootstrap.carryOutPlan()
   }
 }
 
@@ -94,7 +101,7 @@ private final class Survivor {
         #expect(
           start.raftLog.lastIndex == (isAlone ? 3 : 4) && start.store.consistentIndex == 0, "step \(step)")
       }
-      #expect(!survivor.marker.hasUnfinishedStart)
+      #expect(try !RevisionBump.file(survivor.disk, DataDirectory("/data")).exists())
       if isComplete { return }
     }
     Issue.record("the start never completes")

@@ -92,8 +92,10 @@ int cshim_stop_prepare_exec(void);
 _Noreturn void cshim_stop_exit(int number);
 
 /// Records the program that a restart executes: the open file `descriptor`, or the running program if that is -1. `path` may be null. The
-/// pointers must stay valid. Returns the program's descriptor, which the next program inherits, or -1.
+/// pointers must stay valid. Returns the program's descriptor, which the next program inherits, or -1. No other descriptor is kept so far.
 int cshim_restart_prepare(int descriptor, const char *path, char *const *arguments);
+/// A path that executes the recorded program, even if its file has been replaced.
+const char *cshim_restart_path(void);
 /// The next program inherits this descriptor, unless it is closed before. Call it from one thread at a time.
 void cshim_restart_keep(int descriptor);
 /// Replaces this process with the program, and closes all descriptors above 2 that are not kept. Returns only if that fails.
