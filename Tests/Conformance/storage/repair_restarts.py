@@ -9,11 +9,11 @@ import subprocess
 from support import damage
 from support.clusters import STEADY, Cluster, ClusterMember
 from support.lib import OURS, Score, need, run, scratch, started, until
+from support.processes import WITHOUT_PROC, open_files
 from support.repairs import TARGET, Trials, is_healthy, value
 from support.witnesses import log_of
 
 need(OURS, "our etcd")
-WITHOUT_PROC = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none /proc && exec "$@"', "-"]
 # Descriptor 3 is the client port, and 9 a pipe with a key for tokens. The others push the store's descriptor above 4,096.
 START = ('ulimit -n 8000; exec 3<&0 </dev/null; [ ! -e /proc/self ] || exec 9< <(echo secret); for _ in {1..4200}; do exec {spare}</dev/null; done; '
          'export LISTEN_FDS=1 LISTEN_PID=$$; ')
@@ -55,10 +55,6 @@ class Service(ClusterMember):
         with open("/proc/%d/%s" % (self.process.pid, name)) as file:
             return file.read()
 
-    def open_files(self) -> int:
-        folder = "/proc/%d/fd/" % self.process.pid
-        return sum("socket:" not in os.path.realpath(folder + name) for name in os.listdir(folder))
-
 
 def change_value(member: Service) -> None:
     damage.flip_text(damage.store_path(member), value(TARGET))
@@ -79,13 +75,13 @@ def repairs(score: Score, prefix: list[str], command: str, flags: list[str], is_
         os.remove(member.program)
         if is_replaced:
             shutil.copy("/bin/false", member.program)
-        count = member.open_files()
+        count = len(open_files(member))
         for name, change, reason in (("damage", change_value, "MEMBER_DAMAGE="), ("a fault", truncate_store, "MEMBER_CRASH=%02d" % signal.SIGBUS)):
             trials.trial(name, member, change, False)
             score.check(name + ": the next program gets the reason", reason in member.read("environ"), member.tail())
             score.equal(name + ": systemd sees a service that keeps running", until(member.notified), ["READY=1"])
             score.equal(name + ": the process keeps its name", member.read("comm"), "etcd\n")
-        score.check("no descriptor leaks", until(lambda: member.open_files() <= count + 1), (count, member.open_files()))
+        score.check("no descriptor leaks", until(lambda: len(open_files(member)) <= count + 1), (count, len(open_files(member))))
         shutil.copy(OURS, member.program)
         member.process.send_signal(signal.SIGUSR2)
         states = []

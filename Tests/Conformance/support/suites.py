@@ -15,7 +15,8 @@ SPLIT = [
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",
     "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64", "lease_timing", "live_watches", "takeovers",
-    "ended_alarms", "proxy_settings", "distant_members", "outage_logins", "agents", "package_histories", "access_table", "shared_ca"]
+    "ended_alarms", "proxy_settings", "distant_members", "outage_logins", "agents", "package_histories", "access_table", "shared_ca",
+    "start_plans", "stage_changes"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
@@ -131,8 +132,8 @@ UNSANITIZED += ["platforms", "arm64"]
 UNSANITIZED += ["package_histories"]
 # The demo needs `etcdctl` beside `etcd`. `tokens` and `srv_records` cover the same discovery.
 UNSANITIZED += ["main_path"]
-# This one deletes the running program, without whose symbols no suppression matches. `self_repair` covers the same restarts.
-UNSANITIZED += ["repair_restarts"]
+# These delete the running program, without whose symbols no suppression matches. `self_repair` and `join` cover the same restarts.
+UNSANITIZED += ["repair_restarts", "stage_changes"]
 # This one sends SIGSEGV, which the member passes on to the sanitizer's handler.
 UNSANITIZED += ["aged_stores memory_fault"]
 # Under ThreadSanitizer, these large writes can stall a member for seconds, probably in the sanitizer's allocator. The proxy then fails over,
