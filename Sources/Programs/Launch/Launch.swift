@@ -37,7 +37,7 @@ extension ServerProcess {
     case .check(let settings, let output, let errors):
       write(output: output)
       write(errors: errors)
-      if let settings = settings as? Settings { complain("plan: \(StartFacts(reading: settings).plan)") }
+      if let settings = settings as? Settings { StartFacts(reading: settings).forecast.forEach(complain) }
       let (found, remarks) = Self.obstacles(to: settings)
       for line in remarks + found.map({ "a start would be refused: \($0)" }) { complain(line) }
       return .code(found.isEmpty ? 0 : 1)

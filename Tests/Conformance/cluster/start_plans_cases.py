@@ -29,7 +29,7 @@ class Row:
     # A file in the data directory that must exist, or must not exist, afterwards.
     has: str | None = None
     lacks: str | None = None
-    # The plan that `--check-config` prints, if the outcome depends on other processes, or on damage that only opening the data finds.
+    # The plans that `--check-config` prints, if the outcome depends on other processes, or on what only opening the data finds.
     plan: str | None = None
     # The exit code of `--check-config`.
     check: int = 0
@@ -80,7 +80,7 @@ ROWS = [
     Row("single separate_wal", "--wal-dir", "serve"),
     Row("single separate_wal wiped", "--wal-dir", "refuse", "has no store"),
     Row("single foreign_wal", FORCE, "refuse", "but the store in .* belongs to data directory"),
-    Row("restored earlier_wal", "", "refuse", "is from before that restore"),
+    Row("restored earlier_wal", "", "refuse", "is from before that restore", plan="serve"),
     Row("single force_marker locked", "", "refuse", "another etcd process is using", has=MARKER, plan="serve"),
 
     # Damage is repaired from a peer, or else refused.
@@ -116,15 +116,15 @@ ROWS = [
 
     # With --join and with data, a member starts unless there is a reason to stay out.
     Row("single", "--join", "serve"),
-    Row("joined", "--join", "serve", has="member/join"),
+    Row("joined", "--join", "serve", has="member/join", plan="wait serve"),
     Row("joined", "", "serve", lacks="member/join"),
     Row("restored", "--join", "serve", after=handover("lobby")),
-    Row("joined_third restored_alone peers", "--join", "wait", "would form a second cluster", plan="serve"),
+    Row("joined_third restored_alone peers", "--join", "wait", "would form a second cluster", plan="wait serve"),
     Row("joined unreadable_record", "--join", "refuse", "cannot be read. Unless the cluster has been restored"),
-    Row("joined no_wal", "--join", "wait", "but there is no log"),
-    Row("joined damage_note", "--join", "wait", "a row is wrong"),
-    Row("joined_third damage_note peers", "--join", "repair"),
-    Row("joined_third peers removed", "--join", "set-aside", "confirmed that member .* was removed", plan="serve"),
+    Row("joined no_wal", "--join", "wait", "but there is no log", plan="wait refuse"),
+    Row("joined damage_note", "--join", "wait", "a row is wrong", plan="wait refuse"),
+    Row("joined_third damage_note peers", "--join", "repair", plan="wait repair"),
+    Row("joined_third peers removed", "--join", "set-aside", "confirmed that member .* was removed", plan="wait serve"),
     Row("joined", "--join", "wait", "this member was removed", after=handover("removed")),
     Row("single", "--join", "refuse", "this member was removed, and cannot write", after=handover("removed")),
     Row("joined", "--join", "wait", "clone.*other-host", after=handover("cloned", "other-host")),
@@ -136,17 +136,19 @@ ROWS = [
     Row("joined pledge", "", "refuse", "has stopped for a restore or recovery on other-host", check=1),
     Row("standby pledge", JOIN_FORCE, "wait", "stopped for .*other-host"),
     Row("joined pledge", FORCE, "force"),
-    Row("joined pledge", JOIN_FORCE, "force"),
+    Row("joined pledge", JOIN_FORCE, "force", plan="wait force"),
     Row("joined pledge", "--join", "force", "bumped the revision from 2 to 102", after=RECOVER),
 
     # Forced starts with --join.
-    Row("joined_third peers", JOIN_FORCE, "serve", "--force-new-cluster is ignored, because", has=MARKER, plan="force"),
+    Row("joined_third peers", JOIN_FORCE, "serve", "--force-new-cluster is ignored, because", has=MARKER, plan="wait force"),
     Row("joined", JOIN_FORCE, "wait", "the last start failed", after=FAILED),
     Row("joined_third interrupted_force pledge", "--join", "force", "completing an interrupted forced start"),
     Row("joined interrupted_force", "--join", "set-aside", "an operator asked for it", after=REJOIN),
 
     # A committed restore comes before everything else. One that is not committed is discarded.
-    Row("joined prepared_restore", "--join", "serve", lacks="upload.part"),
+    Row("joined prepared_restore", "--join", "serve", lacks="upload.part", plan="wait serve"),
+    Row("joined prepared_restore committed", "", "refuse", "interrupted after its commit", has="upload.part/committed", check=1),
+    Row("joined prepared_restore committed set_aside", "", "refuse", "interrupted after its commit", check=1),
     Row("joined prepared_restore committed", "--join", "install", lacks="upload.part"),
     Row("joined prepared_restore committed set_aside", "--join", "install", lacks="upload.part"),
     Row("joined prepared_restore committed interrupted_force pledge", JOIN_FORCE, "install", lacks="upload.part"),

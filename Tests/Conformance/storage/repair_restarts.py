@@ -76,7 +76,7 @@ def repairs(score: Score, prefix: list[str], command: str, flags: list[str], is_
         if is_replaced:
             shutil.copy("/bin/false", member.program)
         count = len(open_files(member))
-        for name, change, reason in (("damage", change_value, "MEMBER_DAMAGE="), ("a fault", truncate_store, "MEMBER_CRASH=%02d" % signal.SIGBUS)):
+        for name, change, reason in (("damage", change_value, "STAGE=damaged "), ("a fault", truncate_store, 'STAGE=crashed {"value":"%02d"' % signal.SIGBUS)):
             trials.trial(name, member, change, False)
             score.check(name + ": the next program gets the reason", reason in member.read("environ"), member.tail())
             score.equal(name + ": systemd sees a service that keeps running", until(member.notified), ["READY=1"])

@@ -69,7 +69,7 @@ def write_cluster(folder):
     for member in (repaired, damaged):
         member.stop()
         # At the limit of repairs, a member exits instead of restarting.
-        member.env = dict(os.environ, MEMBER_REPAIRS="20") if member is damaged else None
+        member.env = dict(os.environ, MEMBER_JOIN_STAGE='member {"repairs": 20}') if member is damaged else None
         member.start()
         # That limit does not apply to damage that a start finds.
         with damage.frozen(member):

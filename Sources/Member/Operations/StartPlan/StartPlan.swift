@@ -108,7 +108,7 @@ extension StartFacts {
 
   // MARK: The member
 
-  private var planOfMember: StartPlan {
+  var planOfMember: StartPlan {
     if let mismatch { return .refuseData(mismatch) }
     if force == nil, let damage = damage ?? handover?.damage { return plan(for: damage) }
     if case .recovery = force, !hasWAL || settings.isWitness {
