@@ -365,7 +365,7 @@ def check_plan(score: Score, name: str, node: Node, flags: str, word: str, expec
     code, _, errors = run(node.command(flags + " --check-config"))
     score.check("%s: the check exits with %d" % (name, expected_code), code == expected_code, "but with %d: %s" % (code, errors))
     score.equal("%s: files that the check has changed" % name, differences(before, all_files(node)), [])
-    score.check("%s: the plan is %s" % (name, word), re.findall(r"(?m)^plan: ([a-z-]+): \S", errors) == [word], errors)
+    score.check("%s: the plan is %s" % (name, word), re.findall(r"(?m)^(?:plan|then): ([a-z-]+): \S", errors) == word.split(), errors)
 
 
 def check_rows(score: Score, rows: list[Row], check: Callable[[Row, Fixture], None]) -> None:
