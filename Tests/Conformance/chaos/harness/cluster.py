@@ -25,7 +25,6 @@ def may_be_leader(member):
 class Cluster:
     def __init__(self, plan):
         self.plan, self.network, self.binary = plan, Network(), plan.first_binary
-        # It stays true until the last member has been upgraded.
         self.halted, self.outage_start = set(), None
         self.certificates = Certificates() if plan.tls else None
         self.ctl, self.utl = OURCTL, OURUTL

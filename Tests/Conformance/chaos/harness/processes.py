@@ -34,8 +34,6 @@ FRONTS = {
 }
 # These find the members by their peer URLs, and the others by their client URLs.
 BY_PEER_URLS = ("http-proxy", "shared", "http-readonly", "namespace", "readonly-mirror")
-# The release whose bugs the self-tests must find has no `etcd proxy`.
-HISTORICAL_FRONTS = {"mirror": ["grpc-proxy", "start", "--mirror", "all"], "readonly-mirror": ["--proxy", "readonly", "--proxy-mirror", "all"]}
 # Go etcd can hang after SIGTERM, with its Raft loop stopped. A supervisor would kill it.
 GO_STOP_SECONDS = 20
 
@@ -183,8 +181,6 @@ class Front(Process):
     def choose_go_command(self):
         """None if the plan needs a flag that only `etcd proxy` has."""
         plan, command = self.cluster.plan, FRONTS[self.name][1]
-        if plan.historical:
-            return HISTORICAL_FRONTS.get(self.name, command)
         lacks_join = plan.joins and self.name not in BY_PEER_URLS
         lacks_certificate = plan.tls and self.name == "gateway"
         return None if self.forwards_identity or self.has_tenants or lacks_join or lacks_certificate else command
