@@ -40,7 +40,8 @@ def http_port():
 def separate_http_port(score):
     need_newer()
     for binary in (OURS, NEWER):
-        for front in fronts([started(binary, http_port())], sources=SOURCES, commands=COMMANDS):
+        member = started(binary, http_port())
+        for front in fronts([member], commands=["HTTP"]) + fronts([member], sources=("shared", "mirror")):
             score.check("%s: /health" % front.name, until(lambda front=front: ask(front.port, "GET", "/health").status == 200))
             score.equal("%s: the first call in JSON" % front.name, failure_of(front.callers[1].call, "KV/Range", key=b"k"), (0, ""))
             refusal = ask(front.port, "GET", "/v2/keys/")
@@ -56,8 +57,8 @@ def both_ports_advertised(score):
     member.flags = [flag, "--advertise-client-urls=%s,%s" % (member.url, flag.split("=")[1])]
     member.start(wait=False)
     assert until(lambda: len(Client(member.endpoint).call("Cluster/MemberList", wait=True).members[0].clientURLs) == 2)
-    by_peer = ["--endpoints=", "--initial-cluster=m=http://127.0.0.1:%d" % member.peer]
-    for front in (Front([member], "HTTP", "plain").wait_ready(), Front([member], "etcd", "shared", by_peer).wait_ready()):
+    by_peer = ["--initial-cluster=m=http://127.0.0.1:%d" % member.peer]
+    for front in (Front([member], "HTTP", "plain").wait_ready(), Front([], "etcd", "shared", by_peer).wait_ready()):
         score.equal("%s: v2 finds its port" % front.name, {ask(front.port, "GET", "/v2/keys/").status for _ in range(10)}, {200})
         score.check("%s: and so do calls" % front.name, all(works(caller) for caller in front.callers * 3))
 
