@@ -61,7 +61,7 @@ class Front(FrontProcess):
 
     def __init__(self, kind, domain, *flags, env=None, wait=True):
         port = free_port()
-        command = ["proxy", "--tcp", "--refresh-interval=0s"] if kind == "tcp" else [kind, "start"]
+        command = ["proxy", "--tcp", "--refresh-interval=0s", "--logger=zap"] if kind == "tcp" else [kind, "start"]
         super().__init__([OURS, *command, "--listen-addr", "127.0.0.1:%d" % port, "--discovery-srv", domain] + list(flags),
                          port, env=dict(os.environ, **env) if env else None, wait=wait)
 
