@@ -27,7 +27,7 @@ GRPC_PROXIES = {"grpc": "", "namespace": "--namespace=app/", "leasing": "--exper
 # The flags of `etcd proxy`.
 OWN_PROXIES = {
     "mirror": "--mirror=all --mirror-user=root:root",
-    "namespace-mirror": "--namespace=app/ --mirror=all --mirror-user=root:root",
+    "namespace-mirror": "--namespace=app/ --namespace-isolation --mirror=all --mirror-user=root:root",
     "gateway": "--tcp",
 }
 # These listen without TLS, as a proxy beside its application does.

@@ -30,7 +30,9 @@ from support.witnesses import WitnessCluster
 # Both lists hold patterns for "SUBJECT: ITEM". These are the intended removals, which the changelog lists.
 CHANGED = [
     # Only releases before 0.6.0 used these.
-    r"unfitVoters|clusterProtocolLevel|/members/defragmentation|/leases/batch",
+    r"unfitVoters|isRestoring|clusterProtocolLevel|/members/defragmentation|/leases/batch",
+    # Its default is now `auto`.
+    r"--force-new-cluster-bump-amount '0'",
     # Go's three proxy commands have only Go's flags. These are flags of `etcd proxy`.
     r"(--proxy-|^etcd (grpc-proxy|gateway) start: --)("
     r"drain-|endpoint-weights|share|nearest-first|namespace-isolation|forward-|tenants-file|advertise-self|serializable-ordering|leasing-prefix|"
