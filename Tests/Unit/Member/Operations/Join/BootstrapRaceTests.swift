@@ -27,8 +27,9 @@ import Testing
       var survey = Survey(candidates[name]!.presence(now: now), now: now)
       survey.resolved(others, failure: nil, now: now)
       for other in survey.takeDue(now: now) {
-        survey.received(
-          .present(Presence(json: candidates[other]!.presence(now: now).json)!), from: other, now: now)
+        var presence = candidates[other]!.presence(now: now)
+        presence.answer = Presence.empty(at: other, answer: [name, other]).answer
+        survey.received(Survey.Reply(presence: presence.json), from: other, now: now)
       }
       return candidates[name]!.step(survey, now: now)
     }

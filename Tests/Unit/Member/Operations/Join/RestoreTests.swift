@@ -18,7 +18,7 @@ import Testing
   }
 
   private func leader(of history: String) -> Survey.Reply {
-    var other = Presence(name: "b", peerURLs: ["b"], process: 2)
+    var other = Presence.empty(at: "b", answer: ["a", "b"])
     (other.stage, other.id, other.cluster) = (.member, MemberID(2), ClusterKey(id: 7, history: history))
     (other.leads, other.hasLeader) = (true, true)
     return .present(other)
@@ -60,7 +60,7 @@ import Testing
 
   @Test(arguments: [false, true])
   func `a fork is reported with its causes, whether or not the other side has a leader`(leads: Bool) {
-    var (member, other) = (own, Presence(name: "b", peerURLs: ["b"], process: 2))
+    var (member, other) = (own, Presence.empty(at: "b", answer: ["a", "b"]))
     (member.stage, member.cluster) = (.member, ClusterKey(id: 7, history: "old"))
     (other.stage, other.leads, other.cluster) = (.member, leads, member.cluster)
     let forked = MemberView(member, survey(.present(other)), now: now) { _ in true }
@@ -71,7 +71,7 @@ import Testing
   }
 
   @Test func `a removed member keeps its data in place if the leader's log has forked from it`() {
-    var remover = Presence(name: "b", peerURLs: ["b"], process: 2)
+    var remover = Presence.empty(at: "b", answer: ["a", "b"])
     (remover.stage, remover.leads, remover.cluster) = (.member, true, ClusterKey(id: 7, history: "old"))
     remover.removed = MemberID(1)
     var check = formerMember()
