@@ -15,7 +15,7 @@ import grpc
 
 from support import bulk, originals
 from support.clusters import Application, Cluster, ClusterMember, put_many
-from support.lib import OURS, OURUTL, Client, Server, message, scratch, until
+from support.lib import OURS, OURUTL, Client, Server, message, scratch, start_all, until
 
 GO, GO_CTL, *_ = originals.programs("3.5")
 DISK_FACTOR, WAL_BYTES, VALUE_BYTES = 4.5, 10**9, 30_000
@@ -63,10 +63,7 @@ def start_cluster(cluster, store, places):
     for member in cluster.members:
         command(GO_CTL, "snapshot", "restore", store, "--skip-hash-check", "--name", member.name, "--data-dir", member.data,
                 "--initial-cluster", cluster.initial, "--initial-advertise-peer-urls", member.peer_url)
-    for member in cluster.members:
-        member.start(wait=False)
-    for member in cluster.members:
-        member.wait_ready(600)
+    start_all(cluster.members, 600)
 
 
 def renew(cluster, ending):

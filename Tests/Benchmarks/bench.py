@@ -7,40 +7,23 @@ With --ratios, it judges nothing, and prints the lines that the release check re
 """
 import base64, json, os, struct, sys, threading
 from support.clusters import *
+from support.wire import message_bytes
 import front_rows, proxied
 
 need(GO, "Debian's etcd-server")
 need("/usr/bin/h2load", "h2load of nghttp2-client")
 ONLY = [word for word in sys.argv[1:] if word != "--ratios"]
-TICK = os.sysconf("SC_CLK_TCK")
 ROWS = []  # name, unit, go, ours, budget
-
-
-def cpu(pid):
-    with open("/proc/%d/stat" % pid) as f:
-        fields = f.read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICK
 
 
 def memory(pid):
     """(anonymous, resident) in MiB."""
-    kept = {}
-    with open("/proc/%d/status" % pid) as f:
-        for line in f:
-            name = line.split(":")[0]
-            if name in ("VmRSS", "RssAnon"):
-                kept[name] = int(line.split()[1]) / 1024
-    return kept["RssAnon"], kept["VmRSS"]
-
-
-def frame(request):
-    body = request.SerializeToString()
-    return b"\0" + struct.pack(">I", len(body)) + body
+    return resident(pid, "RssAnon"), resident(pid)
 
 
 def h2load(server, path, request, count, connections, streams=1):
     """(CPU microseconds per request, p50, p99 in microseconds, requests per second)."""
-    return load(server, server.url + "/etcdserverpb." + path, frame(request), count, connections,
+    return load(server, server.url + "/etcdserverpb." + path, message_bytes(request), count, connections,
                 ["-m", str(streams), "-H", "content-type: application/grpc", "-H", "te: trailers"])
 
 

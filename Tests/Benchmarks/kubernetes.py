@@ -18,15 +18,6 @@ Figures = dict[str, list[float]]
 WAIT = "longest time without a write after a kill, s"
 
 
-def processor_seconds(etcd: Etcd) -> float:
-    """Of all members, since their start."""
-    ticks = 0
-    for member in etcd.members:
-        with open("/proc/%d/stat" % member.process.pid) as f:
-            ticks += sum(map(int, f.read().rsplit(")", 1)[1].split()[11:13]))
-    return ticks / os.sysconf("SC_CLK_TCK")
-
-
 def kill_leader(etcd: Etcd, writer: Writer) -> float:
     """The writer's longest wait. The leader comes back when the others have gone on without it."""
     assert writer.goes_on(200), writer.failure
@@ -44,7 +35,7 @@ def measure(score: Score, binary: str, count: int, kills: int) -> Figures:
     kubernetes.start_controllers()
     began = time.monotonic()
     everyday_work(score, kubernetes.api, etcd, count)
-    figures = {"processor time of all members, s": [processor_seconds(etcd)],
+    figures = {"processor time of all members, s": [sum(member.cpu() for member in etcd.members)],
                "resident memory of all members, MiB": [sum(resident(member.process.pid) for member in etcd.members)],
                "duration of the work, s": [time.monotonic() - began]}
     writer = Writer(kubernetes.api, pause_seconds=0.01)

@@ -7,11 +7,6 @@ import os, queue, re, sys, threading, time
 from support.lib import *
 
 
-def cpu(server):
-    fields = open("/proc/%d/stat" % server.process.pid).read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def memory(server):
     return int(re.search(r"VmRSS:\s+(\d+)", open("/proc/%d/status" % server.process.pid).read()).group(1))
 
@@ -37,13 +32,10 @@ def pairs(server, workers, one_lock, seconds):
         while time.time() < end:
             unlock(message("UnlockRequest")(key=lock(message("LockRequest")(name=name, lease=0x1000 + i), timeout=60).key), timeout=60)
             counts[i] += 1
-    before, began = cpu(server), time.time()
+    before, began = server.cpu(), time.time()
     threads = [threading.Thread(target=work, args=(i,)) for i in range(workers)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    took, used = time.time() - began, cpu(server) - before
+    run_all(threads)
+    took, used = time.time() - began, server.cpu() - before
     for i in range(workers):
         client.call("Lease/LeaseRevoke", ID=0x1000 + i)
     client.close()
@@ -56,7 +48,7 @@ def crowd(server, count):
     lock, unlock = stubs(server)
     for i in range(count):
         client.call("Lease/LeaseGrant", ID=0x10000 + i, TTL=6000)
-    idle, before = memory(server), cpu(server)
+    idle, before = memory(server), server.cpu()
     granted, calls = queue.Queue(), []
     for i in range(count):
         # Calls of one connection need not reach the server in order, so whoever holds is asked for.
@@ -65,11 +57,11 @@ def crowd(server, count):
         if i % 100 == 99 or i == count - 1:
             while client.call("KV/Range", key=b"crowd/", range_end=b"crowd0", count_only=True).count <= i:
                 time.sleep(0.01)
-    joined, full = cpu(server) - before, memory(server)
-    before = cpu(server)
+    joined, full = server.cpu() - before, memory(server)
+    before = server.cpu()
     for _ in range(count):
         unlock(message("UnlockRequest")(key=granted.get(timeout=60).result().key), timeout=60)
-    handed = cpu(server) - before
+    handed = server.cpu() - before
     client.close()
     return joined / count * 1e6, handed / count * 1e6, (full - idle) / count
 

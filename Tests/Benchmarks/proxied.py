@@ -5,45 +5,20 @@ meanwhile. Go's proxy knows v2 only, so gRPC is measured beside nghttpx (Debian'
 where it is installed.
 """
 import os, shutil, struct, sys
+from support.fronts import FrontProcess
 from support.proxies import *
 
 CONNECTIONS = 100
 
 
-class Nghttpx:
+class Nghttpx(FrontProcess):
     """nghttpx in front of one member; `grpc`: HTTP/2 toward it."""
 
     def __init__(self, backend_port, grpc):
         self.port = free_port()
         self.url = "http://127.0.0.1:%d" % self.port
         back = "127.0.0.1,%d" % backend_port + (";;proto=h2" if grpc else "")
-        self.process = subprocess.Popen(
-            ["nghttpx", "-f127.0.0.1,%d;no-tls" % self.port, "-b" + back, "--workers=1", "--conf=/dev/null", "--errorlog-file=/dev/null"],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        Server_running.append(self)
-        for _ in range(200):
-            try:
-                socket.create_connection(("127.0.0.1", self.port), 1).close()
-                return
-            except OSError:
-                time.sleep(0.02)
-        raise AssertionError("nghttpx does not listen")
-
-    def kill(self):
-        if self in Server_running:
-            Server_running.remove(self)
-        self.process.kill()
-        self.process.wait()
-
-
-def spent(pids):
-    total = 0
-    # nghttpx works in a child.
-    for pid in pids:
-        with open("/proc/%d/stat" % pid) as f:
-            fields = f.read().rsplit(")", 1)[1].split()
-        total += int(fields[11]) + int(fields[12])
-    return total / float(os.sysconf("SC_CLK_TCK"))
+        super().__init__(["nghttpx", "-f127.0.0.1,%d;no-tls" % self.port, "-b" + back, "--workers=1", "--conf=/dev/null", "--errorlog-file=/dev/null"], self.port)
 
 
 def family(pid):
@@ -62,10 +37,11 @@ def family(pid):
 def load(url, pid, count, options):
     """(CPU microseconds of `pid` per request, requests per second, p99 in microseconds)."""
     log = scratch("h2load")
+    # nghttpx works in a child.
     pids = family(pid)
-    before = spent(pids)
+    before = sum(map(cpu, pids))
     code, out, err = run(["h2load", "-n", str(count), "-c", str(CONNECTIONS), "-t", "1", "--log-file=" + log] + options + [url], timeout=300)
-    used = spent(pids) - before
+    used = sum(map(cpu, pids)) - before
     assert code == 0 and "%d succeeded" % count in out, out + err
     rate = float([l for l in out.splitlines() if l.startswith("finished in")][0].split(",")[1].split()[0])
     took = sorted(int(line.split()[2]) for line in open(log))
@@ -99,7 +75,7 @@ def rows(row):
     ours = Proxy(OURS, "on", [peer])
     ours.wait_endpoints(1)
     time.sleep(0.5)
-    idle = ours.rss()
+    idle = ours.resident()
     mine = measured(ours, path, count, h1)
     row("v2 GET of Go's member, proxy CPU", "us", go[0], mine[0], None)
     if has_nghttpx:
@@ -142,10 +118,10 @@ def rows(row):
     direct, mine = measured(m, path, 5 * count, many), measured(ours, path, 5 * count, many)
     row("gRPC Range, 1,000 clients on 100 connections, proxy CPU", "us", 0, mine[0], 15)
     row("gRPC Range: the same, direct / proxied throughput", "x", 0, direct[1] / mine[1], 1 / 0.7)
-    grown = ours.rss()
+    grown = ours.resident()
     for _ in range(3):
         measured(ours, path, count, options)
-    row("RSS of a proxy, 160,000 requests later (left: before)", "MiB", grown, ours.rss(), grown + 4)
+    row("RSS of a proxy, 160,000 requests later (left: before)", "MiB", grown, ours.resident(), grown + 4)
     ours.kill()
     m.kill()
 
@@ -169,7 +145,7 @@ def steady(minutes):
     held = []
     for minute in range(minutes):
         time.sleep(60)
-        held.append((proxy.rss(), gateway.resident(), relay.resident()))
+        held.append((proxy.resident(), gateway.resident(), relay.resident()))
         print("minute %d: HTTP proxy %.1f MiB, gateway %.1f, gRPC proxy %.1f" % ((minute + 1,) + held[-1]), flush=True)
     isGood = True
     for (name, _, _), load in zip(runs, loads):

@@ -13,6 +13,7 @@ from support.counters import InstructionCounter
 from support.fronts import Watch, etcd_proxy
 from support.lib import OURS, Client, message, until
 from support.proxies import ask
+from support.wire import message_bytes
 
 COUNT = 1000
 GRPC = ["-m", "10", "-H", "content-type: application/grpc", "-H", "te: trailers", "-H", "grpc-timeout: 100S"]
@@ -20,7 +21,7 @@ GRPC = ["-m", "10", "-H", "content-type: application/grpc", "-H", "te: trailers"
 
 def call(method, **fields):
     request = message(method.split("/")[1] + "Request")(**fields)
-    return lambda front, _, count: bench.load(front, front.url + "/etcdserverpb." + method, bench.frame(request), count, 1, GRPC)
+    return lambda front, _, count: bench.load(front, front.url + "/etcdserverpb." + method, message_bytes(request), count, 1, GRPC)
 
 
 def json_call(path, **request):

@@ -94,13 +94,6 @@ def txn(compare=(), success=(), failure=()):
     return t
 
 
-def op(**kind):
-    o = M("RequestOp")()
-    for name, inner in kind.items():
-        getattr(o, "request_" + name).CopyFrom(inner)
-    return o
-
-
 def rng(key, end=b"", **more):
     return M("RangeRequest")(key=key, range_end=end, **more)
 
@@ -542,8 +535,7 @@ def short_life():
 
 def keys(method):
     """Files of a key pair for a method, made by openssl."""
-    directory = scratch("keys")
-    os.mkdir(directory)
+    directory = scratch_folder("keys")
     private, public = os.path.join(directory, "private.pem"), os.path.join(directory, "public.pem")
     if method.startswith("HS"):
         with open(private, "wb") as out:
@@ -652,9 +644,7 @@ def verify_only(private, public):
         client, meta = pair.clients[0], (("token", token),)
         client.call("Lease/LeaseGrant", ID=5, TTL=6, metadata=meta)
         client.call("KV/Put", key=b"k", lease=5, metadata=meta)
-        end = time.time() + 60
-        while client.call("KV/Range", key=b"k", metadata=meta).count and time.time() < end:
-            time.sleep(0.1)
+        until(lambda: not client.call("KV/Range", key=b"k", metadata=meta).count, 60)
         score.check("AUTH-27 AUTH-24 leases end without a key to sign", client.call("KV/Range", key=b"k", metadata=meta).count == 0)
     pair.stop()
 
@@ -728,8 +718,7 @@ class SecureServer(Server):
 
 def certificates():
     """A CA, a server's pair and pairs for names, made by openssl."""
-    d = scratch("pki")
-    os.mkdir(d)
+    d = scratch_folder("pki")
 
     def shell(*words):
         subprocess.check_call(["openssl"] + list(words), cwd=d, stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL)

@@ -12,7 +12,7 @@ from support.lib import *
 need(GO, "Debian's etcd-server")
 need(OURS, "our etcd")
 M = message
-CASES = []
+CASES = Cases()
 LONG = 200
 # For calls that are to time out while they wait, and not while a stalled member still writes their key.
 DEADLINE = 4
@@ -24,13 +24,6 @@ BASE = threading.local()
 
 def ago(revision):
     return revision - BASE.revision if revision else revision
-
-
-def case(name):
-    def note(function):
-        CASES.append((name, function))
-        return function
-    return note
 
 
 class Caller(Client):
@@ -112,7 +105,7 @@ def outcome(future):
 
 # --- Lock
 
-@case("CONC-01 a free lock, its key, the same session again")
+@CASES.case("CONC-01 a free lock, its key, the same session again")
 def _(s, c):
     c.lease(0xabc)
     return [ask(c, "Lock/Lock", name=b"free", lease=0xabc), c.keys(b"free/"),
@@ -120,7 +113,7 @@ def _(s, c):
             ask(c, "Lock/Unlock", key=b"free/abc"), c.keys(b"free/")]
 
 
-@case("CONC-01 a lock without a lease gets one of 60 seconds")
+@CASES.case("CONC-01 a lock without a lease gets one of 60 seconds")
 def _(s, c):
     reply = c.call("Lock/Lock", name=b"own")
     key = c.keys(b"own/")[0]
@@ -130,12 +123,12 @@ def _(s, c):
     return [reply.key == key[0], reply.key == b"own/%x" % key[5], left.grantedTTL, 40 < left.TTL <= 60]
 
 
-@case("CONC-02 unlocking: unknown keys are fine, an empty one is not")
+@CASES.case("CONC-02 unlocking: unknown keys are fine, an empty one is not")
 def _(s, c):
     return [ask(c, "Lock/Unlock", key=b"nobody/1"), ask(c, "Lock/Unlock", key=b"")]
 
 
-@case("CONC-01, 09 names: empty, of bytes, nested; leases: unknown, negative")
+@CASES.case("CONC-01, 09 names: empty, of bytes, nested; leases: unknown, negative")
 def _(s, c):
     c.lease(5)
     c.lease(-5)
@@ -145,7 +138,7 @@ def _(s, c):
             c.keys(b"none/"), c.keys(b"neg/")]
 
 
-@case("CONC-01 a nested name's keys count below the outer one")
+@CASES.case("CONC-01 a nested name's keys count below the outer one")
 def _(s, c):
     c.lease(6)
     first = ask(c, "Lock/Lock", name=b"outer/inner", lease=6)
@@ -156,7 +149,7 @@ def _(s, c):
     return [first, waits, outcome(waiter)]
 
 
-@case("CONC-01 a key that somebody put there by hand is waited for")
+@CASES.case("CONC-01 a key that somebody put there by hand is waited for")
 def _(s, c):
     c.call("KV/Put", key=b"hand/anything", value=b"")
     c.lease(8)
@@ -184,17 +177,17 @@ def in_order(c, name, count, first):
     return told
 
 
-@case("CONC-10 three waiters in order")
+@CASES.case("CONC-10 three waiters in order")
 def _(s, c):
     return in_order(c, b"three", 3, 0x1000)
 
 
-@case("CONC-10 a hundred waiters in order")
+@CASES.case("CONC-10 a hundred waiters in order")
 def _(s, c):
     return in_order(c, b"hundred", 100, 0x2000)
 
 
-@case("CONC-10 a waiter whose predecessor gives up waits for the one before")
+@CASES.case("CONC-10 a waiter whose predecessor gives up waits for the one before")
 def _(s, c):
     futures = []
     for i in range(3):
@@ -209,7 +202,7 @@ def _(s, c):
     return [removed, still, outcome(futures[2]), [k[0] for k in c.keys(b"gap/")]]
 
 
-@case("CONC-01 whoever stops waiting takes the key along: cancelled, deadline, connection lost")
+@CASES.case("CONC-01 whoever stops waiting takes the key along: cancelled, deadline, connection lost")
 def _(s, c):
     c.lease(0x30)
     out = [ask(c, "Lock/Lock", name=b"leave", lease=0x30)]
@@ -226,7 +219,7 @@ def _(s, c):
     return out
 
 
-@case("CONC-03 whoever stops campaigning takes the key along")
+@CASES.case("CONC-03 whoever stops campaigning takes the key along")
 def _(s, c):
     c.lease(0x34)
     out = [ask(c, "Election/Campaign", name=b"quit", lease=0x34, value=b"1")]
@@ -236,7 +229,7 @@ def _(s, c):
     return out
 
 
-@case("CONC-01 the holder's lease ends: the next one holds")
+@CASES.case("CONC-01 the holder's lease ends: the next one holds")
 def _(s, c):
     c.lease(0x40, ttl=6)
     out = [ask(c, "Lock/Lock", name=b"expires", lease=0x40)]
@@ -244,7 +237,7 @@ def _(s, c):
     return out + [outcome(waiter), [k[0] for k in c.keys(b"expires/")]]
 
 
-@case("CONC-01 the holder's lease is revoked: the next one holds")
+@CASES.case("CONC-01 the holder's lease is revoked: the next one holds")
 def _(s, c):
     out = [ask(c, "Lock/Lock", name=b"revoked", lease=c.lease(0x42))]
     waiter = c.future("Lock/Lock", name=b"revoked", lease=c.lease(0x43))
@@ -271,7 +264,7 @@ def lease_ends_while_waiting(c):
     return first, (outcome(waiter), c.keys(b"late/"))
 
 
-@case("CONC-09 without room: the text stays, the code does not; unlocking works")
+@CASES.case("CONC-09 without room: the text stays, the code does not; unlocking works")
 def _(s, c):
     c.call("Lock/Lock", name=b"full", lease=c.lease(0x60))
     alarm = M("AlarmRequest")(action=1, memberID=0, alarm=1)
@@ -282,7 +275,7 @@ def _(s, c):
     return out
 
 
-@case("CONC-01 a member that is killed while someone waits; the session takes up its place")
+@CASES.case("CONC-01 a member that is killed while someone waits; the session takes up its place")
 def _(s, c):
     first = ask(c, "Lock/Lock", name=b"crash", lease=c.lease(0x70))
     waiter = c.future("Lock/Lock", name=b"crash", lease=c.lease(0x71))
@@ -307,15 +300,13 @@ def _(s, c):
     out = [first, waits, told, sorted(keys), still, after, acquired]
     again.close()
     # The case's own client has to find the member again before the next case.
-    end = time.time() + 60
-    while time.time() < end and c.attempt("KV/Range", key=b"x")[0] != "ok":
-        time.sleep(0.05)
+    until(lambda: c.attempt("KV/Range", key=b"x")[0] == "ok", 60)
     return out
 
 
 # --- Election
 
-@case("CONC-03, 04, 05, 07 one campaign, its leader, proclamations, its end")
+@CASES.case("CONC-03, 04, 05, 07 one campaign, its leader, proclamations, its end")
 def _(s, c):
     out = [ask(c, "Election/Leader", name=b"e1")]
     c.lease(0x80)
@@ -327,7 +318,7 @@ def _(s, c):
     return out + [ask(c, "Election/Resign", leader=won.leader), ask(c, "Election/Proclaim", leader=won.leader, value=b"late"), c.keys(b"e1/")]
 
 
-@case("CONC-03 three candidates in order")
+@CASES.case("CONC-03 three candidates in order")
 def _(s, c):
     futures, out = [], []
     for i in range(4):
@@ -339,7 +330,7 @@ def _(s, c):
     return out
 
 
-@case("CONC-04 a proclamation by one who only waits, who lost, who has no lease")
+@CASES.case("CONC-04 a proclamation by one who only waits, who lost, who has no lease")
 def _(s, c):
     won = c.call("Election/Campaign", name=b"e3", lease=c.lease(0xa0), value=b"leads")
     waiter = c.future("Election/Campaign", name=b"e3", lease=c.lease(0xa1), value=b"waits")
@@ -361,12 +352,12 @@ def _(s, c):
     return out + [outcome(waiter)]
 
 
-@case("CONC-08 no leader key")
+@CASES.case("CONC-08 no leader key")
 def _(s, c):
     return [ask(c, "Election/Proclaim", value=b"x"), ask(c, "Election/Resign"), ask(c, "Election/Proclaim"), ask(c, "KV/Range", key=b"alive")]
 
 
-@case("CONC-03 a campaign without a lease gets one of 60 seconds")
+@CASES.case("CONC-03 a campaign without a lease gets one of 60 seconds")
 def _(s, c):
     won = c.call("Election/Campaign", name=b"e4", value=b"v")
     c.call("Election/Resign", leader=won.leader)
@@ -374,7 +365,7 @@ def _(s, c):
             won.leader.rev == won.header.revision]
 
 
-@case("CONC-06 observing: before the first leader, its values, the next leaders")
+@CASES.case("CONC-06 observing: before the first leader, its values, the next leaders")
 def _(s, c):
     heard = queue.Queue()
     stream = c.watch("Election/Observe", name=b"e5")
@@ -419,7 +410,7 @@ def _(s, c):
     return out + [seen()]
 
 
-@case("CONC-06 an observer with a deadline")
+@CASES.case("CONC-06 an observer with a deadline")
 def _(s, c):
     import grpc
     stream = c.watch("Election/Observe", timeout=0.3, name=b"e6")
@@ -431,7 +422,7 @@ def _(s, c):
 
 # --- The JSON gateway
 
-@case("CONC-01..09 through the JSON gateway")
+@CASES.case("CONC-01..09 through the JSON gateway")
 def _(s, c):
     import base64, urllib.error
 
@@ -465,7 +456,7 @@ def _(s, c):
 
 # --- Health
 
-@case("grpc.health.v1: Check and Watch, unknown services, no reflection")
+@CASES.case("grpc.health.v1: Check and Watch, unknown services, no reflection")
 def _(s, c):
     import grpc
     out = []
@@ -524,12 +515,7 @@ def with_users(score, go, ours):
         root = [("token", c.call("Auth/Authenticate", M("AuthenticateRequest")(name="root", password="pw")).token)]
 
         def there(count):
-            end = time.time() + 60
-            while time.time() < end:
-                if c.call("KV/Range", M("RangeRequest")(key=b"may/", range_end=b"may0", count_only=True), metadata=root).count == count:
-                    return True
-                time.sleep(0.01)
-            return False
+            return until(lambda: c.call("KV/Range", key=b"may/", range_end=b"may0", count_only=True, metadata=root).count == count, 60)
         out.append(there(2))
         second = stub.future(kind(name=b"may", lease=0xd2), timeout=LONG, metadata=token)
         out += [there(3), outcome(waiter) if waiter.done() else "waits"]

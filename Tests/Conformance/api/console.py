@@ -580,18 +580,13 @@ def cost(score):
     member = Server(OURS)
     filled(ClusterCalls(member))
 
-    def used():
-        with open("/proc/%d/stat" % member.process.pid) as f:
-            fields = f.read().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
     with Browser(member.url) as page:
         score.check("the page is open", page.shows("1 of 1 member reachable", "/registry/services/"), page.text)
         if not IS_BENCHMARK:
             return
-        began, before = time.time(), used()
+        began, before = time.time(), member.cpu()
         time.sleep(30)
-        part = (used() - before) / (time.time() - began)
+        part = (member.cpu() - before) / (time.time() - began)
         score.budget("less than one percent", part < 0.01, part)
 
 
@@ -615,11 +610,7 @@ def off(score):
 
 
 def http_status(url, headers):
-    try:
-        with urllib.request.urlopen(urllib.request.Request(url, headers=headers), timeout=60) as reply:
-            return reply.status
-    except urllib.error.HTTPError as error:
-        return error.code
+    return fetch(urllib.request.Request(url, headers=headers), 60)[0]
 
 
 def certificate(score):

@@ -10,14 +10,7 @@ from support.lib import *
 need(GO, "Debian's etcd-server")
 need(OURS, "our etcd")
 M = message
-CASES = []
-
-
-def case(name):
-    def note(function):
-        CASES.append((name, function))
-        return function
-    return note
+CASES = Cases()
 
 
 def ask(client, method, request=None, **fields):
@@ -36,7 +29,7 @@ def fill(client, prefix, count=5):
 
 # --- KV
 
-@case("KV-01..05 ranges, limits, counts")
+@CASES.case("KV-01..05 ranges, limits, counts")
 def _(c):
     fill(c, b"r")
     out = []
@@ -47,7 +40,7 @@ def _(c):
     return out
 
 
-@case("KV-06 revisions")
+@CASES.case("KV-06 revisions")
 def _(c):
     first = c.call("KV/Put", put(b"rev", b"1")).header.revision
     c.call("KV/Put", put(b"rev", b"2"))
@@ -57,7 +50,7 @@ def _(c):
         ask(c, "KV/Range", key=b"rev", revision=1), ask(c, "KV/Range", key=b"rev", revision=-1)]
 
 
-@case("KV-07 sorting")
+@CASES.case("KV-07 sorting")
 def _(c):
     for key in (b"s3", b"s1", b"s2", b"s1"):
         c.call("KV/Put", put(key, b"value of " + key[::-1]))
@@ -65,7 +58,7 @@ def _(c):
             for t in range(5) for o in range(3) for l in (0, 2)]
 
 
-@case("KV-12 filters by revision")
+@CASES.case("KV-12 filters by revision")
 def _(c):
     now = c.call("KV/Put", put(b"f0", b"")).header.revision
     fill(c, b"f")
@@ -74,13 +67,13 @@ def _(c):
             for d in (0, 2, 4, 9) for l in (0, 1)]
 
 
-@case("KV-13 empty keys")
+@CASES.case("KV-13 empty keys")
 def _(c):
     return [ask(c, "KV/Range", key=b""), ask(c, "KV/Put", put(b"")), ask(c, "KV/DeleteRange", key=b""),
             ask(c, "KV/Range", key=b"", range_end=b"a")]
 
 
-@case("KV-14..18 puts")
+@CASES.case("KV-14..18 puts")
 def _(c):
     out = [ask(c, "KV/Put", put(b"p", b"1")), ask(c, "KV/Put", put(b"p", b"2", prev_kv=True)),
            ask(c, "KV/Put", put(b"pnew", b"2", prev_kv=True)),
@@ -91,7 +84,7 @@ def _(c):
     return out + [ask(c, "KV/Range", key=b"p", range_end=b"q")]
 
 
-@case("KV-19, KV-20 deletes")
+@CASES.case("KV-19, KV-20 deletes")
 def _(c):
     fill(c, b"d")
     out = [ask(c, "KV/DeleteRange", key=b"d1", prev_kv=True), ask(c, "KV/DeleteRange", key=b"d1"),
@@ -100,7 +93,7 @@ def _(c):
     return out
 
 
-@case("KV-21..23 compaction")
+@CASES.case("KV-21..23 compaction")
 def _(c):
     start = c.call("KV/Put", put(b"c", b"1")).header.revision
     for i in range(5):
@@ -130,13 +123,6 @@ def txn(compare=(), success=(), failure=()):
     return t
 
 
-def op(**kind):
-    o = M("RequestOp")()
-    for name, inner in kind.items():
-        getattr(o, "request_" + name).CopyFrom(inner)
-    return o
-
-
 def get(key, **more):
     return op(range=M("RangeRequest")(key=key, **more))
 
@@ -149,7 +135,7 @@ def write(key, value=b"", **more):
     return op(put=put(key, value, **more))
 
 
-@case("TXN-01..04 compares")
+@CASES.case("TXN-01..04 compares")
 def _(c):
     c.call("KV/Put", put(b"x1", b"5"))
     c.call("KV/Put", put(b"x2", b"7"))
@@ -165,7 +151,7 @@ def _(c):
     return out
 
 
-@case("TXN-05 order, one revision, nested")
+@CASES.case("TXN-05 order, one revision, nested")
 def _(c):
     inner = op(txn=txn([M("Compare")(key=b"n1", target=3, result=0, value=b"1")], [write(b"n2", b"2"), get(b"n", range_end=b"o")],
                        [write(b"n3", b"3")]))
@@ -175,7 +161,7 @@ def _(c):
             ask(c, "KV/Range", key=b"n", range_end=b"o")]
 
 
-@case("TXN-06..09 refusals")
+@CASES.case("TXN-06..09 refusals")
 def _(c):
     many = [write(b"m%d" % i) for i in range(129)]
     nested = op(txn=txn([], [write(b"q", b"1")]))
@@ -249,7 +235,7 @@ class Watching:
         self.call.cancel()
 
 
-@case("WATCH-01, 13, 14, 18 create and events")
+@CASES.case("WATCH-01, 13, 14, 18 create and events")
 def _(c):
     w = Watching(c)
     w.create(key=b"w", range_end=b"x")
@@ -266,7 +252,7 @@ def _(c):
     return out
 
 
-@case("WATCH-02, 05, 06 refusals, ids, cancel")
+@CASES.case("WATCH-02, 05, 06 refusals, ids, cancel")
 def _(c):
     w = Watching(c)
     out = []
@@ -284,7 +270,7 @@ def _(c):
     return out
 
 
-@case("WATCH-03, 04 start revisions")
+@CASES.case("WATCH-03, 04 start revisions")
 def _(c):
     start = c.call("KV/Put", put(b"h1", b"1")).header.revision
     for i in range(6):
@@ -315,7 +301,7 @@ def _(c):
     return out
 
 
-@case("WATCH-09, 10 filters and previous values")
+@CASES.case("WATCH-09, 10 filters and previous values")
 def _(c):
     w = Watching(c)
     w.create(key=b"g", range_end=b"h", filters=[0], prev_kv=True)
@@ -332,7 +318,7 @@ def _(c):
     return out
 
 
-@case("WATCH-08 progress on request")
+@CASES.case("WATCH-08 progress on request")
 def _(c):
     w = Watching(c)
     w.create(key=b"pr")
@@ -343,7 +329,7 @@ def _(c):
     return out
 
 
-@case("WATCH-11 fragments")
+@CASES.case("WATCH-11 fragments")
 def _(c):
     start = c.call("KV/Put", put(b"big0", b"1")).header.revision
     for first in range(0, 8, 2):
@@ -366,7 +352,7 @@ def _(c):
 
 # --- Lease
 
-@case("LEASE-01..03, 06, 07, 09 leases")
+@CASES.case("LEASE-01..03, 06, 07, 09 leases")
 def _(c):
     out = []
     for fields in (dict(ID=11, TTL=100), dict(ID=11, TTL=5), dict(ID=12, TTL=0), dict(ID=13, TTL=-7), dict(ID=14, TTL=1),
@@ -386,7 +372,7 @@ def _(c):
     return out
 
 
-@case("LEASE-04 keep-alive")
+@CASES.case("LEASE-04 keep-alive")
 def _(c):
     c.attempt("Lease/LeaseGrant", ID=21, TTL=50)
     kind = M("LeaseKeepAliveRequest")
@@ -396,7 +382,7 @@ def _(c):
     return out
 
 
-@case("LEASE-08 expiry removes keys in one revision")
+@CASES.case("LEASE-08 expiry removes keys in one revision")
 def _(c):
     c.call("Lease/LeaseGrant", ID=31, TTL=8)
     before = 0
@@ -411,7 +397,7 @@ def _(c):
 
 # --- Maintenance, cluster, errors
 
-@case("MAINT-01..04 alarms")
+@CASES.case("MAINT-01..04 alarms")
 def _(c):
     me = c.call("Maintenance/Status").header.member_id
     out = [ask(c, "Maintenance/Alarm", action=0)]
@@ -429,7 +415,7 @@ def _(c):
     return out + [ask(c, "KV/Put", put(b"full", b"1"))]
 
 
-@case("MAINT-06, CLUS-06, GRPC-15 status, members, headers")
+@CASES.case("MAINT-06, CLUS-06, GRPC-15 status, members, headers")
 def _(c):
     status = c.call("Maintenance/Status")
     members = c.call("Cluster/MemberList").members
@@ -438,23 +424,23 @@ def _(c):
             members[0].isLearner, status.header.cluster_id != 0)
 
 
-@case("MAINT-08 defragment")
+@CASES.case("MAINT-08 defragment")
 def _(c):
     return ask(c, "Maintenance/Defragment")
 
 
-@case("MAINT-12 leader transfer to nobody")
+@CASES.case("MAINT-12 leader transfer to nobody")
 def _(c):
     return ask(c, "Maintenance/MoveLeader", targetID=12345)
 
 
-@case("GRPC-04, GRPC-05, ERR-22, ERR-66 sizes")
+@CASES.case("GRPC-04, GRPC-05, ERR-22, ERR-66 sizes")
 def _(c):
     return [ask(c, "KV/Put", put(b"big", b"x" * 1572864)), ask(c, "KV/Put", put(b"big", b"x" * 2200000)),
             ask(c, "KV/Put", put(b"big", b"x" * 1500000))]
 
 
-@case("ERR-65 unknown methods")
+@CASES.case("ERR-65 unknown methods")
 def _(c):
     out = []
     for path in ("/etcdserverpb.KV/Nothing", "/nothing.At/All", "/x"):
@@ -468,7 +454,7 @@ def _(c):
     return out
 
 
-@case("a request that is no message")
+@CASES.case("a request that is no message")
 def _(c):
     call = c.channel.unary_unary("/etcdserverpb.KV/Put", request_serializer=lambda b: b, response_deserializer=lambda b: b)
     try:

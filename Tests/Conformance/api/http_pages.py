@@ -345,10 +345,7 @@ def _(score):
                 pass
         took[name] = time.time() - began
     threads = [threading.Thread(target=hold, args=a) for a in (("half a head", port, b"GET /version HTTP/1.1\r\nHost: a"), ("nothing", port, b""), ("half a handshake", tls, b"\x16\x03\x01"))]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
+    run_all(threads)
     for name, seconds in took.items():
         score.check("%s: ended by the member, and not early" % name, 8 < seconds < 45, "%.1f s" % seconds)
         score.budget("%s: ended after ten seconds" % name, seconds < 14, "%.1f s" % seconds)
@@ -635,10 +632,7 @@ def _(score):
         worker.start()
     replies = []
     taking = [threading.Thread(target=lambda: replies.append(ask(member.client, "/debug/pprof/profile?seconds=6"))) for _ in range(2)]
-    for thread in taking:
-        thread.start()
-    for thread in taking:
-        thread.join()
+    run_all(taking)
     replies.sort(key=lambda reply: reply[0])
     score.equal("one at a time", [reply[0] for reply in replies], [200, 500])
     ending.set()

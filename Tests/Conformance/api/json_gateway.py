@@ -10,16 +10,9 @@ from support.lib import *
 
 need(GO, "Debian's etcd-server")
 need(OURS, "our etcd")
-CASES = []
+CASES = Cases()
 NUMBERS = ("cluster_id|member_id|memberID|leader|raft_term|raftTerm|raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|hash|"
            "compact_revision")
-
-
-def case(name):
-    def note(function):
-        CASES.append((name, function))
-        return function
-    return note
 
 
 def blank(text):
@@ -232,20 +225,20 @@ def fill(c, prefix, count=5):
 
 # --- Paths and methods
 
-@case("GW-01 prefixes")
+@CASES.case("GW-01 prefixes")
 def _(c):
     return [c.ask(prefix + "kv/range", {"key": b64("none")}) for prefix in ("/v3/", "/v3beta/")] + [
         c.ask("/v3alpha/kv/range", {"key": b64("none")})[0], c.ask("/v3/kv/%72ange?x=1", {"key": b64("none")})]
 
 
-@case("GW-09 methods and unknown paths")
+@CASES.case("GW-09 methods and unknown paths")
 def _(c):
     out = [c.ask("/v3/kv/range", method=m) for m in ("GET", "PUT", "DELETE", "PATCH", "OPTIONS")]
     # A HEAD's reply has no body to read.
     return out + [c.ask(path) for path in ("/v3/", "/v3/kv", "/v3/kv/range/", "/v3/nothing", "/v3beta/nothing")]
 
 
-@case("GW-09 origins")
+@CASES.case("GW-09 origins")
 def _(c):
     # What a page of another origin gets by default is a difference: see origins().
     return [c.ask("/v3/kv/range", {"key": b64("x")}, headers=[("Origin", "http://127.0.0.1")])[0],
@@ -254,7 +247,7 @@ def _(c):
 
 # --- The services
 
-@case("GW-02, GW-13 KV")
+@CASES.case("GW-02, GW-13 KV")
 def _(c):
     fill(c, "kv")
     key = b64("kv0")
@@ -274,7 +267,7 @@ def _(c):
             c.ask("/v3/kv/put", {"key": b64("odd"), "value": b64(bytes(range(256)))}), c.ask("/v3/kv/range", {"key": b64("odd")})]
 
 
-@case("GW-02 a large range, over HTTP and WebSocket")
+@CASES.case("GW-02 a large range, over HTTP and WebSocket")
 def _(c):
     for first in range(0, 3000, 100):
         c.post("/v3/kv/txn", {"success": [{"request_put": {"key": b64("lr%04d" % i), "value": b64("v" * (i % 900))}}
@@ -288,7 +281,7 @@ def _(c):
     return [hashlib.sha256(repr(x).encode()).hexdigest() for x in out] + [out[0][0], len(out[0][2]), out[3] == out[0][2]]
 
 
-@case("GW-02 Txn and compaction")
+@CASES.case("GW-02 Txn and compaction")
 def _(c):
     fill(c, "tx")
     key = b64("tx0")
@@ -309,7 +302,7 @@ def _(c):
                   c.ask("/v3/kv/range", {"key": key, "revision": now - 2})]
 
 
-@case("GW-04 leases")
+@CASES.case("GW-04 leases")
 def _(c):
     out = [c.ask("/v3/lease/grant", {"TTL": "1000", "ID": "4001"}), c.ask("/v3/lease/grant", {"TTL": 1000, "ID": 4001}),
            c.ask("/v3/lease/grant", {"TTL": "99999999999"}),
@@ -324,7 +317,7 @@ def _(c):
     return [(a[0], a[1], re.sub(r'"TTL":"9[7-9]\d"', '"TTL":"1000"', a[2]), a[3]) for a in out]
 
 
-@case("GW-05 cluster")
+@CASES.case("GW-05 cluster")
 def _(c):
     out = [c.ask("/v3/cluster/member/list", {}), c.ask("/v3/cluster/member/add", {"peerURLs": ["http://127.0.0.1:1"], "isLearner": True})]
     if out[-1][0] != 200:
@@ -347,7 +340,7 @@ def _(c):
     return [alike(reply) for reply in out]
 
 
-@case("GW-06 maintenance")
+@CASES.case("GW-06 maintenance")
 def _(c):
     answers = []
     for path, body in (
@@ -361,18 +354,18 @@ def _(c):
     return answers
 
 
-@case("GW-06 status")
+@CASES.case("GW-06 status")
 def _(c):
     status, headers, text, _ = c.ask("/v3/maintenance/status", {})
     return status, headers, [name for name in json.loads(text) if name not in ("storageVersion", "dbSizeQuota", "downgradeInfo")]  # of 3.6
 
 
-@case("GW-06 hashkv has a path of its own, a difference")
+@CASES.case("GW-06 hashkv has a path of its own, a difference")
 def _(c):
     return c.ask("/v3/maintenance/hashkv", {"revision": 0})[0] == (404 if c.is_go else 200)
 
 
-@case("GW-06, GW-13 snapshot, with its headers and trailers")
+@CASES.case("GW-06, GW-13 snapshot, with its headers and trailers")
 def _(c):
     status, headers, content, trailers = c.raw("/v3/maintenance/snapshot", "{}")
     lines = [json.loads(line)["result"] for line in content.splitlines()]
@@ -383,14 +376,14 @@ def _(c):
             hashlib.sha256(image[:-32]).digest() == image[-32:], left == sorted(left, reverse=True), left[-1])
 
 
-@case("GW-07 authentication that is off")
+@CASES.case("GW-07 authentication that is off")
 def _(c):
     return [c.ask("/v3/auth/" + path, body) for path, body in (
         ("authenticate", {"name": "a", "password": "b"}), ("user/list", {}), ("role/list", {}), ("disable", {}), ("user/get", {"name": "a"}),
         ("user/delete", {"name": "a"}), ("role/get", {"role": "a"}), ("role/delete", {"role": "a"}))]
 
 
-@case("GW-08 locks")
+@CASES.case("GW-08 locks")
 def _(c):
     c.ask("/v3/lease/grant", {"TTL": "1000", "ID": "8001"})
     name = b64("gw-lock")
@@ -400,7 +393,7 @@ def _(c):
                   c.ask("/v3/lock/lock", {"name": name, "lease": "77"}), c.ask("/v3/lock/unlock", {}), c.ask("/v3/lock/lock", "{bad")]
 
 
-@case("GW-08 a lock that is waited for")
+@CASES.case("GW-08 a lock that is waited for")
 def _(c):
     for number in ("8011", "8012"):
         c.ask("/v3/lease/grant", {"TTL": "1000", "ID": number})
@@ -416,7 +409,7 @@ def _(c):
     return out
 
 
-@case("GW-08 elections")
+@CASES.case("GW-08 elections")
 def _(c):
     c.ask("/v3/lease/grant", {"TTL": "1000", "ID": "8021"})
     name = b64("gw-election")
@@ -446,43 +439,43 @@ BODIES = [b"", b" ", b"{}", b"null", b"{bad", b"}", b"{", b"[]", b"5", b'"x"', b
           b'\xef\xbb\xbf{"key":"Zm9v"}', b"\xff", b'{"key":"\xff"}', b'\n\t {"key" : "Zm9v" , "limit" : "1" }\r\n', b"0", b"-", b"12", b"1 2", b"nul", b"n"]
 
 
-@case("GW-10, GW-14 bodies of a unary call")
+@CASES.case("GW-10, GW-14 bodies of a unary call")
 def _(c):
     return [(body,) + c.ask("/v3/kv/range", body) for body in BODIES]
 
 
-@case("GW-10, GW-14 bodies of a put")
+@CASES.case("GW-10, GW-14 bodies of a put")
 def _(c):
     return [(body,) + c.ask("/v3/kv/put", body) for body in (
         b'{"key":"Zm9v","value":null}', b'{"key":"Zm9v","value":""}', b'{"key":"Zm9v","lease":"0"}', b'{"key":"Zm9v","prev_kv":false}',
         b'{"key":"Zm9v","prevKv":true}', b'{"key":"Zm9v","prev_kv":true,"ignoreLease":true}', b'{"key":"Zm9v","ignore_value":true}')]
 
 
-@case("GW-10, GW-14 the first body of a stream")
+@CASES.case("GW-10, GW-14 the first body of a stream")
 def _(c):
     return [(body,) + c.ask("/v3/lease/keepalive", body) for body in (
         b"", b"{}", b"null", b"{bad", b"{", b"[]", b'{"ID":"x"}', b'{"ID":{}}', b'{"ID":"1"}{bad', b'{"ID":"1"}{"ID":', b'{"ID":"1"} null {}',
         b'{"ID":"1"}{"ID":"x"}{"ID":"2"}')]
 
 
-@case("GW-10 the body of a server's stream")
+@CASES.case("GW-10 the body of a server's stream")
 def _(c):
     return [(body,) + c.ask("/v3/maintenance/snapshot", body) for body in (b"{bad", b"[]", b"{")]
 
 
-@case("GW-10 a body in chunks, and as a form's content type")
+@CASES.case("GW-10 a body in chunks, and as a form's content type")
 def _(c):
     return [c.ask("/v3/kv/range", chunks=[b'{"ke', b'y":"Zm', b'9v"', b"}"]), c.ask("/v3/kv/range", chunks=[b"{}", b"}}}"]),
             c.ask("/v3/kv/range", b'{"key":"Zm9v"}', headers=[("Content-Type", "application/x-www-form-urlencoded")]),
             c.ask("/v3/kv/range", b'{"key":"Zm9v"}', headers=[("Content-Type", "text/nonsense"), ("Accept", "image/png")])]
 
 
-@case("GW-10 nesting")
+@CASES.case("GW-10 nesting")
 def _(c):
     return [c.ask("/v3/kv/range", b'{"key":"Zm9v","x":' + b"[" * n + b"]" * n + b"}")[0] for n in (1, 100, 900)]
 
 
-@case("GW-10 a large body")
+@CASES.case("GW-10 a large body")
 def _(c):
     big = json.dumps({"key": b64("big"), "value": b64(bytes(1024 * 1024))})
     out = [c.ask("/v3/kv/put", big), c.ask("/v3/kv/range", {"key": b64("big")})]
@@ -492,7 +485,7 @@ def _(c):
     return out
 
 
-@case("GW-10 a body beyond all limits is refused with its code, whatever the count in the text")
+@CASES.case("GW-10 a body beyond all limits is refused with its code, whatever the count in the text")
 def _(c):
     status, headers, text, _ = c.ask("/v3/kv/put", json.dumps({"key": b64("big"), "value": b64(bytes(8 * 1024 * 1024))}))
     return status, headers, json.loads(text)["code"], "received message larger than max" in text
@@ -500,7 +493,7 @@ def _(c):
 
 # --- Errors
 
-@case("GW-11 codes and statuses")
+@CASES.case("GW-11 codes and statuses")
 def _(c):
     return [c.ask(path, body)[0::2] for path, body in (
         ("/v3/kv/put", {}), ("/v3/kv/range", {"key": "YQ==", "revision": "99999"}), ("/v3/lease/revoke", {"ID": "9"}),
@@ -508,7 +501,7 @@ def _(c):
         ("/v3/auth/authenticate", {"name": "a"}), ("/v3/lease/timetolive", {"ID": "-1"}), ("/v3/kv/put", {"key": "YQ==", "lease": "9"}))]
 
 
-@case("GW-11, GW-16 metadata: tokens, timeouts, a client's own headers")
+@CASES.case("GW-11, GW-16 metadata: tokens, timeouts, a client's own headers")
 def _(c):
     key = {"key": b64("kv0")}
     out = [c.ask("/v3/kv/range", key, headers=[h]) for h in (
@@ -519,7 +512,7 @@ def _(c):
     return out
 
 
-@case("GW-12 errors of streams")
+@CASES.case("GW-12 errors of streams")
 def _(c):
     return [c.ask("/v3/watch", {"create_request": {"key": b64("x")}}, headers=[("Grpc-Timeout", "4000m")])[0],
             c.ask("/v3/maintenance/snapshot", "{}", headers=[("Grpc-Timeout", "5")])]
@@ -527,7 +520,7 @@ def _(c):
 
 # --- Streams
 
-@case("GW-03 a watch")
+@CASES.case("GW-03 a watch")
 def _(c):
     c.post("/v3/kv/put", {"key": b64("w1"), "value": b64("1")})
     revision = int(c.post("/v3/kv/range", {"key": b64("w1")})["header"]["revision"])
@@ -542,14 +535,14 @@ def _(c):
     return [blank(x) if isinstance(x, str) else x for x in out]
 
 
-@case("GW-03 several requests in one body")
+@CASES.case("GW-03 several requests in one body")
 def _(c):
     out = c.lines("/v3/watch", '{"create_request":{"key":"d2E=","watch_id":"7"}}\n{"create_request":{"key":"d2I="}}{"create_request":{"key":"d2E=","watch_id":7}}'
                   '\n\n{"cancel_request":{"watch_id":"7"}}', 4)
     return out + c.lines("/v3/watch", '{"createRequest":{"key":"d2E=","filters":["NOPUT",1],"progressNotify":true}} {bad', 1)
 
 
-@case("GW-03 a watch of a compacted revision")
+@CASES.case("GW-03 a watch of a compacted revision")
 def _(c):
     fill(c, "wc", 3)
     now = c.post("/v3/kv/range", {"key": b64("wc0")})["header"]["revision"]
@@ -557,7 +550,7 @@ def _(c):
     return c.lines("/v3/watch", json.dumps({"create_request": {"key": b64("wc0"), "start_revision": "1"}}), 2)
 
 
-@case("GW-03 a client that leaves is forgotten")
+@CASES.case("GW-03 a client that leaves is forgotten")
 def _(c):
     def watchers():
         text = c.server.get("/metrics")
@@ -576,7 +569,7 @@ def _(c):
     return during, until(lambda: watchers() == before)
 
 
-@case("one connection serves many requests")
+@CASES.case("one connection serves many requests")
 def _(c):
     s = c.connect()
     out = []
@@ -594,7 +587,7 @@ def _(c):
 
 # --- WebSocket
 
-@case("GW-15 unary calls over WebSocket")
+@CASES.case("GW-15 unary calls over WebSocket")
 def _(c):
     out = []
     for path, body in (("/v3/kv/put", {"key": b64("ws"), "value": b64("1")}), ("/v3beta/kv/range", {"key": b64("ws")}), ("/v3/kv/range", "{bad"),
@@ -605,7 +598,7 @@ def _(c):
     return out
 
 
-@case("GW-15 a stream over WebSocket")
+@CASES.case("GW-15 a stream over WebSocket")
 def _(c):
     with WebSocket(c, "/v3/watch") as ws:
         ws.send({"create_request": {"key": b64("ws"), "range_end": b64("wt")}})
@@ -626,7 +619,7 @@ def _(c):
         return out
 
 
-@case("GW-15 keep-alives over WebSocket")
+@CASES.case("GW-15 keep-alives over WebSocket")
 def _(c):
     c.raw("/v3/lease/grant", '{"TTL":"1000","ID":"4900"}')
     with WebSocket(c, "/v3/lease/keepalive") as ws:
@@ -637,7 +630,7 @@ def _(c):
         return out
 
 
-@case("GW-15 handshakes that are refused")
+@CASES.case("GW-15 handshakes that are refused")
 def _(c):
     good = [("Upgrade", "websocket"), ("Connection", "keep-alive, Upgrade"), ("Sec-WebSocket-Version", "13"), ("Sec-WebSocket-Key", b64(bytes(16)))]
     out = [c.ask("/v3/watch", "", "POST", good)[0], c.ask("/v3/watch", "", "GET", good[:2] + good[3:])[0], c.ask("/v3/watch", "", "GET", good[:3])[0],
@@ -645,7 +638,7 @@ def _(c):
     return out
 
 
-@case("GW-15 clients that break the rules lose the connection")
+@CASES.case("GW-15 clients that break the rules lose the connection")
 def _(c):
     out = []
     for frames in (lambda ws: ws.frame(1, "{}", masked=False), lambda ws: ws.frame(3, "x"), lambda ws: ws.frame(0, "x"),
@@ -801,8 +794,7 @@ def origins(score):
 
 def secure(score):
     """The gateway behind TLS, by HTTP/1.1 and HTTP/2."""
-    folder = scratch("tls")
-    os.mkdir(folder)
+    folder = scratch_folder("tls")
     key, cert = os.path.join(folder, "key.pem"), os.path.join(folder, "cert.pem")
     code, _, err = run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out", cert, "-days", "2", "-subj", "/CN=localhost",
                         "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost"])

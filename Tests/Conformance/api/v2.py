@@ -12,17 +12,10 @@ from support.table import with_version
 
 need(OURS, "our etcd")
 need(GO, "Debian's etcd-server")
-CASES = []
+CASES = Cases()
 UNTOLD = ("Date", "Content-Length", "Transfer-Encoding", "Connection", "X-Etcd-Member", "X-Accel-Buffering")
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 JSON = {"Content-Type": "application/json"}
-
-
-def case(name):
-    def add(function):
-        CASES.append((name, function))
-        return function
-    return add
 
 
 def form(**fields):
@@ -152,7 +145,7 @@ def value(text):
     return {"value": text}
 
 
-@case("keys")
+@CASES.case("keys")
 def keys(score):
     """V2-01..06, 09..11, 16..21: what is asked of keys, and how it is answered."""
     pair = Pair()
@@ -229,7 +222,7 @@ def keys(score):
     pair.end()
 
 
-@case("fields")
+@CASES.case("fields")
 def fields(score):
     """What cannot be read: V2-06..08, 20..22."""
     pair = Pair()
@@ -310,7 +303,7 @@ def random_request(dice):
     return method, path, fields
 
 
-@case("random")
+@CASES.case("random")
 def at_random(score):
     """Requests by dice, each to both; the seed says which."""
     pair = Pair()
@@ -333,7 +326,7 @@ def at_random(score):
     pair.end()
 
 
-@case("watches")
+@CASES.case("watches")
 def watches(score):
     """V2-12..14: long polls and streams, of the future and of the past."""
     pair = Pair()
@@ -432,7 +425,7 @@ def watches(score):
     pair.end()
 
 
-@case("history")
+@CASES.case("history")
 def history(score):
     """V2-13: a thousand events, and what is older."""
     pair = Pair()
@@ -448,7 +441,7 @@ def history(score):
     pair.end()
 
 
-@case("ttl")
+@CASES.case("ttl")
 def ttl(score):
     """V2-15: keys and directories that expire, by the leader's SYNC."""
     pair = Pair()
@@ -499,7 +492,7 @@ def blank(member, text):
     return text
 
 
-@case("members")
+@CASES.case("members")
 def members(score):
     """V2-23..29: members and statistics."""
     pair = Pair()
@@ -568,7 +561,7 @@ def members(score):
     pair.end()
 
 
-@case("auth")
+@CASES.case("auth")
 def auth(score):
     """V2-30..34: users and roles, and what they may."""
     pair = Pair()
@@ -687,7 +680,7 @@ def auth(score):
     pair.end()
 
 
-@case("crowd")
+@CASES.case("crowd")
 def crowd(score):
     """Watchers of one key: told together, and none is left behind when clients go."""
     member = Server(OURS)
@@ -699,9 +692,7 @@ def crowd(score):
     score.equal("V2-29 watchers are counted", (member.metric(name), json.loads(ask(member.client, "GET", "/v2/stats/store")[2])["watchers"]), (count, count))
     for watch in crowd[::2]:
         watch.close()
-    end = time.time() + 20
-    while time.time() < end and member.metric(name) != count / 2:
-        time.sleep(0.05)
+    until(lambda: member.metric(name) == count / 2, 20)
     score.equal("V2-12 clients that go take their watchers along", member.metric(name), count / 2)
     ask(member.client, "PUT", "/v2/keys/crowd", value("now"))
     lines = {watch.line() for watch in crowd[1::2]}
@@ -729,7 +720,7 @@ def crowd(score):
     member.kill()
 
 
-@case("off")
+@CASES.case("off")
 def off(score):
     """V2-01: without the flag, and what the v2 API counts and logs with it."""
     ours, theirs = Server(OURS, flags=["--enable-v2=false"]), Server(GO)
@@ -751,7 +742,7 @@ def off(score):
     pair.end()
 
 
-@case("certificates")
+@CASES.case("certificates")
 def certificates(score):
     """V2-33: the name in a client's certificate is a user, where certificates are asked for."""
     from support.clusters import certificates as make

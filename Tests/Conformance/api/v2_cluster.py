@@ -155,9 +155,7 @@ def snapshots(score):
             score.check(title + ": equal times", len(set(texts.values())) == 1, texts)
             users = {m.name: ask(m.client, "GET", "/v2/auth/users")[2] for m in cluster.members}
             score.check(title + ": equal users", len(set(users.values())) == 1 and b'"root"' in users["m0"], users)
-            end = time.time() + 60
-            while time.time() < end and any(ask(m.client, "GET", "/v2/keys/short")[0] == 200 for m in cluster.members):
-                time.sleep(0.05)
+            until(lambda: all(ask(m.client, "GET", "/v2/keys/short")[0] != 200 for m in cluster.members), 60)
             score.check(title + ": what came by a snapshot expires", time.time() < end, cluster.tails())
             equal(score, title, cluster)
             # The newcomer leads and ends what another wrote, then starts again from its own files.
@@ -209,9 +207,7 @@ def users(score):
 
 
 def settle_enabled(cluster):
-    end = time.time() + 60
-    while time.time() < end and any(b"true" not in ask(m.client, "GET", "/v2/auth/enable")[2] for m in cluster.members):
-        time.sleep(0.05)
+    until(lambda: all(b"true" in ask(m.client, "GET", "/v2/auth/enable")[2] for m in cluster.members), 60)
 
 
 # MARK: A client

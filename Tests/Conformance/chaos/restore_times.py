@@ -25,7 +25,7 @@ import urllib.request
 from harness.machine import Machine
 from harness.network import Network
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster, ClusterMember
-from support.lib import NEWER, OURCTL, OURS, Score, free_port, need, need_newer, run, scratch, until
+from support.lib import NEWER, OURCTL, OURS, Score, free_port, need, need_newer, run, scratch, start_all, until
 
 need(OURS, "our etcd")
 os.environ["PYTHONPATH"] = os.path.dirname(os.path.abspath(__file__))
@@ -90,10 +90,7 @@ class BackedUpCluster(Cluster):
         self.since = time.time() + 0.01
 
     def start(self, members):
-        for member in members:
-            member.start(wait=False)
-        for member in members:
-            member.wait_ready()
+        start_all(members)
 
     def folder(self, member):
         return glob.glob("%s/*/%s" % (self.place, member.name))[0]

@@ -86,15 +86,6 @@ def rotation(score):
     score.equal("the next request is in the new file", entry(path, uri="/v2/members").get("status"), 200)
 
 
-class WithTLS(Server):
-    """A member whose port serves http and https."""
-
-    def arguments(self):
-        words = super().arguments()
-        words[words.index("--listen-client-urls") + 1] += ",https://" + self.endpoint
-        return words + ["--auto-tls"]
-
-
 HEADER = b"PROXY TCP4 192.0.2.1 192.0.2.2 40022 2379\r\n"
 
 
@@ -217,7 +208,7 @@ def upgraded(score, name, server, port, path="/version"):
             with open(server.log) as f:
                 f.seek(began)
                 return bool(re.search(READY, f.read()))
-        score.check("%s starts anew" % name, until(serves_again, 30), server.tail() if hasattr(server, "tail") else server.text()[-2000:])
+        score.check("%s starts anew" % name, until(serves_again, 30), server.tail())
         seen = caller.count
         score.check("%s serves on" % name, until(lambda: caller.count > seen + 5, 30))
     caller.stop()

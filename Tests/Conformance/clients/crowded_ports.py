@@ -278,10 +278,7 @@ def handshakes(score):
             score.budget("a first request over TLS does not wait for a confirmation, 40 ms", sorted(took)[4] < 0.035, took)
             before, each = loop_time(server), 100 if IS_BENCHMARK else 10
             threads = [threading.Thread(target=lambda: [ask(server.client, context=context) for _ in range(each)]) for _ in range(4)]
-            for thread in threads:
-                thread.start()
-            for thread in threads:
-                thread.join()
+            run_all(threads)
             loop, tls = (after - earlier for after, earlier in zip(loop_time(server), before))
             print("connections: %d handshakes cost the loop %.2f s, others %.2f s" % (4 * each, loop, tls), flush=True)
             score.check("handshakes run on threads of their own", tls > 0)

@@ -90,10 +90,7 @@ def messages(score):
     score.equal("a snapshot of an impossible index is refused", post(url + "/snapshot", len(head).to_bytes(8, "big") + head, heads), 400)
     for member in three.members:
         member.kill()
-    for member in three.members:
-        member.start(wait=False)
-    for member in three.members:
-        member.wait_ready()
+    start_all(three.members)
     score.check("three members after entries and heartbeats that no member sends", three.is_equal())
     three.kill()
 
@@ -126,8 +123,7 @@ def moved_environment(score):
     if not shutil.which("cc") and not shutil.which("clang"):
         return print("SKIPPED: no C compiler")
     subprocess.check_call([shutil.which("cc") or shutil.which("clang"), "-shared", "-fPIC", "-o", library, source])
-    place = scratch("empty")
-    os.makedirs(place)
+    place = scratch_folder("empty")
     for program, words in ((OURS, ["--version"]), (OURCTL, ["version"])):
         done = subprocess.run([program] + words, cwd=place, env=dict(os.environ, LD_PRELOAD=library), timeout=20,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

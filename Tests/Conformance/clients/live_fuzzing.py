@@ -191,10 +191,7 @@ class Run:
                     sent.append(number)
                 self.send(number, target)
         threads = [threading.Thread(target=work) for _ in range(4)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
+        run_all(threads)
         return sent
 
     def run(self, score, seconds):

@@ -16,8 +16,8 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 from support.clusters import PATIENT_ETCDCTL
-from support.fronts import FrontProcess, etcd_proxy, proxy
-from support.lib import OURCTL, OURS, Client, Score, Server, free_port, run, scratch, until
+from support.fronts import FrontProcess, etcd_proxy, gateway, proxy
+from support.lib import OURCTL, OURS, Client, Score, Server, run, scratch, until
 from support.pki_files import certificate_files
 from support.proxies import Proxy
 
@@ -76,16 +76,11 @@ def cluster(peer_hosts, advertised):
     return members
 
 
-def gateway(endpoint):
-    port = free_port()
-    return FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", endpoint], port)
-
-
 def fronts(name):
     endpoint = name + ":2379"
     return {"HTTP proxy": Proxy(OURS, "on", ["http://%s:2380" % name]), "gRPC proxy": proxy(OURS, endpoint),
             "mirror": etcd_proxy(endpoint, "--mirror", "all"),
-            "gateway": gateway(endpoint)}
+            "gateway": gateway(OURS, [endpoint])}
 
 
 def ctl(endpoint, *words):
@@ -163,7 +158,7 @@ def paused_member():
 def client_and_probe_apart(is_dropped=False):
     """A paused member accepts a client's connection, while the other addresses of its name pass their probes."""
     first = cluster(LIVE, "all.test")[0]
-    front = gateway("all.test:2379")
+    front = gateway(OURS, ["all.test:2379"])
     connections = []
 
     def reaches_first():

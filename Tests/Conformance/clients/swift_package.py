@@ -12,7 +12,7 @@ import shutil
 import signal
 import subprocess
 
-from support.lib import OURCTL, OURS, ROOT, Score, Server, run, scratch, until
+from support.lib import OURCTL, OURS, ROOT, Score, Server, run, scratch, scratch_folder, until
 
 EXAMPLE = pathlib.Path(ROOT, "Tests/ClientLibrary/Example/Service.swift")
 MODULES = ["Server", "Config", "Client", "HTTP", "Base", "CShim", "simulate", "fuzz"]
@@ -58,8 +58,7 @@ def application():
 
 def build(score, package, *words):
     """Builds as on a machine without the server's C libraries. Only root can hide their headers."""
-    empty = scratch("empty")
-    os.mkdir(empty)
+    empty = scratch_folder("empty")
     command = ["swift", "build", "--package-path", str(package), "-debug-info-format", "none", *words]
     if os.getuid() == 0:
         paths = [path for path in ("/usr/include/" + name for name in HEADERS) if os.path.exists(path)]

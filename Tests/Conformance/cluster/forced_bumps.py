@@ -9,7 +9,7 @@ import os
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.damage import flip_text, store_path
 from support.fronts import Watch, etcd_proxy, proxy
-from support.lib import GO, NEWER, OURCTL, OURS, Client, Score, Server, free_port, message, need, need_newer, run, scratch, until
+from support.lib import GO, NEWER, OURCTL, OURS, Client, Score, Server, free_port, message, need, need_newer, run, scratch, scratch_folder, until
 from support.mounts import may_mount, mounted
 
 need(OURS, "our etcd")
@@ -129,8 +129,7 @@ def joiners(score):
 
 
 def backups(score):
-    place = scratch("backups")
-    os.mkdir(place)
+    place = scratch_folder("backups")
     cluster = Cluster([OURS], ["--backup-dir", place])
     member, = cluster.members
     assert until(lambda: glob.glob(place + "/*/*/*/*.db")), member.tail()

@@ -14,8 +14,8 @@ import grpc
 
 from support.clusters import STEADY, STEADY_UNLESS_TIMED, Cluster
 from support.faults import Faults
-from support.fronts import FrontProcess, Watch, etcd_proxy, proxy
-from support.lib import OURCTL, OURS, Client, Score, free_port, message, need, run, scratch, until
+from support.fronts import Watch, etcd_proxy, gateway, proxy
+from support.lib import OURCTL, OURS, Client, Score, message, need, run, scratch, until
 from support.mounts import may_mount, mounted
 from support.proxies import Proxy
 from support.witnesses import WitnessCluster, log_of
@@ -118,11 +118,6 @@ class Renewer(Worker):
         time.sleep(0.5)
 
 
-def gateway(endpoints):
-    port = free_port()
-    return FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(endpoints)], port).endpoint
-
-
 def fronts(members):
     """The endpoint of each kind of proxy, by name."""
     endpoints = [member.endpoint for member in members]
@@ -131,7 +126,7 @@ def fronts(members):
     return {"gRPC proxy": proxy(OURS, endpoints).endpoint,
             "mirror": etcd_proxy(endpoints, "--mirror", "all").endpoint,
             "HTTP proxy": http.endpoint,
-            "gateway": gateway(endpoints)}
+            "gateway": gateway(OURS, endpoints).endpoint}
 
 
 def doctor_names(member, asked):
@@ -217,7 +212,7 @@ def silent_behind_gateway(score):
     cluster = Cluster([OURS] * 3, STEADY)
     healthy, silent, _ = cluster.members
     cluster.lead(healthy)
-    writer, endpoint = Writer(healthy.endpoint), gateway([member.endpoint for member in cluster.members])
+    writer, endpoint = Writer(healthy.endpoint), gateway(OURS, [member.endpoint for member in cluster.members]).endpoint
     watchers = [Watcher(endpoint) for _ in range(6)]
     silent.process.send_signal(signal.SIGSTOP)
     later = time.time() + 1

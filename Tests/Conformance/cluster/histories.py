@@ -11,7 +11,7 @@ from pathlib import Path
 
 from support.clusters import STEADY, Cluster, ClusterMember, put_many
 from support.damage import flip_text, store_path
-from support.lib import GO, NEWER, NEWERUTL, OURS, OURCTL, OURUTL, Client, Score, Server, need, need_newer, run, scratch, until
+from support.lib import GO, NEWER, NEWERUTL, OURCTL, OURS, OURUTL, Client, Score, Server, need, need_newer, run, scratch, scratch_folder, start_all, until
 from support.remedies import proves
 from support.witnesses import WitnessCluster, facts, log_of
 
@@ -27,10 +27,7 @@ def count(member, prefix):
 
 
 def start(*members):
-    for member in members:
-        member.start(wait=False)
-    for member in members:
-        member.wait_ready(40)
+    start_all(members, 40)
 
 
 def empty(*members):
@@ -208,8 +205,7 @@ def separate_volumes(score):
 
 def old_wal_after_a_restore(score):
     for lacks in ([], ["member/snap/history"], ["member/snap/history", "../wal/.history"]):
-        folder = scratch("volumes")
-        os.mkdir(folder)
+        folder = scratch_folder("volumes")
         member = Server(OURS, flags=["--wal-dir", folder + "/wal"], data=folder + "/data")
         path = save(member)
         Client(member.endpoint).call("KV/Put", key=b"k")

@@ -294,8 +294,7 @@ def corruption(score):
 def shipped(score):
     """The three files of configs/cluster, as they are but for their ports and directories."""
     ports = {number: free_port() for number in (12379, 12380, 22379, 22380, 32379, 32380)}
-    where = scratch("shipped")
-    os.makedirs(where)
+    where = scratch_folder("shipped")
     started = []
     try:
         for name in ("m1", "m2", "m3"):
@@ -385,10 +384,7 @@ def flag_left_behind(score):
         # Everything goes at once and this one comes back alone: it waits for the others.
         for member in cluster.members:
             member.kill()
-        for member in cluster.members:
-            member.start(wait=False)
-        for member in cluster.members:
-            member.wait_ready(30)
+        start_all(cluster.members, 30)
         score.check("force: after a loss of power too", cluster.is_equal(), cluster.hashes())
     finally:
         cluster.kill()

@@ -5,6 +5,7 @@ The long form has the documented numbers: twenty kills and a million entries. Bo
 """
 import statistics
 from support.clusters import *
+from support.fronts import fetch
 from support.wire import H2
 
 need(OURS, "our etcd")
@@ -147,10 +148,7 @@ def told(member, is_it, method="KV/Put", seconds=40, **fields):
 
 
 def health(member):
-    try:
-        return json.loads(member.get("/health", timeout=30))
-    except urllib.error.HTTPError as error:
-        return json.loads(error.read().decode())
+    return json.loads(fetch(member.url + "/health")[1])
 
 
 def filled(score):
@@ -158,8 +156,7 @@ def filled(score):
     if os.geteuid() != 0 or not shutil.which("mount"):
         print("SKIPPED: mounting a small file system needs root")
         return
-    place = scratch("small")
-    os.makedirs(place)
+    place = scratch_folder("small")
     if run(["mount", "-t", "tmpfs", "-o", "size=200m", "tmpfs", place])[0] != 0:
         print("SKIPPED: mounting a small file system is not allowed here")
         return
@@ -330,10 +327,7 @@ def majority(score):
         kind, reply = client.attempt("KV/Range", key=b"a", serializable=True)[:2]
         score.check("a serializable read is served", kind == "ok", reply)
         client.close()
-        for member in cluster.members[1:]:
-            member.start(wait=False)
-        for member in cluster.members[1:]:
-            member.wait_ready()
+        start_all(cluster.members[1:])
         cluster.leader()
         cluster.retry("KV/Put", message("PutRequest")(key=b"a", value=b"2"))
         score.check("HashKV is equal when the majority is back", cluster.is_equal(), cluster.hashes())
@@ -348,9 +342,7 @@ def wiped(score):
         for number in range(200):
             cluster.members[number % 3].call("KV/Put", key=b"w%d" % number, value=b"v")
         # Before the members have agreed on a version nobody may join, and that would be what it says.
-        end = time.time() + 30
-        while not all('"etcdcluster":"3.' in member.get("/version") for member in cluster.members) and time.time() < end:
-            time.sleep(0.05)
+        until(lambda: all('"etcdcluster":"3.' in member.get("/version") for member in cluster.members), 30)
         gone = next(m for m in cluster.members if m is not cluster.leader())
         gone.kill()
         shutil.rmtree(gone.data)

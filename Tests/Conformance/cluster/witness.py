@@ -566,17 +566,12 @@ def allocated(member):
     return total
 
 
-def processor_seconds(member):
-    with open("/proc/%d/stat" % member.process.pid) as stat:
-        return sum(map(int, stat.read().rsplit(")", 1)[1].split()[11:13])) / os.sysconf("SC_CLK_TCK")
-
-
 def measured(name, cluster, leader):
     """The witness's peak memory and disk in MB and its share of a core in percent, while the leader is asked for 10,000 puts a second."""
     need("/usr/bin/h2load", "h2load")
     witness, memory, disk = cluster.witness, 0, 0
     put(leader)
-    revision, used, began = leader.status().header.revision, processor_seconds(witness), time.time()
+    revision, used, began = leader.status().header.revision, witness.cpu(), time.time()
     load = subprocess.Popen(["h2load", "-c", "20", "-m", "50", "--rps", "510", "-D", "60" if LONG else "10",
                              *grpc_options(message("PutRequest")(key=bulk.key(1), value=bytes(256))), leader.url + "/etcdserverpb.KV/Put"],
                             stdout=subprocess.DEVNULL)
@@ -584,7 +579,7 @@ def measured(name, cluster, leader):
         memory, disk = max(memory, resident(witness.process.pid) * 2**20 / 1e6), max(disk, allocated(witness) / 1e6)
         time.sleep(0.05)
     seconds = time.time() - began
-    share, rate = (processor_seconds(witness) - used) / seconds * 100, (leader.status().header.revision - revision) / seconds
+    share, rate = (witness.cpu() - used) / seconds * 100, (leader.status().header.revision - revision) / seconds
     print("costs: %s, %.0f writes a second: %.1f MB of memory, %.1f MB of disk, %.1f %% of a core" % (name, rate, memory, disk, share), flush=True)
     return rate, memory, disk, share
 

@@ -8,14 +8,10 @@ from support.counters import FEW_TIMERS, HeapCounter, traced
 from support.fronts import FrontProcess
 from support.lib import *
 from support.proxies import Proxy
+from support.wire import message_bytes
 
 need(OURS, "our etcd")
 need("/usr/bin/h2load", "h2load of nghttp2-client")
-
-
-def frame(request):
-    body = request.SerializeToString()
-    return b"\0" + struct.pack(">I", len(body)) + body
 
 
 def load(server, path, request, count, connections, streams=1):
@@ -23,7 +19,7 @@ def load(server, path, request, count, connections, streams=1):
     body = scratch("body")
     isJSON = isinstance(request, dict)
     with open(body, "wb") as f:
-        f.write(json.dumps(request).encode() if isJSON else frame(request))
+        f.write(json.dumps(request).encode() if isJSON else message_bytes(request))
     options = ["--h1"] if isJSON else ["-m", str(streams), "-H", "content-type: application/grpc", "-H", "te: trailers"]
     code, out, err = run(["h2load", "-n", str(count), "-c", str(connections), "-d", body] + options
                          + [server.url + ("" if isJSON else "/etcdserverpb.") + path], timeout=300)

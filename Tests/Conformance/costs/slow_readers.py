@@ -75,23 +75,13 @@ def p99(times):
     return times[len(times) * 99 // 100 - 1]
 
 
-def spent(pids):
-    """Seconds of processor time of these processes."""
-    total = 0
-    for pid in pids:
-        with open("/proc/%d/stat" % pid) as f:
-            fields = f.read().rsplit(")", 1)[1].split()
-        total += int(fields[11]) + int(fields[12])
-    return total / os.sysconf("SC_CLK_TCK")
-
-
 def settle(client, pids):
     """Reads until the kernel holds what it takes for the slow ones, and nothing is done for them any more."""
     end = time.monotonic() + 20
     while time.monotonic() < end:
-        before = spent(pids)
+        before = sum(map(cpu, pids))
         time.sleep(0.2)
-        if spent(pids) - before < 0.03:
+        if sum(map(cpu, pids)) - before < 0.03:
             break
         waits(client, 5, key=b"small")
 

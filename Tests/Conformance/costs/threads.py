@@ -98,15 +98,6 @@ def gateway():
     member.kill()
 
 
-class WithTLS(Server):
-    """A member whose port serves http and https."""
-
-    def arguments(self):
-        words = super().arguments()
-        words[words.index("--listen-client-urls") + 1] += ",https://" + self.endpoint
-        return words + ["--auto-tls"]
-
-
 class Writer:
     """Writes values of all sizes to a key of its own and reads them back, until it is told to end."""
 

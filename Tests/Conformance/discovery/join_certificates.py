@@ -1,29 +1,23 @@
 """A cluster with `--join` whose members and proxies share one certificate, and whose administrator has only a certificate."""
 import contextlib
 import http.client
-import pathlib
 import ssl
 
 from cryptography import x509
 
 from support import pki
 from support.fleet import NAME, PATIENCE_SECONDS, Fleet, Host, Load, enter
-from support.lib import Score, scratch, until
-
-
-def saved(content):
-    path = pathlib.Path(scratch("file"))
-    path.write_bytes(content)
-    return str(path)
+from support.lib import Score, until
+from support.tenancy import file_with
 
 
 def pair(subject, *names):
     made = pki.make(subject, AUTHORITY, names=[x509.DNSName(name) for name in names])
-    return saved(made.pem + made.key_pem())
+    return file_with(made.pem + made.key_pem())
 
 
 AUTHORITY = pki.root()
-CA, SHARED, ADMIN = saved(AUTHORITY.pem), pair("/O=etcd", NAME, "m0.test"), pair("/CN=admin")
+CA, SHARED, ADMIN = file_with(AUTHORITY.pem), pair("/O=etcd", NAME, "m0.test"), pair("/CN=admin")
 PEER_FLAGS = ["--peer-cert-file", SHARED, "--peer-key-file", SHARED, "--peer-trusted-ca-file", CA]
 
 
@@ -70,8 +64,8 @@ def administrator(score):
     first, flags = hosts[0], ["--endpoints=https://m0.test:2379", "--cacert", CA, "--cert", ADMIN, "--key", ADMIN]
 
     def apply(root_password, others, *more):
-        root = "{name: root, password-file: %s, roles: [root]}," % saved(root_password) if root_password else ""
-        return first.ctl(*flags, "auth", "apply", "--wait=60s", saved(("{enabled: true, users: [%s %s]}" % (root, others)).encode()), *more)
+        root = "{name: root, password-file: %s, roles: [root]}," % file_with(root_password) if root_password else ""
+        return first.ctl(*flags, "auth", "apply", "--wait=60s", file_with(("{enabled: true, users: [%s %s]}" % (root, others)).encode()), *more)
 
     code, text = apply(b"first", "{name: admin, no-password: true, roles: [root]}, {name: app, no-password: true}")
     assert code == 0, text

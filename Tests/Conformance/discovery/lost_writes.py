@@ -10,21 +10,17 @@ import signal
 import subprocess
 
 from support import alerts, bulk
-from support.fleet import PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
+from support.fleet import PATIENCE_SECONDS, Fleet, Host, await_voters, enter
 from support.lib import Score, scratch, until
+from support.recoveries import KEY, value
 from support.remedies import proves
 
-KEY = "--join-secret-file=" + SECRET
 FINDING = "has set aside acknowledged writes"
 SAVE = ["etcdctl", "--dial-timeout=30s", "snapshot", "save", "-"]
 
 
 def reports(host):
     return "\netcd_server_copies_with_lost_writes 1\n" in host.get("/metrics")[1]
-
-
-def value(host):
-    return host.must("get", "key", "--print-value-only").strip()
 
 
 def recover(survivor, *former):

@@ -4,7 +4,6 @@ usage: recovery_commands.py [CASE ...]
 """
 import concurrent.futures
 import json
-import os
 import pathlib
 import re
 import shlex
@@ -16,25 +15,10 @@ import urllib.request
 from cryptography import x509
 
 from support import bulk, faults, pki
-from support.fleet import ENVIRONMENT, JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
-from support.lib import Score, scratch, until
+from support.fleet import ENVIRONMENT, JOIN, NAME, PATIENCE_SECONDS, Fleet, Host, Load, await_voters, enter
+from support.lib import Score, scratch, scratch_folder, until
+from support.recoveries import KEY, confirm, refuses, value
 from support.remedies import proves
-
-KEY = "--join-secret-file=" + SECRET
-
-
-def refuses(score, what, host, words, reason):
-    code, text = host.ctl(*words)
-    score.check(what, code != 0 and reason in text, text)
-    return text
-
-
-def run_last_line(host, text):
-    return host.must(*shlex.split(text.splitlines()[-1])[1:])
-
-
-def value(host, *flags):
-    return host.must("get", "key", "--print-value-only", *flags).strip()
 
 
 def revision(host):
@@ -100,11 +84,11 @@ def several_survivors(score):
     refuses(score, "a survivor does not give up its data", empty, ["cluster", "rejoin", "m1", "--confirm", KEY], "only good copy")
     # This puts a tick of the member between the order and its stop.
     slow_turns.touch()
-    run_last_line(empty, text)
+    confirm(empty, text)
     score.equal("the running survivor rejoins", [value(host) for host in await_voters(hosts[:3])], ["latest"] * 3)
     for host in (lagging, best):
         host.kill()
-    run_last_line(empty, await_lost_quorum(empty, KEY, "--force"))
+    confirm(empty, await_lost_quorum(empty, KEY, "--force"))
     gone.start()
     score.equal("so does a member that has missed two recoveries", value(await_voters([empty, gone])[1]), "latest")
 
@@ -144,7 +128,7 @@ def abandoned(score):
     a, b, c = hosts = Fleet().form()
     for host in (b, c):
         host.kill()
-    run_last_line(a, await_lost_quorum(a, KEY, "--force"))
+    confirm(a, await_lost_quorum(a, KEY, "--force"))
     a.kill(signal.SIGTERM)
     for host in (b, c):
         host.start()
@@ -233,8 +217,7 @@ def peer_certificate(score):
 
 
 def backups(score):
-    folder = scratch("backups")
-    os.mkdir(folder)
+    folder = scratch_folder("backups")
     a, b = hosts = await_voters(Fleet("--cluster-size", "2", "--backup-dir", folder).add("m0", "m1"))
     for text in ("first", "second"):
         a.must("put", "key", text)
@@ -254,15 +237,14 @@ def backups(score):
     # m1 finds m0 empty only when it polls again.
     assert until(lambda: "--replace-history=none" in b.ctl("cluster", "restore", KEY)[1], PATIENCE_SECONDS), b.status()
     refuses(score, "a failed restore gives its reason", b, ["cluster", "restore", "--at=2001-01-01T00:00:00Z", "--confirm", KEY], "has failed")
-    text = run_last_line(b, refuses(score, "a restore needs the flag", b, ["cluster", "restore", "--revision=2", KEY], "nothing was changed"))
+    text = confirm(b, refuses(score, "a restore needs the flag", b, ["cluster", "restore", "--revision=2", KEY], "nothing was changed"))
     score.check("it names the restored state", "that of revision 2" in text, text)
     score.equal("an earlier revision is restored", value(await_voters(hosts)[0]), "first")
     score.check("and no revision is used twice", revision(a) > seen)
 
 
 def point_in_time(score):
-    folder = scratch("backups")
-    os.mkdir(folder)
+    folder = scratch_folder("backups")
     host, = await_voters(Fleet("--cluster-size", "1", "--backup-dir", folder).add("m0"))
     assert until(lambda: host.ctl("snapshot", "restore", "--from", folder, "--data-dir", scratch("trial"))[0] == 0, PATIENCE_SECONDS)
     host.must("put", "key", "before")

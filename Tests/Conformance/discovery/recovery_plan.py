@@ -12,10 +12,10 @@ import signal
 import subprocess
 
 from support import faults, machines
-from support.fleet import PATIENCE_SECONDS, SECRET, Fleet, await_voters, enter
-from support.lib import Score, scratch, until
+from support.fleet import PATIENCE_SECONDS, Fleet, await_voters, enter
+from support.lib import Score, scratch, scratch_folder, until
+from support.recoveries import KEY, plan, refuses, save, value
 
-KEY = "--join-secret-file=" + SECRET
 # Each step of a restore, by a rename that happens in it.
 STEPS = {
     "the preparation": "*/member.part *", "the last check": "*/data/member/join.part *", "the commit": "*/committed",
@@ -29,41 +29,12 @@ def state(host):
     return reply["header"]["revision"], reply["header"]["cluster_id"], reply["kvs"]
 
 
-def value(host):
-    return host.must("get", "key", "--print-value-only").strip()
-
-
-def refuses(score, what, host, words, reason):
-    code, text = host.ctl(*words)
-    score.check(what, code != 0 and reason in text, text)
-    return text
-
-
 def printed(text):
     return shlex.split(text.splitlines()[-1])[1:]
 
 
-def plan(host, *words):
-    """The output without `--confirm`, as soon as the members have noticed what has happened to the others."""
-    def attempt():
-        text = host.ctl("cluster", *words, KEY)[1]
-        return "nothing was changed" in text and text
-    text = until(attempt, PATIENCE_SECONDS)
-    assert text, host.ctl("cluster", *words, KEY)
-    return text
-
-
-def save(host):
-    file = scratch("snapshot")
-    host.must("put", "key", "saved")
-    host.must("snapshot", "save", file)
-    host.must("put", "key", "later")
-    return file
-
-
 def new_folder():
-    folder = scratch("backups")
-    os.mkdir(folder)
+    folder = scratch_folder("backups")
     return folder
 
 

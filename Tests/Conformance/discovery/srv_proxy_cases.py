@@ -65,10 +65,6 @@ class Front(FrontProcess):
         super().__init__([OURS, *command, "--listen-addr", "127.0.0.1:%d" % port, "--discovery-srv", domain] + list(flags),
                          port, env=dict(os.environ, **env) if env else None, wait=wait)
 
-    def text(self):
-        with open(self.log, "rb") as f:
-            return f.read().decode("utf-8", "replace")
-
     def hears(self, context=None):
         """What a connection through it is told; empty for nothing."""
         try:

@@ -5,6 +5,7 @@ Members and tools are here, front ends in srv_proxy_cases.py.
 usage: srv_records.py [part ...]
 """
 import re
+from support.clusters import check_shared_write, listed_members
 from support.zones import *
 from srv_proxy_cases import FRONT_PARTS
 
@@ -13,34 +14,19 @@ score = Score("srv_records")
 ENDLESS = ["--discovery-timeout", "10m"]
 
 
-def listed(server):
-    client = Client(server.endpoint)
-    try:
-        return sorted((m.name, m.ID, list(m.peerURLs)) for m in client.call("Cluster/MemberList").members)
-    finally:
-        client.close()
-
-
 def together(title, members):
     """All are healthy, know each other by their own names, and share what is written."""
     for member in members:
         member.wait_ready(60)
     end, lists = time.time() + 20, []
     while time.time() < end:
-        lists = [listed(member) for member in members]
+        lists = [listed_members(member) for member in members]
         if all(each == lists[0] and [m[0] for m in each] == sorted(m.name for m in members) for each in lists):
             break
         time.sleep(0.1)
     score.check(title + ": all know all by name", [m[0] for m in lists[0]] == sorted(m.name for m in members)
                 and all(each == lists[0] for each in lists), str(lists))
-    client = Client(members[0].endpoint)
-    client.call("KV/Put", key=b"k", value=title.encode())
-    client.close()
-    for member in members:
-        client = Client(member.endpoint)
-        kvs = client.call("KV/Range", key=b"k").kvs
-        score.check("%s: %s reads what was written" % (title, member.name), [kv.value for kv in kvs] == [title.encode()])
-        client.close()
+    check_shared_write(score, title, members)
 
 
 def stop(members):
@@ -60,7 +46,7 @@ def part_http():
     # A proxy need not stand in DNS.
     proxy = Member(OURS, "n4", "http.test", flags=["--proxy", "on"], advertise="http://10.77.0.4:2380")
     proxy.wait_ready(30)
-    score.check("a proxy by DNS", len(listed(proxy)) == 3, proxy.tail())
+    score.check("a proxy by DNS", len(listed_members(proxy)) == 3, proxy.tail())
     proxy.kill()
     score.check("names and numbers are logged", "N | embed: got bootstrap from DNS for etcd-server at s-n1=http://n1.http.test:2380"
                 in members[0].text() and "at 0=http://n2.http.test:2380" in members[0].text(), members[0].tail())
@@ -181,9 +167,7 @@ def part_unresolvable():
     score.check("nothing was founded", not os.path.exists(member.data + "/member"))
     # What is corrected in time is taken.
     member = Member(OURS, "n1", "gone.test", flags=ENDLESS)
-    end = time.time() + 20
-    while "n3.gone.test:2380" not in member.text() and time.time() < end:
-        time.sleep(0.05)
+    until(lambda: "n3.gone.test:2380" in member.text(), 20)
     names.set(*hosts("gone.test"), *services("etcd-server", "gone.test"))
     members = [member] + [Member(OURS, host, "gone.test") for host in ("n2", "n3")]
     together("corrected in time", members)
@@ -290,9 +274,7 @@ def part_etcdctl_tls():
     alone = ["--initial-cluster", "s-n1=http://n1.t.test:2380"]
     member = Alone(OURS, "n1", "t.test", flags=files + alone)
     asked = ["-d", "t.test", "--cacert", place + "/ca.pem"]
-    end = time.time() + 30
-    while ctl(OURCTL, asked + ["get", "x"])[0] != 0 and time.time() < end:
-        time.sleep(0.2)
+    until(lambda: ctl(OURCTL, asked + ["get", "x"])[0] == 0, 30)
     for binary in (OURCTL, GOCTL):
         code, out, err = ctl(binary, asked + ["put", "x", "1"])
         score.check("https: the host's name counts", (code, out) == (0, "OK\n"), err)
@@ -302,9 +284,7 @@ def part_etcdctl_tls():
     place = certificates([HOSTS["n1"][0], "t.test"])
     member = Alone(OURS, "n1", "t.test", flags=["--cert-file", place + "/peer.pem", "--key-file", place + "/peer-key.pem"] + alone)
     asked = ["-d", "t.test", "--cacert", place + "/ca.pem", "--insecure-discovery=false"]
-    end = time.time() + 30
-    while ctl(OURCTL, asked + ["get", "x"])[0] != 0 and time.time() < end:
-        time.sleep(0.2)
+    until(lambda: ctl(OURCTL, asked + ["get", "x"])[0] == 0, 30)
     for binary in (OURCTL, GOCTL):
         code, out, err = ctl(binary, asked + ["put", "x", "1"])
         score.check("the domain stands in the certificate", (code, out) == (0, "OK\n"), err)

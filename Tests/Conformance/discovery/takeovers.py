@@ -4,7 +4,6 @@ usage: takeovers.py [CASE ...]
 """
 import concurrent.futures
 import json
-import os
 import pathlib
 import re
 import shlex
@@ -12,36 +11,9 @@ import signal
 import threading
 
 from support import machines
-from support.fleet import JOIN, PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
-from support.lib import Client, Score, run, scratch, until
-
-KEY = "--join-secret-file=" + SECRET
-
-
-def value(host):
-    return host.must("get", "key", "--print-value-only").strip()
-
-
-def save(host):
-    file = scratch("snapshot")
-    host.must("put", "key", "saved")
-    host.must("snapshot", "save", file)
-    host.must("put", "key", "later")
-    return file
-
-
-def plan(host, *words):
-    """The output without `--confirm`, as soon as the members have noticed what has happened to the others."""
-    def attempt():
-        text = host.ctl("cluster", *words, KEY)[1]
-        return "nothing was changed" in text and text
-    text = until(attempt, PATIENCE_SECONDS)
-    assert text, host.ctl("cluster", *words, KEY)
-    return text
-
-
-def confirm(host, text):
-    return host.must(*shlex.split(text.splitlines()[-1])[1:])
+from support.fleet import JOIN, PATIENCE_SECONDS, Fleet, Host, await_voters, enter
+from support.lib import Client, Score, run, scratch_folder, until
+from support.recoveries import KEY, confirm, plan, save, value
 
 
 def refuses(host, words, reason):
@@ -207,8 +179,7 @@ def going_back(score):
 
 
 def under_load(score, rounds=2):
-    folder = scratch("backups")
-    os.mkdir(folder)
+    folder = scratch_folder("backups")
     hosts = Fleet("--backup-dir", folder).form()
     file, is_over = save(hosts[0]), threading.Event()
 

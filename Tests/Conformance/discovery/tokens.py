@@ -3,39 +3,15 @@
 usage: tokens.py [part ...]
 """
 import base64, http.client, http.server, re, socketserver, threading, urllib.error, urllib.parse
-from support.clusters import STEADY
+from support.clusters import STEADY, check_shared_write, listed_members
+from support.fronts import FrontProcess
 from support.lib import *
-from support.lib import _running
 
 SERVICE = originals.GO_34["GO_DISCOVERY"]
 # That program exits unless this file exists, so it gets a private /etc.
 WITH_CONFIGURATION = ["unshare", *["--map-root-user"] * bool(os.geteuid()), "--mount", "sh", "-ec",
                       'mount -t tmpfs tmpfs /etc; mkdir /etc/etcd-discovery; : > /etc/etcd-discovery/etcd-discovery.conf; exec "$@"', "sh"]
 score = Score("tokens")
-
-
-class Process:
-    """Anything that listens on a port and is no member."""
-
-    def __init__(self, arguments, port):
-        self.log = scratch("service.log")
-        out = open(self.log, "ab")
-        self.process = subprocess.Popen(arguments, stdout=out, stderr=out)
-        started(self)
-        end = time.time() + 20
-        while time.time() < end:
-            with socket.socket() as probe:
-                if probe.connect_ex(("127.0.0.1", port)) == 0:
-                    return
-            time.sleep(0.02)
-        raise AssertionError("%s does not listen on %d" % (arguments[0], port))
-
-    def kill(self):
-        if self in _running:
-            _running.remove(self)
-        if self.process.poll() is None:
-            self.process.kill()
-        self.process.wait()
 
 
 class GoService:
@@ -49,7 +25,7 @@ class GoService:
         self.start()
 
     def start(self):
-        self.process = Process([*WITH_CONFIGURATION, SERVICE, "-a", "127.0.0.1:%d" % self.port, "-e", self.store.url, "-h", self.url], self.port)
+        self.process = FrontProcess([*WITH_CONFIGURATION, SERVICE, "-a", "127.0.0.1:%d" % self.port, "-e", self.store.url, "-h", self.url], self.port)
 
     def token(self, size):
         with urllib.request.urlopen("%s/new?size=%s" % (self.url, size), timeout=10) as reply:
@@ -102,19 +78,9 @@ class Seeker(Server):
                 "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                 "--discovery", self.discovery] + self.flags
 
-    def text(self):
-        with open(self.log, "rb") as f:
-            return f.read().decode("utf-8", "replace")
-
     def wait_text(self, words, seconds=60):
-        end = time.time() + seconds
-        while time.time() < end:
-            if words in self.text():
-                return True
-            if self.process.poll() is not None:
-                return words in self.text()
-            time.sleep(0.02)
-        return False
+        until(lambda: words in self.text() or self.process.poll() is not None, seconds)
+        return words in self.text()
 
     def ending(self, seconds=40):
         """(exit code, what it said at last)."""
@@ -148,20 +114,12 @@ def verdict(text, *varying):
     return lines
 
 
-def members(server):
-    client = Client(server.endpoint)
-    try:
-        return sorted((m.name, m.ID, list(m.peerURLs)) for m in client.call("Cluster/MemberList").members)
-    finally:
-        client.close()
-
-
 def settled(servers):
     for server in servers:
         server.wait_ready(60)
     end = time.time() + 20
     while time.time() < end:
-        lists = [members(server) for server in servers]
+        lists = [listed_members(server) for server in servers]
         if all(each == lists[0] and all(name for name, _, _ in each) for each in lists):
             return lists[0]
         time.sleep(0.1)
@@ -173,14 +131,7 @@ def bootstrap(service, binaries, title, flags=()):
     seekers = [Seeker(binary, url, "d%d" % number, [*STEADY, *flags]) for number, binary in enumerate(binaries)]
     listed = settled(seekers)
     score.check("%s: all know all" % title, [m[0] for m in listed] == [s.name for s in seekers], str(listed))
-    client = Client(seekers[0].endpoint)
-    client.call("KV/Put", key=b"k", value=title.encode())
-    client.close()
-    for seeker in seekers:
-        client = Client(seeker.endpoint)
-        kvs = client.call("KV/Range", key=b"k").kvs
-        score.check("%s: %s reads what was written" % (title, seeker.name), [kv.value for kv in kvs] == [title.encode()])
-        client.close()
+    check_shared_write(score, title, seekers)
     return url, seekers
 
 
@@ -230,7 +181,7 @@ def part_own():
         score.check("discovery-token", code == 0 and re.fullmatch("%s/v2/keys/_etcd/registry/[0-9a-f]{32}\n" % store.url, out), out + err)
         alone = Seeker(OURS, out.strip(), "alone")
         alone.wait_ready(30)
-        score.check("a member by it", [m[0] for m in members(alone)] == ["alone"])
+        score.check("a member by it", [m[0] for m in listed_members(alone)] == ["alone"])
         alone.kill()
     for words in (["--size", "0"], ["--size=x"], ["--nosuch"], ["--size"], ["--endpoints", "ftp://x:1"]):
         code, out, err = run([OURS, "discovery-token"] + words)
@@ -277,7 +228,7 @@ def part_bootstrap():
     # A proxy by its flag takes the token as well, and registers nowhere.
     fifth = Seeker(OURS, url, "d5", ["--proxy", "on"])
     fifth.wait_ready(30)
-    score.check("a proxy with a token", len(members(fifth)) == 3, fifth.tail())
+    score.check("a proxy with a token", len(listed_members(fifth)) == 3, fifth.tail())
     fifth.kill()
     # A member that lost its data is known by its id.
     lost = seekers[1]
@@ -351,7 +302,7 @@ def part_mixed():
     url = service.token(1)
     alone = Seeker(OURS, url, "one")
     alone.wait_ready(30)
-    score.check("a cluster of one", [m[0] for m in members(alone)] == ["one"])
+    score.check("a cluster of one", [m[0] for m in listed_members(alone)] == ["one"])
     alone.kill()
     # Any directory of a v2 API will do.
     request = urllib.request.Request(
@@ -423,7 +374,7 @@ def part_proxy():
         second = Seeker(binary, url, "p2")
         settled([seeker, second])
         token = url.rsplit("/", 1)[1]
-        me = "%x" % next(m[1] for m in members(seeker) if m[0] == "p1")
+        me = "%x" % next(m[1] for m in listed_members(seeker) if m[0] == "p1")
         lines = []
         for method, path, body, kind, _ in recorder.lines:
             path = path.replace(token, "TOKEN").replace(me, "ME")
@@ -546,7 +497,7 @@ def part_dead():
     service.start()
     second = Seeker(OURS, url, "x2")
     settled([seeker, second])
-    score.check("both are one cluster", [m[0] for m in members(second)] == ["x1", "x2"])
+    score.check("both are one cluster", [m[0] for m in listed_members(second)] == ["x1", "x2"])
     for server in (seeker, second):
         server.kill()
     waiting = Seeker(OURS, service.token(2), "x3")

@@ -10,7 +10,7 @@ import subprocess
 from support.pki import make, root
 from support.clusters import PATIENT_ETCDCTL, Cluster
 from support.fronts import FrontProcess, etcd_proxy, fetch, proxy
-from support.lib import OURCTL, OURS, ROOT, Score, Server, free_port, run, scratch, until
+from support.lib import OURCTL, OURS, ROOT, Score, Server, free_port, run, scratch, scratch_folder, until
 
 
 def reaches(endpoint):
@@ -59,8 +59,7 @@ def common_name(score):
 
 
 def units(score):
-    top = scratch("root")
-    os.makedirs(top)
+    top = scratch_folder("root")
     with open(os.path.join(ROOT, "systemd", "etcd.service")) as file:
         unit = dict(re.findall(r"^Environment=(\w+)=(.*)$", file.read().replace("/var/", top + "/"), re.M))
 

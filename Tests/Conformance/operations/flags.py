@@ -8,7 +8,6 @@ from support.lib import *
 
 need(OURS, "our etcd")
 score = Score("flags")
-V3 = {"ETCDCTL_API": "3"}
 
 
 def newer():
@@ -160,8 +159,7 @@ def part_learners():
 
 def part_log():
     """A log file that is full at the start gets a new name."""
-    place = scratch("logs")
-    os.makedirs(place)
+    place = scratch_folder("logs")
     path = os.path.join(place, "etcd.log")
     with open(path, "w") as f:
         f.write("x" * (1 << 20))

@@ -8,8 +8,8 @@ import yaml
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.controlplane import ControlPlane
 from support.history import judge
+from support.lib import Process
 from support.zones import *
-from support.lib import _running
 
 score = Score("guides")
 
@@ -132,7 +132,7 @@ def part_external():
             score.check("a client writes through " + endpoint, (code, out) == (0, "OK\n"), err)
 
 
-class Node:
+class Node(Process):
     """A control plane node: the manifest that kubeadm 1.36 writes for etcd, and what a kubelet does with it."""
     MOUNTS = {"etcd-data": "/var/lib/etcd", "etcd-certs": "/etc/kubernetes/pki/etcd"}
 
@@ -188,12 +188,6 @@ class Node:
 
     def is_ready(self):
         return until(lambda: all(run(["curl", "-sf", probe])[0] == 0 for probe in self.probes), 30)
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-        if self in _running:
-            _running.remove(self)
 
 
 def kubeadm_pki(addresses):

@@ -17,7 +17,7 @@ from support.clusters import Cluster
 from support.damage import flip_text, store_path
 from support.faults import Faults
 from support.fronts import fetch
-from support.lib import OURCTL, OURS, ROOT, Score, free_port, need, run, scratch, until
+from support.lib import OURCTL, OURS, ROOT, Score, free_port, need, run, scratch, scratch_folder, until
 from support.mounts import may_mount, mounted
 from support.user_setup import enable_users
 from support.witnesses import WitnessCluster
@@ -255,8 +255,7 @@ def damaged_value(checks):
 
 
 def single(score):
-    backups = scratch("backups")
-    os.mkdir(backups)
+    backups = scratch_folder("backups")
     checks = Checks(score, Cluster([OURS], ["--backup-dir", backups]), backups)
     member = checks.entry
     checks.row("the alarm NOSPACE is raised", member, ["/health", *CLUSTER], alarm(checks, 1))

@@ -7,8 +7,8 @@ usage: packages.py [--prepare | case ...]
 import concurrent.futures
 import pathlib
 from support import own_releases, zones
+from support.lib import Process
 from support.workstation import *
-from support.lib import _running
 
 score = Score("packages")
 # The case `guide` follows these in order. Each guide continues with the cluster that the previous one leaves.
@@ -238,7 +238,7 @@ def part_archive():
     score.check("discovery too", until(lambda: "error connecting to http://127.0.0.1:1" in process.said), process.said)
 
 
-class Alone:
+class Alone(Process):
     """A program that has a root file system for itself, as in a container."""
     MOUNTS = "PATH=$PATH:/usr/sbin:/usr/bin:/sbin:/bin; cd \"$0\"; mkdir -p proc dev; mount -t proc proc proc; mount --rbind /dev dev; exec chroot . \"$@\""
 
@@ -254,12 +254,6 @@ class Alone:
     @property
     def said(self):
         return open(self.log).read()
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-        if self in _running:
-            _running.remove(self)
 
 
 def alone(root, title, words, env={}):

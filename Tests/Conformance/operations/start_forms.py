@@ -204,8 +204,7 @@ def secure(score):
 
 
 def unix_and_v6(score):
-    where = scratch("cwd")
-    os.makedirs(where)
+    where = scratch_folder("cwd")
     client, peer, data = free_port(), free_port(), scratch("data")
     v6 = "http://[::1]:%d" % client
     with socket.socket(socket.AF_INET6) as s:

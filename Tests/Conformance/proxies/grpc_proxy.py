@@ -822,10 +822,7 @@ def failover():
         said = [client.attempt("KV/Range", key=b"k", serializable=True, timeout=30) for _ in range(100)]
         score.equal("serializable reads after a kill", [answer for answer in said if answer[0] != "ok"], [])
         for _ in range(20):
-            end = time.time() + 60
-            while client.attempt("KV/Put", key=b"k", value=b"%d" % (wrote + 1), timeout=30)[0] != "ok":
-                assert time.time() < end
-                time.sleep(0.1)
+            assert until(lambda: client.attempt("KV/Put", key=b"k", value=b"%d" % (wrote + 1), timeout=30)[0] == "ok", 60)
             wrote += 1
         victim.start()
     values = []
@@ -842,8 +839,7 @@ def failover():
 
 def secure():
     """TLS on both sides, and a certificate that would lend its name to everybody."""
-    directory = scratch("pki")
-    os.makedirs(directory)
+    directory = scratch_folder("pki")
 
     def make(name, cn, ca=None):
         key, request, cert = (os.path.join(directory, name + end) for end in (".key", ".csr", ".pem"))

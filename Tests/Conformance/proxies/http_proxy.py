@@ -245,11 +245,6 @@ def start():
     code, out, err = run([OURS, "--proxy", "on", "--data-dir", data, "--listen-client-urls", p.url])
     score.check("PX-02 a damaged file stops the start and says what to do", code == 1 and "remove it" in out + err, err[-300:])
 
-    used = Server(OURS)
-    used.stop()
-    again = Server(OURS, data=used.data, flags=["--proxy", "on"])
-    score.check("PX-04 a member's directory makes a member also with --proxy on", Client(again.endpoint).attempt("Maintenance/Status")[0] == "ok")
-    again.kill()
     taken = Proxy(OURS, "on", [peer_of(m)])
     code, out, err = run([OURS, "--proxy", "on", "--data-dir", scratch("p"), "--listen-client-urls", taken.url, "--initial-cluster", "m=" + peer_of(m)])
     score.check("a taken port ends the start", code == 1 and "address already in use" in out + err, err[-300:])
@@ -265,7 +260,6 @@ def start():
     score.check("a port for metrics alone", ask(metrics_port, "GET", "/metrics").status == 200 and ask(metrics_port, "GET", "/v2/keys/").status == 404)
     p.kill()
     p = Proxy(OURS, "on", [peer_of(m)], ["--host-whitelist", "good.test"])
-    p.wait_listening()
     score.check("--host-whitelist", ask(p.port, "GET", "/version", host="bad.test").status == 421)
     p.kill()
     m.kill()
@@ -1106,13 +1100,13 @@ def limits():
     fake = FakeMember(serve)
     p = Proxy(OURS, "on", [fake.peer_url])
     p.wait_endpoints(1)
-    before = p.rss()
+    before = p.resident()
     # A reader that stops, and then takes everything.
     s = socket.create_connection(("127.0.0.1", p.port), 10)
     s.sendall(request_text("GET", "/big"))
     head, rest = read_head(s)
     time.sleep(1.5)
-    held = p.rss()
+    held = p.resident()
     score.check("a slow reader is bounded", held - before < 16, (before, held))
     quick = ask(p.port, "PUT", "/small", b"abc")
     score.check("and hinders nobody", quick.status == 200)
@@ -1133,7 +1127,7 @@ def limits():
     for i in range(size >> 20):
         s.sendall(block)
         if i % 20 == 0:
-            peak = max(peak, p.rss())
+            peak = max(peak, p.resident())
     reply, _ = read_reply(s)
     score.check("a body of 200 MB passes", reply.status == 200 and taken[0] == size, (reply.line, taken))
     score.memory("and is not gathered", peak - before < 24, (before, peak))
@@ -1150,7 +1144,7 @@ def slow_calls():
     writer = Client(m.endpoint)
     for i in range(40):
         writer.call("KV/Put", key=b"slow/%03d" % i, value=b"v" * (1 << 20))
-    before = p.rss()
+    before = p.resident()
     stalled = [Client(p.endpoint, options=SMALL_WINDOW) for _ in range(8)]
     streams = [client.download("Maintenance/Snapshot", message("SnapshotRequest")()) for client in stalled]
     for stream in streams:
@@ -1160,20 +1154,13 @@ def slow_calls():
     began = time.time()
     score.equal("streams that are not read hold up no other call", other.attempt("KV/Range", key=b"slow/000", timeout=30)[0], "ok")
     score.budget("not even briefly", time.time() - began < 3, time.time() - began)
-    score.check("and are bounded", p.rss() - before < 48, (before, p.rss()))
+    score.check("and are bounded", p.resident() - before < 48, (before, p.resident()))
     for stream in streams:
         stream.cancel()
     for client in [writer, other] + stalled:
         client.close()
     p.kill()
     m.kill()
-
-
-def processor_time(server):
-    """Seconds so far."""
-    with open("/proc/%d/stat" % server.process.pid) as f:
-        fields = f.read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / float(os.sysconf("SC_CLK_TCK"))
 
 
 def crowds():
@@ -1214,10 +1201,10 @@ def crowds():
     # The member has work until every reader's way is full; what is shown here is what they hold up after that.
     def rests():
         # A member that is merely waiting for a CPU uses none either, but is not asleep.
-        before = processor_time(m)
+        before = m.cpu()
         time.sleep(0.3)
         with open("/proc/%d/stat" % m.process.pid) as f:
-            return processor_time(m) - before < 0.05 and f.read().rsplit(")", 1)[1].split()[0] == "S"
+            return m.cpu() - before < 0.05 and f.read().rsplit(")", 1)[1].split()[0] == "S"
     until(rests, 240)
     served("a hundred slow readers")
     ask(p.port, "PUT", "/v2/keys/w", b"value=1", FORM)

@@ -440,10 +440,7 @@ def others(score):
         cluster.members[victim].process.kill()
         cluster.members[victim].process.wait()
         wrote = b"%d" % (victim + 1)
-        end = time.time() + 90
-        while b.attempt("KV/Put", key=b"k", value=wrote, timeout=30)[0] != "ok":
-            assert time.time() < end
-            time.sleep(0.1)
+        assert until(lambda: b.attempt("KV/Put", key=b"k", value=wrote, timeout=30)[0] == "ok", 90)
         cluster.leader()
         wait_connected(fronts[0])
         score.equal("after the death of member %d" % victim, get(a, b"k"), wrote)

@@ -6,7 +6,7 @@ import subprocess
 import types
 
 from support.clusters import STEADY, Cluster
-from support.fronts import FrontProcess, Watch, etcd_proxy, proxy
+from support.fronts import Watch, etcd_proxy, gateway, proxy
 from support.lib import GO, OURS, Client, Score, free_port, message, need, until
 from support.pki_files import certificate_files
 from support.proxies import FakeMember, Proxy, ask, plain_answer
@@ -16,15 +16,10 @@ need(GO, "Debian's etcd-server")
 score = Score("member_roles")
 
 
-def gateway(endpoints):
-    port = free_port()
-    return FrontProcess([OURS, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(endpoints)], port)
-
-
 def fronts(members):
     endpoints, peers = [member.endpoint for member in reversed(members)], [members[0].peer_url]
     found = {"HTTP proxy": Proxy(OURS, "on", peers), "sharing proxy": etcd_proxy([], "--share", "--initial-cluster=m=" + peers[0], "--refresh-interval=30s"),
-             "gRPC proxy": proxy(OURS, endpoints), "gateway": gateway(endpoints)}
+             "gRPC proxy": proxy(OURS, endpoints), "gateway": gateway(OURS, endpoints)}
     found["HTTP proxy"].wait_endpoints()
     assert until(lambda: "endpoints found" in found["sharing proxy"].tail())
     return found
@@ -70,7 +65,7 @@ def learner_and_witness():
         answer = read(front)
         score.check("%s: but gets no others" % name, answer[1] == 14 and "learner" not in answer[2] and "witness" not in answer[2], answer)
     voter.start()
-    for name, front in (("gRPC proxy", proxy(OURS, learner.endpoint)), ("gateway", gateway([cluster.witness.endpoint, learner.endpoint]))):
+    for name, front in (("gRPC proxy", proxy(OURS, learner.endpoint)), ("gateway", gateway(OURS, [cluster.witness.endpoint, learner.endpoint]))):
         score.equal("%s: a learner serves if no endpoint is a voter" % name, [read(front, serializable=True)[0] for _ in range(4)], ["ok"] * 4)
 
 

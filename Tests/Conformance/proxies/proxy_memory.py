@@ -5,7 +5,7 @@ usage: proxy_memory.py [part ...]
 import signal
 
 from support.fronts import Watch, etcd_proxy, fetch, proxy
-from support.lib import OURS, Client, Score, Server, message, until, value
+from support.lib import OURS, Client, Score, Server, message, resident, until, value
 from support.readonly_fronts import enable_users
 
 score = Score("proxy_memory")
@@ -15,8 +15,7 @@ GZIP = [("grpc.default_compression_algorithm", 2)]
 
 
 def peak_megabytes(front):
-    with open("/proc/%d/status" % front.process.pid) as status:
-        return int(next(line for line in status if line.startswith("VmHWM")).split()[1]) // 1024
+    return resident(front.process.pid, "VmHWM")
 
 
 def watches():

@@ -74,12 +74,6 @@ class Echo:
         self.listen()
 
 
-def gateway(binary, endpoints, *flags):
-    port = free_port()
-    return FrontProcess([binary, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(endpoints)]
-                        + list(flags), port)
-
-
 def ask(port, data=b"x", timeout=30):
     """What comes back for `data`; empty when the connection is closed without an answer."""
     with socket.create_connection(("127.0.0.1", port), timeout) as s:

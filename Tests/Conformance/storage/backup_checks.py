@@ -14,7 +14,7 @@ import threading
 import time
 
 from support import logfiles, object_store, originals, pki
-from support.lib import OURCTL, OURS, Client, Score, Server, need, run, scratch, until
+from support.lib import OURCTL, OURS, Client, Score, Server, need, run, scratch, scratch_folder, until
 from support.mounts import may_mount, mounted, resize
 from support.object_store import ObjectStore, Refusal
 from support.real_store import RealStore
@@ -32,12 +32,6 @@ def ctl(*words, env=None):
     """The exit code, and all output."""
     code, out, err = run([OURCTL, *words], env=env, timeout=120)
     return code, out + err
-
-
-def new_place():
-    place = scratch("backups")
-    os.mkdir(place)
-    return place
 
 
 def member(place, *flags, env=None, waits=True):
@@ -122,7 +116,7 @@ def never(score):
 
 def losses(score):
     """Whatever happens to the target, the member notices it without a write, and makes the backups whole again."""
-    place = new_place()
+    place = scratch_folder("backups")
     server = member(place, *OFTEN)
 
     def newest():
@@ -223,7 +217,7 @@ def spoiled(place, spoil):
 
 
 def verify(score):
-    place = new_place()
+    place = scratch_folder("backups")
     server = stopped_history(place)
     code, said = ctl("backup", "verify", place, "--max-age", "10m")
     score.check("good backups", code == 0 and "restored revision 4" in said and "at revision 4 matches the recorded one" in said, said)
@@ -240,7 +234,7 @@ def verify(score):
     without_end = spoiled(place, lambda copy: os.remove(files(copy, ".log")[-1]))
     score.check("the list shows a gap that no snapshot follows", "entries are missing after revision 3" in ctl("backup", "list", without_end)[1])
     for name, words, text in (
-            ("an empty place", [new_place()], "no backups"),
+            ("an empty place", [scratch_folder("backups")], "no backups"),
             ("a mistyped place", [place + "x"], "does not exist"),
             ("no snapshot", [spoiled(place, lambda copy: os.remove(files(copy, ".db")[0]))], "no snapshot"),
             ("a missing file", [spoiled(place, lambda copy: os.remove(files(copy, ".log")[-2]))], "entries are missing"),
@@ -265,7 +259,7 @@ def verify(score):
 
 def busy(score):
     """Under load, a new snapshot gets a hash at once, and not only with the next file of entries."""
-    place, ending = new_place(), threading.Event()
+    place, ending = scratch_folder("backups"), threading.Event()
     server = member(place, *OFTEN)
 
     def load():
@@ -288,7 +282,7 @@ def new_key():
 
 
 def encrypted(score):
-    place, key = new_place(), write(scratch("key"), new_key())
+    place, key = scratch_folder("backups"), write(scratch("key"), new_key())
     given = ["--encryption-key-file", key]
     server = stopped_history(place, "--backup-encryption-key-file", key)
     score.check("nothing is in clear text", all(read(path).startswith(b"ETCDENC") and SECRET.encode() not in read(path) for path in files(place, "")))
@@ -306,7 +300,7 @@ def encrypted(score):
         score.check(name + ": a restore", text in restored_value(place, *words))
     score.check("a single file", "encrypted backup" in ctl("snapshot", "restore", files(place, ".db")[0], "--data-dir", scratch("data"))[1])
 
-    plain = new_place()
+    plain = scratch_folder("backups")
     stopped_history(plain)
 
     def last(change):
@@ -336,7 +330,7 @@ def encrypted(score):
 
 def rotation(score):
     """Encryption is turned on for existing backups, and the key is then rotated while the member runs."""
-    place, old, new = new_place(), new_key(), base64.b64encode(os.urandom(32)) + b"\n"
+    place, old, new = scratch_folder("backups"), new_key(), base64.b64encode(os.urandom(32)) + b"\n"
     key = write(scratch("key"), old)
     given = ["--encryption-key-file", key]
     server = member(place, *OFTEN)
@@ -370,7 +364,7 @@ def rotation(score):
 
 def former_name(score):
     """A member returns under another name, and then enables encryption. The cluster stays idle."""
-    place, key = new_place(), write(scratch("key"), new_key())
+    place, key = scratch_folder("backups"), write(scratch("key"), new_key())
     server = member(place, *OFTEN)
     put(server, SECRET)
     assert until(lambda: files(place, ".retention")), server.tail()
@@ -437,14 +431,14 @@ def durable_files(score):
         code, _, err = run(["strace", "-fyz", "-o", trace, "-e", "trace=fsync,/rename,/unlink,/rmdir", OURCTL, *words], timeout=120)
         calls = [line for line in read(trace).decode().splitlines() if "<%s>" % folder in line or '"%s/' % folder in line]
         score.check(name, code == 0 and "fsync(" in calls[-1], (err, calls))
-    server, place = Server(OURS, flags=QUICK), os.path.realpath(new_place())
+    server, place = Server(OURS, flags=QUICK), os.path.realpath(scratch_folder("backups"))
     check("snapshot save", place, "--endpoints", server.endpoint, "snapshot", "save", place + "/db")
     check("snapshot restore", place + "/wal", "snapshot", "restore", place + "/db", "--data-dir", place + "/data", "--wal-dir", place + "/wal")
 
 
 def aws_settings(score):
     """The region of ~/.aws/config, and AWS_CA_BUNDLE."""
-    authority, home, scopes = pki.root(), new_place(), []
+    authority, home, scopes = pki.root(), scratch_folder("backups"), []
     made = pki.make("/CN=store", authority, names=[pki.x509.DNSName(name) for name in ("s3.localhost", "*.s3.localhost")])
     store = ObjectStore(hosts="SecondLevelDomainForbidden", pair=write(scratch("pair"), made.pem + made.key_pem()))
     check = store.check_signature
@@ -466,7 +460,7 @@ def small_disk(score):
     """Wherever the tools run out of space, they say so at once, and do not blame the backups."""
     if not may_mount():
         return
-    place = new_place()
+    place = scratch_folder("backups")
     server = member(place)
     for number in range(24):
         revision = put(server, "v" * 10**6, "large%d" % (number % 6))

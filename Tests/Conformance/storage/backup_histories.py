@@ -8,7 +8,7 @@ import os
 import shutil
 
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
-from support.lib import GO, GOCTL, OURCTL, OURS, OURUTL, Client, Score, Server, free_port, message, need, run, scratch, until
+from support.lib import GO, GOCTL, OURCTL, OURS, OURUTL, Client, Score, Server, free_port, message, need, run, scratch, scratch_folder, until
 from support.object_store import ObjectStore
 from support.own_releases import EARLIER, EARLIER_CTL
 
@@ -24,12 +24,6 @@ AS_TWIN = ["--initial-cluster", "default=" + PEER, "--initial-advertise-peer-url
 
 def ctl(*words, env=None):
     return run([OURCTL, *words], env={"ETCDCTL_API": "3", **PATIENT_ETCDCTL, **(env or {})}, timeout=120)
-
-
-def new_place():
-    place = scratch("backups")
-    os.mkdir(place)
-    return place
 
 
 def twin(place=None, data=None, flags=(), binary=OURS, env=None):
@@ -148,7 +142,7 @@ def snapshots(score):
 
 def twins(score, place=None, env=None):
     """Two clusters with the same flags and one location."""
-    place = place or new_place()
+    place = place or scratch_folder("backups")
     production = twin(place, env=env)
     before, own = put(production, "production"), history(production)
     delete_and_compact(production, "a")
@@ -203,7 +197,7 @@ def unknown(score):
 
 def timelines(score):
     """Two attempts at a restore, and a forced new cluster."""
-    place = new_place()
+    place = scratch_folder("backups")
     server = twin(place)
     root = history(server)
     one, two, three = (put(server, value) for value in "123")
@@ -241,7 +235,7 @@ def timelines(score):
 
 def members(score):
     """Damaged files of a cluster of three, and a member that is restored after the others have started."""
-    place = new_place()
+    place = scratch_folder("backups")
     cluster = Cluster([OURS] * 3, flags=STEADY + ["--backup-dir", place])
     for member in cluster.members:
         assert until(lambda: glob.glob("%s/*/%s/*/*.db" % (place, member.name))), member.tail()
@@ -284,7 +278,7 @@ def members(score):
 
 def forks(score):
     """A member's volume is rolled back, so one timeline has two logs with the same indexes, terms and revisions."""
-    place, volume = new_place(), scratch("volume")
+    place, volume = scratch_folder("backups"), scratch("volume")
     server = twin(place)
     shared = put(server, "shared")
     server.stop()
@@ -322,7 +316,7 @@ def forks(score):
 
 def folders(score):
     """What `backup verify` finds between two intact folders."""
-    place, key = new_place(), scratch("key")
+    place, key = scratch_folder("backups"), scratch("key")
     with open(key, "w") as file:
         file.write(os.urandom(32).hex())
     server = twin(place)
@@ -353,7 +347,7 @@ def folders(score):
 
 def deletions(score):
     """The search for deletions continues through a compaction and a restore."""
-    place = new_place()
+    place = scratch_folder("backups")
     server = twin(place)
     keys = ["/e/%d" % number for number in range(5)]
     before = max(put(server, "v", key) for key in keys)
@@ -389,7 +383,7 @@ def releases(score):
     """One chain goes through an upgrade and a rollback, and the tools of both releases restore it."""
     if not (os.path.exists(EARLIER) and os.path.exists(EARLIER_CTL)):
         return print("SKIPPED: the last release is not built")
-    place = new_place()
+    place = scratch_folder("backups")
     server, revisions = twin(place, binary=EARLIER), []
     for binary in (OURS, EARLIER, OURS):
         revisions.append(put(server, str(len(revisions))))
@@ -405,7 +399,7 @@ def releases(score):
     for number, revision in enumerate(revisions):
         score.equal("revision %d" % revision, value_of("--from", place, "--revision", str(revision)), [str(number)])
 
-    place = new_place()
+    place = scratch_folder("backups")
     server = twin(place)
     server.stop()
     server.binary = EARLIER
@@ -440,13 +434,13 @@ def empty_ranges(score):
     """A replay applies a transaction with an empty range only if the member that made the backup has applied it."""
     if not os.path.exists(EARLIER):
         return print("SKIPPED: the last release is not built")
-    place = new_place()
+    place = scratch_folder("backups")
     server = twin(place, binary=EARLIER)
     expected = "after" if send_empty_range(server) else "before"
     server.stop()
     score.equal("a backup of the last release", value_of("--from", place), [expected])
 
-    place = new_place()
+    place = scratch_folder("backups")
     cluster = Cluster([OURS, GO], flags=STEADY)
     ours, go = cluster.members
     ours.stop()

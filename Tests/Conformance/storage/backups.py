@@ -134,12 +134,6 @@ def backed_up(place, *flags, env=None):
     return Server(OURS, flags=["--backup-dir", place, "--backup-interval", "2s", *flags], env=env)
 
 
-def place_of_backups():
-    place = scratch("backups")
-    os.makedirs(place)
-    return place
-
-
 def judge_moments(score, place, history, since, until_, count, killed=(), env={}):
     """Restores random moments."""
     rng = random.Random(11)
@@ -171,7 +165,7 @@ def make_history(place, seconds, flags=(), env=None):
 
 def moments(score, seconds=8, count=5, flags=()):
     """Any moment is restored as it was, also after a kill."""
-    place = place_of_backups()
+    place = scratch_folder("backups")
     server, history, since, kills = make_history(place, seconds, flags)
     end = time.time_ns()
     score.check("much was written", history.count() > 50 * seconds, history.count())
@@ -262,7 +256,7 @@ def away(score):
 
 def gone(score):
     """A directory that does not exist is not made: it may be a mount point."""
-    place = place_of_backups()
+    place = scratch_folder("backups")
     os.rename(place, place + "-elsewhere")
     server = backed_up(place)
     score.check("it is named in the log", until(lambda: "does not exist: mount it" in open(server.log).read()), server.tail())
@@ -275,7 +269,7 @@ def gone(score):
 
 def members(score):
     """Each member has backups of its own; a cluster that is restored from them has the same data everywhere."""
-    place = place_of_backups()
+    place = scratch_folder("backups")
     cluster = Cluster([OURS] * 3, flags=STEADY + ["--backup-dir", place])
     for member in cluster.members:
         assert until(lambda: member.metric("etcd_backup_written_bytes_total") > 0), member.tail()
@@ -305,10 +299,7 @@ def members(score):
         shutil.rmtree(member.data)
         member.data = restore(place, "--at", stamp(moment), "--name", member.name, "--initial-cluster", cluster.initial,
                               "--initial-cluster-token", "conformance", "--initial-advertise-peer-urls", member.peer_url)
-    for member in cluster.members:
-        member.start(wait=False)
-    for member in cluster.members:
-        member.wait_ready(40)
+    start_all(cluster.members, 40)
     replies = [member.call("Maintenance/HashKV", revision=0) for member in cluster.members]
     score.equal("all members have the same", len({(reply.hash, reply.compact_revision) for reply in replies}), 1)
     found = cluster.members[2].call("KV/Range", key=b"k", range_end=b"l").kvs
@@ -555,7 +546,7 @@ def behind_snapshot(paths):
 
 def merged(score):
     """Files before a snapshot become one, in a directory."""
-    place = place_of_backups()
+    place = scratch_folder("backups")
     server, history, since, end = short_history(place)
     for path in behind_snapshot(glob.glob(place + "/*/*/*/*.db") + glob.glob(place + "/*/*/*/*.log")):
         files = split(os.path.basename(path), open(path, "rb").read())
@@ -640,7 +631,7 @@ def clocks(score):
     library = scratch("faults.so")
     subprocess.run(["cc", "-shared", "-fPIC", "-o", library, os.path.join(HERE, "doctor_faults.c"), "-ldl"], check=True)
     for offset in (600, -600):
-        place, folder = place_of_backups(), place_of_backups()
+        place, folder = scratch_folder("backups"), scratch_folder("backups")
         cluster = Cluster([OURS] * 3, flags=STEADY + ["--backup-dir", place])
         writer, _, odd = cluster.members
         odd.stop()

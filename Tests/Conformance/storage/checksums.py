@@ -3,14 +3,13 @@ import glob
 import json
 import os
 import shutil
-import urllib.error
 
 import grpc
 
 from support import damage
 from support.clusters import STEADY, Cluster, ClusterMember
 from support.damage import PAGE, flip_text, store_path, wal_directory
-from support.fronts import FrontProcess
+from support.fronts import FrontProcess, fetch
 from support.lib import GO, OURS, OURUTL, Client, Score, free_port, message, need, run, scratch, until
 from support.repairs import FOUND, is_healthy, repair_of
 from support.witnesses import log_of
@@ -60,10 +59,7 @@ def disarm(member):
 
 
 def health(member):
-    try:
-        return json.loads(member.get("/health"))
-    except urllib.error.HTTPError as error:
-        return json.load(error)
+    return json.loads(fetch(member.url + "/health")[1])
 
 
 def watched(member, **fields):

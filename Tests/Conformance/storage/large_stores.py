@@ -13,6 +13,7 @@ from support.clusters import PATIENT_ETCDCTL, Cluster, ClusterMember, Load
 from support.lib import OURCTL, OURS, Client, Score, Server, message, need, run, until
 from support.mounts import may_mount, mounted, resize
 from support.relays import Relay, RelayedCluster
+from support.witnesses import log_of
 
 need(OURS, "our etcd")
 # Together they are just large enough for a row index.
@@ -23,10 +24,6 @@ STEADY = ["--heartbeat-interval", "200", "--election-timeout", "5000"]
 
 def store_of(member: Server) -> str:
     return member.data + "/member/snap/db"
-
-
-def log_of(member: Server) -> str:
-    return member.tail(100_000)
 
 
 def evict(path: str) -> None:

@@ -8,7 +8,7 @@ import subprocess
 
 from support import damage
 from support.clusters import STEADY, Cluster, ClusterMember
-from support.lib import OURS, Score, need, run, scratch, started, until
+from support.lib import OURS, Score, need, run, scratch_folder, started, until
 from support.processes import WITHOUT_PROC, open_files
 from support.repairs import TARGET, Trials, is_healthy, value
 from support.witnesses import log_of
@@ -26,8 +26,7 @@ class Service(ClusterMember):
 
     def __init__(self, member: ClusterMember, prefix: list[str], command: str) -> None:
         vars(self).update(vars(member))
-        folder = scratch("service")
-        os.mkdir(folder)
+        folder = scratch_folder("service")
         self.program = shutil.copy(OURS, folder + "/etcd")
         self.listener = socket.create_server((self.address, self.client))
         self.notifications = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)

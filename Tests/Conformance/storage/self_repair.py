@@ -693,11 +693,7 @@ def cost(score):
         until(lambda: all("finished scheduled compaction" in log_of(member) for member in cluster.members), 60)
 
         def used():
-            ticks = 0
-            for member in cluster.members:
-                with open("/proc/%d/stat" % member.process.pid) as stat:
-                    ticks += sum(map(int, stat.read().rsplit(") ", 1)[1].split()[11:13]))
-            return ticks / os.sysconf("SC_CLK_TCK") / 3
+            return sum(member.cpu() for member in cluster.members) / 3
         for compacts in (False, True):
             times, before, loop = scratch("times"), used(), thread_times(leader.process.pid)[0][1]
             load = subprocess.Popen(["h2load", "-D", "8", "-c", "10", "--rps", "200", "--log-file", times,

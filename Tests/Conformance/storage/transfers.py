@@ -12,15 +12,12 @@ from support.faults import library
 from support.lib import GO, OURCTL, OURS, Score, need, run, until
 from support.mounts import may_mount, mounted, resize
 from support.relays import Relay, RelayedCluster
+from support.witnesses import log_of
 
 need(OURS, "our etcd")
 SHARED_FLAGS = bulk.FLAGS + STEADY + ["--snapshot-count", "10", "--pre-vote"]
 SHORT_LOG = ["--experimental-snapshot-catchup-entries", "2"]
 VALUE = b"v" * 30_000
-
-
-def log_of(member):
-    return member.tail(100_000)
 
 
 def with_faults(**variables):

@@ -11,7 +11,7 @@ import sys
 import yaml
 
 from support import kubernetes, originals
-from support.lib import OURS, ROOT, Server, run, scratch
+from support.lib import OURS, ROOT, Server, run, scratch, scratch_folder
 
 SOURCE = os.path.join(ROOT, "configs/helm/etcd")
 VERSION = yaml.safe_load(pathlib.Path(SOURCE, "Chart.yaml").read_text())["version"]
@@ -40,8 +40,7 @@ def packed(root=ROOT):
 
 def of_commit(commit):
     """The directory of the chart as it was at this commit."""
-    folder = scratch("earlier")
-    os.mkdir(folder)
+    folder = scratch_folder("earlier")
     for words in (["git", "-C", ROOT, "archive", "-o", folder + ".tar", commit, "configs"], ["tar", "-C", folder, "-xf", folder + ".tar"]):
         code, _, err = run(words)
         assert code == 0, err

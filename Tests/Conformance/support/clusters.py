@@ -105,10 +105,7 @@ class Cluster:
         self.flags, self.peer_scheme, self.pair = list(flags), peer_scheme, pair
         self.members = [ClusterMember(self, "m%d" % i, binary, data=places.get(i)) for i, binary in enumerate(binaries)]
         self.made = len(self.members)
-        for member in self.members:
-            member.start(wait=False)
-        for member in self.members:
-            member.wait_ready(40)
+        start_all(self.members, 40)
 
     @property
     def initial(self):
@@ -226,9 +223,7 @@ class Cluster:
     def hashes(self, seconds=40):
         """HashKV of every member at one revision that all have reached."""
         revision = max(m.status().header.revision for m in self.up())
-        end = time.time() + seconds
-        while time.time() < end and any(m.status().header.revision < revision for m in self.up()):
-            time.sleep(0.05)
+        until(lambda: all(m.status().header.revision >= revision for m in self.up()), seconds)
         found = {}
         for member in self.up():
             reply = member.call("Maintenance/HashKV", timeout=30, revision=revision)
@@ -389,3 +384,22 @@ class Application(Load):
             time.sleep(self.pause)
         for client in clients.values():
             client.close()
+
+
+def listed_members(server):
+    client = Client(server.endpoint)
+    try:
+        return sorted((m.name, m.ID, list(m.peerURLs)) for m in client.call("Cluster/MemberList").members)
+    finally:
+        client.close()
+
+
+def check_shared_write(score, title, members):
+    client = Client(members[0].endpoint)
+    client.call("KV/Put", key=b"k", value=title.encode())
+    client.close()
+    for member in members:
+        client = Client(member.endpoint)
+        kvs = client.call("KV/Range", key=b"k").kvs
+        score.check("%s: %s reads what was written" % (title, member.name), [kv.value for kv in kvs] == [title.encode()])
+        client.close()

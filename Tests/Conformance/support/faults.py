@@ -3,7 +3,7 @@ import functools
 import os
 import shutil
 
-from support.lib import HERE, run, scratch
+from support.lib import HERE, run, scratch, scratch_folder
 
 
 @functools.lru_cache
@@ -20,8 +20,7 @@ class Faults:
     """Faults of the machine on which a member runs with `env`."""
 
     def __init__(self):
-        self.folder = scratch("faults")
-        os.makedirs(self.folder)
+        self.folder = scratch_folder("faults")
         self.env = dict(os.environ, LD_PRELOAD=library(), FAULTS=self.folder)
 
     def set(self, name, value):

@@ -1,7 +1,6 @@
 """Front ends as processes: what the scripts about proxies share."""
 import queue, threading
 from support.lib import *
-from support.lib import _running
 import urllib.error
 
 ENV = {"ETCDCTL_API": "3"}
@@ -9,7 +8,7 @@ ENV = {"ETCDCTL_API": "3"}
 SMALL_WINDOW = [("grpc.http2.bdp_probe", 0)]
 
 
-class FrontProcess:
+class FrontProcess(Process):
     """A front end of either kind, started and waited for."""
 
     def __init__(self, arguments, port, env=None, wait=True):
@@ -29,39 +28,6 @@ class FrontProcess:
         metrics = re.findall(r"--metrics-addr (?:http://|https://)?127\.0\.0\.1:(\d+)", " ".join(self.process.args))
         for port in [self.port, *map(int, metrics)]:
             self.wait_port(port, seconds)
-
-    def wait_port(self, port, seconds):
-        end = time.time() + seconds
-        while time.time() < end:
-            if self.process.poll() is not None:
-                raise AssertionError("ended with %s at start:\n%s" % (self.process.returncode, self.tail()))
-            try:
-                socket.create_connection(("127.0.0.1", port), 1).close()
-                return
-            except OSError:
-                time.sleep(0.02)
-        raise AssertionError("port %d is not open:\n%s" % (port, self.tail()))
-
-    def tail(self, lines=25):
-        with open(self.log, "rb") as f:
-            return b"\n".join(f.read().splitlines()[-lines:]).decode("utf-8", "replace")
-
-    def resident(self):
-        """Resident memory in MiB."""
-        return resident(self.process.pid)
-
-    def cpu(self):
-        """Seconds of processor time so far."""
-        with open("/proc/%d/stat" % self.process.pid) as f:
-            fields = f.read().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-    def kill(self):
-        if self in _running:
-            _running.remove(self)
-        if self.process.poll() is None:
-            self.process.kill()
-        self.process.wait()
 
 
 def fetch(url, timeout=30):
@@ -89,6 +55,12 @@ def proxy(binary, endpoints, *flags, wait=True, port=None):
         endpoints = [endpoints]
     return FrontProcess([binary, "grpc-proxy", "start", "--listen-addr", "127.0.0.1:%d" % port,
                          "--endpoints", ",".join(endpoints)] + list(flags), port, wait=wait)
+
+
+def gateway(binary, endpoints, *flags):
+    port = free_port()
+    return FrontProcess([binary, "gateway", "start", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", ",".join(endpoints)]
+                        + list(flags), port)
 
 
 def wait_connected(front):

@@ -20,7 +20,7 @@ import grpc
 
 from support import originals, pki
 from support.clusters import Cluster, ClusterMember
-from support.lib import OURCTL, ROOT, Client, Server, free_port, run, scratch, until
+from support.lib import OURCTL, ROOT, Client, Server, free_port, run, scratch, start_all, until
 
 Object = dict[str, Any]
 PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
@@ -117,10 +117,7 @@ class Etcd(Cluster):
         self.start()
 
     def start(self) -> None:
-        for member in self.members:
-            member.start(wait=False)
-        for member in self.members:
-            member.wait_ready(PATIENCE_SECONDS)
+        start_all(self.members, PATIENCE_SECONDS)
 
     @property
     def urls(self) -> str:

@@ -55,6 +55,12 @@ def scratch(name):
     return os.path.join(_scratch, "%s-%d" % (name, random.SystemRandom().randrange(1 << 40)))
 
 
+def scratch_folder(name):
+    path = scratch(name)
+    os.mkdir(path)
+    return path
+
+
 # The kernel picks local ports of outgoing connections from `ip_local_port_range`, by default from 32768 on. A port from there may be taken
 # between its choice and the start of the server that is to have it. These are below, and clear of etcd's own 2379 and 2380.
 PORTS = range(10000, 32000)
@@ -169,6 +175,13 @@ def resident(pid, kind="VmRSS"):
         return int([line for line in f if line.startswith(kind)][0].split()[1]) / 1024
 
 
+def cpu(pid):
+    """The CPU time of a process so far, in seconds."""
+    with open("/proc/%d/stat" % pid) as f:
+        fields = f.read().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
 def thread_times(pid):
     """(name, seconds on a processor so far) of each thread, the first as "loop"."""
     times = []
@@ -200,6 +213,14 @@ def until(holds, seconds=40):
         time.sleep(0.05)
 
 
+def run_all(threads):
+    """Starts the threads, and waits until all have ended."""
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+
+
 def value(page, name):
     """A figure of a page of metrics; 0 where it is missing."""
     for line in page.splitlines():
@@ -208,7 +229,57 @@ def value(page, name):
     return 0
 
 
-class Server:
+class Process:
+    """A program that a test has started. A subclass sets `process`, and `log` to the file with its output."""
+
+    def wait_port(self, port, seconds):
+        end = time.time() + seconds
+        while time.time() < end:
+            if self.process.poll() is not None:
+                raise AssertionError("ended with %s at start:\n%s" % (self.process.returncode, self.tail()))
+            try:
+                socket.create_connection(("127.0.0.1", port), 1).close()
+                return
+            except OSError:
+                time.sleep(0.02)
+        raise AssertionError("port %d is not open:\n%s" % (port, self.tail()))
+
+    def text(self):
+        with open(self.log, "rb") as f:
+            return f.read().decode("utf-8", "replace")
+
+    def tail(self, lines=25):
+        with open(self.log, "rb") as f:
+            return b"\n".join(f.read().splitlines()[-lines:]).decode("utf-8", "replace")
+
+    def resident(self):
+        """Resident memory in MiB."""
+        return resident(self.process.pid)
+
+    def cpu(self):
+        return cpu(self.process.pid)
+
+    def kill(self):
+        """SIGKILL, as a power cut of the process."""
+        if self in _running:
+            _running.remove(self)
+        if self.process and self.process.poll() is None:
+            self.process.kill()
+        if self.process:
+            self.process.wait()
+
+    def stop(self, seconds=40):
+        """SIGTERM; answers the return code (negative: the signal)."""
+        self.process.terminate()
+        try:
+            code = self.process.wait(seconds)
+        finally:
+            if self in _running and self.process.poll() is not None:
+                _running.remove(self)
+        return code
+
+
+class Server(Process):
     """One member on loopback; `binary` is ours or Go's."""
     address = "127.0.0.1"
 
@@ -259,29 +330,6 @@ class Server:
             time.sleep(0.01)
         raise AssertionError("%s is not healthy after %s s:\n%s" % (self.binary, seconds, self.tail()))
 
-    def tail(self, lines=25):
-        with open(self.log, "rb") as f:
-            return b"\n".join(f.read().splitlines()[-lines:]).decode("utf-8", "replace")
-
-    def kill(self):
-        """SIGKILL, as a power cut of the process."""
-        if self in _running:
-            _running.remove(self)
-        if self.process and self.process.poll() is None:
-            self.process.kill()
-        if self.process:
-            self.process.wait()
-
-    def stop(self, seconds=40):
-        """SIGTERM; answers the return code (negative: the signal)."""
-        self.process.terminate()
-        try:
-            code = self.process.wait(seconds)
-        finally:
-            if self in _running and self.process.poll() is not None:
-                _running.remove(self)
-        return code
-
     def get(self, path, timeout=30):
         with urllib.request.urlopen(self.url + path, timeout=timeout) as reply:
             return reply.read().decode()
@@ -292,6 +340,23 @@ class Server:
     def watched(self, count, seconds=20):
         """Whether the member gets this many watchers in time."""
         return until(lambda: self.metric("etcd_debugging_mvcc_watcher_total") == count, seconds)
+
+
+class WithTLS(Server):
+    """A member whose port serves http and https."""
+
+    def arguments(self):
+        words = super().arguments()
+        words[words.index("--listen-client-urls") + 1] += ",https://" + self.endpoint
+        return words + ["--auto-tls"]
+
+
+def start_all(members, seconds=60):
+    """No member of a cluster becomes ready before a quorum has started."""
+    for member in members:
+        member.start(wait=False)
+    for member in members:
+        member.wait_ready(seconds)
 
 
 _modules = None
@@ -350,6 +415,11 @@ def message(name):
         if hasattr(module, name):
             return getattr(module, name)
     raise KeyError(name)
+
+
+def op(**kind):
+    """An operation of a transaction: op(put=request)."""
+    return message("RequestOp")(**{"request_" + name: inner for name, inner in kind.items()})
 
 
 class Client:
@@ -467,6 +537,17 @@ def chosen(names, words=None, also=()):
     if not found:
         sys.exit("no case is named %s; there are: %s" % (" or ".join(words), ", ".join([*names, *also])))
     return found
+
+
+class Cases(list):
+    """Pairs of a name and a function."""
+
+    def case(self, name):
+        """A decorator that adds its function."""
+        def add(function):
+            self.append((name, function))
+            return function
+        return add
 
 
 class Score:

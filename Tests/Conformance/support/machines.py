@@ -23,8 +23,7 @@ def within(prepare):
         return
     prepare()
     # The inner script cannot remove mount points. They are gone with it, and this one removes the rest.
-    place = scratch("inside")
-    os.mkdir(place)
+    place = scratch_folder("inside")
     code = subprocess.call(["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable] + sys.argv,
                            env=dict(os.environ, INSIDE="1", TMPDIR=place))
     sys.exit(code)
@@ -186,8 +185,7 @@ class Machine:
 @functools.lru_cache
 def groups():
     """Where the kernel's groups of processes are. Each machine gets one."""
-    place = scratch("groups")
-    os.mkdir(place)
+    place = scratch_folder("groups")
     command(["mount", "-t", "cgroup2", "cgroup2", place])
     return place
 

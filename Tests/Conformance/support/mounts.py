@@ -6,8 +6,7 @@ from support.lib import *
 @functools.lru_cache
 def may_mount():
     """Says so if not, as in some containers."""
-    place = scratch("disk")
-    os.makedirs(place)
+    place = scratch_folder("disk")
     if os.geteuid() == 0 and shutil.which("mount") and run(["mount", "-t", "tmpfs", "tmpfs", place])[0] == 0:
         run(["umount", place])
         return True
@@ -17,8 +16,7 @@ def may_mount():
 
 @contextlib.contextmanager
 def mounted(size):
-    place = scratch("disk")
-    os.makedirs(place)
+    place = scratch_folder("disk")
     code, out, err = run(["mount", "-t", "tmpfs", "-o", "size=%dm" % size, "tmpfs", place])
     assert code == 0, err
     os.makedirs(os.path.join(place, "lost+found"))

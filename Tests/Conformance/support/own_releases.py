@@ -8,7 +8,7 @@ import shutil
 import subprocess
 
 from support import originals
-from support.lib import ROOT, run, scratch
+from support.lib import ROOT, run, scratch_folder
 
 LAST_RELEASE = "5edeb024"
 CACHE = os.path.join(originals.CACHE, "releases")
@@ -37,8 +37,7 @@ def build(*names):
     source = subprocess.run(["git", "-C", ROOT, "archive", EARLIER_RELEASE], stdout=subprocess.PIPE)
     if source.returncode:
         return print("SKIPPED: this clone does not have the commit " + EARLIER_RELEASE)
-    place = scratch("source")
-    os.makedirs(place)
+    place = scratch_folder("source")
     subprocess.run(["tar", "-x", "-C", place], input=source.stdout, check=True)
     for name in missing:
         code, out, err = run(["swift", "build", "--package-path", place, "--product", name, "-debug-info-format", "none", "--disable-index-store"],

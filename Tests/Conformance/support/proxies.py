@@ -6,7 +6,7 @@ from support.lib import *
 CLUSTER_ID = "cdf818194e3a8c32"
 
 
-class Proxy:
+class Proxy(Process):
     """`etcd --proxy MODE` in front of the members at `peers`."""
 
     def __init__(self, binary, mode, peers, flags=(), data=None, scheme="http", wait=True, env=None, port=None):
@@ -33,20 +33,8 @@ class Proxy:
         self.process = subprocess.Popen(self.arguments(), stdout=out, stderr=out, env=self.env)
         started(self)
         if wait:
-            self.wait_listening()
+            self.wait_port(self.port, 60)
         return self
-
-    def wait_listening(self, seconds=60):
-        end = time.time() + seconds
-        while time.time() < end:
-            if self.process.poll() is not None:
-                raise AssertionError("%s ended with %s at start:\n%s" % (self.binary, self.process.returncode, self.text()[-3000:]))
-            try:
-                socket.create_connection(("127.0.0.1", self.port), 1).close()
-                return
-            except OSError:
-                time.sleep(0.02)
-        raise AssertionError("%s does not listen:\n%s" % (self.binary, self.text()[-3000:]))
 
     def wait_endpoints(self, count=1, seconds=60):
         """Waits until that many endpoints are available."""
@@ -62,47 +50,18 @@ class Proxy:
             time.sleep(0.05)
         raise AssertionError("%r instead of %d endpoints:\n%s" % (found, count, self.text()[-3000:]))
 
-    def text(self):
-        with open(self.log, "rb") as f:
-            return f.read().decode("utf-8", "replace")
-
-    def rss(self):
-        """Resident memory in MiB."""
-        return resident(self.process.pid)
-
-    def cpu(self):
-        """CPU seconds so far."""
-        with open("/proc/%d/stat" % self.process.pid) as f:
-            fields = f.read().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / float(os.sysconf("SC_CLK_TCK"))
-
     @property
     def threads(self):
         """Those that serve clients, each with connections to members of its own."""
         return 1 + sum(open(name).read() == "etcd-proxy\n" for name in glob.glob("/proc/%d/task/*/comm" % self.process.pid))
 
+    def stop(self, seconds=20):
+        return super().stop(seconds)
+
     def metric(self, name):
         """The sum of a metric's samples."""
         lines = ask(self.port, "GET", "/metrics").body.decode().splitlines()
         return sum(float(line.rsplit(" ", 1)[1]) for line in lines if line.split("{")[0].split(" ")[0] == name)
-
-    def kill(self):
-        if self in Server_running:
-            Server_running.remove(self)
-        if self.process.poll() is None:
-            self.process.kill()
-        self.process.wait()
-
-    def stop(self, seconds=20):
-        self.process.terminate()
-        code = self.process.wait(seconds)
-        if self in Server_running:
-            Server_running.remove(self)
-        return code
-
-
-from support import lib
-Server_running = lib._running
 
 
 class Reply:

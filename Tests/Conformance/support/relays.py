@@ -72,10 +72,7 @@ class RelayedCluster(Cluster):
             hidden = free_port()
             self.relays.append(self.kind(member.peer, hidden))
             member.flags = ["--listen-peer-urls", "http://127.0.0.1:%d" % hidden]
-        for member in self.members:
-            member.start(wait=False)
-        for member in self.members:
-            member.wait_ready(40)
+        start_all(self.members, 40)
 
     def kill(self):
         super().kill()

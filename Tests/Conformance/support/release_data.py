@@ -7,7 +7,7 @@ import pathlib
 import urllib.error
 
 from support.clusters import STEADY, Cluster, ClusterMember
-from support.lib import ROOT, run, scratch
+from support.lib import ROOT, run, scratch, start_all
 from support.own_releases import EARLIER_RELEASE, LAST_RELEASE
 
 RELEASES = pathlib.Path(ROOT, "Tests", "Releases")
@@ -55,10 +55,7 @@ class StoredCluster(Cluster):
         self.members = [StoredMember(self, name, binary, data=name, flags=["--witness"] * (name == "w")) for name in names]
 
     def start(self, members):
-        for member in members:
-            member.start(wait=False)
-        for member in members:
-            member.wait_ready()
+        start_all(members)
 
 
 def succeed(*words):

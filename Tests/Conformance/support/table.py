@@ -643,8 +643,7 @@ def started(*words, env=None, file=None, keep=None, until=(), files=None, before
     In words, variables and files PORT1.. stand for free ports, CWD for the working directory, CERT and KEY for a pair. A program that says one
     of `until` has started: it is ended then, and its code is that of the signal. For a program that logs nothing, `until` is `serves`."""
     def run_started(side):
-        place = scratch("cwd")
-        os.makedirs(place)
+        place = scratch_folder("cwd")
         ports = {"PORT%d" % n: str(free_port()) for n in range(1, 5)}
 
         def fill_in(text):

@@ -15,7 +15,7 @@ from support import pki
 from support.callers import PATIENCE, Caller, Refused
 from support.clusters import STEADY, Cluster, ClusterMember
 from support.fronts import FrontProcess, fetch
-from support.lib import OURS, ROOT, Client, free_port, message, pb, scratch, until, value
+from support.lib import OURS, ROOT, Client, free_port, message, pb, scratch, start_all, until, value
 from support.websockets import JSONSocket
 
 PASSWORD = "secret"
@@ -282,10 +282,7 @@ class Site(Cluster):
         self.file.write_text(tenants_text(tenants))
 
     def start(self):
-        for member in self.members:
-            member.start(wait=False)
-        for member in self.members:
-            member.wait_ready()
+        start_all(self.members)
         self.client = Client(self.members[0].endpoint)
 
     def token(self, user):

@@ -7,7 +7,7 @@ import urllib.error
 import urllib.request
 
 from support.clusters import Cluster, ClusterMember
-from support.lib import OURS, free_port, until
+from support.lib import OURS, free_port, start_all, until
 from support.relays import Relay
 
 REFUSAL = "etcdserver: this member is a witness and has no keys; use the client URL of another member"
@@ -79,10 +79,7 @@ class WitnessCluster(Cluster):
         self.witness = ClusterMember(self, "w", witness_binary, flags=["--witness", *own.get("w", ())]) if witness else None
         self.cut_off = set()
         self.relays = [Switch(member) for member in self.everyone] if relayed else []
-        for member in self.everyone:
-            member.start(wait=False)
-        for member in self.everyone:
-            member.wait_ready(40)
+        start_all(self.everyone, 40)
 
     @property
     def everyone(self):

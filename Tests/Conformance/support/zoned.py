@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 
 from support.clusters import Cluster, ClusterMember
 from support.fronts import FrontProcess
-from support.lib import HERE, Client, free_port, message, scratch, until
+from support.lib import HERE, Client, free_port, message, scratch, start_all, until
 
 # The port that the relay listens on, the port that it connects to, and the round trip in seconds.
 Route = tuple[int, int, float]
@@ -33,10 +33,7 @@ class ZonedCluster(Cluster):
             routes += [(member.peer, hidden, distance), (member.far_port, member.client, distance)]
             member.flags = ["--listen-peer-urls", f"http://127.0.0.1:{hidden}"]
         self.relay = start_relay(routes)
-        for member in self.members:
-            member.start(wait=False)
-        for member in self.members:
-            member.wait_ready()
+        start_all(self.members)
 
     def addresses(self, near: list[ClusterMember]) -> list[str]:
         return [member.endpoint if member in near else f"127.0.0.1:{member.far_port}" for member in self.members]

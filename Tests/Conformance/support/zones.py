@@ -5,14 +5,13 @@ Debian's dnsmasq; without the right to make one everything is skipped.
 """
 from support.clusters import STEADY
 from support.lib import *
-from support.lib import _running
 
 DNSMASQ = "/usr/sbin/dnsmasq"
 HOSTS = {"n1": ("10.77.0.1", "fd77::1"), "n2": ("10.77.0.2", "fd77::2"), "n3": ("10.77.0.3", "fd77::3"),
          "n4": ("10.77.0.4", "fd77::4")}
 
 
-class Names:
+class Names(Process):
     """dnsmasq with the records of one part; `set` starts it anew with others."""
 
     def __init__(self, *lines):
@@ -48,14 +47,6 @@ class Names:
         with open(self.log) as f:
             return sum(" query[" in line for line in f)
 
-    def kill(self):
-        if self in _running:
-            _running.remove(self)
-        if self.process and self.process.poll() is None:
-            self.process.kill()
-        if self.process:
-            self.process.wait()
-
 
 def hosts(domain, names=("n1", "n2", "n3"), six=False):
     return ["host-record=%s.%s,%s" % (name, domain, HOSTS[name][1 if six else 0]) for name in names]
@@ -81,10 +72,6 @@ class Member(Server):
                  "--advertise-client-urls", self.url, "--listen-peer-urls", "%s://%s:2380" % (self.scheme, self.address),
                  "--initial-advertise-peer-urls", self.advertise] + self.flags
         return words if "--initial-cluster" in words else words + ["--discovery-srv", self.domain, *STEADY]
-
-    def text(self):
-        with open(self.log, "rb") as f:
-            return f.read().decode("utf-8", "replace")
 
     def ending(self, seconds=90):
         try:

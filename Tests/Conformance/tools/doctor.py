@@ -29,8 +29,7 @@ class Doctor:
     def __init__(self, score, cluster, flags=()):
         self.score, self.cluster, self.flags = score, cluster, list(flags)
         self.last_command = None
-        self.machine = scratch("machine")
-        os.makedirs(self.machine)
+        self.machine = scratch_folder("machine")
 
     def install(self, name, script):
         """A program that remedies call."""
@@ -184,8 +183,7 @@ def services(score):
 
 
 def compacted_deletion(score):
-    backups = scratch("backups")
-    os.makedirs(backups)
+    backups = scratch_folder("backups")
     cluster = Cluster([OURS], flags=CALM + ["--backup-dir", backups])
     member, doctor = cluster.members[0], Doctor(score, cluster)
     restorable = "etcd_backup_last_success_timestamp_seconds"
@@ -292,8 +290,7 @@ def machines(score):
     if not may_mount():
         return
     faults = Faults()
-    disk = scratch("disk")
-    os.makedirs(disk)
+    disk = scratch_folder("disk")
     code, out, err = run(["mount", "-t", "tmpfs", "-o", "size=200m", "tmpfs", disk])
     assert code == 0, err
     try:
@@ -337,8 +334,7 @@ def write(place, name, made):
 
 def certificates_end(score):
     """Certificates of a port for clients and of one for peers end soon. The renewed ones are written where the remedies say."""
-    place = scratch("pki")
-    os.makedirs(place)
+    place = scratch_folder("pki")
     # They were issued a year ago. Of one that lasts a month, twenty days left would be no news.
     authority = root("/CN=ca", begins=-365, ends=20)
     write(place, "ca", authority)
@@ -362,8 +358,7 @@ def certificates_end(score):
 
 def cut_off(score):
     """A member whose certificate the others refuse has no leader, though clients reach it."""
-    place = scratch("pki")
-    os.makedirs(place)
+    place = scratch_folder("pki")
     authority = root("/CN=ca")
     write(place, "ca", authority)
     write(place, "all", make("/CN=all", authority))
@@ -438,8 +433,7 @@ def users_without_quorum(score):
 
 def certificate_without_quorum(score):
     """The member accepts the certificate for calls, but its diagnosis needs root's password."""
-    place = scratch("pki")
-    os.makedirs(place)
+    place = scratch_folder("pki")
     authority = root()
     write(place, "ca", authority)
     write(place, "shared", make("/CN=shared", authority))

@@ -556,8 +556,7 @@ def passwords(score):
 
 
 def shells(score):
-    folder = scratch("bin")
-    os.makedirs(folder)
+    folder = scratch_folder("bin")
     os.symlink(os.path.abspath(OURCTL), os.path.join(folder, "etcdctl"))
     env = {**CLEAN, **V3, "PATH": folder + ":" + os.environ["PATH"], "HOME": folder, "TERM": "dumb"}
 

@@ -242,9 +242,7 @@ def full(score):
     server.start()
     client = Client(server.endpoint)
     client.attempt("KV/Put", key=b"live/x", value=b"f")
-    end = time.time() + 30
-    while time.time() < end and not client.call("Maintenance/Alarm").alarms:  # it is on its way through the log
-        time.sleep(0.05)
+    until(lambda: client.call("Maintenance/Alarm").alarms, 30)  # it is on its way through the log
     code, out, err = ctl(OURCTL, "--endpoints", server.endpoint, "space", "recover")
     score.check("full: an alarm that would come back stays", code == 1 and re.search("stays: .* still reach its quota of 1.0 MB", err), (code, out, err))
     server.kill()
@@ -253,8 +251,7 @@ def full(score):
 # TLS
 
 def certificates():
-    folder = scratch("pki")
-    os.makedirs(folder)
+    folder = scratch_folder("pki")
 
     def run_openssl(*words):
         subprocess.check_call(["openssl", *words], cwd=folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -368,9 +365,7 @@ def causes(score):
 
 
 def wait_for_line(server, text, seconds=60):
-    end = time.time() + seconds
-    while time.time() < end and text not in open(server.log).read():
-        time.sleep(0.02)
+    until(lambda: text in server.text(), seconds)
     assert text in open(server.log).read(), server.tail()
 
 

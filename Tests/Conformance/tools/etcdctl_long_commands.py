@@ -12,16 +12,9 @@ need(GOCTL, "Debian's etcd-client")
 need(OURS, "our etcd")
 need(OURCTL, "our etcdctl")
 V3 = dict(os.environ, ETCDCTL_API="3")
-CASES = []
+CASES = Cases()
 # Commands run with their default timeout of five seconds, which a few slow fsyncs would use up.
 NO_FSYNC = ["--unsafe-no-fsync"]
-
-
-def case(name):
-    def note(function):
-        CASES.append((name, function))
-        return function
-    return note
 
 
 class Tool:
@@ -49,13 +42,7 @@ class Tool:
         return plain(self.run("get", prefix, "--prefix")[1])
 
     def wait_keys(self, prefix, count, seconds=60):
-        end = time.time() + seconds
-        while time.time() < end:
-            lines = self.run("get", prefix, "--prefix", "--keys-only")[1].split()
-            if len(lines) == count:
-                return True
-            time.sleep(0.03)
-        return False
+        return until(lambda: len(self.run("get", prefix, "--prefix", "--keys-only")[1].split()) == count, seconds)
 
 
 class Running:
@@ -109,7 +96,7 @@ def plain(text):
 
 # --- lock
 
-@case("CTL-35 lock with a command: its variables, its end, the key afterwards")
+@CASES.case("CTL-35 lock with a command: its variables, its end, the key afterwards")
 def _(t):
     out = [t.run("lock", "m", "--", "sh", "-c", "echo \"$ETCD_LOCK_KEY\"; test \"$ETCD_LOCK_REV\" -gt 1 && echo revision; cat; echo error >&2")]
     out += [t.keys("m/"), t.run("lock", "m", "true"), t.run("lock", "m", "--", "sh", "-c", "exit 3"), t.keys("m/")]
@@ -118,7 +105,7 @@ def _(t):
     return out
 
 
-@case("CTL-35 lock held until a signal, in each form of output")
+@CASES.case("CTL-35 lock held until a signal, in each form of output")
 def _(t):
     out = []
     for number in (signal.SIGINT, signal.SIGTERM):
@@ -129,7 +116,7 @@ def _(t):
     return out + [t.run("lock", "n", "-w", "table"), t.run("lock"), t.run("lock", "n", "--ttl", "x")]
 
 
-@case("CTL-35 a second lock waits; a third gives up")
+@CASES.case("CTL-35 a second lock waits; a third gives up")
 def _(t):
     first = t.start("lock", "o")
     first.wait_lines(2)
@@ -141,7 +128,7 @@ def _(t):
     return out
 
 
-@case("CTL-35 the session's TTL, and its end")
+@CASES.case("CTL-35 the session's TTL, and its end")
 def _(t):
     held = t.start("lock", "p", "--ttl", "13")
     held.wait_lines(2)
@@ -153,7 +140,7 @@ def _(t):
 
 # --- elect
 
-@case("CTL-36 elect: candidates one after the other, and an observer")
+@CASES.case("CTL-36 elect: candidates one after the other, and an observer")
 def _(t):
     observer = t.start("elect", "-l", "e")
     one = t.start("elect", "e", "one")
@@ -165,7 +152,7 @@ def _(t):
     return out
 
 
-@case("CTL-36 an observer in fields; a candidate that is cancelled; a leader whose value changes")
+@CASES.case("CTL-36 an observer in fields; a candidate that is cancelled; a leader whose value changes")
 def _(t):
     one = t.start("elect", "f", "one")
     one.wait_lines(2)
@@ -180,7 +167,7 @@ def _(t):
     return out + [one.end(), observer.end()]
 
 
-@case("CTL-36 elect's arguments")
+@CASES.case("CTL-36 elect's arguments")
 def _(t):
     return [t.run("elect"), t.run("elect", "a"), t.run("elect", "-l", "a", "b"), t.run("elect", "a", "b", "c")]
 
@@ -199,9 +186,7 @@ def mirrored(t, *flags, fill=(), then=(), prefix="", count=0, tls=False):
     for words in then:
         t.run(*words)
     t.run("put", prefix + "last", "1")
-    end = time.time() + 60
-    while time.time() < end and "last" not in at.run("get", "", "--from-key", "--keys-only")[1]:
-        time.sleep(0.03)
+    until(lambda: "last" in at.run("get", "", "--from-key", "--keys-only")[1], 60)
     out += [at.run("get", "", "--from-key"), mirror.process.poll()]
     mirror.end(signal.SIGKILL)
     for words in (["del", prefix, "--prefix"],):
@@ -214,18 +199,18 @@ FILL = [["put", "mm/%d" % i, "v%d" % i] for i in range(5)]
 THEN = [["put", "mm/2", "new"], ["del", "mm/1"], ["put", "elsewhere", "x"], ["put", "mm/mm/5", "twice"]]
 
 
-@case("CTL-40 make-mirror of a prefix")
+@CASES.case("CTL-40 make-mirror of a prefix")
 def _(t):
     return mirrored(t, "--prefix", "mm/", fill=FILL, then=THEN, prefix="mm/")
 
 
-@case("CTL-40 make-mirror to another prefix, and to the root")
+@CASES.case("CTL-40 make-mirror to another prefix, and to the root")
 def _(t):
     return [mirrored(t, "--prefix", "mm/", "--dest-prefix", "other/", fill=FILL, then=THEN, prefix="mm/"),
             mirrored(t, "--prefix", "mm/", "--no-dest-prefix", fill=FILL, then=THEN, prefix="mm/")]
 
 
-@case("CTL-40 make-mirror of everything, in pages, to a prefix before each key")
+@CASES.case("CTL-40 make-mirror of everything, in pages, to a prefix before each key")
 def _(t):
     t.run("del", "", "--from-key")
     client = Client(t.server.endpoint)
@@ -236,7 +221,7 @@ def _(t):
     return result
 
 
-@case("CTL-40 make-mirror: a transaction stays one; what it refuses")
+@CASES.case("CTL-40 make-mirror: a transaction stays one; what it refuses")
 def _(t):
     target = Server(GO)
     at = Tool(GOCTL, target)
@@ -279,16 +264,14 @@ class Secure(Server):
                                         "--trusted-ca-file", path("ca.pem"), "--client-cert-auth"], wait=False)
         with_tls = ["--cacert", path("ca.pem"), "--cert", path("cert.pem"), "--key", path("key.pem")]
         self.ctl = [GOCTL, "--endpoints", self.url] + with_tls
-        end = time.time() + 60
-        while time.time() < end and run(self.ctl + ["get", "x"], env=V3)[0] != 0:
-            time.sleep(0.1)
+        until(lambda: run(self.ctl + ["get", "x"], env=V3)[0] == 0, 60)
 
     @property
     def url(self):
         return "https://127.0.0.1:%d" % self.client
 
 
-@case("CTL-40 make-mirror to a member with TLS and client certificates")
+@CASES.case("CTL-40 make-mirror to a member with TLS and client certificates")
 def _(t):
     path = authority(scratch("tls"))
     target = Secure(GO, path)
@@ -308,7 +291,7 @@ def _(t):
 
 # --- check
 
-@case("CTL-42, 43 check's arguments")
+@CASES.case("CTL-42, 43 check's arguments")
 def _(t):
     t.run("put", "/etcdctl-check-perf/1", "1")
     t.run("put", "mine/1", "1")

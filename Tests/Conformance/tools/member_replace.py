@@ -303,10 +303,7 @@ def expiring():
     for number, name in enumerate(("long", "short")):
         flags = ["--peer-cert-file", "%s/%s.crt" % (place, name), "--peer-key-file", "%s/%s.key" % (place, name), "--peer-trusted-ca-file", place + "/ca.crt"]
         cluster.members.append(ClusterMember(cluster, "m%d" % number, OURS, flags=flags))
-    for member in cluster.members:
-        member.start(wait=False)
-    for member in cluster.members:
-        member.wait_ready()
+    start_all(cluster.members)
     first, second = cluster.members
     other = "%x" % second.member_id
 

@@ -20,7 +20,7 @@ import grpc
 
 from support import bulk, lib, object_store, pki
 from support.fronts import etcd_proxy, proxy
-from support.lib import GO, OURCTL, OURS, Client, Score, Server, free_port, message, need, run, scratch, until
+from support.lib import GO, OURCTL, OURS, Client, Score, Server, free_port, message, need, run, scratch, scratch_folder, until
 from support.proxies import Proxy
 
 need(OURS, "our etcd")
@@ -131,8 +131,7 @@ class Terminal:
 
 
 def backed_up(*flags):
-    place = scratch("backups")
-    os.mkdir(place)
+    place = scratch_folder("backups")
     server = Server(OURS, flags=["--backup-dir", place, *flags])
     assert until(lambda: server.metric("etcd_backup_written_bytes_total") > 0), server.tail()
     return server, place

@@ -12,7 +12,7 @@ import shutil
 import release_files_cases
 from support import bulk, damage
 from support.fronts import FrontProcess, etcd_proxy
-from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, free_port, message, plain, run, scratch, until
+from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, free_port, message, plain, run, scratch, scratch_folder, until
 from support.mounts import may_mount, mounted
 from support.own_releases import EARLIER, EARLIER_CTL
 from support.proxies import ask
@@ -118,8 +118,7 @@ def write_plain():
 
 
 def write_namespaced_mirror():
-    place = scratch("release")
-    os.makedirs(place)
+    place = scratch_folder("release")
     server = MirroredMember(EARLIER, place)
     front = server.start_mirror(place)
     client = Client(front.endpoint)
@@ -160,8 +159,7 @@ def write_mirror_users():
 
 
 def write_encrypted():
-    place = scratch("release")
-    os.makedirs(place)
+    place = scratch_folder("release")
     pathlib.Path(place, "key").write_text(bytes(range(32)).hex() + "\n")
     server = filled_member(place, "--backup-encryption-key-file", place + "/key")
     server.stop()

@@ -70,7 +70,6 @@ case("MAINT-11 snapshots", silently([put("k%d" % i, "x" * 1000) for i in range(1
 case("MAINT-12, ERR-54 handing leadership over", call("Maintenance/MoveLeader", targetID=12345), call("Maintenance/MoveLeader", targetID=0), call("Maintenance/MoveLeader", targetID=ME), call("Maintenance/MoveLeader"), put("a"))
 case("MAINT-09 the hash of the whole store", lambda side: call("Maintenance/Hash")(side).keys() if False else sorted(call("Maintenance/Hash")(side)), lambda side: side.last.hash != 0)
 
-EVENTS = "--max-request-bytes"
 small = Lane("quota", "--quota-backend-bytes", "8000000")
 
 

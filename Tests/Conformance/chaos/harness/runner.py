@@ -11,7 +11,7 @@ import threading
 
 from harness.plans import LAST_RELEASE
 from support import originals
-from support.lib import started
+from support.lib import run_all, started
 
 TRIAL_SECONDS = 1500
 LOG_LINES = 20
@@ -93,7 +93,4 @@ class Runner:
             except Exception as error:
                 self.score.check("a job ran to its end", False, repr(error))
         threads = [threading.Thread(target=work, daemon=True) for _ in range(jobs)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
+        run_all(threads)

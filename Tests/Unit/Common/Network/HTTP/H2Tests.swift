@@ -92,12 +92,7 @@ func frames(_ bytes: Bytes) -> [(type: UInt8, flags: UInt8, stream: UInt32, payl
 extension Bench {
   func feed(_ bytes: Bytes, at now: Instant = start) -> Bytes {
     bytes.withSpan { connection.receive($0, at: now) }
-    var out = Bytes()
-    while connection.flush() {
-      out += connection.output.writer.bytes
-      connection.output.removeAll()
-    }
-    return out
+    return taken()
   }
 }
 

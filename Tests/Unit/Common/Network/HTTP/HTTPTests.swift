@@ -64,13 +64,15 @@ struct Bench {
     return out
   }
 
-  func take() -> String {
+  func take() -> String { String(utf8: taken()) }
+
+  func taken() -> Bytes {
     var out = Bytes()
     while connection.flush() {
       out += connection.output.writer.bytes
       connection.output.removeAll()
     }
-    return String(utf8: out)
+    return out
   }
 }
 

@@ -14,14 +14,6 @@ extension Bench {
     connection.tick(at: at(seconds))
     return taken()
   }
-  func taken() -> Bytes {
-    var out = Bytes()
-    while connection.flush() {
-      out += connection.output.writer.bytes
-      connection.output.removeAll()
-    }
-    return out
-  }
   /// Feeds the same again and again until the connection is given up, at most `rounds` times.
   fileprivate func flood(_ rounds: Int, _ bytes: (Int) -> Bytes) -> (rounds: Int, said: Bytes) {
     var said = Bytes()
