@@ -60,7 +60,8 @@ import Testing
 
   @Test(arguments: [false, true])
   func `a fork is reported with its causes, whether or not the other side has a leader`(leads: Bool) {
-    var (member, other) = (own, Presence.empty(at: "b", answer: ["a", "b"]))
+    var member = own
+    var other = Presence.empty(at: "b", answer: ["a", "b"])
     (member.stage, member.cluster) = (.member, ClusterKey(id: 7, history: "old"))
     (other.stage, other.leads, other.cluster) = (.member, leads, member.cluster)
     let forked = MemberView(member, survey(.present(other)), now: now) { _ in true }
