@@ -207,7 +207,8 @@ def stopped_member():
     reboot(machine)
     said = apt(machine, "install etcd-server etcd-client")
     score.check("the recorded data is converted", "/srv/data for Go" in said and "3.4 can start" in said, said)
-    machine.must("systemctl start etcd")
+    # Go etcd refuses flags that its unit also sets as variables.
+    machine.must("cat > /etc/default/etcd; systemctl restart etcd", input='ETCD_DATA_DIR=/srv/data\nETCD_WAL_DIR="/srv/my wal"\n')
     serves(machine, "the return to Go etcd", is_ours=False)
 
 
