@@ -21,7 +21,7 @@ def read(host):
 
 
 def start_proxies(target=NAME):
-    more = {"readonly": [], "shared": ["--refresh-interval=500ms"], "tcp": ["--logger=zap"]}
+    more = {"readonly": [], "shared": ["--refresh-interval=500ms"], "tcp": []}
     proxies = [Host(kind, ["etcd", *Load.PROXIES[kind], *flags, "--join", target]) for kind, flags in more.items()]
     for proxy in proxies:
         proxy.start()

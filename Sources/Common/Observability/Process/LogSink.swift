@@ -86,6 +86,9 @@ package final class DescriptorLogSink: LogSink {
     _ level: LogLevel, package: String, message: String, fields: [LogField], at time: WallTime
   ) {
     guard accepts(level, package: package) else { return }
+    // capnslog has no fields, and a line that is written for both formats must not lose its reason.
+    let isInline: Bool = format == .capnslog && !fields.isEmpty
+    let message: String = isInline ? "\(message) (\(fields.map(\.text).joined(separator: ", ")))" : message
     let line = formatted(level, package: package, message: message, fields: fields, at: time)
     LogRelay.shared.submit(byteCount: line.count) { [self] droppedCount in
       if droppedCount > 0 { reportDropped(droppedCount, at: time) }
@@ -223,5 +226,18 @@ private final class JournalSocket: Sendable {
     }
     record += value
     record.append(0x0A)
+  }
+}
+
+extension LogField {
+  fileprivate var text: String {
+    switch value {
+    case .text(let text): "\(name): \(text)"
+    case .texts(let texts): "\(name): \(texts.joined(separator: ","))"
+    case .integer(let number): "\(name): \(number)"
+    case .unsigned(let number): "\(name): \(number)"
+    case .flag(let isOn): "\(name): \(isOn)"
+    case .span(let span): "\(name): \(GoDuration.text(span))"
+    }
   }
 }
