@@ -37,8 +37,11 @@ extension ServerProcess {
     case .check(let settings, let output, let errors):
       write(output: output)
       write(errors: errors)
-      if let settings = settings as? Settings { StartFacts(reading: settings).forecast.forEach(complain) }
       let (found, remarks) = Self.obstacles(to: settings)
+      if let settings = settings as? Settings {
+        let plan = found.isEmpty ? StartFacts(reading: settings).forecast : ["plan: refuse: see below"]
+        for line in plan { complain(line) }
+      }
       for line in remarks + found.map({ "a start would be refused: \($0)" }) { complain(line) }
       return .code(found.isEmpty ? 0 : 1)
     case .token(let settings):

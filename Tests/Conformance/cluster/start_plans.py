@@ -391,14 +391,16 @@ def starts(score: Score) -> None:
 
 
 def plans(score: Score) -> None:
-    rows = [row for row in CHOSEN if row.after is None]
-    check_rows(score, rows, lambda row, fixture: check_plan(score, str(row), fixture.node, row.flags, row.plan or row.outcome, row.check))
+    def check(row: Row, fixture: Fixture) -> None:
+        check_plan(score, str(row), fixture.node, row.flags, row.outcome if row.plan is None else row.plan, row.check)
+
+    check_rows(score, [row for row in CHOSEN if row.after is None], check)
 
 
 def plans_beside_a_member(score: Score) -> None:
     """The process is frozen during the check. It keeps its locks and ports, and only the check could change a file."""
     for state, running, checked, word in (
-            ("single", "", "", "serve"), ("single", "", "--force-new-cluster", "force"), ("joined", "--join", "--join", "serve"),
+            ("single", "", "", "serve"), ("single", "", "--force-new-cluster", "force"), ("joined", "--join", "--join", "wait serve"),
             ("writable_proxy peers", "", "", "proxy")):
         with prepared(state) as fixture:
             node = fixture.node

@@ -103,7 +103,7 @@ ROWS = [
     Row("single force_marker", "", "serve", lacks=MARKER),
     Row("third interrupted_force force_marker", "", "force", "completing an interrupted forced start", lacks="member/pending-bump"),
     Row("single unreadable_bump", "", "refuse", "a forced start was interrupted", plan="force"),
-    Row("single", FORCE + " --auth-token unknown", "refuse", "invalid auth options", lacks=MARKER, check=1),
+    Row("single", FORCE + " --auth-token unknown", "refuse", "invalid auth options", lacks=MARKER, plan="", check=1),
     Row("third", "", "force", "bumped the revision from 2 to 102", after=RECOVER, lacks=MARKER),
     Row("witness", "--witness", "refuse", "which holds no keys", after=RECOVER),
 
