@@ -32,8 +32,14 @@ package enum RunningProgram {
     prepare(file: passed ?? -1)
   }
 
-  /// For a child process. If the file has been replaced, this needs /proc.
-  package static var path: String { String(cString: cshim_restart_path()) }
+  /// For a child process, which cannot be started from a descriptor.
+  package static func path() throws -> String {
+    let path = String(cString: cshim_restart_path())
+    if access(path, X_OK) == 0 { return path }
+    throw UpgradeRefusal(
+      "the program's file has been replaced, and without /proc the running one cannot be started. Restart this member first"
+    )
+  }
 
   /// Ends a stage in order. The next one gets the kept sockets, and `stageVariable` as it is set. Returns only on failure.
   package static func executeNextStage() {

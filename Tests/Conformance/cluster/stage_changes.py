@@ -114,28 +114,37 @@ def stages(score: Score, prefix: list[str], spoil) -> None:
     snapshot = scratch("snapshot")
     a.ctl("put", "key", "saved")
     a.ctl("snapshot", "save", snapshot)
-    a.ctl("put", "key", "later")
-    # A child process prepares the data, and would fail if it ran the installed file.
-    order(a, "restore", snapshot)
-    await_voters(nodes)
-    score.equal("the restore has taken effect", [node.read() for node in nodes], ["saved"] * 3)
-    check_program(score, "a restore", nodes, inode)
+
+    def restore(what: str, voters: list[Node]) -> None:
+        """A child process prepares the data, and would fail if it ran the installed file."""
+        a.ctl("put", "key", "later")
+        if prefix == WITHOUT_PROC:
+            text = a.attempt("cluster", "restore", snapshot, KEY)[1]
+            score.check(what + " is refused", "Restart this member first" in text, text)
+            return
+        order(a, "restore", snapshot)
+        await_voters(voters)
+        score.equal(what + " has taken effect", [node.read() for node in voters], ["saved"] * len(voters))
+        check_program(score, what, voters, inode)
+
+    restore("a restore", nodes)
+    copies = len(b.copies())
 
     order(a, "rejoin", "b")
-    await_set_aside(b, 2)
+    await_set_aside(b, copies + 1)
     await_voters(nodes)
     check_program(score, "a rejoin", nodes, inode)
     check_descriptors(score, b, first_files[b])
 
     a.ctl("cluster", "resize", "2")
-    await_set_aside(c, 2)
+    await_set_aside(c, copies + 1)
     await_proxy(c)
     await_voters([a, b])
     check_program(score, "a removal", nodes, inode)
 
     for node in (b, c):
         node.kill()
-    order(a, "recover", "a")
+    order(a, "recover", "a", "--force")
     await_voters([a])
     check_program(score, "a recovery", [a], inode)
     check_descriptors(score, a, first_files[a])
@@ -144,11 +153,7 @@ def stages(score: Score, prefix: list[str], spoil) -> None:
     inode = installation.inode()
     upgrade(score, "SIGUSR2", a, installation)
     spoil(installation)
-    a.ctl("put", "key", "later")
-    order(a, "restore", snapshot)
-    await_voters([a])
-    score.equal("the second restore has taken effect", a.read(), "saved")
-    check_program(score, "a restore after the upgrade", [a], inode)
+    restore("a restore after the upgrade", [a])
     check_descriptors(score, a, first_files[a])
 
 

@@ -27,7 +27,7 @@ package final class Restorer {
   package static let launcher: PerProcess<Launcher> = PerProcess {
     { arguments, variables, loop, done in
       let child = try InstalledProgram.run(
-        arguments.map(\.bytes), path: RunningProgram.path, variables: variables, loop
+        arguments.map(\.bytes), path: RunningProgram.path(), variables: variables, loop
       ) {
         done($0, $2.map(String.init))
       }
