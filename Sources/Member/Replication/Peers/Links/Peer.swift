@@ -236,7 +236,7 @@ final class Peer {
 
   /// On a saturated link, entries would delay the heartbeats behind them until the follower gives up its leader. So unlike in Go etcd,
   /// they use the stream of the heartbeats only as a last resort.
-  private func writer(for message: RaftMessage) -> PeerStreamWriter? {
+  func writer(for message: RaftMessage) -> PeerStreamWriter? {
     guard message.type == .app else { return writers[.message] }
     if let writer = writers[.append] { return writer }
     return hasPostFailed || isRejecting ? writers[.message] : nil

@@ -45,6 +45,20 @@ import Testing
     #expect(!bench.two.transport.hasStream(MemberID(1)))
   }
 
+  @Test func `while their stream is missing, entries are posted instead of delaying the heartbeats`() throws {
+    let bench = try PeerBench()
+    try #require(bench.link())
+    let peer = try #require(bench.one.transport.peers[MemberID(2)])
+    try #require(bench.wait { peer.hasAllStreams })
+    bench.two.transport.peers[MemberID(1)]?.readers[.append]?.stop()
+    try #require(bench.wait { !peer.hasAllStreams })
+    var append = heartbeat()
+    append.type = .app
+    #expect(peer.writer(for: append) == nil && peer.writer(for: heartbeat()) != nil)
+    bench.one.network.send([append])
+    #expect(bench.wait { bench.two.replica.node.lead == 1 })
+  }
+
   @Test func `broken links are counted and opened again`() throws {
     let bench = try PeerBench()
     try #require(bench.link())
