@@ -1,6 +1,6 @@
 """A process with `--join` keeps its program when it changes stage, whatever happens to the file. Only SIGUSR2 runs the installed file.
 
-usage: stage_changes.py [replaced_program|removed_program_without_proc|earlier_release]
+usage: stage_changes.py [replaced_program|removed_program_without_proc|earlier_release|order_of_earlier_release]
 """
 import os
 import pathlib
@@ -195,4 +195,18 @@ def earlier_release(score: Score) -> None:
         check_program(score, "a rejoin after " + what, nodes, installation.inode())
 
 
-Score("stage_changes").run([replaced_program, removed_program_without_proc, earlier_release])
+def order_of_earlier_release(score: Score) -> None:
+    """0.6.0 executes the installed file for a recovery, and passes the order in a variable of its own."""
+    if not os.path.exists(EARLIER):
+        return print("SKIPPED: the last release is not built")
+    [node] = group("a")
+    installation = Installation(OURS, [node])
+    node.launch("--join", {"MEMBER_HANDOVER": '{"recoveryBump": 100}'})
+    await_voters([node])
+    node.ctl("put", "key", "value")
+    installation.install(EARLIER)
+    upgrade(score, "the rollback", node, installation)
+    score.check("the rollback does not carry out the order", "forcing restart" not in node.logged(), node.logged())
+
+
+Score("stage_changes").run([replaced_program, removed_program_without_proc, earlier_release, order_of_earlier_release])

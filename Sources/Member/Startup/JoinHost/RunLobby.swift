@@ -30,7 +30,7 @@ package func runLobby(
   lobby.value?.stop()
   guard let outcome, [.code(0), .nextStage, .upgrade].contains(end) else { return end }
   let next = stage.enter(try outcome.get())
-  // An upgrade that was already draining has passed its check.
+  // An upgrade that was already draining has passed its check. A program that cannot read the handover begins in the lobby.
   return end == .upgrade ? end : next
 }
 

@@ -10,7 +10,7 @@ import EtcdTelemetry
 /// One run of the program in a process, which carries out one `StartPlan`. The next stage executes the `RunningProgram` again, so nothing in
 /// memory survives, whatever damaged data did to it.
 ///
-/// One variable carries the `Handover`, as its word and a JSON object. An upgrade in place passes on only the word.
+/// One variable carries the `Handover`, as its word and a JSON object. To an upgrade in place, a stage leaves only a word.
 package struct Stage: Sendable {
   /// Nil in the first stage.
   package let handover: Handover?
@@ -19,6 +19,8 @@ package struct Stage: Sendable {
 
   /// Takes over what the previous stage has passed on.
   package init() {
+    // Release 0.6.0 executes the installed file between its stages, and may have left an order here. A rollback must not carry it out.
+    ProcessEnvironment["MEMBER_HANDOVER"] = nil
     let text = ProcessEnvironment[RunningProgram.stageVariable] ?? ""
     let (word, details) = text.cut(at: " ") ?? (text, "")
     let json = try? JSONValue(parsing: details.bytes)
