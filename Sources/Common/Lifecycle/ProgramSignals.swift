@@ -90,7 +90,7 @@ package final class ProgramSignals {
   package func restart() {
     guard received == nil else { return }
     isChangingStage = true
-    upgrade.cancel()
+    upgrade.interrupt()
     ListeningSockets.keep()
     handOver(.handover)
   }
@@ -116,7 +116,7 @@ package final class ProgramSignals {
     // A bridge may get the signal from both its parent and the supervisor.
     if isTerminating { return isBridge ? () : stop(.immediately, name) }
     let isDraining = exchange(&received, with: signal) != nil
-    upgrade.cancel()
+    upgrade.interrupt()
     ListeningSockets.release()
     Notify.stopping()
     if !isDraining { stop(signal == SIGUSR1 ? .handover : .shutdown, name) }

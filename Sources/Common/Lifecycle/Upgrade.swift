@@ -82,8 +82,13 @@ final class Upgrade {
     if let bridge { bridge.dismiss() } else { complete() }
   }
 
-  /// The program ends for another reason.
-  func cancel() {
+  /// The program ends for another reason. If that is a change of stage, the next one repeats the upgrade.
+  func interrupt() {
+    if case .checking = phase { pending.insert(SIGUSR2) }
+    cancel()
+  }
+
+  private func cancel() {
     if case .checking(let check) = exchange(&phase, with: .stopping) { check.cancel() }
     InstalledProgram.pinnedFiles = [:]
     bridge?.stop()
@@ -91,7 +96,12 @@ final class Upgrade {
 
   /// Call it after the loop has stopped, with the signals blocked.
   func finish() {
-    guard case .draining = phase else { return cancel() }
+    guard case .draining = phase else {
+      interrupt()
+      // The signal stays blocked until the next stage handles it. A process that exits never does.
+      if pending.contains(SIGUSR2) { raise(SIGUSR2) }
+      return
+    }
     setenv(Self.variable, String(bridge?.process.id ?? 0), 1)
     for signal in pending { raise(signal) }
   }

@@ -1,7 +1,4 @@
-"""A process with `--join` keeps its program when it changes stage, whatever happens to the file. Only SIGUSR2 runs the installed file.
-
-usage: stage_changes.py [replaced_program|removed_program_without_proc|earlier_release|order_of_earlier_release]
-"""
+"""A process with `--join` keeps its program when it changes stage, whatever happens to the file. Only SIGUSR2 runs the installed file."""
 import os
 import pathlib
 import re
@@ -195,6 +192,24 @@ def earlier_release(score: Score) -> None:
         check_program(score, "a rejoin after " + what, nodes, installation.inode())
 
 
+def upgrade_during_a_change(score: Score) -> None:
+    """The check of the upgrade is still running when the lobby ends."""
+    [node] = group("a")
+    installation = Installation(OURS, [node])
+    node.launch("--join --join-bootstrap manual")
+    node.await_that("it waited for consent", lambda: "cluster init" in node.ask("/cluster").get("waiting", ""))
+    hanging = pathlib.Path(scratch("hanging"))
+    hanging.write_text('#!/bin/sh\ntouch "$0.ran"\nexec sleep 60\n')
+    hanging.chmod(0o755)
+    installation.install(str(hanging))
+    node.process.send_signal(signal.SIGUSR2)
+    node.await_that("its check began", installation.path.with_suffix(".ran").exists)
+    installation.install(OURS)
+    node.attempt("cluster", "init", KEY)
+    node.await_that("its upgrade ended", lambda: "upgrade complete" in node.logged())
+    check_program(score, "the upgrade is repeated in the next stage", [node], installation.inode())
+
+
 def order_of_earlier_release(score: Score) -> None:
     """0.6.0 executes the installed file for a recovery, and passes the order in a variable of its own."""
     if not os.path.exists(EARLIER):
@@ -209,4 +224,4 @@ def order_of_earlier_release(score: Score) -> None:
     score.check("the rollback does not carry out the order", "forcing restart" not in node.logged(), node.logged())
 
 
-Score("stage_changes").run([replaced_program, removed_program_without_proc, earlier_release, order_of_earlier_release])
+Score("stage_changes").run([replaced_program, removed_program_without_proc, earlier_release, upgrade_during_a_change, order_of_earlier_release])
