@@ -77,6 +77,8 @@ ROWS = [
 
     # The store and the WAL must belong together, and to one process.
     Row("restored", "", "serve"),
+    Row("restored", "--wal-dir", "refuse", "or start without --wal-dir"),
+    Row("restored no_wal", "", "refuse", "but there is no log"),
     Row("single separate_wal", "--wal-dir", "serve"),
     Row("single separate_wal wiped", "--wal-dir", "refuse", "has no store"),
     Row("single foreign_wal", FORCE, "refuse", "but the store in .* belongs to data directory"),

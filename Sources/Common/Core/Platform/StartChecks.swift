@@ -7,6 +7,8 @@ package enum StartChecks {
   package static func obstacle(toWritingIn path: String) -> String? {
     var place = path.hasPrefix("/") ? path : "./" + path
     var info = stat()
+    // A member may be running in a directory that exists, so nothing is written there. A dangling link counts as existing.
+    if lstat(place, &info) == 0 { return access(place + "/.", W_OK | X_OK) == 0 ? nil : refusal(path, place) }
     while stat(place, &info) != 0 {
       guard errno == ENOENT, let slash = place.lastIndex(of: "/") else { return refusal(path, place) }
       place = slash == place.startIndex ? "/" : String(place[..<slash])

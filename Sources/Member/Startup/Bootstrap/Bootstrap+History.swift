@@ -64,12 +64,9 @@ extension Bootstrap {
         + "undo it. Nothing was changed. \(renderer.advice(.restoreWithWAL(directory.wal)))")
   }
 
-  /// The facts may be older than a wait for discovery, and do not tell whether a store of Go etcd is empty.
+  /// The facts may be older than a wait for discovery.
   func refuseStoreWithoutLog() throws {
-    let remains = settings.remainsOfMember(disk) {
-      try OfflineStore.consistentIndex(of: $0, engine: engine) > 0
-    }
-    if let remains { throw BootstrapError.refused(remains) }
+    if let remains = settings.remainsOfMember(disk, engine) { throw BootstrapError.refused(remains) }
   }
 
   /// Every restore tool writes a bbolt file, and a log that ends in term 1. A member converts or changes that file when it first runs.
@@ -186,14 +183,24 @@ extension Settings {
   }
 
   /// See `StartFacts.remains`. The WAL's disk may not be mounted, and a new member would skip its first entries as applied.
-  package func remainsOfMember(_ disk: any Disk, hasStore: (_ path: String) throws -> Bool) -> String? {
+  package func remainsOfMember(_ disk: any Disk, _ engine: any StoreEngine) -> String? {
+    let path = directory.snap + "/db"
     do {
       if let part = try NewDataDirectory.leftover(disk, directory) {
         return "\(part) was left by a restore that was interrupted. " + Renderer(self).advice(.finishRestore)
       }
-      guard try hasStore(directory.snap + "/db") else { return nil }
+      switch try StoreFile.kind(of: path, engine) {
+      case .missing, .foreign: return nil
+      case .ours: break
+      // Go etcd creates its store before its WAL, so a failed first start leaves an empty one.
+      case .bolt: guard try BoltReader(BoltFile(path: path)).consistentIndex() > 0 else { return nil }
+      }
     } catch { return "\(error)" }
-    return "\(directory.snap)/db holds a member's store, but there is no log in \(directory.wal). "
-      + Renderer(self).advice(.mountWAL(memberDirectory: directory.member))
+    let problem = "\(path) holds a member's store, but there is no log in \(directory.wal). "
+    let usualWAL = directory.member + "/wal"
+    if disk.hasWAL(in: usualWAL) {
+      return problem + "The log is in \(usualWAL): move it, or start without --wal-dir"
+    }
+    return problem + Renderer(self).advice(.mountWAL(memberDirectory: directory.member))
   }
 }

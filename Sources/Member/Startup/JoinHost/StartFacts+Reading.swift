@@ -30,7 +30,7 @@ extension StartFacts {
     hasWAL = disk.hasWAL(in: directory.wal)
     hasData = files.hasData
     mismatch = settings.mismatchOfVolumes(disk)
-    remains = hasWAL ? nil : settings.remainsOfMember(disk) { try engine.hasStore(at: $0) }
+    remains = hasWAL ? nil : settings.remainsOfMember(disk, engine)
     damage = RepairFiles(disk, directory).damage
     hasRepairSource = RepairFiles(disk, directory).cluster != nil
     hasForceMarker = ForceMarker(disk, directory).isSet

@@ -166,7 +166,8 @@ struct RecoverySession {
       guard invocation.loop.clock < deadline else {
         throw Failure(
           .error,
-          "the command was accepted, but has not finished: \(reason). Check with `etcdctl cluster status`")
+          "the command was accepted, but has not finished: \(reason). Check with `etcdctl cluster status`. "
+            + "If the member was stopped meanwhile, run the command again")
       }
       progress.show(at: invocation.loop.clock) { "waiting: " + reason }
     }
