@@ -79,7 +79,11 @@ import Testing
   func `the marker of a bumped revision does not count`(request: InternalRaftRequest.Body) throws {
     let (ofGo, old) = (try restored(withTombstone: false, request), try restored(withTombstone: true, request))
     #expect(ofGo.parts == old.parts && ofGo.parts[.keys] != nil)
-    #expect(old.keysMatchHashKV && !ofGo.keysMatchHashKV)
     #expect(try restored(withTombstone: false, .put(PutRequest(key: [3]))).parts[.keys] != ofGo.parts[.keys])
+  }
+
+  @Test func `a hash that leaves out Go's marker is not compared with HashKV`() throws {
+    #expect(try restored(withTombstone: true, Self.put).keysMatchHashKV)
+    #expect(try !restored(withTombstone: false, Self.put).keysMatchHashKV)
   }
 }
