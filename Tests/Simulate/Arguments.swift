@@ -7,13 +7,15 @@ struct Arguments {
     case scenes = "--scenes"
     case accidents = "--accidents"
     case restores = "--restores"
+    case joins = "--joins"
     case discovery = "--discovery"
     case benchmark = "--benchmark"
   }
 
   private static let usage: String = """
     usage: simulate [--seed N | --seeds A-B | --seconds S] [--minutes M] [--proxies N]
-                    [--scenes | --accidents | --restores | --discovery | --benchmark] [--twice] [--keep-going] [--loud] [--commit C]
+                    [--scenes | --accidents | --restores | --joins | --discovery | --benchmark]
+                    [--twice] [--keep-going] [--loud] [--commit C]
     """
 
   var seeds: ClosedRange<UInt64> = 1...20

@@ -17,6 +17,11 @@ enum Fault: CaseIterable {
   // Clocks
   case drift, wallClockJump
 
+  /// It damages data, or makes writes fail.
+  var breaksDisk: Bool {
+    [.lostLog, .damagedStore, .bitRot, .ioError, .ioErrorAtStart, .fullDisk].contains(self)
+  }
+
   /// Some kinds of requests may work under it while others fail.
   var isPartial: Bool {
     [.slowNetwork, .slowLink, .narrowLink, .refusedLeader, .muteMember, .slowDisk, .slowDisks].contains(self)

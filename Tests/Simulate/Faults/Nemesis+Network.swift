@@ -128,7 +128,7 @@ extension Nemesis {
   }
 
   private func breakNames(_ fault: Fabric.NameFault) -> Bool {
-    guard world.plan.usesNames || !fabric.groups.isEmpty else { return false }
+    guard world.plan.usesNames || !fabric.groups.isEmpty || world.joins != nil else { return false }
     fabric.nameFault = fault
     later(within: .seconds(40)) { fabric.nameFault = nil }
     return true

@@ -12,7 +12,7 @@ import EtcdStateMachine
 import EtcdWire
 
 /// The machine of a member. Between two turns of the member's loop, the checkers read its `Replica`.
-final class MemberHost: ServerHost {
+class MemberHost: ServerHost {
   let isWitness: Bool
   let priority: Int
   /// Nil for a member that joins an existing cluster.
@@ -87,9 +87,14 @@ final class MemberHost: ServerHost {
     } else if priority != 1 {
       options["leader-priority"] = "\(priority)"
     }
-    if !isWitness { world.plan.join?.configure(&options, for: self) }
+    configure(&options)
     if isForced { options["force-new-cluster"] = "true" }
     return options.arguments
+  }
+
+  /// Adds the flags of `--join`, if the run uses it.
+  func configure(_ options: inout Options) {
+    if !isWitness { world.plan.join?.configure(&options, for: self) }
   }
 
   /// Clients still use the port without TLS.
@@ -125,6 +130,8 @@ final class MemberHost: ServerHost {
       storeReplacedAt = now
       if let accidents = world.accidents {
         accidents.started(self, replica)
+      } else if let host = self as? JoiningHost {
+        host.deployment.checker.started(host, replica)
       } else if world.restores == nil {
         world.raft.started(self, replica)
       }
@@ -163,6 +170,7 @@ final class MemberHost: ServerHost {
     }
     if let accidents = world.accidents { return accidents.observe(self, replica, hasNewStore: isReplaced) }
     if let restores = world.restores { return restores.timelines.observe(replica) }
+    if let host = self as? JoiningHost { return host.deployment.checker.observe(host, replica) }
     world.raft.observe(self, replica)
     if state.membership.removed.count > world.removedIDs.count {
       world.removedIDs = state.membership.removed.map(\.rawValue)

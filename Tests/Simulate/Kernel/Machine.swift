@@ -8,6 +8,10 @@ final class Machine {
 
   let name: String
   let number: Int
+  /// It changes only while no process runs.
+  var ip: Bytes
+  /// Set if the machine has a name server of its own.
+  var lookUp: ((_ name: String) -> [Bytes])?
   let drive: Drive = Drive()
   /// Configuration files, by path.
   var files: [String: String] = [:]
@@ -38,12 +42,12 @@ final class Machine {
   init(_ name: String) {
     self.name = name
     number = fabric.machines.count
+    ip = [10, 0, 0, UInt8(number + 1)]
     origin = (Instant(nanoseconds: 0) + .seconds(Int64(3_600 * (number + 1))), now)
     fabric.machines.append(self)
   }
 
   var applyTime: TimeSpan { slowApplyTime ?? usualApplyTime }
-  var ip: Bytes { [10, 0, 0, UInt8(number + 1)] }
   var hostName: String { name + ".test" }
 
   func unusedPort() -> UInt16 {

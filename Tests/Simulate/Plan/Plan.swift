@@ -70,6 +70,7 @@ struct Plan {
     case .scenes: scene?.arrange(&self)
     case .accidents: arrangeForAccidents(proxyCount: arguments.proxies ?? 1)
     case .restores: arrangeForRestores(proxyCount: arguments.proxies ?? 1)
+    case .joins: arrangeForJoins()
     case .discovery: arrangeForDiscovery(proxyCount: arguments.proxies ?? 3)
     case .benchmark: arrangeForBenchmark()
     }
@@ -167,9 +168,22 @@ struct Plan {
     memberOptions.keep(
       only: "snapshot-count", "snapshot-catchup-entries", "pre-vote", "max-wals", "max-snapshots", "wal-dir")
     knobs[.watchResponseBytes] = nil
-    faults.removeAll { [.lostLog, .damagedStore, .bitRot, .ioError, .ioErrorAtStart, .fullDisk].contains($0) }
+    faults.removeAll(where: \.breaksDisk)
     faults += [.kill, .partition, .failingNames]
     faultPause = .seconds(chance.among(3, 6, 15))
+  }
+
+  private mutating func arrangeForJoins() {
+    let drawn = self
+    simplify()
+    // Each `Deployment` adds its own.
+    memberCount = 0
+    usesNames = false
+    hasTenants = false
+    memberOptions = drawn.memberOptions
+    memberOptions.keep(only: "snapshot-count", "snapshot-catchup-entries", "wal-dir")
+    faults = drawn.faults.filter { !$0.breaksDisk } + [.kill, .partition, .failingNames]
+    faultPause = .seconds(chance.among(1, 3))
   }
 
   private mutating func arrangeForDiscovery(proxyCount: Int) {

@@ -15,6 +15,7 @@ final class World {
   /// Set if the run has many histories, which `truth` cannot judge.
   private(set) var accidents: Accidents?
   private(set) var restores: Restores?
+  private(set) var joins: Joins?
   private(set) var discovery: DiscoveryDrill?
   private(set) var members: [MemberHost] = []
   private(set) var proxies: [ProxyHost] = []
@@ -46,6 +47,7 @@ final class World {
     chance = SeededRandom(seed: seed)
     let scene = arguments.mode == .scenes ? Scene.allCases[Int(seed % UInt64(Scene.allCases.count))] : nil
     world = World(Plan(arguments, scene: scene))
+    if arguments.mode == .joins { world.joins = Joins(seed: seed) }
     say("\(world.plan)")
     onDamage = { finding("a server takes its intact store for damaged: \($0)") }
     Output.destination = { bytes, _ in
@@ -70,7 +72,9 @@ final class World {
     fabric.zoneDelay = .milliseconds(chance.among(2, 15, 30))
     if plan.hasGoMembers { fabric.rewrite = Self.hideRelease }
     truth.minimumTTL = (plan.electionTimeout.nanoseconds * 3 / 2 + 999_999_999) / 1_000_000_000
-    for number in 1...plan.memberCount { addMember(isWitness: plan.hasWitness && number == plan.memberCount) }
+    for number in 0..<plan.memberCount {
+      addMember(isWitness: plan.hasWitness && number == plan.memberCount - 1)
+    }
     for member in members { member.founders = members }
     for number in 0..<plan.proxyCount {
       let drawn =
@@ -83,7 +87,9 @@ final class World {
     if hasAccidents { accidents = Accidents() }
     if plan.usesDiscovery { discovery = DiscoveryDrill() }
     restores = plan.join.map(Restores.init)
-    if plan.faults.contains(.killDuringSync) { operatorProcess.spawn(nemesis.interruptFirstStart) }
+    if plan.faults.contains(.killDuringSync), joins == nil {
+      operatorProcess.spawn(nemesis.interruptFirstStart)
+    }
     // With `--join`, the operator adds the witness to the running cluster.
     for host in servers where restores == nil || (host as? MemberHost)?.isWitness != true {
       scheduler.after(chance.span(upTo: .milliseconds(500)), host.start)
@@ -94,6 +100,7 @@ final class World {
     var end = now + span
     if let accidents { return accidents.play(until: end) }
     if let restores { return restores.play(until: end) }
+    if let joins { return joins.play(for: span) }
     if let discovery { return discovery.play(until: end) }
     startClients()
     operatorProcess.spawn(OutageMonitor().run)
@@ -153,7 +160,7 @@ final class World {
   }
 
   /// Renames the headers by which members tell each other that they are not Go etcd.
-  private static func hideRelease(_ route: Route, _ bytes: inout Bytes) {
+  static func hideRelease(_ route: Route, _ bytes: inout Bytes) {
     guard route.port == 2380 else { return }
     for name in ["rotocol-level", "rotocol-Level", "ember-role", "ember-Role"] {
       if let found = bytes.offset(of: name.bytes) { bytes[found] = UInt8(ascii: "x") }
@@ -162,7 +169,7 @@ final class World {
 
   // MARK: Servers
 
-  var hasManyHistories: Bool { accidents != nil || restores != nil }
+  var hasManyHistories: Bool { accidents != nil || restores != nil || joins != nil }
   var servers: [ServerHost] { members + proxies }
   var leader: MemberHost? {
     members.filter(\.isLeader).max { $0.replica?.node.term ?? 0 < $1.replica?.node.term ?? 0 }
@@ -179,6 +186,8 @@ final class World {
     members.append(MemberHost("m\(members.count)", isWitness: isWitness))
     return members[members.count - 1]
   }
+
+  func add(_ host: MemberHost) { members.append(host) }
 
   /// Proxies are chosen more often than members. If `accepts` rejects all servers, a member is returned.
   func pickEndpoint(where accepts: (ServerHost) -> Bool) -> ServerHost {

@@ -138,9 +138,9 @@ final class Fabric {
   func remove(_ socket: SimulatedSocket) { sockets.removeAll { $0 === socket } }
 
   /// Blocks the calling thread for the time of a lookup.
-  func addresses(of name: String, port: UInt16) -> Resolver.Addresses {
+  func addresses(of name: String, port: UInt16, for asker: Machine) -> Resolver.Addresses {
     sleep(latency)
-    var found = groups[name] ?? machines.filter { $0.hostName == name }
+    var found = asker.lookUp?(name) ?? (groups[name] ?? machines.filter { $0.hostName == name }).map(\.ip)
     switch nameFault {
     case .late(let delay): sleep(delay)
     case .partial: found.removeAll { _ in chance.oneIn(2) }
@@ -151,6 +151,6 @@ final class Fabric {
     case nil: break
     }
     guard !found.isEmpty else { return .failure(Resolver.Failure(name: name, reason: "no such host")) }
-    return .success(found.map { .ip($0.ip, port: port) })
+    return .success(found.map { .ip($0, port: port) })
   }
 }

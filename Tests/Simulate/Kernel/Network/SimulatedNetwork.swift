@@ -132,7 +132,7 @@ final class SimulatedNetwork: Network, @unchecked Sendable {
     if let failure = fabric.zone?.failure(of: .addresses, from: machine) {
       return .failure(Resolver.Failure(name: host, reason: "\(failure)", isTemporary: !failure.isAnswer))
     }
-    return fabric.addresses(of: host, port: port)
+    return fabric.addresses(of: host, port: port, for: machine)
   }
 
   func serviceResponse(for name: String) -> Result<Bytes, DNSFailure> {

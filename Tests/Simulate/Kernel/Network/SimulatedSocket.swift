@@ -61,7 +61,8 @@ final class SimulatedSocket: Descriptor {
         return scheduler.after(backoff) { self.dial(retryAfter: backoff * 2) }
       }
       let reply = fabric.timing(of: 0, on: route.reversed).travel
-      guard let listener = route.to.listeners[route.port], !fabric.has(.refusal, on: route) else {
+      let hasMoved = remote != .ip(route.to.ip, port: route.port)
+      guard let listener = route.to.listeners[route.port], !hasMoved, !fabric.has(.refusal, on: route) else {
         return scheduler.after(reply) { self.fail(ECONNREFUSED) }
       }
       let accepted = SimulatedSocket(route.reversed, local: remote, remote: local)
