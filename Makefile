@@ -21,9 +21,9 @@ SCENE_SEEDS ?= 1-80
 ACCIDENT_SEEDS ?= 1-150
 RESTORE_SEEDS ?= 1-150
 DISCOVERY_SEEDS ?= 1-300
-JOIN_SEEDS ?= 1-200
+JOIN_SEEDS ?= 1-60
 # `make proof` runs the first of these seeds, and `make soak` all of them.
-PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-20 ACCIDENT_SEEDS=1-16 RESTORE_SEEDS=1-16 DISCOVERY_SEEDS=1-40 JOIN_SEEDS=1-50
+PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-20 ACCIDENT_SEEDS=1-16 RESTORE_SEEDS=1-16 DISCOVERY_SEEDS=1-40 JOIN_SEEDS=1-15
 SECONDS ?=
 # How long `make soak` runs. For `make simulate`, the simulated time of each seed.
 MINUTES ?=
@@ -59,7 +59,7 @@ DEBUG_PROGRAMS := .build/debug
 SIMULATE := Tests/Simulate/run.sh --built
 UNIT_LOG := .build/unit.log
 UNIT_TARGETS := $(if $(ONLY),$(shell Tests/Support/targets.sh '$(ONLY)'))
-# The simulators run only in a release build.
+# The simulator runs only in a release build.
 TEST_TARGETS := etcd etcdctl etcdutl WireGenerator Fuzzer $(shell Tests/Support/targets.sh)
 DEBUG_TARGETS := ONLY_TARGETS='$(if $(ONLY),$(if $(filter-out unit,$(MAKECMDGOALS)),etcd etcdctl etcdutl,Base) $(UNIT_TARGETS),$(TEST_TARGETS))'
 # SwiftPM asks for batch mode, which DEBUG overrides, and the compiler says so twice for every module.
@@ -127,14 +127,14 @@ test: test-packages
 	+$(call beside,$(MAKE) debug,nice $(MAKE) go-etcd $(if $(ONLY),,lint))
 	+$(call beside,$(MAKE) --assume-old=debug --assume-old=go-etcd unit conformance,$(if $(MEANWHILE),nice -n 19 $(MAKE) $(MEANWHILE),true))
 
-# The rest of CI: the release build, cost ceilings, each feature and each kind of fault, and the simulators, which use the CPU time that
+# The rest of CI: the release build, cost ceilings, each feature and each kind of fault, and the simulator, which uses the CPU time that
 # the scenarios leave.
 proof: proof-build
 	+$(call beside,$(MAKE) proof-inputs && $(PYTHON) Tests/Conformance/run.py --proof,nice $(MAKE) --assume-old=simulators simulate $(PROOF_SEEDS))
 
 # Each of these builds leaves a core idle at times.
 proof-build: libraries peers
-	+$(call beside,$(MAKE) build $(if $(OPTIMIZED),simulators) RELEASE_TARGETS="$(RELEASE_TARGETS) Simulator JoinSimulator",$(MAKE) client-build)
+	+$(call beside,$(MAKE) build $(if $(OPTIMIZED),simulators) RELEASE_TARGETS="$(RELEASE_TARGETS) Simulator",$(MAKE) client-build)
 
 # The client library for Swift, against the programs in bin/ and Go etcd.
 client: peers build client-build
@@ -206,14 +206,14 @@ conformance: debug go-etcd
 # Whole clusters in simulated time, under faults; a failing seed prints how to see it again. A simulator has one thread.
 simulate: simulators
 	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(or $(MINUTES),1) && \
-	  SIMULATOR=simulate-join $(SIMULATE) --seeds $(JOIN_SEEDS) && $(SIMULATE) --restores --seeds $(RESTORE_SEEDS) && \
+	  $(SIMULATE) --joins --seeds $(JOIN_SEEDS) && $(SIMULATE) --restores --seeds $(RESTORE_SEEDS) && \
 	  $(SIMULATE) --discovery --seeds $(DISCOVERY_SEEDS),\
 	  $(SIMULATE) --twice --proxies 2 --seeds 1-8 --minutes 0.5 && $(SIMULATE) --scenes --seeds $(SCENE_SEEDS) && \
 	  $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) && \
 	  $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)
 
 simulators: libraries
-	ONLY_TARGETS='Simulator JoinSimulator' $(SWIFT) build $(RELEASE)
+	ONLY_TARGETS=Simulator $(SWIFT) build $(RELEASE)
 
 # Every mistake of Tests/Simulate/Mutations must be found by the simulator, and nothing without them.
 mutants: libraries

@@ -136,7 +136,6 @@ let testing: [Target] = [
   tester(
     "Simulate", name: "Simulator", uses: "Launch", "V3Commands", "MemoryStore", "CFibers",
     exclude: ["Mutations", "UndrawnFlags.txt", "run.sh", "mutants.sh"], hasOneThread: true),
-  tester("SimulateJoin", name: "JoinSimulator", uses: "Join"),
 
   tests("Common/Config", uses: "Config"),
   tests("Common/Core/Base", uses: "Base"),
@@ -184,7 +183,6 @@ let package = Package(
     .executable(name: "wiregen", targets: [prefixed("WireGenerator")]),
     .executable(name: "fuzz", targets: [prefixed("Fuzzer")]),
     .executable(name: "simulate", targets: [prefixed("Simulator")]),
-    .executable(name: "simulate-join", targets: [prefixed("JoinSimulator")]),
   ],
   targets: withIndirectDependencies(common + discovery + member + proxy + programs + testing),
   swiftLanguageModes: [.v6]

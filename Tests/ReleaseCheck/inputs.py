@@ -6,7 +6,7 @@ from pathlib import Path
 CONFORMANCE: Path = Path(__file__).resolve().parent.parent / "Conformance"
 EVERYTHING: list[str] = ["."]
 BUILD: list[str] = ["Makefile", "Package.swift", "Sources"]
-SIMULATORS: list[str] = BUILD + ["Tests/Simulate", "Tests/SimulateJoin", "Tests/Support"]
+SIMULATORS: list[str] = BUILD + ["Tests/Simulate", "Tests/Support"]
 HARNESS: list[str] = BUILD + ["configs", "packaging", "systemd", "Tests/Benchmarks/training.py", "Tests/Conformance/run.py", "Tests/Conformance/support"]
 # What only the scripts of one folder use.
 EXTRA: dict[str, list[str]] = {"clients": ["Tests/ClientLibrary"], "versions": ["Tests/Releases"], "operations": ["Tests/ReleaseCheck", "docs"]}

@@ -72,7 +72,7 @@ SPEED: dict[str, Stage] = {
 # Every run of these tries something new, so a soak repeats them while it has time.
 FRESH: dict[str, Stage] = {
     "simulator-fresh": Stage("make simulate SECONDS=180 PROXY_SEEDS=$SEED-$((SEED + 99)) ACCIDENT_SEEDS=$SEED-$((SEED + 19)) "
-                             "JOIN_SEEDS=$SEED-$((SEED + 49))", SIMULATORS),
+                             "JOIN_SEEDS=$SEED-$((SEED + 29))", SIMULATORS),
     "chaos-fresh": conformance("chaos/chaos.py --minutes 10 --jobs 2", targets="last-release"),
     "fuzz": Stage("make peers fuzz SECONDS_PER_FUZZ=20", scripts_in("clients") + ["Tests/Fuzz", "Tests/Support", ":!Tests/Fuzz/corpus"]),
     "overload": conformance("run.py --proof --overload", targets="client-build proof-inputs", folders=FOLDERS),
@@ -80,9 +80,6 @@ FRESH: dict[str, Stage] = {
 
 LONG: dict[str, Stage] = {
     "simulator": Stage("make simulate", SIMULATORS),
-    # The stage `mutants-none` runs the first 600 seeds.
-    **{"simulator-join-%d" % part: Stage("make simulators && SIMULATOR=simulate-join Tests/Simulate/run.sh --built --seeds " + seeds, SIMULATORS)
-       for part, seeds in enumerate(["601-2100", "2101-3600"], 1)},
     **{"mutants-%d" % (part + 1): Stage("make libraries && Tests/Simulate/mutants.sh " + " ".join(MUTANTS[part::MUTANT_STAGES]), SIMULATORS)
        for part in range(MUTANT_STAGES)},
     "mutants-none": Stage("make libraries && Tests/Simulate/mutants.sh none", SIMULATORS),

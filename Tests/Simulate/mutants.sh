@@ -2,10 +2,10 @@
 # Shows that the simulator finds bugs. A copy of the source gets all of Mutations/*.patch, each behind a switch, and is built once. It then
 # runs with one mutant at a time until that is found: on ordinary seeds, and in the scenes, which are made for rare bugs. Mutants
 # named mirror-* and proxy-* run with three proxies, accident-* with accidents, restore-* with restores, discovery-* with
-# faults of DNS, and join-* in their own simulator.
+# faults of DNS, and join-* with automatic membership.
 # Without a mutant, nothing may be found.
 #
-#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-200 MINUTES=1 SCRATCH=…
+#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-200 JOIN_SEEDS=1-200 MINUTES=1 SCRATCH=…
 #   mutants.sh none       only the run without a mutant
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -38,21 +38,15 @@ prepare() {
   done
 }
 
-# Prints the path of the program.
-build() {
-  SIMULATOR=$1 "$scratch/source/Tests/Simulate/run.sh" --build | tee "$scratch/build.log" | tail -1 ||
-    { tail -40 "$scratch/build.log" >&2; exit 1; }
-}
-
 prepare
-simulate_join=$(build simulate-join)
-if printf '%s\n' "$@" | grep -qv '^join-'; then simulate=$(build simulate); fi
+simulate=$("$scratch/source/Tests/Simulate/run.sh" --build | tee "$scratch/build.log" | tail -1) ||
+  { tail -40 "$scratch/build.log" >&2; exit 1; }
 
 # What it prints goes to the file; fails where something was found.
 play_accidents() { "$simulate" --accidents --proxies 1 --seeds "$seeds" --minutes 2 > "$1" 2>&1; }
 play_restores() { "$simulate" --restores --seeds "$seeds" > "$1" 2>&1; }
 play_discovery() { "$simulate" --discovery --seeds "$seeds" > "$1" 2>&1; }
-play_join() { "$simulate_join" --seeds "${JOIN_SEEDS:-$seeds}" > "$1" 2>&1; }
+play_join() { "$simulate" --joins --seeds "${JOIN_SEEDS:-1-200}" > "$1" 2>&1; }
 play_proxies() { play "$1" --proxies 3; }
 play() {
   local first=${seeds%-*} last=${seeds#*-} middle

@@ -4,7 +4,7 @@ import Testing
 
 @testable import EtcdJoin
 
-/// Sequences that the random faults of `simulate-join` rarely produce.
+/// Sequences that the simulator's random faults rarely produce.
 @Suite struct BootstrapRaceTests {
   private final class Group {
     var now = Instant(nanoseconds: 0)

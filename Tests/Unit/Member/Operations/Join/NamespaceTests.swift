@@ -4,7 +4,7 @@ import Testing
 
 @testable import EtcdJoin
 
-/// Clusters that share a network, in sequences that `simulate-join` rarely or never produces.
+/// Clusters that share a network, in sequences that the simulator rarely or never produces.
 @Suite struct NamespaceTests {
   private let now: Instant = Instant(nanoseconds: 0)
   private let original: Presence = .member(1, at: "a", answer: ["a", "b", "c"])
