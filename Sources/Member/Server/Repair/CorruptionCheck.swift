@@ -210,11 +210,12 @@ final class CorruptionCheck {
     case .othersDiffer(let members) where members.allSatisfy(proposer.releases.repairs): return
     default: throw .unmapped("\(status.id.hex) found data inconsistency with peers")
     }
+    let text = "\(status.id.hex) succeeded on initial corruption checking: no corruption"
     log(
-      .info, "\(status.id.hex) succeeded on initial corruption checking: no corruption",
-      LogField("hash", UInt64(hash.hash)),
-      LogField("revision", .integer(hash.hashRevision)),
-      LogField("compact-revision", .integer(hash.compactRevision)))
+      .info, text,
+      zap: ZapLine(
+        .info, text, LogField("hash", UInt64(hash.hash)), LogField("revision", .integer(hash.hashRevision)),
+        LogField("compact-revision", .integer(hash.compactRevision))))
   }
 
   // MARK: Compactions
