@@ -491,10 +491,10 @@ def originals_members(score):
 
 
 def proxies(score):
-    """A gRPC proxy lists itself as the only member."""
+    """The proxy lists itself as the only member, and does not forward the members' HTTP endpoints."""
     cluster = Cluster([OURS] * 3, flags=CALM)
     Doctor(score, cluster).wait_settled()
-    front = etcd_proxy(cluster.endpoints, "--mirror", "all")
+    front = etcd_proxy(cluster.endpoints, "--mirror", "all", "--advertise-self", "--forward-pages=false")
     words = [OURCTL, "--endpoints", front.endpoint, "doctor"]
     code, out, err = run(words)
     score.check("a healthy cluster", code == 0 and out.startswith("healthy: 3 members") and "not checked: " in out, (out, err))
