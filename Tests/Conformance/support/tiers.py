@@ -52,7 +52,8 @@ CLUSTERS = [
     "ended_alarms", "system_trust", *each("distant_members", "follower_commits near_member returning_streams equally_near"),
     *each("witness", "clients changes"), "leader_priority highest", *each("histories", "restores second_cluster old_wal_after_a_restore"), "peer_handshakes",
     "histories go_member_with_another_bump", "forced_bumps by_default",
-    *each("start_plans", "starts plans plans_beside_a_member"), *each("stage_changes", "replaced_program earlier_release upgrade_during_a_change order_of_earlier_release"),
+    *each("start_plans", "starts plans plans_beside_a_member"),
+    *each("stage_changes", "replaced_program earlier_release upgrade_during_a_change order_of_earlier_release"),
     "phases no_quorum", "large_stores cold_restart"]
 
 TOOLS = [
