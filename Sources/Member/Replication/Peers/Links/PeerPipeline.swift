@@ -27,10 +27,14 @@ final class PeerPipeline {
   /// A further message would have to wait.
   var isBusy: Bool { underWay.count >= Limits.Peer.concurrentPosts }
 
-  /// Returns false if too many messages wait already.
+  /// Returns false if too many messages would be ahead of it. On a narrow link, entries can wait for longer than an election timeout or a
+  /// lease's TTL, so all other messages pass them.
   func send(_ message: RaftMessage) -> Bool {
-    guard waiting.count < Limits.Peer.waitingPosts else { return false }
-    waiting.append(message)
+    func carriesEntries(_ message: RaftMessage) -> Bool { message.type == .app || message.type == .prop }
+    let firstEntries: Int? = carriesEntries(message) ? nil : waiting.firstIndex(where: carriesEntries)
+    let place = firstEntries ?? waiting.endIndex
+    guard place < Limits.Peer.waitingPosts else { return false }
+    waiting.insert(message, at: place)
     postNext()
     return true
   }

@@ -59,6 +59,18 @@ import Testing
     #expect(bench.wait { bench.two.replica.node.lead == 1 })
   }
 
+  @Test func `a posted heartbeat passes the proposals that fill the queue`() throws {
+    let bench = try PeerBench()
+    bench.one.network.linkPeers()
+    let url = try #require(bench.one.transport.peers[MemberID(2)]).url
+    let pipeline = PeerPipeline(bench.one.transport, to: MemberID(2), url: { url }, failed: { _ in })
+    defer { pipeline.stop() }
+    var proposal = heartbeat()
+    proposal.type = .prop
+    for _ in 0..<(Limits.Peer.concurrentPosts + Limits.Peer.waitingPosts) { #expect(pipeline.send(proposal)) }
+    #expect(!pipeline.send(proposal) && pipeline.send(heartbeat()))
+  }
+
   @Test func `broken links are counted and opened again`() throws {
     let bench = try PeerBench()
     try #require(bench.link())
