@@ -40,8 +40,9 @@ extension Faults {
         try FileManager.default.removeItem(atPath: cluster.directory + "/m0")
         let flags =
           "--name m0 --data-dir \(cluster.directory)/m0 --initial-cluster m0=\(peer) --initial-advertise-peer-urls \(peer)"
-        let restore = "\(Deployment.etcdctl) snapshot restore \(cluster.directory)/backup --bump-revision 0"
-        try #require(try await shell("\(restore) \(flags)"))
+        let restore = "\(Deployment.etcdctl) snapshot restore \(cluster.directory)/backup \(flags)"
+        // The etcdctl of Go etcd 3.4 never bumps the revision, and lacks the flag.
+        if try await !shell("\(restore) --bump-revision 0") { try #require(try await shell(restore)) }
         try await cluster.members[0].start()
         #expect(try await etcd.get("key")?.value == "saved")
         await expectError(.historyChanged) { try await events.next() }

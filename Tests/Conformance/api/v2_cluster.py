@@ -155,8 +155,8 @@ def snapshots(score):
             score.check(title + ": equal times", len(set(texts.values())) == 1, texts)
             users = {m.name: ask(m.client, "GET", "/v2/auth/users")[2] for m in cluster.members}
             score.check(title + ": equal users", len(set(users.values())) == 1 and b'"root"' in users["m0"], users)
-            until(lambda: all(ask(m.client, "GET", "/v2/keys/short")[0] != 200 for m in cluster.members), 60)
-            score.check(title + ": what came by a snapshot expires", time.time() < end, cluster.tails())
+            has_expired = until(lambda: all(ask(m.client, "GET", "/v2/keys/short")[0] != 200 for m in cluster.members), 60)
+            score.check(title + ": what came by a snapshot expires", has_expired, cluster.tails())
             equal(score, title, cluster)
             # The newcomer leads and ends what another wrote, then starts again from its own files.
             cluster.lead(away)

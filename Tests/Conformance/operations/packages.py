@@ -347,7 +347,7 @@ class Operator(Workstation):
 
     def use_older_proxies(self):
         """Starts Go etcd's three proxy commands where the guide starts `etcd proxy`."""
-        self.proxy_ports = [23790, 23791, 23792]
+        self.proxy_ports, self.has_mirror = [23790, 23791, 23792], False
         self.edits += [("echo PROXY_ARGS=.*", OLDER_PROXIES), ("restart etcd-proxy", "restart " + " ".join(SERVICES[1:]))]
 
     def proxies_serve(self):

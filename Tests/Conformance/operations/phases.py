@@ -114,7 +114,7 @@ def slow_upgrade(score):
     member.flags = ["--auto-tls", "--listen-client-urls", "%s,https://127.0.0.1:%d" % (member.url, secure)]
     member.start()
     # The next program blocks when it opens this record, until the pipe has a writer.
-    pipe = os.path.join(member.data, "member", "damage")
+    pipe = os.path.join(member.data, "member", "repaired")
     os.mkfifo(pipe)
     member.process.send_signal(signal.SIGUSR2)
     status_in("starting", member.client)

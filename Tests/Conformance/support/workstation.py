@@ -29,7 +29,7 @@ class Workstation:
         self.score = score
         self.blocks, self.said = [], ""
         # The proxies on m1. The last one has a mirror.
-        self.proxy_ports = [23791]
+        self.proxy_ports, self.has_mirror = [23791], True
         self.machines = {machine.name: machine for machine in machines}
         self.work, self.tools, self.state = scratch("work"), scratch("tools"), scratch("state")
         for folder in (self.work, self.tools):
@@ -132,6 +132,8 @@ class Workstation:
         for port in self.proxy_ports:
             code, _, err = self.here("env -u ETCDCTL_USER ETCDCTL_ENDPOINTS=https://%s1:%d etcdctl get greeting" % (NETWORK, port))
             self.score.check("port %d refuses a client without a user" % port, code and re.search("permission denied|user name is empty", err), err)
+        if not self.has_mirror:
+            return
         health = "curl -s --cacert ca.pem --cert client.pem --key client-key.pem https://%s1:%d/metrics | grep etcd_proxy_mirror_" % (NETWORK, port)
         self.score.check("the mirror follows", until(lambda: re.search(r"^etcd_proxy_mirror_following 1", self.here(health)[1], re.M)), self.here(health))
 
