@@ -31,6 +31,8 @@ from support.witnesses import WitnessCluster
 CHANGED = [
     # Only releases before 0.6.0 used these.
     r"unfitVoters|isRestoring|clusterProtocolLevel|/members/defragmentation|/leases/batch",
+    # They passed only between the stages of one process.
+    r'JSONField\("(installsData|recoveryBump|recoveryRevision|routes|setsDataAside|twin)"',
     # Its default is now `auto`.
     r"--force-new-cluster-bump-amount '0'",
     # Go's three proxy commands have only Go's flags. These are flags of `etcd proxy`.
