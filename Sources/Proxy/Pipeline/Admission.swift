@@ -118,7 +118,7 @@ final class Admission {
       if ProbePages.serves(exchange), let fields = settings.access.fields(for: exchange) {
         exchange.replyFields = fields
       }
-      return !settings.hasOwnHealth || settings.access.admitsHost(exchange, log)
+      return settings.access.admitsHost(exchange, log)
     }
     guard settings.forwardsPages || isServedWithoutPages(exchange) else {
       return refuse { if settings.access.admitsHost(exchange, log) { PlainText.notFound(exchange) } }

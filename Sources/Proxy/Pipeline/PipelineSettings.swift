@@ -18,7 +18,7 @@ package struct PipelineSettings: Sendable {
   package var mirrorDirectory: String?
   /// Otherwise members get only calls, `/version`, `/history` and the requests of the console.
   package var forwardsPages: Bool = true
-  /// `/health` is the proxy's own, and `--host-whitelist` covers its status endpoints too.
+  /// `/health` is the proxy's own.
   package var hasOwnHealth: Bool { !forwardsPages }
   package var hasProfiles: Bool = false
   /// `GET /kv/` reads keys.

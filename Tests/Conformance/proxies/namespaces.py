@@ -195,7 +195,6 @@ def host_whitelist():
     member = Server(OURS)
     front = etcd_proxy(member.endpoint, "--namespace=ns/", "--namespace-isolation=false", "--host-whitelist", "good.test")
     score.equal("the proxy's own list", [statuses(front, host) for host in ("other.test", "good.test")], [[421] * 4, [200, 200, 101, 200]])
-    front = etcd_proxy(member.endpoint, "--forward-pages=false", "--host-whitelist", "good.test")
     score.equal("it covers the proxy's own pages", [ask(front.port, "GET", "/metrics", host=host).status for host in ("other.test", "good.test")], [421, 200])
     value = b"A" * 1_200_000
     front = proxy(OURS, member.endpoint, "--namespace", "ns/")
