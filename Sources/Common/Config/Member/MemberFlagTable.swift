@@ -420,7 +420,7 @@ extension MemberFlag {
       "version", .bool(\.printsVersion), "false", .startup, file: .none, "Print the version and exit."),
     MemberFlag(
       "check-config", .bool(\.checksOnly), "false", .startup, file: .none,
-      "Print each setting and its source, validate the configuration, and exit. The exit code is 1 if a problem would prevent startup. Also prints what a start would do with the data directory, but does not open the store. Writes no files and opens no ports. Not in Go etcd.",
+      "Print each setting and its source, validate the configuration, and exit. The exit code is 1 if a problem would prevent startup. Also prints what a start would do with the data directory, but does not verify the stored data. Leaves no files behind and opens no ports. Not in Go etcd.",
       .startup),
     MemberFlag(
       "print-config", .bool(\.printsConfig), "false", .startup, file: .none,

@@ -10,7 +10,7 @@ import EtcdTelemetry
 /// One run of the program in a process, which carries out one `StartPlan`. The next stage executes the `RunningProgram` again, so nothing in
 /// memory survives, whatever damaged data did to it.
 ///
-/// One variable carries the `Handover`, as its word and a JSON object. To an upgrade in place, a stage leaves only a word.
+/// One variable carries the `Handover`, as its word and a JSON object. Between changes of stage it holds only a word, for an upgrade in place.
 package struct Stage: Sendable {
   /// Nil in the first stage.
   package let handover: Handover?

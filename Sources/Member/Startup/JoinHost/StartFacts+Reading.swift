@@ -12,7 +12,7 @@ import EtcdStoreFiles
 import EtcdWAL
 
 extension StartFacts {
-  /// Writes and locks nothing, and opens neither the WAL nor the store, so a member may be running on the directory.
+  /// Writes and locks nothing, so a member may be running on the directory.
   package init(
     reading settings: Settings, after handover: Handover? = nil, disk: any Disk = localDisk.value,
     engine: any StoreEngine = defaultStoreEngine
