@@ -10,6 +10,8 @@ package struct MemberFacts: Hashable, Sendable {
   package var compactRevision: Int64?
   /// Only on a leader: the members that need its store, and have no disk space for it.
   package var refusedTransfers: [RefusedTransfer] = []
+  /// Only on a leader with the join secret: the members that did not prove the secret when it last asked them.
+  package var unprovenMembers: [UnprovenMember]?
   /// Within the last hour, or since the start of the process if that is later.
   package var leaderChanges: Int64?
 
@@ -112,6 +114,33 @@ package struct RefusedTransfer: Hashable, Sendable {
   package init(by member: MemberID, _ reason: String) { (self.member, self.reason) = (member, reason) }
 }
 
+/// A member that has not proved the join secret to the leader.
+package struct UnprovenMember: Hashable, Sendable {
+  package enum Reason: String, Sendable, JSONConvertible {
+    /// It runs without the secret, with peer certificates of its own, or with a release that has no such proof.
+    case noSecret
+    case otherSecret
+    case unreachable
+
+    /// What follows the member's name in a sentence.
+    package var text: String {
+      switch self {
+      case .noSecret: "runs without the secret, or runs 0.6.0 or Go etcd"
+      case .otherSecret: "has another secret"
+      case .unreachable: "is unreachable"
+      }
+    }
+  }
+
+  package var id: MemberID = .none
+  package var reason: Reason = .unreachable
+  package init() {}
+  package init(_ id: MemberID, _ reason: Reason) {
+    self.id = id
+    self.reason = reason
+  }
+}
+
 package struct AlarmFacts: Hashable, Sendable {
   /// `NOSPACE` or `CORRUPT`.
   package var kind = ""
@@ -137,7 +166,7 @@ extension MemberFacts: JSONRecord {
       JSONField("isAuthEnabled", \.isAuthEnabled), JSONField("compactRevision", \.compactRevision),
       JSONField("backupTarget", \.backupTarget), JSONField("conflicts", \.conflicts),
       JSONField("quarantine", \.quarantine), JSONField("backup", \.backup), JSONField("joinPlan", \.joinPlan),
-      JSONField("deployment", \.deployment),
+      JSONField("deployment", \.deployment), JSONField("unprovenMembers", \.unprovenMembers),
     ]
     return MemberStatus.fields.map { JSONField($0, in: \.status) } + own
   }
@@ -177,6 +206,10 @@ extension RefusedTransfer: JSONRecord {
   package static var fields: [JSONField<Self>] {
     [JSONField("member", \.member), JSONField("reason", \.reason)]
   }
+}
+
+extension UnprovenMember: JSONRecord {
+  package static var fields: [JSONField<Self>] { [JSONField("id", \.id), JSONField("reason", \.reason)] }
 }
 
 extension AlarmFacts: JSONRecord {

@@ -29,6 +29,7 @@ package struct CopyRecord: Equatable, Sendable {
   package var restoredContent: UInt64?
   /// Nil unless the cluster began with a restore.
   package var restoredStart: RestoredStart?
+  package var peerPort: PeerPortRecord = .open
 
   package init(directory: RandomID, isNew: Bool, claim: Claim) {
     self.directory = directory
@@ -100,6 +101,7 @@ package struct CopyRecord: Equatable, Sendable {
     (lineage, participants, hasServed, isIndependent) = (LogLineage(), [:], false, true)
     restoredContent = nil
     restoredStart = nil
+    peerPort = peerPort.forced
   }
 
   /// Records the revision bump of a forced start. If a restore or an earlier bump began the branch, its branch point stays.
@@ -136,6 +138,7 @@ extension CopyRecord {
     isIndependent = json["isIndependent"]?.bool ?? false
     restoredContent = json["restoredContent"]?.uint64
     restoredStart = json["restoredStart"].flatMap { RestoredStart(json: $0) }
+    peerPort = PeerPortRecord(json: json["peerPort"])
   }
 
   package var json: JSONValue {
@@ -148,6 +151,7 @@ extension CopyRecord {
       "isNew": .bool(isNew), "log": lineage.json, "participants": .object(members),
       "hasServed": .bool(hasServed), "isIndependent": .bool(isIndependent),
       "restoredContent": restoredContent.map { .integer($0) }, "restoredStart": restoredStart?.json,
+      "peerPort": peerPort.json,
     ])
   }
 }

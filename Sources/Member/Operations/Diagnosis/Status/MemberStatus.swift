@@ -80,6 +80,13 @@ package struct MemberStatus: Hashable, Sendable {
   /// The peers that it receives messages from.
   package var links: [PeerLink]?
 
+  // Security
+
+  /// Nil unless the join secret protects the peer port.
+  package var peerPort: PeerPortState?
+  /// Nil unless the client port has its certificate from the join secret, and while the member has not opened its store.
+  package var clientTLS: ClientTLSState?
+
   package init() {}
 
   /// The process responds, but does not take part in Raft.
@@ -113,12 +120,27 @@ extension MemberStatus: JSONRecord {
       JSONField("appliedIndex", \.appliedIndex), JSONField("lastTerm", \.lastTerm),
       JSONField("lastIndex", \.lastIndex),
       JSONField("reliesOnWitness", \.reliesOnWitness), JSONField("followers", \.followers),
-      JSONField("links", \.links),
+      JSONField("links", \.links), JSONField("peerPort", \.peerPort), JSONField("clientTLS", \.clientTLS),
     ]
   }
 }
 
 extension Impairment: JSONConvertible {}
+
+/// Whether a peer port serves callers that do not prove the join secret.
+package enum PeerPortState: String, Sendable, JSONConvertible {
+  /// It does, until every member has proved the secret.
+  case open
+  /// It does, until an operator closes it.
+  case heldOpen
+  case closed
+}
+
+/// Whether a client port requires TLS, or accepts plain text too.
+package enum ClientTLSState: String, Sendable, JSONConvertible {
+  case optional
+  case required
+}
 
 /// How much of a store has arrived.
 package struct TransferProgress: Hashable, Sendable, JSONRecord {
