@@ -1,5 +1,7 @@
 extension RPCStatus {
-  private static let refusals: [RPCStatus] = [.userEmpty, .authFailed, .permissionDenied]
+  private static let refusals: [RPCStatus] = [
+    .userEmpty, .authFailed, .permissionDenied, .certificateRevoked, .proxyCertificateRevoked,
+  ]
 
   /// No member has decided on the request.
   package var isOutage: Bool { [.unavailable, .deadlineExceeded, .cancelled].contains(code) }
@@ -11,6 +13,17 @@ extension RPCStatus {
   package static func needsOperator(_ reason: String) -> Bool {
     refusals.contains { reason.hasSuffix($0.message) }
   }
+
+  /// The client's certificate has an ID, but its user does not have that ID's role.
+  package static let certificateRevoked: RPCStatus = RPCStatus(
+    .permissionDenied,
+    "etcdserver: the client certificate was revoked, or is for another cluster; issue a new one with `etcdctl cert`"
+  )
+  /// The same for the certificate of the proxy that has sent the request.
+  package static let proxyCertificateRevoked: RPCStatus = RPCStatus(
+    .permissionDenied,
+    "etcdserver: the proxy's certificate was revoked, or is for another cluster; issue a new one with `etcdctl cert --proxy`"
+  )
 
   /// Go etcd reports success for such a change, although the user cannot authenticate with the password.
   package static let noPasswordUser: RPCStatus = RPCStatus(

@@ -59,7 +59,7 @@ package final class CertificateUsers {
 
   /// Nil if the request claims no user.
   private func forwardedIdentity(of exchange: Exchange) -> ClaimedIdentity? {
-    guard let user = exchange.headers.claimedUser else { return nil }
+    guard let user = exchange.headers.claimedUser?.name else { return nil }
     guard isListed(exchange.certificateName ?? "") else { return .forged }
     return namesUser(user) ? .forwarded(user) : ClaimedIdentity.none
   }
