@@ -71,7 +71,7 @@ let member: [Target] = [
   module("Member/Consensus/Replica", uses: "Raft", "Times", "Diagnosis", "Recovery"),
 
   module("Member/Services", uses: "Tracing", "StateMachine"),
-  module("Member/Monitoring", uses: "Config", "Replica", "CertificateExpiry", "Services"),
+  module("Member/Monitoring", uses: "JoinSecret", "Replica", "CertificateExpiry", "Services"),
   module("Member/Interfaces", uses: "Monitoring"),
 
   module("Member/Replication/Transfer", uses: "Interfaces"),
@@ -89,7 +89,7 @@ let member: [Target] = [
 
   module("Member/Server", uses: "JoinHost", "MemberPages"),
 
-  module("Member/Tools/CLI", uses: "Config", "Discovery"),
+  module("Member/Tools/CLI", uses: "JoinSecret", "Discovery"),
   module("Member/Tools/OfflineCommands", uses: "Recovery", "Backup", "CLI"),
   module("Member/Tools/V2Commands", uses: "OfflineCommands"),
   module("Member/Tools/V3Support", uses: "StateMachine", "CLI"),
