@@ -141,6 +141,7 @@ package enum RouteTable {
 
     "/cluster": (.reads, .cluster),
     "/cluster/init": (.writes, .cluster),
+    "/cluster/peer-port": (.recovers, .cluster),
     "/cluster/recovery": (.recovers, .cluster),
     "/cluster/size": (.writes, .cluster),
     "/config/local/log": (.writes, .cluster),

@@ -36,11 +36,15 @@ extension Replica {
       && (message.term > node.term || message.term == node.term && message.from != node.lead)
   }
 
+  /// There is a leader, and everything that earlier leaders have committed is applied here.
+  package var hasAppliedCurrentTerm: Bool {
+    let end: LogPoint = history.record.lineage.end
+    return node.lead != 0 && end.term == node.term && node.log.applied >= end.index
+  }
+
   /// Proposes an identity for a cluster that has none, if that is this member's task. Call it regularly while `history.current` is nil.
   package func proposeHistory(now: Instant, unixSeconds: Int64, draw: () -> UInt64) {
-    guard node.lead != 0, history.record.lineage.end.term == node.term,
-      node.log.applied >= history.record.lineage.end.index,
-      historyProposal.map({ $0.term != node.term || now >= $0.expiry }) ?? true,
+    guard hasAppliedCurrentTerm, historyProposal.map({ $0.term != node.term || now >= $0.expiry }) ?? true,
       let proposal = history.proposal(
         leader: MemberID(node.lead), isLinked: isLinked, unixSeconds: unixSeconds, draw: draw)
     else { return }
@@ -48,5 +52,13 @@ extension Replica {
     let id = requestIDs.next()
     // A proposal that fails or is lost is repeated after its expiry.
     try? propose(HistoryEntry.data(proposal, requestID: id), id: id, by: nil, isOwn: true, now: now)
+  }
+
+  /// `caller` is told when the entry is applied. Only the record shows whether it has taken effect.
+  package func propose(
+    _ entry: PeerPortEntry, sign: (Bytes) -> [String], by caller: any ReplicaCaller, now: Instant
+  ) throws(RPCStatus) {
+    let id = requestIDs.next()
+    try propose(entry.data(requestID: id, sign: sign), id: id, by: caller, isOwn: true, now: now)
   }
 }

@@ -73,7 +73,8 @@ package final class Replica {
     history = HistoryKeeper(
       start.copy, own: id, stateMachine, releases,
       start: LogPoint(index: start.snapshotIndex, term: start.node.log.term(at: start.snapshotIndex)),
-      lastTerm: start.node.log.term(at: start.node.log.lastIndex), edition: requestIDs.next())
+      lastTerm: start.node.log.term(at: start.node.log.lastIndex), edition: requestIDs.next(),
+      verifiesRecord: start.verifiesRecord)
     self.options = options
     self.log = log
     stateMachine.store.deletionSlice = options.deletionSlice
@@ -271,6 +272,8 @@ package struct ReplicaStart {
   package var told: [MemberID: MemberRelease] = [:]
   /// What the data directory records about itself.
   package var copy: CopyRecord = CopyRecord(directory: RandomID(0), isNew: false, claim: .unknown)
+  /// Nil unless the join secret protects the peer port.
+  package var verifiesRecord: PeerPortEntry.Verifier?
 
   package init(
     node: Node, entries: MemoryLog, stateMachine: StateMachine, confState: ConfState, snapshotIndex: UInt64,

@@ -113,6 +113,7 @@ package struct Candidate {
     (wanted, record.addresses) = (cluster, leader.seats.flatMap(\.peerURLs).sorted())
     if leader.seat(record.id) != nil {
       record.membership = InitialMembership(cluster: cluster.id, seats: leader.seats, isNewCluster: false)
+      if leader.peerPort == .closed { record.membership?.isClosed = true }
       return .start
     }
     guard

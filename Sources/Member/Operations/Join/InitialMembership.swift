@@ -9,6 +9,8 @@ package struct InitialMembership: Equatable, Sendable, JSONRecord {
   package var seats: [Seat] = []
   /// The seats bootstrap the cluster together. Otherwise it is running already.
   package var isNewCluster: Bool = false
+  /// The leader that has admitted this member had closed its peer port. Nil for a new cluster, whose pledges are compared.
+  package var isClosed: Bool?
 
   package init() {}
   package init(cluster: UInt64, seats: [Seat], isNewCluster: Bool) {
@@ -16,7 +18,10 @@ package struct InitialMembership: Equatable, Sendable, JSONRecord {
   }
 
   package static var fields: [JSONField<Self>] {
-    [JSONField("cluster", \.cluster), JSONField("members", \.seats), JSONField("isNewCluster", \.isNewCluster)]
+    [
+      JSONField("cluster", \.cluster), JSONField("members", \.seats), JSONField("isNewCluster", \.isNewCluster),
+      JSONField("isClosed", \.isClosed),
+    ]
   }
 }
 

@@ -101,7 +101,7 @@ package struct CopyRecord: Equatable, Sendable {
     (lineage, participants, hasServed, isIndependent) = (LogLineage(), [:], false, true)
     restoredContent = nil
     restoredStart = nil
-    peerPort = peerPort.forced
+    peerPort = peerPort.inNewTimeline
   }
 
   /// Records the revision bump of a forced start. If a restore or an earlier bump began the branch, its branch point stays.

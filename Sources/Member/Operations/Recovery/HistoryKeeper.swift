@@ -59,6 +59,8 @@ package final class HistoryKeeper {
   private let isWitness: Bool
   private let state: StateMachine
   private let releases: ClusterReleases
+  /// Nil unless the join secret protects the peer port.
+  private let verifiesRecord: PeerPortEntry.Verifier?
 
   /// - Parameters:
   ///   - start: the snapshot that the log begins at.
@@ -66,8 +68,9 @@ package final class HistoryKeeper {
   ///   - edition: any number that the member's earlier processes have not used.
   package init(
     _ record: CopyRecord, own: MemberID, _ state: StateMachine, _ releases: ClusterReleases, start: LogPoint,
-    lastTerm: UInt64, edition: UInt64
+    lastTerm: UInt64, edition: UInt64, verifiesRecord: PeerPortEntry.Verifier? = nil
   ) {
+    self.verifiesRecord = verifiesRecord
     self.record = record
     self.own = own
     self.state = state
@@ -134,6 +137,7 @@ package final class HistoryKeeper {
     record.lineage.note(entry, isComplete: !isWitness)
     if record.lineage.marks != marks { edition &+= 1 }
     if entry.term > 1 { leaveBlank() }
+    notePeerPort(in: entry)
     guard let history = HistoryEntry.history(in: entry), accepts(history) else { return }
     change { $0.claim = .known(history) }
   }
@@ -201,6 +205,37 @@ package final class HistoryKeeper {
     if index > installation.index { change { $0.isIndependent = true } }
   }
 
+  // MARK: The peer port
+
+  /// The entry that replaces the current record, if it is logged in `term`.
+  package func peerPortEntry(isClosed: Bool, term: UInt64) -> PeerPortEntry {
+    PeerPortEntry(
+      isClosed: isClosed, cluster: state.membership.clusterID, term: term, after: record.peerPort.index,
+      members: state.membership.ids.sorted())
+  }
+
+  private func notePeerPort(in entry: Entry) {
+    // A forced start replays the log of the timeline that it leaves.
+    guard record.branch == nil, let verifiesRecord,
+      let signed = PeerPortEntry(in: entry, verifies: verifiesRecord)
+    else { return }
+    let isInPlace = signed.cluster == state.membership.clusterID && signed.term == entry.term
+    // An entry that was proposed before an operator's command took effect must not undo that command.
+    guard isInPlace, signed.members.contains(own), signed.after >= record.peerPort.index else { return }
+    adopt(.logged(isClosed: signed.isClosed, index: entry.index))
+  }
+
+  private func notePeerPort(ofProvenPeer theirs: PeerPortRecord) {
+    adopt(theirs)
+    // This member joins a cluster that has not closed its peer ports yet.
+    let isNewcomer = isWitness || !record.hasServed && record.branch == nil
+    if theirs == .open, record.peerPort == .assumedClosed, isNewcomer { change { $0.peerPort = .open } }
+  }
+
+  private func adopt(_ peerPort: PeerPortRecord) {
+    if peerPort.supersedes(record.peerPort) { change { $0.peerPort = peerPort } }
+  }
+
   // MARK: Snapshots
 
   /// Whether the snapshot that is being installed is known to contain all that this copy has.
@@ -249,8 +284,10 @@ package final class HistoryKeeper {
   /// Takes in what a peer has stated. Returns the reason why the two must not be linked, if there is one.
   ///
   /// Pass only replies to this member's own requests: anybody can send a request in a peer's name.
+  ///
+  /// - Parameter isProven: the peer has proved the join secret on the connection of this reply.
   @discardableResult
-  package func hear(_ statement: CopyStatement) -> HistoryConflict? {
+  package func hear(_ statement: CopyStatement, isProven: Bool = false) -> HistoryConflict? {
     let (peer, mine) = (statement.member, self.statement(term: 0))
     silentPeers[peer] = nil
     if let conflict = mine.conflict(with: statement) {
@@ -260,6 +297,7 @@ package final class HistoryKeeper {
     }
     (heard[peer], disputes[peer]) = (statement, nil)
     let theirs = statement.record
+    if isProven { notePeerPort(ofProvenPeer: theirs.peerPort) }
     // A snapshot may arrive before its sender's newest statement does.
     if peer == installation.sender {
       change { $0.lineage.complete(through: installation.index, from: theirs.lineage) }

@@ -6,6 +6,9 @@ import EtcdWire
 /// Anybody can propose an entry through a member whose port is open. So the entry is signed with the join secret, and names the only
 /// place in a log where it is valid.
 package struct PeerPortEntry: Equatable, Sendable {
+  /// Whether one of the signatures of a message was made with the join secret.
+  package typealias Verifier = (_ signatures: [String], _ message: Bytes) -> Bool
+
   private static let field: UInt32 = 9_001
 
   package var isClosed: Bool
@@ -26,7 +29,7 @@ package struct PeerPortEntry: Equatable, Sendable {
   }
 
   /// Nil for any other entry, and unless the signature is valid.
-  package init?(in entry: Entry, verifies: ([String], Bytes) -> Bool) {
+  package init?(in entry: Entry, verifies: Verifier) {
     guard let field = HistoryEntry.json(in: entry, field: Self.field), let text = field["record"]?.string,
       verifies((field["signatures"]?.array ?? []).compactMap(\.string), text.bytes),
       let json = try? JSONValue(parsing: text.bytes), let isClosed = json["closed"]?.bool,

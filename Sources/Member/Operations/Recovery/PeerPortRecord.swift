@@ -27,7 +27,7 @@ package enum PeerPortRecord: Equatable, Sendable {
   }
 
   /// The same state in a new timeline, where the index has no meaning.
-  var forced: PeerPortRecord {
+  package var inNewTimeline: PeerPortRecord {
     if isClosed { return .assumedClosed }
     return isLogged ? .logged(isClosed: false, index: 0) : .open
   }

@@ -13,6 +13,13 @@ package struct RecoveryOrder: Equatable, Sendable, JSONRecord {
 
   package static func bootstrapTarget(isForced: Bool) -> String { "\(bootstrapPath)?force=\(isForced)" }
 
+  /// For `etcdctl cluster peer-port`, which is signed in the same way.
+  package static let peerPortPath: String = "/cluster/peer-port"
+
+  package static func peerPortTarget(isClosed: Bool) -> String {
+    "\(peerPortPath)?state=\(isClosed ? "closed" : "open")"
+  }
+
   package enum Action: String, Sendable, JSONConvertible {
     case inspect, listCopies, deleteCopy, recover, rejoin, upload
     case surveyCopies, surveyBackups, prepare, discard, install

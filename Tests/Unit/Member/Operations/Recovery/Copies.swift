@@ -29,7 +29,9 @@ final class Member {
   let keeper: HistoryKeeper
 
   init(
-    _ id: UInt64, _ claim: CopyRecord.Claim, isNew: Bool = true, lastTerm: UInt64 = 1, role: MemberRole = .usual
+    _ id: UInt64, _ claim: CopyRecord.Claim, isNew: Bool = true, lastTerm: UInt64 = 1,
+    role: MemberRole = .usual,
+    peerPort: PeerPortRecord = .open, verifiesRecord: PeerPortEntry.Verifier? = nil
   ) {
     let (tree, backend) = (V2Store(), MemoryBackend())
     let membership = ClusterMembership(clusterID: ClusterID(7), tree: tree, backend: backend)
@@ -38,9 +40,11 @@ final class Member {
       backend: backend, v2: tree, membership: membership,
       options: .init(quota: Quota(quotaBackendBytes: 0), seed: 1))
     releases = ClusterReleases(own: MemberID(id), role: role, state)
+    var record = CopyRecord(directory: RandomID(id), isNew: isNew, claim: claim)
+    record.peerPort = peerPort
     keeper = HistoryKeeper(
-      CopyRecord(directory: RandomID(id), isNew: isNew, claim: claim), own: MemberID(id), state, releases,
-      start: LogPoint(index: 3, term: 1), lastTerm: lastTerm, edition: 0)
+      record, own: MemberID(id), state, releases, start: LogPoint(index: 3, term: 1), lastTerm: lastTerm,
+      edition: 0, verifiesRecord: verifiesRecord)
   }
 
   var statement: CopyStatement { keeper.statement(term: 0) }
