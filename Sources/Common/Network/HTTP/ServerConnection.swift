@@ -47,6 +47,8 @@ package final class ServerConnection {
   package unowned var owner: (any ServerConnectionOwner)?
   /// The common name of the certificate that the client presented; nil without a certificate. Set by the owner.
   package var certificateName: String?
+  /// Nil unless the client CA of a join secret has issued the client's certificate. Set by the owner.
+  package var issuedCertificate: IssuedCertificate?
   /// The client's certificate lists addresses or host names. The check of the client's address passes for one that lists none.
   package var certificateNamesHosts: Bool = false
   /// True if the connection uses TLS. Set by the owner.

@@ -57,15 +57,16 @@ package struct PeerCertificate: Equatable, Sendable {
 extension PeerCertificate {
   /// Reads a certificate of OpenSSL. Does not take ownership of the pointer.
   init(_ certificate: OpaquePointer) {
-    commonName = Self.commonName(X509_get_subject_name(certificate))
+    commonName = Self.attribute(NID_commonName, of: X509_get_subject_name(certificate))
     serial = Self.bytes(X509_get0_serialNumber(certificate)).drop { $0 == 0 }.map { $0 }
     readAlternativeNames(certificate)
   }
 
-  private static func commonName(_ name: OpaquePointer?) -> String {
+  /// Empty if the name lacks the attribute.
+  static func attribute(_ id: Int32, of name: OpaquePointer?) -> String {
     var last: Int32 = -1
     // As in Go: of `/DC=com/CN=Users/CN=bob`, the last common name counts.
-    while case let next = X509_NAME_get_index_by_NID(name, NID_commonName, last), next >= 0 { last = next }
+    while case let next = X509_NAME_get_index_by_NID(name, id, last), next >= 0 { last = next }
     guard last >= 0, let entry = X509_NAME_get_entry(name, last) else { return "" }
     var text: UnsafeMutablePointer<UInt8>?
     let count = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(entry))

@@ -8,10 +8,14 @@ final class KeyPair {
   private let key: OpaquePointer
 
   /// - Parameter isStrict: refuse a truncated certificate file, whose chain would lack an intermediate CA.
-  init(certFile: String, keyFile: String, isStrict: Bool = false) throws(TLSError) {
-    let certificates = PEMFile(try readFile(certFile))
+  init(_ settings: TLSSettings, isStrict: Bool = false) throws(TLSError) {
+    let certFile: String = settings.certFile
+    let keyFile: String = settings.keyFile
+    let text: Bytes =
+      if let material = settings.material { material.certificatePEM } else { try readFile(certFile) }
+    let certificates = PEMFile(text)
     if isStrict, certificates.isTruncated { throw .truncated(file: certFile) }
-    let keys = try readFile(keyFile)
+    let keys = if let material = settings.material { material.keyPEM } else { try readFile(keyFile) }
     chain = try Self.chain(certificates.blocks, certFile)
     key = try Self.key(PEMBlock.all(in: keys), keyFile)
     // All properties are set: if this throws, `deinit` frees the key.
@@ -95,7 +99,13 @@ extension PEMBlock {
 extension TLSSettings {
   /// The common name in `certFile`; nil if the key pair cannot be read.
   package var commonName: String? {
-    guard let pair = try? KeyPair(certFile: certFile, keyFile: keyFile) else { return nil }
+    guard let pair = try? KeyPair(self) else { return nil }
     return withExtendedLifetime(pair) { PeerCertificate(pair.chain[0].pointer).commonName }
+  }
+
+  /// What the own certificate says, if the client CA of a join secret has issued it. Nil also if the key pair cannot be read.
+  package var issuedCertificate: IssuedCertificate? {
+    guard let pair = try? KeyPair(self) else { return nil }
+    return withExtendedLifetime(pair) { IssuedCertificate(pair.chain[0].pointer) }
   }
 }

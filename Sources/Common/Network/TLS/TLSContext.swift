@@ -68,10 +68,9 @@ package final class TLSContext {
     }
     stamps = Self.stamps(settings)
     trustedStamp = FileStamp(settings.trustedCAFile)
-    let trusted: TrustedCertificates =
-      settings.trustedCAFile.isEmpty ? .system : try TrustedCertificates(file: settings.trustedCAFile)
+    let trusted: TrustedCertificates = try TrustedCertificates(settings)
     trust = Trust(trusted, settings)
-    pair = settings.isEmpty ? nil : try KeyPair(certFile: settings.certFile, keyFile: settings.keyFile)
+    pair = settings.isEmpty ? nil : try KeyPair(settings)
     context = try Self.make(role, settings, pair, trusted)
     let list: Bytes = settings.protocols.flatMap { [UInt8($0.utf8.count)] + $0.bytes }
     protocolList = .allocate(capacity: list.count)
@@ -153,7 +152,7 @@ package final class TLSContext {
   // MARK: Files
 
   private static func stamps(_ settings: TLSSettings) -> [FileStamp] {
-    settings.isEmpty ? [] : [FileStamp(settings.certFile), FileStamp(settings.keyFile)]
+    settings.certFile.isEmpty ? [] : [FileStamp(settings.certFile), FileStamp(settings.keyFile)]
   }
 
   /// etcd 3.4 reads the pair at each handshake. We read it only when the files have changed.
@@ -173,8 +172,7 @@ package final class TLSContext {
     let fresh = Self.stamps(settings)
     guard fresh != stamps else { return }
     do throws(TLSError) {
-      try use(
-        KeyPair(certFile: settings.certFile, keyFile: settings.keyFile, isStrict: true), trust.authorities)
+      try use(KeyPair(settings, isStrict: true), trust.authorities)
       stamps = fresh
     } catch {
       // Keep the old stamps, so that the next session tries again: the second file may not be written yet.
@@ -253,7 +251,8 @@ extension TLSContext {
       try pair?.install(in: context)
       // Loading the system's certificates takes longer than a whole call of `etcdctl`.
       if verifies(role, settings) { trusted.install(in: context) }
-      let mode = verifies(role, settings) ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE
+      let demand: Int32 = settings.isClientCertificateOptional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT
+      let mode = verifies(role, settings) ? SSL_VERIFY_PEER | demand : SSL_VERIFY_NONE
       SSL_CTX_set_verify(context, mode, nil)
       SSL_CTX_set_cert_verify_callback(context, TLSSession.verifyCallback, nil)
       return context
@@ -266,7 +265,7 @@ extension TLSContext {
   /// True if the peer's certificate is verified.
   static func verifies(_ role: Role, _ settings: TLSSettings) -> Bool {
     switch role {
-    case .server: !settings.trustedCAFile.isEmpty || settings.clientCertAuth
+    case .server: !settings.trustedCAFile.isEmpty || settings.material != nil || settings.clientCertAuth
     case .client: !settings.insecureSkipVerify && !settings.isSelfSigned
     }
   }

@@ -28,6 +28,8 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
   package var cause: Cause
   /// An explanation with the certificate and a remedy; empty if `reason` says enough.
   package var explanation: String
+  /// The certificate that this side rejected names a CA of some join secret as its issuer, and this is the CA's kind.
+  package var secretAuthority: SecretAuthorities.Kind?
 
   package init(_ reason: String, file: String = "", cause: Cause = .other, explanation: String = "") {
     self.file = file
@@ -35,6 +37,10 @@ package struct TLSError: Error, Equatable, Sendable, CustomStringConvertible {
     self.cause = cause
     self.explanation = explanation
   }
+
+  static let notAMember: TLSError = TLSError(
+    "x509: certificate is not valid for \(ClusterSecrets.memberName)", cause: .wrongHost,
+    explanation: "the server is not a member that makes its certificates from a join secret")
 
   package var description: String { file.isEmpty ? reason : "\(file): \(reason)" }
 

@@ -17,6 +17,13 @@ package final class TLSSession {
   package private(set) var isPeerClosed = false
   /// The peer's certificate, verified or not; nil without one.
   package private(set) var peer: PeerCertificate?
+  /// Nil unless the peer has proved a certificate from the client CA of a join secret.
+  package var issuedCertificate: IssuedCertificate? {
+    guard isEstablished, isPeerVerified, TLSContext.verifies(context.role, context.settings),
+      let certificate = SSL_get0_peer_certificate(ssl)
+    else { return nil }
+    return IssuedCertificate(certificate)
+  }
   /// The validity of the peer's certificate; nil without one.
   package var peerValidity: CertificateValidity? {
     SSL_get1_peer_certificate(ssl).flatMap { try? ParsedCertificate(adopting: $0) }
@@ -221,7 +228,9 @@ extension TLSSession {
       isPeerVerified = true
       return true
     } catch {
+      if context.role == .server, context.settings.clientCertificate == .advisory { return true }
       refusal = error
+      refusal?.secretAuthority = X509_STORE_CTX_get0_cert(store).flatMap(SecretAuthorities.Kind.init(issuerOf:))
       return false
     }
   }
@@ -262,6 +271,8 @@ extension TLSSession {
 
   private func checkHost(_ names: PeerCertificate) throws(TLSError) {
     if host.isEmpty || names.isGood(for: host) { return }
+    // A proxy's certificate may have any other name.
+    if host == ClusterSecrets.memberName { throw .notAMember }
     let other = context.settings.alternativeName
     if !other.isEmpty, PeerCertificate.address(host) == nil, names.isGood(for: other) { return }
     if !context.settings.sharedName.isEmpty, names.isGood(for: context.settings.sharedName) { return }

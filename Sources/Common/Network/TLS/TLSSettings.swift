@@ -1,10 +1,32 @@
+import EtcdBase
+
 /// An operator's settings for TLS. As etcd 3.4: pkg/transport/listener.go, TLSInfo.
 package struct TLSSettings: Equatable, Sendable {
   package var certFile = ""
   package var keyFile = ""
   /// Read again when the file changes. Empty for the system's CAs, which are not.
   package var trustedCAFile = ""
+  /// The content of the three files, for certificates that exist only in memory.
+  package struct Material: Equatable, Sendable {
+    package let certificatePEM: Bytes
+    package let keyPEM: Bytes
+    package let trustedPEM: Bytes
+
+    /// For a client that shows no certificate.
+    package var withoutKeyPair: Material { Material(certificatePEM: [], keyPEM: [], trustedPEM: trustedPEM) }
+  }
+  /// Replaces the three files.
+  package var material: Material?
   package var clientCertAuth = false
+  /// What a server that verifies its clients asks of their certificates.
+  package enum ClientCertificate: Sendable {
+    case required
+    /// A missing one is accepted, but an invalid one fails the handshake.
+    case optional
+    /// An invalid one is accepted too. Only `TLSSession.isPeerVerified` tells the clients apart.
+    case advisory
+  }
+  package var clientCertificate: ClientCertificate = .required
   /// The revocation lists, in DER or PEM. Read again when the file changes.
   package var crlFile = ""
   /// The files of a member's client port for its peer port, and the reverse.
@@ -52,6 +74,22 @@ package struct TLSSettings: Equatable, Sendable {
     self.trustedCAFile = trustedCAFile
   }
 
+  package init(_ directory: CertificateDirectory) {
+    self.init(certFile: directory.certFile, keyFile: directory.keyFile, trustedCAFile: directory.caFile)
+  }
+
   /// True without a certificate and key.
-  package var isEmpty: Bool { certFile.isEmpty && keyFile.isEmpty }
+  package var isEmpty: Bool { certFile.isEmpty && keyFile.isEmpty && material?.keyPEM.isEmpty != false }
+
+  package var isClientCertificateOptional: Bool {
+    get { clientCertificate != .required }
+    set { clientCertificate = newValue ? .optional : .required }
+  }
+
+  /// Clients: accepts a server with `ClusterSecrets.memberName` at any address.
+  ///
+  /// - Parameter only: no other name is accepted, not even that of the dialed host.
+  package mutating func acceptMemberName(only: Bool) {
+    if only { serverName = ClusterSecrets.memberName } else { sharedName = ClusterSecrets.memberName }
+  }
 }

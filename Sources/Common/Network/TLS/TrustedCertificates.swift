@@ -12,7 +12,21 @@ enum TrustedCertificates: Sendable {
   /// - Parameter isStrict: refuse a file with a truncated or malformed block. Go skips such blocks, but a running server would
   ///   then silently stop trusting a CA.
   init(file: String, isStrict: Bool = false) throws(TLSError) {
-    let content = PEMFile(try readFile(file))
+    try self.init(PEMFile(readFile(file)), file: file, isStrict: isStrict)
+  }
+
+  /// Those of the material or the CA file, or else the system's.
+  init(_ settings: TLSSettings) throws(TLSError) {
+    if let material = settings.material {
+      try self.init(PEMFile(material.trustedPEM), file: "", isStrict: true)
+    } else if settings.trustedCAFile.isEmpty {
+      self = .system
+    } else {
+      try self.init(file: settings.trustedCAFile)
+    }
+  }
+
+  private init(_ content: PEMFile, file: String, isStrict: Bool) throws(TLSError) {
     if isStrict, content.isTruncated { throw .truncated(file: file) }
     if isStrict, content.hasMalformedBlock { throw TLSError("a PEM block is malformed", file: file) }
     var found: [Bytes: [ParsedCertificate]] = [:]
