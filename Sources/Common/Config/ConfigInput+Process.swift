@@ -15,6 +15,7 @@ extension ConfigInput {
       now: WallTime.now(), readFile: { readWholeFile($0) }, defaultHost: { defaultRouteAddress() })
     input.mayExist = { access($0, F_OK) == 0 || errno == EACCES }
     input.hostName = { ThisHost.name }
+    input.hostAddresses = { ThisHost.addresses.map(addressText) }
     input.hostAddress = {
       if case .address(let host) = defaultRouteAddress() { host } else { ThisHost.onlyAddress }
     }

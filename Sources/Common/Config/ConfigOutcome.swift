@@ -40,6 +40,8 @@ package struct ConfigInput: Sendable {
   /// The defaults of `--join`. Nil if the host does not tell.
   package var hostName: @Sendable () -> String? = { nil }
   package var hostAddress: @Sendable () -> String? = { nil }
+  /// All addresses of the host, for the certificates that follow from the secret.
+  package var hostAddresses: @Sendable () -> [String] = { [] }
 
   package init(
     arguments: [String], environment: [String], now: WallTime,

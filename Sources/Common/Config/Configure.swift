@@ -116,6 +116,7 @@ struct ConfigReader {
       try readFile()
     }
     try settings.featureGates.apply(to: &settings)
+    try prepareSecret()
     try prepareJoin()
     try check()
     if !settings.configFile.isEmpty { noteLoading() }

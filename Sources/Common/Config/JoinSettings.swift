@@ -6,6 +6,12 @@ package struct JoinSettings: Sendable {
   package var text: String = ""
   package var clusterSize: Int = 0
   package var secretFile: String = ""
+  /// A second secret, whose certificates and signatures are accepted too; empty for none.
+  package var trustedSecretFile: String = ""
+  /// `--extra-hosts`.
+  package var extraHosts: [String] = []
+  /// This machine's name and addresses, if there is a secret.
+  var machineHosts: [String] = []
   package var replaceAfter: TimeSpan = .zero
   var bootstrap: String = ""
   /// Parsed from `text`; nil if the feature is off.

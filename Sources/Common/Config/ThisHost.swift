@@ -6,18 +6,22 @@ import Glibc
 enum ThisHost {
   static var name: String? { System.current.hostName.isEmpty ? nil : System.current.hostName }
 
-  /// For a host without an IPv4 default route: its only IPv4 address, or else its only IPv6 address. Loopback and link-local addresses do
-  /// not count. Nil if the choice would be a guess.
+  /// For a host without an IPv4 default route: its only IPv4 address, or else its only IPv6 address. Nil if the choice would be a guess.
   static var onlyAddress: String? {
+    let found: [Bytes] = addresses
+    let preferred = found.contains { $0.count == 4 } ? found.filter { $0.count == 4 } : found
+    return preferred.count == 1 ? addressText(preferred[0]) : nil
+  }
+
+  /// Without loopback and link-local addresses.
+  static var addresses: [Bytes] {
     var list: UnsafeMutablePointer<ifaddrs>?
-    guard getifaddrs(&list) == 0, let first = list else { return nil }
+    guard getifaddrs(&list) == 0, let first = list else { return [] }
     defer { freeifaddrs(first) }
-    let found = sequence(first: first) { $0.pointee.ifa_next }
+    return sequence(first: first) { $0.pointee.ifa_next }
       .filter { $0.pointee.ifa_flags & UInt32(IFF_UP | IFF_LOOPBACK) == UInt32(IFF_UP) }
       .compactMap { $0.pointee.ifa_addr.flatMap { bytes(of: $0) } }
       .filter { !$0.starts(with: $0.count == 4 ? [169, 254] : [0xFE, 0x80]) }
-    let preferred = found.contains { $0.count == 4 } ? found.filter { $0.count == 4 } : found
-    return preferred.count == 1 ? addressText(preferred[0]) : nil
   }
 
   private static func bytes(of address: UnsafePointer<sockaddr>) -> Bytes? {

@@ -3,9 +3,7 @@ import EtcdBase
 extension JoinSettings {
   /// The flags that depend on `--join`. Without it, their variables and keys may have any value, because start scripts use names such as
   /// `ETCD_CLUSTER_SIZE` for their own purposes.
-  static let memberFlags: [String] = [
-    "cluster-size", "join-secret-file", "join-bootstrap", "join-replace-after",
-  ]
+  static let memberFlags: [String] = ["cluster-size", "join-bootstrap", "join-replace-after"]
 
   static func noteOfUnused(_ flag: String) -> ConfigNote {
     ConfigNote(level: .warning, package: "etcdmain", message: "--\(flag) has no effect without --join")

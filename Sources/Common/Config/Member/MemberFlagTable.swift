@@ -115,7 +115,15 @@ extension MemberFlag {
       "Initial number of voters with --join. To change it later, use `etcdctl cluster resize`. Not in Go etcd."),
     MemberFlag(
       "join-secret-file", .text(\.join.secretFile), "", .clustering,
-      "File with a secret that all members share. Required with --join unless peers authenticate by certificate. Not in Go etcd."
+      "File with a secret that all members share. It secures each port that has no certificates of its own, and whoever holds it is root. Required with --join unless peers authenticate by certificate. Not in Go etcd."
+    ),
+    MemberFlag(
+      "trusted-secret-file", .text(\.join.trustedSecretFile), "", .clustering,
+      "File with a second secret whose certificates and signatures are accepted too, while the secret is being replaced. Requires --join-secret-file. Not in Go etcd."
+    ),
+    MemberFlag(
+      "extra-hosts", .list(\.join.extraHosts), "", .clustering,
+      "Comma-separated host names and IP addresses, such as a load balancer's, to add to the certificates that the member makes from --join-secret-file. Not in Go etcd."
     ),
     MemberFlag(
       "join-bootstrap", .choice(\.join.bootstrap, ["auto", "manual"]), "auto", .clustering,
