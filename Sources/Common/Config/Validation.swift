@@ -202,7 +202,7 @@ extension ConfigReader {
     let tls = settings.clientTLS
     for url in settings.listenClientURLs + settings.listenClientHTTPURLs {
       if url.scheme.isSecure {
-        if tls.isEmpty, !tls.isAutomatic {
+        if tls.isEmpty, !tls.isAutomatic, !settings.securesClientsWithSecret {
           throw .fatal(
             "TLS key/cert (--cert-file, --key-file) must be provided for client url \(url.text) with HTTPS scheme"
           )

@@ -1,10 +1,12 @@
 import EtcdBase
 import EtcdConfig
+import EtcdJoinSecret
 import EtcdTLS
 import EtcdTransport
 
-/// The TLS context of a member's client ports; nil if no URL uses TLS.
+/// The TLS context of a member's client ports; nil if no URL uses TLS, or if they have a `ClientGate`.
 package func makeTLS(_ settings: Settings, _ log: Log, isTrial: Bool = false) throws -> TLSContext? {
+  if settings.securesClientsWithSecret { return nil }
   var port = PortTLS(
     settings.clientTLS, settings.tls, directory: settings.dataDirectory + "/fixtures/client", isTrial: isTrial)
   if !settings.peerTLS.revocationFile.isEmpty { port.otherPort = settings.otherPort(settings.peerTLS) }
@@ -12,7 +14,35 @@ package func makeTLS(_ settings: Settings, _ log: Log, isTrial: Bool = false) th
     settings.listenClientURLs + settings.listenClientHTTPURLs, metrics: settings.listenMetricsURLs, log)
 }
 
+/// Nil unless the join secret secures the client ports. The gate does not require TLS yet.
+package func makeClientGate(_ settings: Settings, _ log: Log) throws -> ClientGate? {
+  guard settings.securesClientsWithSecret else { return nil }
+  let own: TLSSettings = try settings.secretTLS(for: .clientPort(hosts: settings.certificateHosts), log)
+  return ClientGate(server: try TLSContext.logged(.server, own, log))
+}
+
+private func makePeerGate(_ settings: Settings, _ log: Log, isClosed: Bool) throws -> PeerGate {
+  var own: TLSSettings = try settings.secretTLS(for: .peer(hosts: settings.certificateHosts), log)
+  let server: TLSContext = try TLSContext.logged(.server, own, log)
+  own.protocols = []
+  return PeerGate(server: server, client: try TLSContext.logged(.client, own, log), isClosed: isClosed)
+}
+
 extension Settings {
+  fileprivate func secretTLS(for holder: ClusterSecrets.Holder, _ log: Log) throws -> TLSSettings {
+    try tls.check()
+    let secrets = try ClusterSecrets(secretFile: join.secretFile, trustedFile: join.trustedSecretFile)
+    var own: TLSSettings = try secrets.settings(for: holder)
+    tls.apply(to: &own)
+    let lacksECDSA: Bool = !own.cipherSuites.isEmpty && !own.cipherSuites.contains { $0.contains("ECDSA") }
+    if own.maxVersion == .tls12, lacksECDSA {
+      log(
+        .warning,
+        "no handshake with the join secret's certificates can succeed: add an ECDSA suite to --cipher-suites")
+    }
+    return own
+  }
+
   /// Nil where it does not matter whether the client port and the peer port share a CA.
   fileprivate func otherPort(_ files: TLSFiles) -> TLSSettings.OtherPort? {
     if peerTLS.trustedCAFile.isEmpty || peerTLS.identifiesPeers { return nil }
@@ -26,11 +56,22 @@ extension Settings {
 package struct PeerTLS {
   package var server: TLSContext?
   package var client: TLSContext?
+  /// Nil unless the join secret secures the peer port. With a gate, the two contexts exist only for `--peer-auto-tls`.
+  package var gate: PeerGate?
   package init() {}
 }
 
-/// TLS between members, from `--peer-*`. As etcd 3.4: embed/etcd.go, configurePeerListeners.
-package func makePeerTLS(_ settings: Settings, _ log: Log, isTrial: Bool = false) throws -> PeerTLS {
+/// TLS between members, from `--peer-*` or the join secret. As etcd 3.4: embed/etcd.go, configurePeerListeners.
+///
+/// - Parameter isClosed: the initial state of the gate.
+package func makePeerTLS(_ settings: Settings, _ log: Log, isTrial: Bool = false, isClosed: Bool = true) throws
+  -> PeerTLS
+{
+  var result = PeerTLS()
+  if settings.securesPeersWithSecret {
+    result.gate = try makePeerGate(settings, log, isClosed: isClosed)
+    if !settings.peerTLS.isAutomatic { return result }
+  }
   for url in settings.listenPeerURLs where !url.scheme.isSecure {
     warnOfIgnoredFiles(settings.peerTLS, url, log)
   }
@@ -38,13 +79,12 @@ package func makePeerTLS(_ settings: Settings, _ log: Log, isTrial: Bool = false
   let others = (try? InitialCluster(parsing: settings.initialCluster))?.members.values.flatMap { $0 } ?? []
   // With a discovery token, the URLs of the other members are not known yet.
   let mayMeetSecure = settings.discovery.usesToken && !settings.peerTLS.isEmpty
-  guard !own.isEmpty || others.contains(where: \.scheme.isSecure) || mayMeetSecure else { return PeerTLS() }
+  guard !own.isEmpty || others.contains(where: \.scheme.isSecure) || mayMeetSecure else { return result }
   var port = PortTLS(
     settings.peerTLS, settings.tls, directory: settings.dataDirectory + "/fixtures/peer", isTrial: isTrial)
   port.otherPort = settings.otherPort(settings.clientTLS)
-  guard var tls = try port.settings(for: own, forClientsToo: true) else { return PeerTLS() }
+  guard var tls = try port.settings(for: own, forClientsToo: true) else { return result }
   tls.sharedName = settings.join.target?.dnsName ?? ""
-  var result = PeerTLS()
   result.server = try TLSContext.logged(.server, tls, log)
   if !settings.peerTLS.outgoingCertificateFile.isEmpty {
     tls.certFile = settings.peerTLS.outgoingCertificateFile

@@ -34,6 +34,7 @@ package func reasonPhrase(_ status: Int) -> String {
   case 417: "Expectation Failed"
   case 421: "Misdirected Request"
   case 422: "Unprocessable Entity"
+  case 426: "Upgrade Required"
   case 429: "Too Many Requests"
   case 431: "Request Header Fields Too Large"
   case 500: "Internal Server Error"

@@ -1,7 +1,7 @@
 import EtcdBase
 import EtcdEvent
 
-/// Ends the accepted connections whose certificates are no longer good. Requests pay nothing for it.
+/// Ends the accepted connections whose certificates are no longer good, or that a gate no longer admits. Requests pay nothing for it.
 final class AccessReview {
   /// See `PeerAccess`.
   var peerHosts: [any PeerHosts] = []
@@ -14,7 +14,7 @@ final class AccessReview {
   /// Starts a round, unless the last one is still running.
   func begin(_ connections: [Connection]) {
     guard pending.isEmpty else { return }
-    pending = connections.filter(\.hasVerifiedPeer)
+    pending = connections.filter(\.needsReview)
     proceed()
   }
 

@@ -38,6 +38,8 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   /// Requests and messages since the last `takeActivity`, and the socket's bytes until then.
   private var activity = (requests: 0, reportedBytes: UInt64(0))
   private let acceptedAt: Instant
+  /// The connection has been drained because its port now requires TLS.
+  private var isDrainedForTLS: Bool = false
 
   /// - Parameter tls: established.
   init(_ socket: Socket, _ port: Port, _ context: ServerContext, tls: TLSSession?, owner: HTTPServer) {
@@ -47,14 +49,16 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     self.owner = owner
     acceptedAt = socket.loop.now
     server = ServerConnection(context, now: socket.loop.now)
-    client = owner.ports.client(at: socket.peer, certificateName: tls?.peer?.commonName ?? "", on: port)
-    access = PeerAccess(tls, isPeerPort: port.isPeerPort)
+    let peer: PeerCertificate? = tls?.isPeerVerified == true ? tls?.peer : nil
+    client = owner.ports.client(at: socket.peer, certificateName: peer?.commonName ?? "", on: port)
+    access = PeerAccess(tls, isPeerPort: port.isPeerPort, gate: port.peerGate)
     server.owner = self
     server.turn.isLimited = true
     server.reportsExchanges = owner.onRequestEnd != nil || client.hasLimits || access.isLimited
     server.isSecure = tls != nil
-    server.certificateName = tls?.peer?.commonName
-    server.certificateNamesHosts = tls?.peer.map { !$0.ipAddresses.isEmpty || !$0.dnsNames.isEmpty } ?? false
+    server.certificateName = peer?.commonName
+    server.issuedCertificate = tls?.issuedCertificate
+    server.certificateNamesHosts = peer.map { !$0.ipAddresses.isEmpty || !$0.dnsNames.isEmpty } ?? false
     socket.delegate = self
     socket.resumeReading()
   }
@@ -113,8 +117,14 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   }
 
   package func admits(_ exchange: Exchange) -> Bool {
-    access.admits(exchange, owner.review.peerHosts) && owner.ports.browsers.admits(exchange)
-      && client.admits(exchange, at: socket.loop.now)
+    guard access.admits(exchange, owner.review.peerHosts) else {
+      if case .unproven = access.level {
+        owner.log.paced(by: "\(socket.peer.host) unproven")?(
+          .notice, "refused a request from \"\(socket.peer)\": \(PeerGate.closedText)")
+      }
+      return false
+    }
+    return owner.ports.browsers.admits(exchange) && client.admits(exchange, at: socket.loop.now)
   }
 
   package func exchangeEnded(_ exchange: Exchange) {
@@ -214,11 +224,23 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     if server.wantsClose { wantFlush() }
   }
 
-  var hasVerifiedPeer: Bool { access.certificate != nil }
+  var needsReview: Bool { access.certificate != nil || access.isShutOut || lacksRequiredTLS }
+  private var lacksRequiredTLS: Bool { !server.isSecure && port.gateRefusesPlain }
 
-  /// Ends the connection if its certificate has been revoked, has lost its CA, or is no longer that of a peer.
+  /// Ends the connection if its gate no longer admits it, or if its certificate has been revoked, has lost its CA, or is no longer that of a
+  /// peer.
   func reviewAccess(at now: Instant) {
-    guard !isClosed, let certificate = access.certificate else { return }
+    guard !isClosed else { return }
+    if access.isShutOut {
+      logEnd(TLSError("the peer port has closed to callers without the join secret"))
+      return close()
+    }
+    if lacksRequiredTLS {
+      if exchange(&isDrainedForTLS, with: true) { return leave() }
+      logEnd(TLSError("the cluster now requires TLS of its clients"))
+      return drain()
+    }
+    guard let certificate = access.certificate else { return }
     switch certificate.review(at: now) {
     case .keep:
       guard !access.isLimited, let error = access.objection(owner.review.peerHosts) else { return }

@@ -70,6 +70,18 @@ package final class HTTPServer {
     }
   }
 
+  /// Secures a peer port in place of the `tls` of `listen`, whatever its URL says. Set it before `listen`.
+  package var gate: PeerGate? {
+    get { ports.peerGate }
+    set { ports.peerGate = newValue }
+  }
+
+  /// Secures the client ports, and the reserved ones with a secure URL, in place of the `tls` of `listen`. Set it before `listen`.
+  package var clientGate: ClientGate? {
+    get { ports.clientGate }
+    set { ports.clientGate = newValue }
+  }
+
   /// The error if the system's limit on descriptors is too low to serve clients; nil if it is not. As etcd 3.4: embed/etcd.go,
   /// configureClientListeners.
   package static func tooFewDescriptors() -> String? {
@@ -156,6 +168,7 @@ package final class HTTPServer {
   func tls(of port: Port) -> TLSContext? { early.standIn == nil ? port.tls : port.standInTLS }
 
   func open(_ client: EarlyClient, standIn: ServerContext?) {
+    if client.tls == nil, client.port.gateRefusesPlain { return refusePlain(client.socket, client.port) }
     let connection = open(client.socket, client.port, client.tls, standIn: standIn)
     // It may have waited for minutes.
     if client.tls?.verifiedPeer?.revocation(at: loop.now) != nil { return connection.close() }
@@ -198,10 +211,19 @@ package final class HTTPServer {
   /// `session` is established, or nil if the client does not use TLS and the port allows that. `first` holds bytes that followed.
   func handshakeFinished(_ handshake: Handshake, _ session: TLSSession?, first: Bytes) {
     handshakes.remove(handshake)
+    if session == nil, handshake.port.gateRefusesPlain { return refusePlain(handshake.socket, handshake.port) }
     if early.standIn != nil { return early.add(handshake.socket, handshake.port, session, first: first) }
     let connection: Connection = open(handshake.socket, handshake.port, session)
     if isDraining { connection.drain() }
     connection.begin(with: first)
+  }
+
+  /// A gRPC client gets no status, because it would first have to send its request, and perhaps a password, in plain text.
+  private func refusePlain(_ socket: Socket, _ port: Port) {
+    log.rejected(socket.peer, isPeerPort: false, nil, socket.refusePlainText(advice: ClientGate.advice))
+    socket.close()
+    port.budget.release()
+    onConnectionEnd?()
   }
 
   /// The handshake failed; the socket is closed.

@@ -67,9 +67,10 @@ final class Handshake: SocketDelegate, Listed {
   // MARK: TLS
 
   private func shakeHands(_ tls: TLSContext, first: Bytes) {
+    // The loop decides for a gate, because its mode may change before the client sends anything.
     let client = AcceptedClient(
       descriptor: socket.giveDescriptor(carriedBy: nil), peer: socket.peer, tls: tls,
-      takesPlain: port.takesPlain, isPeerPort: port.isPeerPort, first: first)
+      takesPlain: port.takesPlain || port.clientGate != nil, isPeerPort: port.isPeerPort, first: first)
     stage = .onThread(owner.handshakeThreads.shakeHands(client) { [weak self] in self?.returned($0) })
   }
 
@@ -91,6 +92,8 @@ final class Handshake: SocketDelegate, Listed {
   /// On ports that check it, the client's address must be one of its certificate's or belong to one of its names. This holds for
   /// members; a client may connect from anywhere. As etcd 3.4: pkg/transport/listener_tls.go; embed/serve.go has no such check.
   private func checkClientAddress(_ session: TLSSession) {
+    // The secret proves more than an address does, and addresses change.
+    if port.peerGate != nil { return finish(session) }
     guard let names = owner.ports.names, let peer = session.peer, case .ip(let address, _, _) = socket.peer.kind
     else {
       return finish(session)

@@ -120,14 +120,7 @@ final class HandshakeSocket: SocketDelegate {
   /// The first byte shows a client without TLS.
   private func receivePlain(_ bytes: ByteSpan) {
     if client.takesPlain { return finish(nil, first: Bytes(bytes)) }
-    let error = TLSError(
-      "tls: first record does not look like a TLS handshake", cause: .notTLS,
-      explanation: "the client speaks without TLS; it must use https here")
-    // As Go's net/http replies to plain HTTP on an HTTPS port.
-    let reply = OutputBuffer()
-    reply.append("HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n")
-    _ = socket.send(reply)
-    reject(error)
+    reject(socket.refusePlainText())
   }
 
   private func finish(_ session: TLSSession?, first: Bytes) {
@@ -143,5 +136,18 @@ final class HandshakeSocket: SocketDelegate {
   func end() {
     socket.close()
     worker.finished(number, nil)
+  }
+}
+
+extension Socket {
+  /// Replies as Go's net/http does to plain HTTP on an HTTPS port. Returns the error for the log.
+  func refusePlainText(advice: String? = nil) -> TLSError {
+    let reply = OutputBuffer()
+    reply.append("HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n")
+    if let advice { reply.append(advice + ".\n") }
+    _ = send(reply)
+    return TLSError(
+      "tls: first record does not look like a TLS handshake", cause: .notTLS,
+      explanation: "the client speaks without TLS" + (advice.map { ". " + $0 } ?? "; it must use https here"))
   }
 }

@@ -23,10 +23,11 @@ package final class IdleConnections {
   deinit { close() }
 
   /// Removes the connection that was used last: the others grow old and are closed.
-  func remove(for url: EndpointURL) -> OutgoingConnection? {
+  func remove(for url: EndpointURL, where fits: (OutgoingConnection) -> Bool) -> OutgoingConnection? {
     guard
       let index = entries.lastIndex(where: {
         $0.isFree && $0.url == url && $0.connection.isAvailable && !$0.connection.isAddressAvoided
+          && fits($0.connection)
       })
     else { return nil }
     return entries.remove(at: index).connection

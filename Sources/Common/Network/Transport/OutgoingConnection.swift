@@ -63,7 +63,7 @@ package final class OutgoingConnection {
 
   private let loop: EventLoop
   private let settings: Settings
-  private let tls: TLSContext?
+  let tls: TLSContext?
   /// The name that the server's certificate must hold.
   private let host: String
   private lazy var unownedSelf = UnownedReference(self)

@@ -22,26 +22,41 @@ extension PeerCallOwner {
 ///
 /// Streams and snapshots have a connection of their own, and short requests may use an idle one. If that turns out to be broken, only a
 /// GET is sent again. Any other request may have been executed, so its owner gets the failure.
+///
+/// While the own `PeerGate` is open, a request that a closed gate has refused is sent again with the secret, unless its body is streamed.
 package final class PeerCall {
   /// Shared by all calls to one member.
   package struct Dialer {
     package let loop: EventLoop
     package let resolver: Resolver
     package let tls: TLSContext?
+    package let gate: PeerGate?
     package let dialTimeout: TimeSpan
     /// The local address; nil for the system's choice.
     package let source: SocketAddress?
     package let idle: IdleConnections
 
     package init(
-      loop: EventLoop, resolver: Resolver, tls: TLSContext?, dialTimeout: TimeSpan, source: SocketAddress? = nil
+      loop: EventLoop, resolver: Resolver, tls: TLSContext?, gate: PeerGate? = nil, dialTimeout: TimeSpan,
+      source: SocketAddress? = nil
     ) {
       self.source = source
       self.loop = loop
       self.resolver = resolver
       self.tls = tls
+      self.gate = gate
       self.dialTimeout = dialTimeout
       idle = IdleConnections(loop)
+    }
+
+    fileprivate func usesSecret(_ connection: OutgoingConnection) -> Bool {
+      gate != nil && connection.tls === gate?.client
+    }
+
+    /// Prefers a proven connection, which a closed gate will not refuse.
+    fileprivate func takeIdle(for url: EndpointURL) -> OutgoingConnection? {
+      if let proven = idle.remove(for: url, where: usesSecret) { return proven }
+      return gate?.isClosed == true ? nil : idle.remove(for: url) { _ in true }
     }
   }
 
@@ -67,6 +82,8 @@ package final class PeerCall {
   /// The connection was idle before, and no byte of the reply has arrived. If it breaks now, the other member has probably closed it
   /// in the meantime.
   private var mayBeStale = false
+  /// The connection is made with the gate's certificate.
+  private var usesSecret: Bool = false
 
   /// Starts at once. The owner gets no event before `init` has returned.
   ///
@@ -89,13 +106,22 @@ package final class PeerCall {
     if let readTimeout {
       readTimer = Timer(dialer.loop, every: .seconds(1)) { [weak self] in self?.checkReads(readTimeout) }
     }
-    if reusesConnection, let idle = dialer.idle.remove(for: url) { use(idle) } else { connect() }
+    if reusesConnection, let idle = dialer.takeIdle(for: url) { use(idle) } else { connect() }
   }
 
   deinit { close() }
 
   /// The validity of the other member's certificate; nil without TLS.
   package var certificate: CertificateValidity? { connection?.certificate }
+
+  /// The reply comes from a holder of the join secret.
+  package var isProven: Bool { usesSecret && hasReply }
+
+  /// The server's certificate is from the peer CA of a secret that this member does not trust.
+  var hasOtherSecret: Bool {
+    guard usesSecret, case .tls(let error)? = rejection else { return false }
+    return error.secretAuthority == .peer
+  }
 
   /// Nil without TLS.
   var session: TLSSession? { connection?.session }
@@ -125,21 +151,40 @@ package final class PeerCall {
   private func use(_ idle: OutgoingConnection) {
     idle.owner = self
     connection = idle
+    usesSecret = dialer.usesSecret(idle)
     mayBeStale = true
     call = idle.open(request, self)
   }
 
-  private func connect() {
-    guard !url.scheme.isSecure || dialer.tls != nil else {
+  private func connect(withSecret: Bool = false) {
+    let lacksCertificate: Bool = url.scheme.isSecure && dialer.tls == nil
+    usesSecret = dialer.gate.map { withSecret || lacksCertificate || $0.isClosed } ?? false
+    guard usesSecret || !lacksCertificate else {
       return dialer.loop.post { [weak self, url] in
         self?.end("\(url.text) needs TLS, and no peer certificate is set")
       }
     }
     var settings = OutgoingConnection.Settings(.http1, dialTimeout: dialer.dialTimeout)
     settings.source = dialer.source
+    let tls: TLSContext? = usesSecret ? dialer.gate?.client : url.scheme.isSecure ? dialer.tls : nil
     connection = OutgoingConnection(
-      to: .init(url), settings,
-      tls: url.scheme.isSecure ? dialer.tls : nil, loop: dialer.loop, resolver: dialer.resolver, owner: self)
+      to: .init(url), settings, tls: tls, loop: dialer.loop, resolver: dialer.resolver, owner: self)
+  }
+
+  private func reconnectWithSecret() {
+    call = nil
+    connection?.close()
+    connect(withSecret: true)
+  }
+
+  /// The usual advice for these failures would be to change the URL's scheme or the CA file.
+  private func describe(_ failure: ConnectionFailure) -> String {
+    if hasOtherSecret { return "the peer has another join secret" }
+    guard usesSecret, case .tls(let error) = failure, error.secretAuthority == nil,
+      [.notTLS, .wrongHost].contains(error.cause)
+    else { return failure.description }
+    return
+      "the peer does not use the join secret: start it with --join-secret-file, or run `etcdctl cluster peer-port open` (\(error))"
   }
 
   private func checkReads(_ timeout: TimeSpan) {
@@ -176,6 +221,7 @@ package final class PeerCall {
 
 extension PeerCall: OutgoingConnectionOwner {
   package func outgoingReady(_ connection: OutgoingConnection) {
+    if !usesSecret, dialer.gate?.isClosed == true { return reconnectWithSecret() }
     call = connection.open(request, self)
     if case .streamed = request.body { owner?.peerCallDrained(self) }
   }
@@ -194,28 +240,33 @@ extension PeerCall: OutgoingConnectionOwner {
     case .tls, .lost, .writeFailed: rejection = connection.isSecure && !hasReply && !mayBeStale ? failure : nil
     default: break
     }
-    end(failure.description)
+    end(describe(failure))
   }
 }
 
 extension PeerCall: CallHandler {
   package func callBegan(_ call: EtcdHTTP.Call) {
     mayBeStale = false
+    let isStreamed: Bool = if case .streamed = request.body { true } else { false }
+    if call.status == PeerGate.closedStatus, dialer.gate != nil, !usesSecret, !isStreamed {
+      return reconnectWithSecret()
+    }
     hasReply = true
     if call.status >= 500 { avoidAddress() }
     owner?.peerCallBegan(self, status: call.status, headers: call.headers)
   }
 
   package func callBody(_ call: EtcdHTTP.Call, _ bytes: ByteSpan) {
+    guard call === self.call else { return }
     owner?.peerCallBody(self, bytes)
     call.consumed(bytes.count)
   }
 
-  package func callEnded(_ call: EtcdHTTP.Call) { end(nil) }
+  package func callEnded(_ call: EtcdHTTP.Call) { if call === self.call { end(nil) } }
 
   package func callFailed(_ call: EtcdHTTP.Call, _ failure: CallFailure) {
     // `outgoingClosed` reports what happened to the connection.
-    if case .malformed(let text) = failure { end(text) }
+    if call === self.call, case .malformed(let text) = failure { end(text) }
   }
 
   package func callDrained(_ call: EtcdHTTP.Call) { owner?.peerCallDrained(self) }

@@ -8,6 +8,8 @@ package final class PeerFetch: PeerCallOwner {
     package var status: Int
     package var headers: HeaderList
     package var body: Bytes
+    /// See `PeerCall.isProven`.
+    package var isProven: Bool
     fileprivate var session: TLSSession?
 
     /// The server's certificates; nil without TLS.
@@ -40,7 +42,7 @@ package final class PeerFetch: PeerCallOwner {
   }
 
   package func peerCallBegan(_ call: PeerCall, status: Int, headers: HeaderList) {
-    reply = Reply(status: status, headers: headers, body: [], session: call.session)
+    reply = Reply(status: status, headers: headers, body: [], isProven: call.isProven, session: call.session)
   }
 
   package func peerCallBody(_ call: PeerCall, _ bytes: ByteSpan) {
@@ -53,8 +55,9 @@ package final class PeerFetch: PeerCallOwner {
 
   package func peerCallEnded(_ call: PeerCall, failure: String?) {
     if let failure {
-      return finish(
-        .failure(PeerFetchFailure(text: failure, rejection: call.rejection, isFrozen: call.isFrozen)))
+      var failure = PeerFetchFailure(text: failure, rejection: call.rejection, isFrozen: call.isFrozen)
+      failure.hasOtherSecret = call.hasOtherSecret
+      return finish(.failure(failure))
     }
     guard let reply else { return finish(.failure(PeerFetchFailure(text: "EOF"))) }
     finish(.success(reply))
@@ -70,6 +73,8 @@ package struct PeerFetchFailure: Error, CustomStringConvertible {
   package var rejection: ConnectionFailure?
   /// See `PeerCall.isFrozen`.
   package var isFrozen: Bool
+  /// The server's certificate is from the peer CA of a secret that this member does not trust.
+  package var hasOtherSecret: Bool = false
 
   package init(text: String, rejection: ConnectionFailure? = nil, isFrozen: Bool = false) {
     self.isFrozen = isFrozen

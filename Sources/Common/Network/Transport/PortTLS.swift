@@ -42,9 +42,7 @@ package struct PortTLS: Sendable {
 
   /// With the configured key pair, or one that is generated for the hosts of `urls`.
   package func settings(for urls: [EndpointURL], forClientsToo: Bool) throws -> TLSSettings? {
-    if options.minVersion == "TLS1.3", options.maxVersion == "TLS1.2" {
-      throw TLSSetupFailure("--tls-min-version=TLS1.3 and --tls-max-version=TLS1.2 leave no version to speak")
-    }
+    try options.check()
     var tls = TLSSettings()
     if generatesPair, isTrial {
       try checkGeneratedPair()
@@ -69,9 +67,7 @@ package struct PortTLS: Sendable {
     tls.otherPort = otherPort
     tls.allowedHostnames = files.allowedHostnames
     tls.allowedCNs = files.allowedCommonNames
-    tls.cipherSuites = options.cipherSuites
-    if options.minVersion == "TLS1.3" { tls.minVersion = .tls13 }
-    if options.maxVersion == "TLS1.2" { tls.maxVersion = .tls12 }
+    options.apply(to: &tls)
     return tls
   }
 
@@ -84,6 +80,19 @@ package struct PortTLS: Sendable {
       let problem = StartChecks.obstacle(toWritingIn: directory)
     else { return }
     throw TLSSetupFailure(problem)
+  }
+}
+
+extension TLSOptions {
+  package func check() throws {
+    guard minVersion == "TLS1.3", maxVersion == "TLS1.2" else { return }
+    throw TLSSetupFailure("--tls-min-version=TLS1.3 and --tls-max-version=TLS1.2 leave no version to speak")
+  }
+
+  package func apply(to tls: inout TLSSettings) {
+    tls.cipherSuites = cipherSuites
+    if minVersion == "TLS1.3" { tls.minVersion = .tls13 }
+    if maxVersion == "TLS1.2" { tls.maxVersion = .tls12 }
   }
 }
 

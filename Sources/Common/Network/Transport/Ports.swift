@@ -21,6 +21,8 @@ final class Ports {
   private let forwardedClient: ForwardedClient
   var clientLimits: ClientLimits?
   let browsers: BrowserHosts
+  var peerGate: PeerGate?
+  var clientGate: ClientGate?
   private let checksClientAddress: Bool
   /// Nil unless clients with a certificate must connect from an address that it names.
   private(set) lazy var names: ClientNameCache? = checksClientAddress ? ClientNameCache(loop) : nil
@@ -76,7 +78,9 @@ final class Ports {
     if let wildcard, url.host.contains(":"), url.scheme.isSecure ? wildcard.tls != nil : wildcard.takesPlain {
       return nil
     }
-    let tls: TLSContext? = url.scheme.isSecure ? tls : nil
+    // A metrics port follows its URL.
+    let isGated: Bool = peerGate != nil || clientGate != nil && !isReserved
+    let tls: TLSContext? = url.scheme.isSecure || isGated ? peerGate?.server ?? clientGate?.server ?? tls : nil
     // As etcd's cmux: one address may serve http and https. The first byte tells them apart.
     if !isReserved, let port = all.first(where: { $0.address == address && $0.context === context }) {
       port.tls = port.tls ?? tls
@@ -86,6 +90,11 @@ final class Ports {
     let port: Port = Port(address, context, tls, isReserved ? reserve : budget, isPeerPort: isPeerPort)
     if !isReserved { port.proxyProtocol = proxyProtocol }
     port.isReserved = isReserved
+    if isGated {
+      port.takesPlain = !url.scheme.isSecure
+      port.peerGate = peerGate
+      port.clientGate = clientGate
+    }
     all.append(port)
     return port
   }
@@ -138,6 +147,8 @@ final class Port {
   /// Nil if the port does not use TLS.
   var tls: TLSContext?
   var takesPlain: Bool
+  var peerGate: PeerGate?
+  var clientGate: ClientGate?
   /// It is for metrics or for peers, not for clients.
   var isReserved: Bool = false
   var proxyProtocol = ProxyProtocolUse.off
@@ -156,6 +167,12 @@ final class Port {
     self.tls = tls
     self.budget = budget
     takesPlain = tls == nil
+  }
+
+  /// The port has a `ClientGate`, and requires TLS at this time.
+  var gateRefusesPlain: Bool {
+    guard let clientGate else { return false }
+    return !takesPlain || clientGate.requiresTLS
   }
 
   /// Prefers HTTP/1.1, in which a stand-in responds. gRPC clients offer only HTTP/2, and get it.

@@ -35,14 +35,18 @@ package final class WaitingPorts {
   package var servers: [HTTPServer] { [clients, peers] }
 
   /// - Parameter table: the endpoints if the server is started without a stand-in.
-  package func listenForPeers(_ table: PageTable = PageTable(), tls: TLSContext?) throws(ListenError) {
+  package func listenForPeers(_ table: PageTable = PageTable(), tls: TLSContext?, gate: PeerGate? = nil)
+    throws(ListenError)
+  {
+    peers.gate = gate
     let context = ServerContext(handler: Pages(table, access: nil, log: log))
     context.budget = peers.bytes
     for url in settings.listenPeerURLs { try peers.listen(url, context: context, tls: tls, isReserved: true) }
   }
 
   /// The server must be started with a stand-in.
-  package func listenForClients(tls: TLSContext?) throws(ListenError) {
+  package func listenForClients(tls: TLSContext?, gate: ClientGate? = nil) throws(ListenError) {
+    clients.clientGate = gate
     let context = ServerContext(handler: Pages(PageTable(), access: nil, log: log))
     for url in settings.listenClientURLs + settings.listenClientHTTPURLs {
       try clients.listen(url, context: context, tls: tls)
