@@ -18,7 +18,7 @@ from support.tenancy import GRPC, JSON, PASSWORD, ca_file, file_with, json_paths
 score = Score("access_table")
 CALLERS = ("nobody", "certificate", "limited", "deleted", "root")
 ADMITTED = {"Anyone": CALLERS, "Any identity": ("certificate", "limited", "root"), "Permission": ("limited", "root"), "Root": ("root",),
-            "Recovery credentials": ("root",)}
+            "Recovery credentials": ("root",), "The join secret": ()}
 # The limited user may use this prefix, and the same prefix inside the namespace.
 PREFIX = "/app/"
 SECRET = "the-hidden-value"

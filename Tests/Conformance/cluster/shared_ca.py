@@ -17,15 +17,11 @@ from cryptography import x509
 
 from support.fronts import FrontProcess
 from support.lib import GO, OURCTL, OURS, Client, Score, Server, free_port, need, run, scratch, until
+from support.peer_port import CLOSED, OPEN
 from support.pki import BOTH, Made, Usage, make, replace, revocation_list, root
 
 CA: Made = root("/CN=etcd-ca")
 CLIENT_ONLY: list = [Usage.CLIENT_AUTH]
-OPEN: list[str] = ["GET /members", "GET /history", "GET /version"]
-CLOSED: list[str] = [
-    "POST /raft", "GET /raft/stream/message/1", "POST /raft/snapshot", "GET /raft/probing", "POST /leases", "POST /leases/internal",
-    "GET /members/hashkv", "POST /members/promote/1", "GET /diagnosis", "GET /status", "PUT /join", "GET /cluster/recovery", "PUT /cluster/init",
-    "GET /downgrade/enabled", "POST /members", "GET /members/../diagnosis"]
 
 
 def saved(*parts: bytes) -> str:

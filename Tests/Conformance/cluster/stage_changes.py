@@ -180,6 +180,8 @@ def earlier_release(score: Score) -> None:
     await_proxy(standby)
     for what, source, rejoining in (("the upgrade", OURS, members[1]), ("the rollback", EARLIER, members[2])):
         members[0].ctl("put", "key", what)
+        if source == EARLIER:
+            members[0].ctl("cluster", "peer-port", "open", KEY)
         installation.install(source)
         for node in nodes:
             upgrade(score, what, node, installation)

@@ -14,7 +14,7 @@ import time
 from cryptography import x509
 
 from support import bulk, machines, pki, zones
-from support.fleet import JOIN, NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
+from support.fleet import JOIN_WITHOUT_SECRET, KEY, NAME, PATIENCE_SECONDS, PLAIN_CLIENTS, SECRET, Fleet, Host, Load, await_voters, enter
 from support.lib import GO, Score, run, scratch, until
 from support.remedies import proves
 
@@ -263,12 +263,11 @@ def lost_majority(score):
     c.start("--force-new-cluster")
     await_voters([a, b, c])
     score.equal("after a forced start, the others join", a.must("get", "key"), "key\nvalue\n")
-    secret = "--join-secret-file=" + SECRET
-    copy = re.search(r"before-bump\.\d+\.db", a.must("cluster", "set-aside", "list", secret))[0]
-    plan = c.ctl("cluster", "restore", "--set-aside", copy, secret)[1]
+    copy = re.search(r"before-bump\.\d+\.db", a.must("cluster", "set-aside", "list", KEY))[0]
+    plan = c.ctl("cluster", "restore", "--set-aside", copy, KEY)[1]
     score.check("the snapshot from before its bump can be restored", "--confirm" in plan.splitlines()[-1], plan)
-    a.must("cluster", "set-aside", "delete", c.name, copy, "--confirm", secret)
-    score.check("and deleted", copy not in a.must("cluster", "set-aside", "list", secret))
+    a.must("cluster", "set-aside", "delete", c.name, copy, "--confirm", KEY)
+    score.check("and deleted", copy not in a.must("cluster", "set-aside", "list", KEY))
 
 
 def all_volumes(score):
@@ -382,7 +381,7 @@ def leaving(score):
     before, load = members(hosts[0]), Load()
     for host in hosts:
         host.kill(signal.SIGTERM)
-        host.command = host.static_command()
+        host.command = [*host.static_command(), KEY]
         host.start()
         assert until(lambda: host.get("/readyz")[0] == 200, PATIENCE_SECONDS)
     score.equal("restarts without --join keep the members", members(hosts[0]), before)
@@ -395,7 +394,7 @@ def with_witness(score):
     witness = Host("w", [])
     # A cluster refuses a new voter until its members have been connected for five seconds.
     assert until(lambda: a.ctl("member", "add", "w", "--witness", "--peer-urls", "http://%s:2380" % witness.address)[0] == 0, PATIENCE_SECONDS)
-    witness.command = witness.static_command()
+    witness.command = [*witness.static_command(), KEY]
     witness.start("--witness", "--initial-cluster-state", "existing", "--initial-cluster",
                   ",".join("%s=http://%s:2380" % (host, host.address) for host in (a, b, witness)))
     assert until(lambda: a.status().get("witnesses") == ["w"], PATIENCE_SECONDS), a.status()
@@ -410,7 +409,7 @@ def certificates(score):
     ca.write_bytes(authority.pem)
     pair.write_bytes(made.pem + made.key_pem())
     hosts = Fleet("--peer-cert-file", str(pair), "--peer-key-file", str(pair), "--peer-trusted-ca-file", str(ca), "--peer-client-cert-auth",
-                  command=JOIN[:-2]).form()
+                  command=JOIN_WITHOUT_SECRET).form()
     hosts[0].must("user", "add", "root:secret")
     hosts[0].must("auth", "enable")
     code, text = hosts[0].ctl("cluster", "resize", "1")
@@ -452,7 +451,7 @@ def other_names(score):
         for host in hosts:
             host.wipe()
         for host in hosts:
-            host.command = ["etcd", "--join", target, "--join-secret-file", SECRET]
+            host.command = ["etcd", "--join", target, KEY, PLAIN_CLIENTS]
             host.start()
         Load(target).check(score, await_voters(hosts))
 

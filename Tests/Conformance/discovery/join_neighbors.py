@@ -5,7 +5,7 @@ usage: join_neighbors.py [CASE ...]
 import signal
 import subprocess
 
-from support.fleet import JOIN, SECRET, Fleet, Host, Load, await_voters, enter
+from support.fleet import DEFAULT_JOIN, KEY, PLAIN_CLIENTS, SECRET, Fleet, Host, Load, await_voters, enter
 from support.lib import Score
 from support.own_releases import EARLIER
 
@@ -16,7 +16,7 @@ class Namespaces:
     def __init__(self, target):
         self.fleet = Fleet()
         self.prod, self.staging = (
-            [Host("m%d" % number, ["env", "LOCALDOMAIN=%s.test" % space, "etcd", "--join", target, "--join-secret-file", SECRET]) for number in range(3)]
+            [Host("m%d" % number, ["env", "LOCALDOMAIN=%s.test" % space, "etcd", "--join", target, KEY, PLAIN_CLIENTS]) for number in range(3)]
             for space in ("prod", "staging"))
         self.publish()
 
@@ -98,11 +98,13 @@ def repair_after_move(score):
 
 
 def rolling_upgrade(score):
-    """Each restart brings a new address, and each release admits a member of the other."""
-    earlier = [EARLIER, *JOIN[1:]]
+    """Each restart brings a new address, and each release admits a member of the other. With the default client URLs, the cluster stays plain."""
+    earlier = [EARLIER, *DEFAULT_JOIN[1:]]
     fleet = Fleet(command=earlier)
     hosts, load = fleet.form(), Load()
-    for command in (JOIN, earlier):
+    for command in (DEFAULT_JOIN, earlier):
+        if command is earlier:
+            hosts[0].must("cluster", "peer-port", "open", KEY)
         for host in hosts:
             host.kill(signal.SIGTERM)
             if host is hosts[0]:

@@ -6,7 +6,7 @@ import shutil
 import signal
 import time
 
-from support.fleet import NAME, PATIENCE_SECONDS, SECRET, Fleet, Host, Load, await_voters, enter
+from support.fleet import KEY, NAME, PATIENCE_SECONDS, PLAIN_CLIENTS, Fleet, Host, Load, await_voters, enter
 from support.lib import Client, Score, run, until
 
 # A proxy looks the name up and surveys the peers once a second.
@@ -54,7 +54,7 @@ def second_cluster(hosts, copies_volumes):
     urls = ",".join("http://%s:2380" % other.address for other in others)
     for host, other in zip(hosts, others):
         host.kill()
-        other.command = ["etcd", "--join", urls, "--cluster-size", str(len(hosts)), "--join-secret-file", SECRET]
+        other.command = ["etcd", "--join", urls, "--cluster-size", str(len(hosts)), KEY, PLAIN_CLIENTS]
         if copies_volumes:
             shutil.copytree(host.volume, other.volume, dirs_exist_ok=True)
     return others

@@ -10,9 +10,9 @@ import signal
 import subprocess
 
 from support import alerts, bulk
-from support.fleet import PATIENCE_SECONDS, Fleet, Host, await_voters, enter
+from support.fleet import KEY, PATIENCE_SECONDS, Fleet, Host, await_voters, enter
 from support.lib import Score, scratch, until
-from support.recoveries import KEY, value
+from support.recoveries import value
 from support.remedies import proves
 
 FINDING = "has set aside acknowledged writes"

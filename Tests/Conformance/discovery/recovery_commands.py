@@ -15,9 +15,9 @@ import urllib.request
 from cryptography import x509
 
 from support import bulk, faults, pki
-from support.fleet import ENVIRONMENT, JOIN, NAME, PATIENCE_SECONDS, Fleet, Host, Load, await_voters, enter
+from support.fleet import ENVIRONMENT, JOIN_WITHOUT_SECRET, KEY, NAME, PATIENCE_SECONDS, Fleet, Host, Load, await_voters, enter
 from support.lib import Score, scratch, scratch_folder, until
-from support.recoveries import KEY, confirm, refuses, value
+from support.recoveries import confirm, refuses, value
 from support.remedies import proves
 
 
@@ -199,7 +199,7 @@ def peer_certificate(score):
     ca.write_bytes(authority.pem)
     pair.write_bytes(made.pem + made.key_pem())
     a, b = await_voters(Fleet("--peer-cert-file", str(pair), "--peer-key-file", str(pair), "--peer-trusted-ca-file", str(ca), "--peer-client-cert-auth",
-                              "--cluster-size", "2", command=JOIN[:-2]).add("m0", "m1"))
+                              "--cluster-size", "2", command=JOIN_WITHOUT_SECRET).add("m0", "m1"))
     a.must("put", "key", "value")
     client, other = pki.make("/CN=client", authority, names=[]), pathlib.Path(scratch("client"))
     other.write_bytes(client.pem + client.key_pem())
@@ -287,7 +287,7 @@ def standby_learner(score):
     for words in (["user", "add", "root:secret"], ["role", "add", "root"], ["user", "grant-role", "root", "root"], ["put", "key", "value"]):
         hosts[0].must(*words)
     assert until(lambda: hosts[0].ctl("member", "add", "far", "--learner", "--peer-urls", "http://%s:2380" % learner.address)[0] == 0, PATIENCE_SECONDS)
-    learner.command = [*learner.static_command(), "--max-learners", "2", "--initial-cluster-state", "existing", "--initial-cluster",
+    learner.command = [*learner.static_command(), KEY, "--max-learners", "2", "--initial-cluster-state", "existing", "--initial-cluster",
                        ",".join("%s=http://%s:2380" % (host, host.address) for host in [*hosts, learner])]
     learner.start()
     assert until(lambda: learner.ctl("get", "key", "--consistency=s")[1] == "key\nvalue\n", PATIENCE_SECONDS)

@@ -12,9 +12,9 @@ import signal
 import subprocess
 
 from support import faults, machines
-from support.fleet import PATIENCE_SECONDS, Fleet, await_voters, enter
+from support.fleet import KEY, PATIENCE_SECONDS, Fleet, await_voters, enter
 from support.lib import Score, scratch, scratch_folder, until
-from support.recoveries import KEY, plan, refuses, save, value
+from support.recoveries import plan, refuses, save, value
 
 # Each step of a restore, by a rename that happens in it.
 STEPS = {

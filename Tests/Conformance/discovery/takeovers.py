@@ -11,9 +11,9 @@ import signal
 import threading
 
 from support import machines
-from support.fleet import JOIN, PATIENCE_SECONDS, Fleet, Host, await_voters, enter
+from support.fleet import JOIN, KEY, PATIENCE_SECONDS, Fleet, Host, await_voters, enter
 from support.lib import Client, Score, run, scratch_folder, until
-from support.recoveries import KEY, confirm, plan, save, value
+from support.recoveries import confirm, plan, save, value
 
 
 def refuses(host, words, reason):
@@ -113,7 +113,7 @@ def damaged_record(score):
     c.kill()
     record = c.volume / "member/join"
     record.write_text(record.read_text()[:-20])
-    for flags, way in ((JOIN, "with"), (c.static_command(), "without")):
+    for flags, way in ((JOIN, "with"), ([*c.static_command(), KEY], "without")):
         code, _, err = run(c.inside(flags))
         score.check("a member that may have taken an order does not start %s --join" % way, code != 0 and "member/join cannot be read" in err, err)
     record.unlink()
@@ -129,7 +129,7 @@ def witness(score):
     def add(words):
         added = until(lambda: re.search('ETCD_INITIAL_CLUSTER="(.*)"', a.ctl(*words)[1]), PATIENCE_SECONDS)
         third.wipe()
-        third.command = [*third.static_command(), "--witness", "--initial-cluster-state=existing", "--initial-cluster", added[1]]
+        third.command = [*third.static_command(), KEY, "--witness", "--initial-cluster-state=existing", "--initial-cluster", added[1]]
         third.start()
         return until(lambda: re.search("(?m)^healthy.*failure tolerance 1", a.ctl("doctor")[1]), PATIENCE_SECONDS)
 

@@ -22,7 +22,12 @@ from support.lib import OURCTL, OURS, Client, need, run, scratch, started, until
 
 NAME = "etcd.test"
 SECRET = "/run/secrets/join"
-JOIN = ["etcd", "--join", NAME, "--cluster-size", "3", "--join-secret-file", SECRET]
+KEY = "--join-secret-file=" + SECRET
+# Without this flag, a new cluster with a secret requires TLS and authentication of its clients.
+PLAIN_CLIENTS = "--listen-client-urls=http://0.0.0.0:2379"
+DEFAULT_JOIN = ["etcd", "--join", NAME, "--cluster-size", "3", KEY]
+JOIN = [*DEFAULT_JOIN, PLAIN_CLIENTS]
+JOIN_WITHOUT_SECRET = DEFAULT_JOIN[:-1]
 PATIENCE_SECONDS = 120
 GATEWAY = machines.NETWORK + "254"
 NUMBERS = itertools.count(1)

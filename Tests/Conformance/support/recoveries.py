@@ -1,10 +1,8 @@
 """What the tests of `etcdctl cluster recover` and `restore` do on the hosts of a `Fleet`."""
 import shlex
 
-from support.fleet import PATIENCE_SECONDS, SECRET
+from support.fleet import KEY, PATIENCE_SECONDS
 from support.lib import scratch, until
-
-KEY = "--join-secret-file=" + SECRET
 
 
 def value(host, *flags):

@@ -4,6 +4,7 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import ssl
 
 import grpc
@@ -57,10 +58,11 @@ def fetch(url: str, request: str, body: dict | None = None, certs: str = "", fie
 
 
 class SecuredMember(Server):
-    """`secret`, `binary`, `scheme` and `flags` may change between starts. With an empty `secret`, the member has none."""
+    """`secret`, `binary`, `scheme` and `flags` may change between starts. With an empty `secret`, the member has none.
+    `bootstrap` replaces the cluster's flags for finding the other members."""
 
     def __init__(self, cluster: "SecuredCluster", name: str, flags=()) -> None:
-        self.cluster, self.name, self.flags = cluster, name, list(flags)
+        self.cluster, self.name, self.flags, self.bootstrap = cluster, name, list(flags), []
         self.binary, self.secret, self.scheme, self.env, self.process = OURS, cluster.secret, cluster.scheme, None, None
         self.data, self.log, self.client, self.peer = scratch("data"), scratch("log"), free_port(), free_port()
 
@@ -77,7 +79,7 @@ class SecuredMember(Server):
 
     def arguments(self) -> list[str]:
         return [self.binary, "--name", self.name, "--data-dir", self.data, "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
-                "--listen-peer-urls", self.peer_url, "--initial-advertise-peer-urls", self.peer_url, *self.cluster.bootstrap_flags(),
+                "--listen-peer-urls", self.peer_url, "--initial-advertise-peer-urls", self.peer_url, *(self.bootstrap or self.cluster.bootstrap_flags()),
                 *(["--join-secret-file", self.secret] if self.secret else []), *self.cluster.flags, *self.flags]
 
     def is_up(self) -> bool:
@@ -87,10 +89,13 @@ class SecuredMember(Server):
         """As root, by the member's secret."""
         return etcdctl(self.endpoint, *words, secret=self.secret)
 
+    def page(self, path: str) -> dict:
+        """An HTTP endpoint of the client port that needs no credentials, whichever mode the port has. Empty if the request has failed."""
+        replies = (fetch(f"{scheme}://{self.endpoint}", "GET " + path) for scheme in ("https", "http"))
+        return next((json.loads(body) for status, body in replies if status == 200), {})
+
     def wait_ready(self, seconds: float = PATIENCE_SECONDS) -> None:
-        def is_healthy() -> bool:
-            return any(fetch(f"{scheme}://{self.endpoint}", "GET /health")[0] == 200 for scheme in ("https", "http"))
-        assert until(lambda: not self.is_up() or is_healthy(), seconds) and self.is_up(), f"{self} is not healthy:\n{self.tail()}"
+        assert until(lambda: not self.is_up() or self.page("/health"), seconds) and self.is_up(), f"{self} is not healthy:\n{self.tail()}"
 
 
 class SecuredCluster:
@@ -138,6 +143,14 @@ class SecuredCluster:
         code, text = self.ctl(*words, input=input)
         assert code == 0, "etcdctl %s: %s" % (" ".join(words), text)
         return text
+
+    def announce(self, member: SecuredMember, *flags: str) -> SecuredMember:
+        """Runs `etcdctl member add`, which fails until the members have been connected for five seconds. The caller starts the member."""
+        words = ["member", "add", member.name, "--peer-urls", member.peer_url, *flags]
+        added = until(lambda: re.search('ETCD_INITIAL_CLUSTER="(.*)"', self.ctl(*words)[1]), PATIENCE_SECONDS)
+        assert added, self.ctl(*words)
+        member.bootstrap = ["--initial-cluster", added[1], "--initial-cluster-state", "existing"]
+        return member
 
     def cert(self, name: str, *flags: str) -> str:
         """Runs `etcdctl cert`, and returns the new directory with the three files."""

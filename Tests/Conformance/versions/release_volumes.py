@@ -14,13 +14,12 @@ import subprocess
 
 import release_volumes_cases
 from support import faults
-from support.fleet import JOIN, PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
+from support.fleet import DEFAULT_JOIN, KEY, PATIENCE_SECONDS, SECRET, Fleet, Host, await_voters, enter
 from support.lib import OURS, Client, Score, Server, scratch, until
 from support.own_releases import EARLIER
 from support.release_data import describe, pack, unpacked
 
 NAMES = ("m0", "m1", "m2", "standby")
-KEY = "--join-secret-file=" + SECRET
 
 
 @functools.cache
@@ -213,7 +212,7 @@ def write_uncertain(fleet):
 
 
 def write():
-    fleet = Fleet(command=[EARLIER, *JOIN[1:]])
+    fleet = Fleet(command=[EARLIER, *DEFAULT_JOIN[1:]])
     write_volumes(fleet)
     write_recovered(fleet)
     write_yielded(fleet)
@@ -226,7 +225,7 @@ def write():
 
 def volumes(score):
     # The flag sets only the initial size. A directory whose record was lost would bootstrap alone, or shrink the cluster.
-    fleet = Fleet("--cluster-size", "1")
+    fleet = Fleet("--cluster-size", "1", command=DEFAULT_JOIN)
     for name, place, expected in unpacked(score, "-join"):
         *voters, standby = hosts = hosts_in(place, fleet)
         fleet.publish([standby])
@@ -247,7 +246,7 @@ def volumes(score):
 
 def recovered(score):
     """Covers `superseded` in `member/join`, the data that was set aside, and its `set-aside.txt` and `lost-writes`."""
-    fleet = Fleet()
+    fleet = Fleet(command=DEFAULT_JOIN)
     for name, place, expected in unpacked(score, "-recovered"):
         rejoined, absent, survivor = hosts = hosts_in(place, fleet, 3)
         await_voters(start([rejoined, survivor]))
@@ -267,7 +266,7 @@ def recovered(score):
 
 def yielded(score):
     """Without `yieldedTo` in `member/join`, the two members would form a quorum of the former cluster."""
-    fleet = Fleet()
+    fleet = Fleet(command=DEFAULT_JOIN)
     for name, place, expected in unpacked(score, "-yielded"):
         hosts = start([host for host in hosts_in(place, fleet, 3) if host.name in expected["yielded"]])
         for host in hosts:
@@ -278,7 +277,7 @@ def yielded(score):
 
 def unmanaged(score):
     """While the learner is unreachable, only `unmanaged` in `member/join` shows that it runs without `--join`. The plan then asks for more places."""
-    fleet = Fleet()
+    fleet = Fleet(command=DEFAULT_JOIN)
     for name, place, expected in unpacked(score, "-unmanaged"):
         voter, = hosts = await_voters(start(hosts_in(place, fleet, 1)))
         voter.await_text("--max-learners")
@@ -288,7 +287,7 @@ def unmanaged(score):
 
 def restored(score):
     """Covers `replaced` in the history, and what a restore adds to `member/join`."""
-    fleet = Fleet()
+    fleet = Fleet(command=DEFAULT_JOIN)
     for name, place, expected in unpacked(score, "-restored"):
         first, _ = hosts = await_voters(start(hosts_in(place, fleet, 2)))
         score.equal(name + ": the cluster, members and keys", content(first), expected["content"])
@@ -300,7 +299,7 @@ def restored(score):
 
 def pledged(score):
     """Without `pledges` in `member/join`, the two members would form a quorum although the restore may have taken place."""
-    fleet = Fleet()
+    fleet = Fleet(command=DEFAULT_JOIN)
     for name, place, expected in unpacked(score, "-pledged"):
         coordinator, *others = hosts = hosts_in(place, fleet, 3)
         for host in start(others):
@@ -313,7 +312,7 @@ def pledged(score):
 
 def uncertain(score):
     """Covers `uncommitted` and `isCertain` in `lost-writes`."""
-    fleet = Fleet()
+    fleet = Fleet(command=DEFAULT_JOIN)
     for name, place, expected in itertools.chain(unpacked(score, "-uncommitted"), unpacked(score, "-uncertain")):
         hosts = await_voters(start([host for host in hosts_in(place, fleet, 3) if host.name in expected["members"]]))
         score.check(name + ": the doctor reports a write that may have been acknowledged",
