@@ -22,8 +22,10 @@ ACCIDENT_SEEDS ?= 1-150
 RESTORE_SEEDS ?= 1-150
 DISCOVERY_SEEDS ?= 1-300
 JOIN_SEEDS ?= 1-60
+SECRET_SEEDS ?= 1-60
 # `make proof` runs the first of these seeds, and `make soak` all of them.
-PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-20 ACCIDENT_SEEDS=1-16 RESTORE_SEEDS=1-16 DISCOVERY_SEEDS=1-40 JOIN_SEEDS=1-15
+PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-20 ACCIDENT_SEEDS=1-16 RESTORE_SEEDS=1-16 DISCOVERY_SEEDS=1-40 JOIN_SEEDS=1-15 \
+  SECRET_SEEDS=1-8
 SECONDS ?=
 # How long `make soak` runs. For `make simulate`, the simulated time of each seed.
 MINUTES ?=
@@ -207,9 +209,9 @@ conformance: debug go-etcd
 simulate: simulators
 	$(call beside,$(SIMULATE) $(if $(SECONDS),--seconds $(SECONDS),--seeds $(SEEDS)) --minutes $(or $(MINUTES),1) && \
 	  $(SIMULATE) --joins --seeds $(JOIN_SEEDS) && $(SIMULATE) --restores --seeds $(RESTORE_SEEDS) && \
-	  $(SIMULATE) --discovery --seeds $(DISCOVERY_SEEDS),\
+	  $(SIMULATE) --discovery --seeds $(DISCOVERY_SEEDS) && $(SIMULATE) --twice --secrets --seeds 1-2 --minutes 0.2,\
 	  $(SIMULATE) --twice --proxies 2 --seeds 1-8 --minutes 0.5 && $(SIMULATE) --scenes --seeds $(SCENE_SEEDS) && \
-	  $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) && \
+	  $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) && $(SIMULATE) --secrets --seeds $(SECRET_SEEDS) && \
 	  $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)
 
 simulators: libraries

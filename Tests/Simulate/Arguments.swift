@@ -9,12 +9,13 @@ struct Arguments {
     case restores = "--restores"
     case joins = "--joins"
     case discovery = "--discovery"
+    case secrets = "--secrets"
     case benchmark = "--benchmark"
   }
 
   private static let usage: String = """
     usage: simulate [--seed N | --seeds A-B | --seconds S] [--minutes M] [--proxies N]
-                    [--scenes | --accidents | --restores | --joins | --discovery | --benchmark]
+                    [--scenes | --accidents | --restores | --joins | --discovery | --secrets | --benchmark]
                     [--twice] [--keep-going] [--loud] [--commit C]
     """
 

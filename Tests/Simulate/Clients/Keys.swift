@@ -6,6 +6,8 @@ enum Keys {
   /// Every namespace is a prefix of this.
   static let root: Bytes = "/app/".bytes
   static let all: (start: Bytes, end: Bytes) = (root + "k".bytes, root + "l".bytes)
+  /// No client puts it.
+  static let unused: Bytes = root + "unused".bytes
 
   static func key(_ number: Int) -> Bytes { root + "k\(number)".bytes }
   static func random() -> Bytes { key(chance.below(world.plan.keyCount)) }

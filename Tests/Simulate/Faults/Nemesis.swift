@@ -71,6 +71,11 @@ final class Nemesis {
 
   func heal() {
     isHealed = true
+    endFaults()
+  }
+
+  /// Unlike `heal`, it lets the operators continue, and further faults can follow.
+  func endFaults() {
     while let number = pending.keys.min() { run(number) }
     fabric.heal()
     for host in world.servers { host.machine.drive.heal() }

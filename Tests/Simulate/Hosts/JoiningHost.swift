@@ -53,7 +53,10 @@ final class JoiningHost: MemberHost {
     options["initial-cluster-state"] = nil
     options["join"] = deployment.joinText
     options["cluster-size"] = "\(deployment.flags.initialSize)"
-    options["join-secret-file"] = JoinPlan.secretPath
+    if world.plan.securesClients {
+      options["listen-client-urls"] = nil
+      options["advertise-client-urls"] = nil
+    }
     options["join-bootstrap"] = deployment.flags.isManual ? "manual" : "auto"
     options["join-replace-after"] = GoDuration.text(MembershipChecker.replaceAfter)
     options["backup-dir"] = hasBackups ? Self.backupPath : nil

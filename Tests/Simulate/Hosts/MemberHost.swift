@@ -31,6 +31,10 @@ class MemberHost: ServerHost {
   var isForced: Bool = false
   /// This process ignores that flag, as the manual says it does if the previous start had it too.
   private(set) var ignoresForce: Bool = false
+  /// For its next start.
+  var nextSecrets: SecretStep = world.plan.secrets
+  /// As of its latest start.
+  private(set) var secrets: SecretStep = world.plan.secrets
   private var backend: (any Backend)?
   private var roles: RoleChecker = RoleChecker()
   private var hasCheckedStore: Bool = false
@@ -71,9 +75,10 @@ class MemberHost: ServerHost {
     var options = world.plan.memberOptions
     options["name"] = name
     options["data-dir"] = directory.path
-    options["listen-client-urls"] = "http://\(listenHost):2379"
+    let clientScheme = world.plan.securesClients ? "https" : "http"
+    options["listen-client-urls"] = "\(clientScheme)://\(listenHost):2379"
     options["listen-peer-urls"] = "http://\(listenHost):2380"
-    options["advertise-client-urls"] = "http://\(hostName):2379"
+    options["advertise-client-urls"] = "\(clientScheme)://\(hostName):2379"
     if world.plan.hasTenants { addTLS(to: &options) }
     options["initial-advertise-peer-urls"] = peerURL
     options["initial-cluster"] = Self.initialCluster(
@@ -87,6 +92,7 @@ class MemberHost: ServerHost {
     } else if priority != 1 {
       options["leader-priority"] = "\(priority)"
     }
+    secrets.configure(&options)
     configure(&options)
     if isForced { options["force-new-cluster"] = "true" }
     return options.arguments
@@ -111,6 +117,11 @@ class MemberHost: ServerHost {
   /// With `--join`, a process waits instead of exiting.
   override var mayExit: Bool {
     world.restores == nil ? !hasHadEntries || isRemoved || isDamaged || world.accidents != nil : isWitness
+  }
+
+  override func start() {
+    if process == nil { secrets = nextSecrets }
+    super.start()
   }
 
   override func log(_ line: String) {

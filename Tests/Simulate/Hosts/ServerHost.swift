@@ -28,9 +28,8 @@ class ServerHost {
 
   init(_ name: String) {
     machine = Machine(name)
-    machine.files = Certificate.files
+    machine.files.merge(Certificate.files) { $1 }
     machine.files[Options.tokenKeyPath] = "the key that signs tokens"
-    machine.files[JoinPlan.secretPath] = JoinPlan.secret
   }
 
   var name: String { machine.name }
@@ -95,6 +94,7 @@ class ServerHost {
         files[path].map { .success($0.bytes) } ?? .failure(ConfigInput.FileFailure("\(path) does not exist"))
       },
       defaultHost: { .none(reason: "could not find default route") })
+    input.hostAddress = { [listenHost] in listenHost }
     input.mayExist = { [machine] in machine.drive.content.inodes[$0] != nil }
     return input
   }

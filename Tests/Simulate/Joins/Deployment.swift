@@ -3,6 +3,7 @@ import EtcdRaft
 import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
+import EtcdTLS
 import EtcdWire
 
 /// The machines under one `--join` name, with their DNS and one client, as in a Kubernetes namespace. All deployments of a run have the same
@@ -48,6 +49,7 @@ final class Deployment {
     hostCount += 1
     hosts.append(host)
     world.add(host)
+    if world.plan.securesClients { Stranger.watch(host) }
     return host
   }
 
@@ -90,6 +92,7 @@ final class Deployment {
 
   private func write() {
     let caller = Caller("the client of \(name)")
+    if world.plan.securesClients { caller.tls = .client(.root, secretPath: JoinPlan.secretPath) }
     var revisions: [String: Int64] = [:]
     while true {
       caller.wait(atMost: chance.span(upTo: .seconds(1)))

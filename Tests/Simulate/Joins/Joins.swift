@@ -73,12 +73,16 @@ final class Joins {
       else { return }
       chance.pick(hosts)?.kill(losesPower: chance.oneIn(2), downFor: chance.span(upTo: .seconds(3)))
     }
+    let crashes = world.operatorProcess.spawn {
+      if world.plan.securesClients { world.nemesis.interruptSecuring { deployment.leader } }
+    }
     deployment.checker.mayBeginHistory = !flags.isManual
     boot(hosts, within: .seconds(3))
     sleep(chance.span(upTo: .seconds(4)))
     reconnect()
     deployment.repairDNS()
     consent(deployment)
+    crashes.join()
     deployment.settle(after: "its bootstrap")
   }
 

@@ -18,7 +18,7 @@ enum Situation: CaseIterable {
   case growth
   /// The cluster shrinks while a voter is down.
   case shrinking
-  /// The cluster is to grow while a member runs Go etcd.
+  /// The cluster is to grow while a member runs Go etcd, for which the peer port is reopened.
   case goMember
   /// A removed member returns while there is no leader.
   case removal
@@ -127,6 +127,7 @@ extension Joins {
 
   private func growBesideGo() {
     let host = main.followers[0]
+    insist(["cluster", "peer-port", "open"], at: host)
     host.switchOff()
     fabric.rewrite = { route, bytes in
       if route.from === host.machine || route.to === host.machine { World.hideRelease(route, &bytes) }
@@ -141,6 +142,8 @@ extension Joins {
     fabric.rewrite = nil
     main.checker.hasGoMember = false
     host.boot()
+    main.settle(after: "an upgrade")
+    insist(["cluster", "peer-port", "close"], at: host)
   }
 
   private func returnAfterRemoval() {

@@ -14,7 +14,7 @@ final class Machine {
   var lookUp: ((_ name: String) -> [Bytes])?
   let drive: Drive = Drive()
   /// Configuration files, by path.
-  var files: [String: String] = [:]
+  var files: [String: String] = SecretStep.files
   var hasPower: Bool = true
   var listeners: [UInt16: SimulatedListener] = [:]
   let processorCount: Int = chance.among(1, 2, 4)

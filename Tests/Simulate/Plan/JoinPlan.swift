@@ -26,7 +26,6 @@ struct JoinPlan {
     options["initial-cluster"] = nil
     options["initial-cluster-state"] = nil
     options["cluster-size"] = "\(size)"
-    options["join-secret-file"] = Self.secretPath
     options["join-bootstrap"] = "manual"
     options["join"] =
       switch target {

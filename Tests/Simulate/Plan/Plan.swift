@@ -53,6 +53,10 @@ struct Plan {
   var usesDiscovery: Bool = false
   /// Nil unless the members run with `--join`.
   var join: JoinPlan?
+  /// The secrets with which the members first start.
+  var secrets: SecretStep = .none
+  /// The members' client URLs do not say `http`, so a new cluster requires TLS and authentication.
+  var securesClients: Bool = false
 
   /// Before the first fault, clients write more than the members or their links can handle.
   var beginsWithOverload: Bool = chance.oneIn(4)
@@ -72,6 +76,7 @@ struct Plan {
     case .restores: arrangeForRestores(proxyCount: arguments.proxies ?? 1)
     case .joins: arrangeForJoins()
     case .discovery: arrangeForDiscovery(proxyCount: arguments.proxies ?? 3)
+    case .secrets: arrangeForSecrets(proxyCount: arguments.proxies ?? min(proxyCount, 1))
     case .benchmark: arrangeForBenchmark()
     }
     if hasChurn { knobs[.deletionSliceKeys] = 1 }
@@ -164,6 +169,7 @@ struct Plan {
     memberCount = chance.among(1, 2, 3, 3, 3, 3, 3, 4, 5)
     hasWitness = hasWitness && memberCount == 3
     heartbeatInterval = .milliseconds(100)
+    secrets = .first
     join = JoinPlan(size: hasWitness ? 2 : memberCount)
     memberOptions.keep(
       only: "snapshot-count", "snapshot-catchup-entries", "pre-vote", "max-wals", "max-snapshots", "wal-dir")
@@ -180,10 +186,33 @@ struct Plan {
     memberCount = 0
     usesNames = false
     hasTenants = false
+    secrets = .first
+    securesClients = chance.oneIn(2)
     memberOptions = drawn.memberOptions
     memberOptions.keep(only: "snapshot-count", "snapshot-catchup-entries", "wal-dir")
     faults = drawn.faults.filter { !$0.breaksDisk } + [.kill, .partition, .failingNames]
     faultPause = .seconds(chance.among(1, 3))
+  }
+
+  private mutating func arrangeForSecrets(proxyCount: Int) {
+    self.proxyCount = proxyCount
+    memberCount = max(memberCount, 3)
+    hasGoMembers = false
+    changesMembers = false
+    usesLeasing = false
+    beginsWithOverload = false
+    // The drill waits for all members to catch up while the clients write.
+    hasRemoteMembers = false
+    knobs[.inflightMessages] = nil
+    clientPause = .milliseconds(400)
+    faultPause = .seconds(chance.among(1, 3))
+    guard chance.oneIn(2) else { return }
+    secrets = .first
+    securesClients = true
+    usesAuthentication = true
+    disablesAuthentication = false
+    self.proxyCount = 0
+    v2Clients = 0
   }
 
   private mutating func arrangeForDiscovery(proxyCount: Int) {

@@ -10,7 +10,6 @@ struct Etcdctl {
   /// - Parameter patience: the command is killed after this time, and then has no code.
   init(_ words: [String], at host: MemberHost, hasSecret: Bool = true, patience: TimeSpan = .seconds(120)) {
     let machine = world.operatorProcess.machine
-    machine.files[JoinPlan.secretPath] = JoinPlan.secret
     say("the operator runs at \(host.name): etcdctl \(words.joined(separator: " "))")
     let process = SimulatedProcess(
       on: machine,

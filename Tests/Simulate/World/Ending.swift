@@ -44,6 +44,16 @@ struct Ending {
     stop(world.members)
   }
 
+  /// For a break between faults: every endpoint serves, and every member receives the writes.
+  func expectOneCluster() {
+    let windowBytes = exchange(&fabric.windowBytes, with: 1 << 20)
+    expectWithin(Self.recoveryTime, "recovered", outage)
+    caller.disconnect()
+    let index = truth.index
+    expectWithin(Self.settlingTime, "caught up") { lag(behind: index) }
+    fabric.windowBytes = windowBytes
+  }
+
   private func expectWithin(_ limit: TimeSpan, _ goal: String, _ problem: () -> String?) {
     var last: String?
     let isReached = poll(atMost: limit, every: .milliseconds(500)) {
@@ -75,11 +85,13 @@ struct Ending {
     if let lease = Set(truth.state.leases.keys).subtracting(registrations).min(), !world.plan.usesLeasing {
       return "lease \(lease) does not expire"
     }
-    if let lagging = world.listedMembers.first(where: { $0.replica?.node.appliedIndex ?? 0 < truth.index }) {
-      return "\(lagging.name) lags"
-    }
+    if let lag = lag(behind: truth.index) { return lag }
     let steady = world.proxies.filter { !$0.traits.hasTenants }.compactMap { world.steadyWatchers[$0.name] }
     return (world.watchClients + steady).lazy.compactMap { $0.gap(through: truth.state.revision) }.first
+  }
+
+  private func lag(behind index: Int) -> String? {
+    world.listedMembers.first { $0.replica?.node.appliedIndex ?? 0 < index }.map { "\($0.name) lags" }
   }
 
   private func leftovers() -> String? {

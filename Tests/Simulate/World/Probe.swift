@@ -27,8 +27,8 @@ struct Probe {
 
   /// A refusal for lack of a token counts as a result, because authenticating needs a write.
   func read() -> String? {
-    // No client writes this key, so no leasing proxy can have an old value of it.
-    let reply = run { .requestRange(RangeRequest(key: Keys.root + "unused".bytes)) }
+    // No leasing proxy can have an old value of this key.
+    let reply = run { .requestRange(RangeRequest(key: Keys.unused)) }
     if let failure = reply.failure { return failure.needsToken ? nil : "fails a read: \(failure)" }
     return reply.value?.header?.staleSeconds == 0 ? nil : "serves stale data"
   }

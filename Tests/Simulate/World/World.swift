@@ -17,6 +17,7 @@ final class World {
   private(set) var restores: Restores?
   private(set) var joins: Joins?
   private(set) var discovery: DiscoveryDrill?
+  private var secrets: SecretDrill?
   private(set) var members: [MemberHost] = []
   private(set) var proxies: [ProxyHost] = []
   private(set) var watchClients: [WatchClient] = []
@@ -45,9 +46,11 @@ final class World {
   /// Returns only if the seed has no finding.
   static func run(seed: UInt64, _ arguments: Arguments) -> Report {
     chance = SeededRandom(seed: seed)
+    OpenSSLRandom.seed(seed)
     let scene = arguments.mode == .scenes ? Scene.allCases[Int(seed % UInt64(Scene.allCases.count))] : nil
     world = World(Plan(arguments, scene: scene))
     if arguments.mode == .joins { world.joins = Joins(seed: seed) }
+    if arguments.mode == .secrets { world.secrets = SecretDrill() }
     say("\(world.plan)")
     onDamage = { finding("a server takes its intact store for damaged: \($0)") }
     Output.destination = { bytes, _ in
@@ -102,6 +105,7 @@ final class World {
     if let restores { return restores.play(until: end) }
     if let joins { return joins.play(for: span) }
     if let discovery { return discovery.play(until: end) }
+    secrets?.bootstrap()
     startClients()
     operatorProcess.spawn(OutageMonitor().run)
     for proxy in proxies where proxy.traits.hasMirror {
@@ -115,6 +119,9 @@ final class World {
     }
     if let scene {
       Director(scene).play(until: end)
+    } else if let secrets {
+      startOperators()
+      secrets.play(for: span)
     } else {
       if plan.beginsWithOverload {
         OverloadDrill().run()

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
+import EtcdTLS
 import EtcdWire
 
 /// The connections and the token of one client. Its methods block the calling thread, which must be the one that created it.
@@ -13,6 +14,9 @@ final class Caller: ChannelOwner {
   /// Go's clientv3 names its API version in every call, and always requires a leader for renewals.
   var isGoClient: Bool = true
   var connectTimeout: TimeSpan = .seconds(2)
+  /// Like `port`, it applies to the next connection.
+  var tls: TLSContext? = world.plan.securesClients ? .anonymous : nil
+  var port: UInt16 = 2379
   private(set) var endpoint: ServerHost
   private let accepts: (ServerHost) -> Bool
   private let loop: EventLoop = EventLoop()
@@ -54,7 +58,7 @@ final class Caller: ChannelOwner {
   private func connect(_ version: ClientConnection.Version) -> Channel? {
     if let channel = channels[version], channel.isReady { return channel }
     let channel = Channel(
-      0, ClientEndpoint(endpoint.address), loop, resolver, tls: nil,
+      0, ClientEndpoint("\(endpoint.listenHost):\(port)"), loop, resolver, tls: tls,
       keepalive: Keepalive(interval: .seconds(10), timeout: .seconds(10), onlyWithStreams: true),
       version: version, owner: self)
     channels[version] = channel
