@@ -15,6 +15,8 @@ extension Limits.Backup {
 }
 
 extension Limits.History {
+  /// The pause between two rounds in which the leader asks the members to prove the join secret. Each request costs a TLS handshake.
+  static var proofInterval: TimeSpan { .seconds(1) }
   /// A member that must stop because of a conflict waits this long, so that its peers can read its statement too.
   static var exitDelay: TimeSpan { .seconds(1) }
   /// A conflict that lasts is logged this often.

@@ -82,6 +82,7 @@ extension Member {
     facts.refusedTransfers = peers.refusedTransfers
     (facts.repair, facts.difference) = (checks.repair.last, checks.digest.difference)
     facts.conflicts = checks.history.conflicts
+    facts.unprovenMembers = driver.isLeader ? checks.history.peerPort?.unproven : nil
     facts.joinPlan = join?.findings
     facts.quarantine = checks.repair.quarantine.copies.map { checks.repair.quarantine.notePath($0.stamp) }
     facts.leaderChanges = Int64(costs.activity.leaderChanges)

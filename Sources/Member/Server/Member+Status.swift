@@ -19,6 +19,8 @@ extension Member {
     status.isDefragmenting = housekeeping.defragmenter.isBusy
     status.usesJoin = settings.join.isOn
     status.links = peers.transport.openLinks
+    status.peerPort = checks.history.peerPort?.state
+    status.clientTLS = ports.clients.clientGate.map { $0.requiresTLS ? .required : .optional }
     return status
   }
 

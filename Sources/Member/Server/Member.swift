@@ -7,6 +7,7 @@ import EtcdEvent
 import EtcdInterfaces
 import EtcdJoin
 import EtcdJoinHost
+import EtcdJoinSecret
 import EtcdMemberPages
 import EtcdMemberServices
 import EtcdMonitoring
@@ -57,11 +58,13 @@ final class Member {
   /// Set while the member finishes its work before it ends.
   var gracefulExit: GracefulExit?
 
-  /// - Parameter wake: other threads signal it when they have something for the loop.
+  /// - Parameters:
+  ///   - wake: other threads signal it when they have something for the loop.
+  ///   - records: signs the entries about the peer port; nil unless the join secret protects that port.
   init(
     _ start: MemberStart, _ stage: Stage, _ settings: Settings, _ tokens: TokenProvider, _ tls: MemberTLS,
     _ phases: PhaseTracker, seed: UInt64,
-    wake: Wake, backupKeys: BackupKeyFile? = nil, spans: SpanQueue? = nil,
+    wake: Wake, backupKeys: BackupKeyFile? = nil, records: JoinCredentials? = nil, spans: SpanQueue? = nil,
     loop: EventLoop, log: Log
   ) {
     let state: StateMachine = start.stateMachine
@@ -69,7 +72,8 @@ final class Member {
     metrics.spans = spans
     let longWork: LongWork = LongWork(Completions(wake))
     driver = ReplicaDriver(
-      start, settings, wake: wake, longWork: longWork, metrics: metrics, loop: loop, log: log)
+      start, settings, wake: wake, longWork: longWork, metrics: metrics,
+      verifiesRecord: records.map { records in { records.verifies($0, of: $1) } }, loop: loop, log: log)
     let own: OwnRequests = OwnRequests(driver.replica, loop: loop)
     context = MemberContext(
       settings, state, status: driver, proposer: own, history: driver.replica.history, metrics: metrics,
@@ -83,7 +87,7 @@ final class Member {
       settings.isWitness
       ? nil : EventRecorder(journal, driver.replica, name: settings.name, loop: loop, log: log)
 
-    peers = PeerNetwork(context, driver.replica, tls: tls.peers.client, phases: phases)
+    peers = PeerNetwork(context, driver.replica, tls: tls.peers.client, gate: tls.peers.gate, phases: phases)
     members = Reconfiguration(context, own, peers.transport)
     certificates = MemberCertificateWatch(context, tls, peers.transport)
 
@@ -108,10 +112,13 @@ final class Member {
       settings.enableV2
       ? V2API(context, requests: requests, members: members, authorizer, peers.input.appendStats) : nil
 
-    ports = MemberPorts(context)
+    ports = MemberPorts(context, tls)
     ports.clients.onActivity = costs.record(client:requests:bytes:)
+    let peerPort: PeerPortUpkeep? = records.map { [context, driver, peers] in
+      PeerPortUpkeep(context, driver.replica, peers.transport, $0)
+    }
     checks = DataChecks(
-      context, stage, driver, hashes, peers.transport, journal,
+      context, stage, driver, hashes, peers.transport, journal, peerPort: peerPort,
       replayedThrough: min(start.store.consistentIndex, start.raftLog.lastIndex))
     housekeeping = Housekeeping(
       context, driver, requests, services, v2API, checks, ports, peers, costs, recorder)
@@ -156,11 +163,12 @@ final class Member {
       )
     ) { [hashes] in hashes.add(at: $0, $1) }
     let joinPages = join?.clientPages(requireRoot: requests.authorizer.requireRoot) ?? [:]
+    let peerPortPages = try PeerPortCommand(settings, change: checks.history.peerPort?.change).pages
     let clientPages = pages.client(
       v2API,
       with: joinPages.merging(orders.pages(isPeerPort: false)) { $1 }.merging(
         LedgerEndpoint.pages(services.ledger)
-      ) { $1 })
+      ) { $1 }.merging(peerPortPages) { $1 })
     // `--host-whitelist` does not apply to gRPC.
     clientPages.isExempt = { LedgerRoute($0) != nil }
     ports.peers.recognizePeers(by: MemberHosts(peers))
@@ -247,7 +255,7 @@ final class Member {
 }
 
 /// The TLS of the client ports, and that between members.
-typealias MemberTLS = (clients: TLSContext?, peers: PeerTLS)
+typealias MemberTLS = (clients: TLSContext?, clientGate: ClientGate?, peers: PeerTLS)
 
 /// Why a member ended.
 enum MemberExit {

@@ -20,7 +20,7 @@ final class MemberPorts {
   private let loop: EventLoop
   private let log: Log
 
-  init(_ member: MemberContext) {
+  init(_ member: MemberContext, _ tls: MemberTLS) {
     settings = member.settings
     loop = member.loop
     log = member.log.named("embed")
@@ -30,6 +30,8 @@ final class MemberPorts {
     peers = HTTPServer(
       loop, clients: settings.clientPorts.forPeerPorts, log: log,
       checksClientAddress: !settings.peerTLS.skipsNameCheck, isPeerPort: true)
+    clients.clientGate = tls.clientGate
+    peers.gate = tls.peers.gate
     peers.stalledOutputTime = settings.peerWriteTimeout
     for server in servers { server.reusesPort = settings.reusesPort }
   }
@@ -91,7 +93,7 @@ final class MemberPorts {
     clients.start()
     for url in settings.listenClientURLs + settings.listenClientHTTPURLs {
       let address = LogField("address", url.authority)
-      if url.scheme.isSecure {
+      if url.scheme.isSecure || clients.clientGate?.requiresTLS == true {
         log(
           .info, "serving client requests on \(url.authority)",
           zap: ZapLine(.info, "serving client traffic securely", address))

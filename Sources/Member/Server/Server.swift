@@ -71,20 +71,26 @@ package func runMember(
     // The member's own TLS depends on the SRV records, and its errors are reported after theirs.
     if !isUsed, !settings.discovery.domain.isEmpty {
       reporter = try? StatusThread(
-        settings, (makeTLS(settings, .silent), makePeerTLS(settings, .silent)), phases, log: log.named("embed"))
+        settings,
+        (
+          makeTLS(settings, .silent), makeClientGate(settings, .silent),
+          makePeerTLS(settings, .silent, isClosed: facts.peerPort.isClosed)
+        ), phases, peerPort: facts.peerPort.state, log: log.named("embed"))
     }
     let settings = isUsed ? settings : try settingsWithSRVMembers(settings, log.named("embed"), phases)
-    let loaded = MemberPrerequisites(settings, isTrial: false, log)
+    let loaded = MemberPrerequisites(settings, facts.peerPort, isTrial: false, log)
     if let failure = loaded.failures.first { throw failure }
     for warning in [CertificateUse](member: settings).compactMap(\.misuse) {
       log.named("embed")(.warning, warning)
     }
-    let tls: MemberTLS = (try loaded.clientTLS.get(), try loaded.peerTLS.get())
-    reporter = reporter ?? StatusThread(settings, tls, phases, log: log.named("embed"))
+    let tls: MemberTLS = (try loaded.clientTLS.get(), try loaded.clientGate.get(), try loaded.peerTLS.get())
+    reporter =
+      reporter ?? StatusThread(settings, tls, phases, peerPort: facts.peerPort.state, log: log.named("embed"))
     let tokens = try loaded.tokens.get()
     let backupKeys: BackupKeyFile? = try loaded.backupKeys.get()
     let bootstrap = Bootstrap(
-      facts, settings, peerTLS: tls.peers.client, phases: phases, seed: seed, tokens: tokens.kind,
+      facts, settings, peerTLS: tls.peers.client, gate: tls.peers.gate, phases: phases, seed: seed,
+      tokens: tokens.kind,
       hashPassword: { [cost = settings.bcryptCost] in try? Passwords.hash($0, cost: cost) },
       onCommitted: { wake.signal() }, log: log.named("etcdserver"))
     if facts.mayRepair { stage.restartOnDamage() }
@@ -96,7 +102,7 @@ package func runMember(
     }
     member = Member(
       start, stage, settings, tokens, tls, phases, seed: seed, wake: wake, backupKeys: backupKeys,
-      spans: exporter?.queue,
+      records: try loaded.records.get(), spans: exporter?.queue,
       loop: loop,
       log: log.named("etcdserver"))
     member.ports.clients.onRequestEnd = accessLog?.record

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdEvent
 import EtcdHTTP
 import EtcdMonitoring
@@ -21,14 +22,14 @@ final class StatusThread {
   private var thread: Thread?
 
   /// The thread only sleeps during `Limits.Server.quietStartTime`.
-  init(_ settings: Settings, _ tls: MemberTLS, _ phases: PhaseTracker, log: Log) {
+  init(_ settings: Settings, _ tls: MemberTLS, _ phases: PhaseTracker, peerPort: PeerPortState, log: Log) {
     // Threads may share a TLS context.
     let given = TransferBox((settings: settings, tls: tls))
     thread = Thread(name: "etcd-status") { [stop, result] in
       if stop.wait(for: phases.remainingQuietTime) { return }
       let loop = EventLoop()
       defer { loop.close() }
-      let ports = Self.open(given.value.settings, given.value.tls, phases, loop, log)
+      let ports = Self.open(given.value.settings, given.value.tls, phases, peerPort, loop, log)
       withExtendedLifetime(stop.watch(on: loop, loop.stop)) { loop.run() }
       result.post(TransferBox(Self.close(ports, loop)))
     }
@@ -48,7 +49,8 @@ final class StatusThread {
   }
 
   private static func open(
-    _ settings: Settings, _ tls: MemberTLS, _ phases: PhaseTracker, _ loop: EventLoop, _ log: Log
+    _ settings: Settings, _ tls: MemberTLS, _ phases: PhaseTracker, _ peerPort: PeerPortState,
+    _ loop: EventLoop, _ log: Log
   ) -> WaitingPorts {
     func isInherited(_ urls: [EndpointURL]) -> Bool {
       urls.compactMap(\.listeningAddress).contains(where: ListeningSockets.isInherited)
@@ -56,9 +58,13 @@ final class StatusThread {
     let holdsClients = isInherited(settings.listenClientURLs + settings.listenClientHTTPURLs)
     let holdsPeers = isInherited(settings.listenPeerURLs)
     let ports = WaitingPorts(withUncontestedPorts(settings), loop, log: log)
-    try? ports.listenForClients(tls: tls.clients)
-    try? ports.listenForPeers(tls: tls.peers.server)
-    let pages = WaitingPages(settings) { phases.status() }
+    try? ports.listenForClients(tls: tls.clients, gate: tls.clientGate)
+    try? ports.listenForPeers(tls: tls.peers.server, gate: tls.peers.gate)
+    let pages = WaitingPages(settings) {
+      var status = phases.status()
+      status.peerPort = tls.peers.gate == nil ? nil : peerPort
+      return status
+    }
     ports.clients.start(
       standIn: pages.clientStandIn(
         patience: holdsClients ? settings.restartPatience : .zero, then: holdsClients ? .hold : .refuse, loop,

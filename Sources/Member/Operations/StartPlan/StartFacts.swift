@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdConfig
 import EtcdDisk
 import EtcdJoin
@@ -35,6 +36,8 @@ package struct StartFacts {
   package var hasCommittedRestore: Bool = false
   /// The data was restored, and has not yet run as a cluster.
   package var needsRestoreCheck: Bool = false
+  /// The content of the history file; nil if it is missing or damaged.
+  package var historyFile: JSONValue?
 
   /// The content of `member/join`, which is empty if the file is missing or unreadable.
   package var record: JoinRecord = JoinRecord()

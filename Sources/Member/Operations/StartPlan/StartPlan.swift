@@ -144,7 +144,7 @@ extension StartFacts {
     if isProxy { return settings.proxy == "off" ? refusalOfImpliedProxy : nil }
     if settings.proxy == "readonly" { return "cannot start as --proxy readonly: \(reasonForMember)" }
     if isBridge { return Self.proxyBecomesMember }
-    return refusalOfOtherRole ?? (settings.join.isOn ? nil : refusalWithoutJoin)
+    return refusalOfOtherRole ?? refusalWithoutSecret ?? (settings.join.isOn ? nil : refusalWithoutJoin)
   }
 
   package var warning: String? {

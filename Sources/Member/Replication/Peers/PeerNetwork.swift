@@ -30,11 +30,13 @@ package final class PeerNetwork {
 
   /// Opens no link yet: `linkPeers` does.
   package init(
-    _ member: MemberContext, _ replica: Replica, tls: TLSContext?, phases: PhaseTracker = PhaseTracker()
+    _ member: MemberContext, _ replica: Replica, tls: TLSContext?, gate: PeerGate? = nil,
+    phases: PhaseTracker = PhaseTracker()
   ) {
     let settings: Settings = member.settings
     let dialer: PeerCall.Dialer = PeerCall.Dialer(
-      loop: member.loop, resolver: Resolver(member.loop), tls: tls, dialTimeout: settings.peerDialTimeout,
+      loop: member.loop, resolver: Resolver(member.loop), tls: tls, gate: gate,
+      dialTimeout: settings.peerDialTimeout,
       source: settings.peerSource.flatMap { SocketAddress(literal: $0, port: 0) })
     self.member = member
     self.phases = phases

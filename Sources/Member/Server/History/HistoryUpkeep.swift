@@ -14,6 +14,8 @@ import EtcdStateMachine
 
 /// Carries out what the `HistoryKeeper` decides: proposes the identity, saves the record, reports conflicts, and ends the member.
 final class HistoryUpkeep {
+  /// Nil unless the join secret protects the peer port.
+  let peerPort: PeerPortUpkeep?
   private let replica: Replica
   private let exchange: HistoryExchange
   private let journal: Journal
@@ -33,7 +35,11 @@ final class HistoryUpkeep {
   /// Set when the member must stop. The reason is logged already.
   private(set) var reasonToStop: String?
 
-  init(_ member: MemberContext, _ replica: Replica, _ exchange: HistoryExchange, _ journal: Journal) {
+  init(
+    _ member: MemberContext, _ replica: Replica, _ exchange: HistoryExchange, _ journal: Journal,
+    peerPort: PeerPortUpkeep?
+  ) {
+    self.peerPort = peerPort
     self.replica = replica
     self.exchange = exchange
     self.journal = journal
@@ -60,6 +66,7 @@ final class HistoryUpkeep {
   /// Call it with every tick.
   func tick(now: Instant) {
     propose()
+    peerPort?.tick(now: now)
     exchange.step()
     save()
     if let history = keeper.current, history.name != announced?.name {

@@ -32,7 +32,8 @@ final class MemberCertificateWatch {
   }
 
   init(_ member: MemberContext, _ tls: MemberTLS, _ transport: PeerTransport) {
-    (client, peers) = tls
+    client = tls.clients
+    peers = tls.peers
     self.transport = transport
     membership = member.stateMachine.membership
     loop = member.loop

@@ -22,9 +22,9 @@ final class DataChecks {
   init(
     _ member: MemberContext, _ stage: Stage, _ driver: ReplicaDriver, _ hashes: HashQueue,
     _ transport: PeerTransport,
-    _ journal: Journal, replayedThrough: UInt64
+    _ journal: Journal, peerPort: PeerPortUpkeep?, replayedThrough: UInt64
   ) {
-    history = HistoryUpkeep(member, driver.replica, transport.histories, journal)
+    history = HistoryUpkeep(member, driver.replica, transport.histories, journal, peerPort: peerPort)
     repair = SelfRepair(member, stage, driver.files.disk)
     disk = DiskCheck(member, driver, repair)
     digest = DigestCheck(

@@ -62,7 +62,7 @@ final class ReplicaDriver {
   /// Whoever watches `wake` must call `receiveReports`.
   init(
     _ start: MemberStart, _ settings: Settings, wake: Wake, longWork: LongWork, metrics: Metrics,
-    loop: EventLoop, log: Log
+    verifiesRecord: PeerPortEntry.Verifier? = nil, loop: EventLoop, log: Log
   ) {
     var options: ReplicaOptions = ReplicaOptions(
       electionTimeout: settings.electionTimeout, heartbeatInterval: settings.heartbeatInterval,
@@ -78,6 +78,7 @@ final class ReplicaDriver {
       snapshotIndex: start.snapshotIndex, requestIDs: requestIDs)
     parts.told = ReleasesFile(settings.directory).read()
     parts.copy = start.copy
+    parts.verifiesRecord = verifiesRecord
     quarantine = Quarantine(start.files.disk, settings.directory)
     replica = Replica(parts, options: options, log: log)
     observeReplica.value?(replica)

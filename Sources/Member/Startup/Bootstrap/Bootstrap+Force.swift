@@ -97,7 +97,7 @@ extension Bootstrap {
     guard facts.force == .flag else { return }
     for other in locate(others) where !other.peerURLs.isEmpty {
       let urls = other.peerEndpoints
-      guard let found = remoteCluster.members(from: urls, timeout: settings.peerDialTimeout),
+      guard let found = remoteCluster.withoutProof.members(from: urls, timeout: settings.peerDialTimeout),
         found.clusterID == clusterID
       else { continue }
       throw BootstrapError.refused(

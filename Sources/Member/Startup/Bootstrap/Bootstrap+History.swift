@@ -24,9 +24,10 @@ extension Bootstrap {
   /// The record of an empty directory. It replaces whatever an earlier member has left there.
   func createRecord(_ membership: Membership) throws(DiskError) -> CopyRecord {
     let founderCount = membership.isNewCluster ? membership.members.count : 0
-    let record = CopyRecord(founderCount: founderCount, unixSeconds: System.wallSeconds) {
+    var record = CopyRecord(founderCount: founderCount, unixSeconds: System.wallSeconds) {
       Self.drawID().rawValue
     }
+    record.peerPort = facts.peerPort
     try disk.makeDirectories(directory.wal)
     try recordFiles.write(record)
     return record
@@ -46,6 +47,8 @@ extension Bootstrap {
     var record = CopyRecord(
       stored: stored, hasRun: lastTerm > 1, restoredRevision: snapshot.map { _ in state.store.currentRevision },
       newDirectory: Self.drawID())
+    // The file may be a leftover from before a restore.
+    record.peerPort = record.branch == nil ? facts.peerPort : facts.peerPort.inNewTimeline
     if lastTerm <= 1, record.branch?.origin == .restored, record.restoredContent == nil {
       record.restoredContent = state.contentHash()
     }
@@ -96,7 +99,9 @@ extension Bootstrap {
   func checkPeersOfNewCluster(_ membership: Membership) throws {
     var strangers: [(member: MemberRecord, found: RemoteClusterClient.Found)] = []
     for peer in membership.members where peer.id != membership.own.id {
-      guard let found = remoteCluster.members(from: peer.peerEndpoints, timeout: settings.peerDialTimeout)
+      guard
+        let found = remoteCluster.withoutProof.members(
+          from: peer.peerEndpoints, timeout: settings.peerDialTimeout)
       else {
         continue
       }
@@ -141,7 +146,9 @@ extension Bootstrap {
     let own = membership.own
     guard let known = found.members.first(where: { $0.id == own.id }) else { return false }
     if !known.clientURLs.isEmpty { return true }
-    guard case .answered(let theirs) = remoteCluster.statement(of: peer, timeout: settings.peerDialTimeout)
+    guard
+      case .answered(let theirs) = remoteCluster.withoutProof.statement(
+        of: peer, timeout: settings.peerDialTimeout)
     else {
       return known.isWitness || settings.isWitness && hasHeardFromAll(found.members, but: own)
     }
@@ -155,7 +162,7 @@ extension Bootstrap {
   /// Go members keep no sign of a witness. But a cluster agrees on a version only when every member has told its own.
   private func hasHeardFromAll(_ members: [MemberRecord], but own: MemberRecord) -> Bool {
     settings.initialClusterVersion.isEmpty
-      && remoteCluster.clusterVersions(
+      && remoteCluster.withoutProof.clusterVersions(
         of: members.filter { $0.id != own.id }, timeout: settings.peerDialTimeout
       )
       .contains { $0 > ClusterVersionPolicy.oldest }

@@ -113,9 +113,15 @@ extension Bootstrap {
   private func membershipOfRunningCluster(_ cluster: InitialCluster) throws -> Membership {
     let others = otherURLs(cluster)
     guard let found = remoteCluster.members(from: others, timeout: settings.peerDialTimeout) else {
+      let lacksProof =
+        settings.securesPeersWithSecret
+        && remoteCluster.withoutProof.quiet.members(from: others, timeout: settings.peerDialTimeout) != nil
+      let advice =
+        ". The cluster replies, but no member has this join secret. Give this member the cluster's secret. If the cluster has none yet, "
+        + "start this member without --join-secret-file"
       throw BootstrapError.refused(
         "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs "
-          + "(\(others.map(\.text).joined(separator: ",")))")
+          + "(\(others.map(\.text).joined(separator: ",")))" + (lacksProof ? advice : ""))
     }
     guard found.members.count == cluster.members.count else {
       throw BootstrapError.refused(

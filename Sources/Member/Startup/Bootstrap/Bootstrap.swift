@@ -16,6 +16,7 @@ import EtcdStartPlan
 import EtcdStateMachine
 import EtcdStoreFiles
 import EtcdTLS
+import EtcdTransport
 import EtcdV2Tree
 import EtcdWAL
 import EtcdWatchers
@@ -80,7 +81,8 @@ package struct Bootstrap {
   ///   - hashPassword: for a password that a member of 3.4 wrote into the log as clear text.
   ///   - onCommitted: called on any thread when the store has committed.
   package init(
-    _ facts: StartFacts, _ settings: Settings, peerTLS: TLSContext?, phases: PhaseTracker = PhaseTracker(),
+    _ facts: StartFacts, _ settings: Settings, peerTLS: TLSContext?, gate: PeerGate? = nil,
+    phases: PhaseTracker = PhaseTracker(),
     seed: UInt64 = 1, tokens: TokenKind = .none, hashPassword: @escaping PasswordHasher = { _ in nil },
     onCommitted: @escaping @Sendable () -> Void = {}, disk: any Disk = localDisk.value,
     engine: any StoreEngine = defaultStoreEngine, log: Log
@@ -97,7 +99,7 @@ package struct Bootstrap {
     self.disk = disk
     self.engine = engine
     self.log = log
-    remoteCluster = RemoteClusterClient(tls: peerTLS, log: log)
+    remoteCluster = RemoteClusterClient(tls: peerTLS, gate: gate, log: log)
     walOptions.syncs = !settings.skipsSync
     walOptions.marksSyncs = true
     walOptions.log = settings.isWitness ? log.named("wal").quiet : log.named("wal")

@@ -73,9 +73,11 @@ final class Lobby {
     record = facts.validRecord
     restorer = Restorer(settings, loop, log: log)
     retry = StartRetry(now: loop.clock)
-    let tls = try makePeerTLS(settings, log)
+    let tls = try makePeerTLS(settings, log, isClosed: !facts.hasData || facts.peerPort.isClosed)
     let dialer = PeerCall.Dialer(
-      loop: loop, resolver: Resolver(loop), tls: tls.client, dialTimeout: Limits.Join.replyTimeout,
+      loop: loop, resolver: Resolver(loop), tls: tls.client,
+      gate: tls.gate?.copy(isClosed: facts.hasData && facts.peerPort.isClosed),
+      dialTimeout: Limits.Join.replyTimeout,
       source: settings.peerSource.flatMap { SocketAddress(literal: $0, port: 0) })
     surveyor = try Surveyor(settings, target, dialer, hasData: false)
     backups = BackupVeto(settings)
@@ -84,7 +86,7 @@ final class Lobby {
     dispatcher = try OrderDispatcher(
       self, after: handover, settings, loop, dialer: dialer, restorer: restorer, log: log)
     phases.enter(.waiting, waiting.reason)
-    try listen(peerTLS: tls.server)
+    try listen(tls)
     // Only now is it certain that no other process runs with these settings.
     try carryOut(facts.plan)
     timers.append(Timer(loop, every: Limits.Join.busyInterval) { [unowned self] in tick() })
@@ -124,8 +126,12 @@ final class Lobby {
     return true
   }
 
-  private func listen(peerTLS: TLSContext?) throws {
-    var pages = WaitingPages(settings) { [phases] in phases.status() }
+  private func listen(_ peerTLS: PeerTLS) throws {
+    var pages = WaitingPages(settings) { [unowned self] in
+      var status = phases.status()
+      status.peerPort = peerPort
+      return status
+    }
     pages.isStandby = { [unowned self] in isStandby }
     let bootstrap = try BootstrapGate(settings) { [unowned self] consent in
       allow(consent)
@@ -137,11 +143,11 @@ final class Lobby {
     for (path, route) in dispatcher?.pages(isPeerPort: true) ?? [:] { table[path] = route }
     table[BootstrapGate.path] = bootstrap.route(isPeerPort: true)
     table[Surveyor.path] = surveyor.route { [unowned self] _ in presence }
-    try ports.listenForPeers(table, tls: peerTLS)
+    try ports.listenForPeers(table, tls: peerTLS.server, gate: peerTLS.gate)
     ports.peers.recognizePeers(by: surveyor)
     ports.peers.start()
     guard handover != .standby else { return }
-    try ports.listenForClients(tls: makeTLS(settings, log))
+    try ports.listenForClients(tls: makeTLS(settings, log), gate: makeClientGate(settings, log))
     let standIn = pages.clientStandIn(patience: .zero, then: .refuse, loop, log: log)
     // The clients of a member that merely restarts wait in the backlog. Accepted connections would not survive the change of stage.
     let delay: TimeSpan =
@@ -152,6 +158,22 @@ final class Lobby {
         loadEndOfLog()
         ports.clients.start(standIn: standIn)
       })
+  }
+
+  /// Nil unless the join secret protects the peer port.
+  private var peerPort: PeerPortState? {
+    guard ports.peers.gate != nil else { return nil }
+    return files.hasData ? facts.peerPort.state : .closed
+  }
+
+  /// A process without data has nothing to protect, and must be able to join a cluster whose peer ports are open. So it sends its signed
+  /// requests as the URLs say, and opens its port while such a member may have to poll it.
+  private func adjustGatesWithoutData() {
+    guard let gate = ports.peers.gate else { return }
+    surveyor.dialer.gate?.isClosed = false
+    gate.isClosed = !surveyor.survey.others(now: loop.clock).contains {
+      $0.presence.stage != .empty && $0.presence.peerPort != .closed
+    }
   }
 
   private func loadEndOfLog() { if files.hasData, endOfLog == nil { endOfLog = files.readEndOfLog() } }
@@ -210,6 +232,7 @@ final class Lobby {
   private var presence: Presence? {
     guard var own = presenceOfMachine else { return nil }
     own.activity = waiting.reason
+    own.peerPort = peerPort
     if own.stage != .empty { (own.superseded, own.receipt) = (record.superseded, record.receipt) }
     own.ticket = record.ticket
     own.known = record.known
@@ -263,7 +286,9 @@ final class Lobby {
     } catch { finish(.failure(error)) }
     phases.enter(.waiting, waiting.reason)
     let parties = record.pledges.flatMap(\.coordinator.peerURLs) + (handover?.order?.addresses ?? [])
-    if let presence { surveyor.poll(as: presence, known: record.addresses + parties) }
+    guard let presence else { return }
+    if presence.stage == .empty { adjustGatesWithoutData() }
+    surveyor.poll(as: presence, known: record.addresses + parties)
   }
 
   func stop() { restorer.stop() }

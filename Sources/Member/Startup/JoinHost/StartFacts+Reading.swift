@@ -37,6 +37,7 @@ extension StartFacts {
     hasUnfinishedForce = (try? RevisionBump.file(disk, directory).exists()) == true
     hasCommittedRestore = PreparedData(directory, disk).isCommitted
     needsRestoreCheck = files.needsRestoreCheck
+    historyFile = try? RecordFiles(disk, directory).read()
 
     do { record = try files.read() } catch { recordProblem = "\(error)" }
     isRecordOfData = files.describesData(record)

@@ -16,13 +16,15 @@ import EtcdTransport
 final class Surveyor {
   static let path: String = WaitingPages.joinPath
   private static let signatureField: String = "x-join-signature"
+  private static let rejection: String =
+    "its --join name, --join-secret-file or --initial-cluster-token differs"
 
   var survey: Survey
   /// The part of this process's presence that never changes.
   let base: Presence
   private let name: String?
   private let credentials: JoinCredentials
-  private let dialer: PeerCall.Dialer
+  let dialer: PeerCall.Dialer
   private let lookups: Mailbox<SRVEndpoints> = Mailbox()
   private let watcher: SRVWatcher
   private var fetches: [String: PeerFetch] = [:]
@@ -59,7 +61,7 @@ final class Surveyor {
 
   private func ask(_ address: String, as id: MemberID) {
     guard let url = try? EndpointURL(parsing: address), !url.scheme.isUnix,
-      url.scheme.isSecure ? dialer.tls != nil : !credentials.requiresTLS
+      url.scheme.isSecure ? dialer.tls != nil || dialer.gate != nil : !credentials.requiresTLS
     else {
       return survey.received(
         .foreign("the URL does not fit this member's peer TLS settings"), from: address, now: dialer.loop.now)
@@ -83,6 +85,7 @@ final class Surveyor {
   }
 
   private func reply(_ result: Result<PeerFetch.Reply, PeerFetchFailure>, to request: Bytes) -> Survey.Reply {
+    if case .failure(let failure) = result, failure.hasOtherSecret { return .rejected(Self.rejection) }
     switch result.outcome {
     case .noAnswer(let reason):
       return (try? result.get().headers[WaitingPages.busyField]) == nil ? .silent(reason) : .busy
@@ -108,7 +111,7 @@ final class Surveyor {
           let json = try? JSONValue(parsing: body)
         else {
           return PlainText.reply(
-            exchange, 403, "its --join name, --join-secret-file or --initial-cluster-token differs\n")
+            exchange, 403, Self.rejection + "\n")
         }
         survey.heard(from: json["peerURLs"]?.strings ?? [], now: dialer.loop.now)
         guard var own = presence(json["id"].flatMap { MemberID(json: $0) } ?? .none) else {

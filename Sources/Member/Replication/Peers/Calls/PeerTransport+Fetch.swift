@@ -13,6 +13,8 @@ package struct PeerPage {
   let limit: Int
   /// False: over a new connection, which shows whether the certificates are still accepted.
   package var reusesConnection: Bool = true
+  /// The member must prove the join secret, even while the peer port is open.
+  var needsProof: Bool = false
 
   package init(
     _ path: String, headers: HeaderList = HeaderList(), body: Request.Body = .none, timeout: TimeSpan,
@@ -38,7 +40,8 @@ extension PeerTransport {
     }
     lastFetch += 1
     fetches[lastFetch] = PeerFetch(
-      dialer, url, page.request(at: url), timeout: page.timeout, limit: page.limit,
+      page.needsProof ? provingDialer : dialer, url, page.request(at: url), timeout: page.timeout,
+      limit: page.limit,
       reusesConnection: page.reusesConnection
     ) { [unowned self, lastFetch] reply in
       withExtendedLifetime(fetches.removeValue(forKey: lastFetch)) { done(reply) }
@@ -67,6 +70,12 @@ extension PeerTransport {
         if pending == 0 { done() }
       }
     }
+  }
+
+  private var provingDialer: PeerCall.Dialer {
+    PeerCall.Dialer(
+      loop: dialer.loop, resolver: dialer.resolver, tls: dialer.tls, gate: dialer.gate?.copy(isClosed: true),
+      dialTimeout: dialer.dialTimeout, source: dialer.source)
   }
 
   /// The address that a member's links use. Nil behind an obstacle: the replies of another cluster's member must not count.

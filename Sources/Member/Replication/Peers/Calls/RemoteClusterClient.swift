@@ -25,15 +25,22 @@ package struct RemoteClusterClient {
   }
 
   private let tls: TLSContext?
+  private let gate: PeerGate?
   private let log: Log
 
-  package init(tls: TLSContext?, log: Log) {
+  package init(tls: TLSContext?, gate: PeerGate? = nil, log: Log) {
     self.tls = tls
+    self.gate = gate
     self.log = log
   }
 
   /// For requests that are repeated: it logs no failures.
-  package var quiet: RemoteClusterClient { RemoteClusterClient(tls: tls, log: .silent) }
+  package var quiet: RemoteClusterClient { RemoteClusterClient(tls: tls, gate: gate, log: .silent) }
+
+  /// It also reaches members without the join secret. Anybody could forge their replies, so use them only to refuse a start.
+  package var withoutProof: RemoteClusterClient {
+    RemoteClusterClient(tls: tls, gate: gate?.copy(isClosed: false), log: log)
+  }
 
   /// The list of members from the first peer that replies; nil if none does.
   package func members(from urls: [EndpointURL], timeout: TimeSpan) -> Found? {
@@ -155,7 +162,8 @@ package struct RemoteClusterClient {
     throws(Failure) -> Value
   {
     let loop = EventLoop()
-    let dialer = PeerCall.Dialer(loop: loop, resolver: Resolver(loop), tls: tls, dialTimeout: timeout)
+    let dialer = PeerCall.Dialer(
+      loop: loop, resolver: Resolver(loop), tls: tls, gate: gate, dialTimeout: timeout)
     defer {
       dialer.idle.close()
       loop.close()

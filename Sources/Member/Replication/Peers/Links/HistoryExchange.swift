@@ -13,6 +13,9 @@ import EtcdTransport
 /// each peer for `/history` and includes its own, and a peer that sees a new edition asks back. Only replies reach the `HistoryKeeper`:
 /// anybody can send a request in a peer's name, and must not be able to stop a member that way.
 package final class HistoryExchange {
+  /// In a reply at `/history` to a caller that has proved the join secret. With a trusted second secret, trust can be one-sided.
+  static let provenField: String = "x-etcd-caller-proven"
+
   private unowned let transport: PeerTransport
   private let replica: Replica
   /// The edition of this member's statement that each peer was told last.
@@ -59,13 +62,14 @@ package final class HistoryExchange {
   }
 
   /// Whether a stream that this member has asked for may be used.
-  func admitsReply(_ headers: HeaderList, from peer: MemberID) -> Bool {
-    statement(in: headers, of: peer).map { keeper.hear($0) == nil } ?? admits(silent: peer, isNewLink: true)
+  func admitsReply(_ headers: HeaderList, from peer: MemberID, isProven: Bool) -> Bool {
+    guard let statement = statement(in: headers, of: peer) else { return admits(silent: peer, isNewLink: true) }
+    return keeper.hear(statement, isProven: isProven) == nil
   }
 
   /// Notes the statement with which a peer has refused a stream or a message.
-  func noteRefusal(_ headers: HeaderList, from peer: MemberID) {
-    if let statement = statement(in: headers, of: peer) { keeper.hear(statement) }
+  func noteRefusal(_ headers: HeaderList, from peer: MemberID, isProven: Bool) {
+    if let statement = statement(in: headers, of: peer) { keeper.hear(statement, isProven: isProven) }
   }
 
   /// A peer that was refused does not become acceptable by switching to Go etcd, which sends no statements.
@@ -105,9 +109,45 @@ package final class HistoryExchange {
     underWay.insert(id)
     transport.fetch(page, from: id) { [unowned self] reply in
       underWay.remove(id)
-      guard case .answered(let statement) = reply.outcome.read(CopyStatement.init(json:)), isOf(id, statement)
-      else { return told[id] = nil }
-      if keeper.hear(statement) != nil { transport.peers[id]?.disconnect(LinkObstacle.otherHistoryText) }
+      if !hear(reply, from: id) { told[id] = nil }
+    }
+  }
+
+  /// False unless the reply has a statement of that peer.
+  private func hear(_ reply: PeerTransport.Reply, from id: MemberID) -> Bool {
+    guard case .answered(let statement) = reply.outcome.read(CopyStatement.init(json:)), isOf(id, statement)
+    else { return false }
+    if keeper.hear(statement, isProven: (try? reply.get())?.isProven == true) != nil {
+      transport.peers[id]?.disconnect(LinkObstacle.otherHistoryText)
+    }
+    return true
+  }
+
+  /// Asks members for their statements with the join secret. `done` gets those that have not proved it as members of this history.
+  package func askForProofs(of members: [MemberRecord], done: @escaping ([UnprovenMember]) -> Void) {
+    var page = PeerPage(
+      History.path, timeout: Limits.History.replyTimeout, limit: Limits.History.statementBytes)
+    page.needsProof = true
+    page.reusesConnection = false
+    var unproven: [UnprovenMember] = []
+    transport.fetch(from: members, { _ in page }) { [unowned self] member, reply in
+      if let reason = lackOfProof(in: reply, from: member.id) {
+        unproven.append(UnprovenMember(member.id, reason))
+      }
+    } done: {
+      done(unproven.sorted { $0.id < $1.id })
+    }
+  }
+
+  private func lackOfProof(in reply: PeerTransport.Reply, from id: MemberID) -> UnprovenMember.Reason? {
+    switch reply {
+    case .success(let answer):
+      guard answer.isProven, hear(reply, from: id), keeper.disputes[id] == nil else { return .unreachable }
+      return answer.headers.contains(Self.provenField) ? nil : .otherSecret
+    case .failure(let failure):
+      if failure.hasOtherSecret { return .otherSecret }
+      if case .tls = failure.rejection { return .noSecret }
+      return LinkObstacle(reason: failure.text) == .certificate ? .noSecret : .unreachable
     }
   }
 

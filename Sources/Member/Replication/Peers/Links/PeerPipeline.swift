@@ -75,7 +75,7 @@ final class PeerPipeline {
     case .success(let reply) where reply.status == 204: break
     case .success(let reply):
       if reply.status == 403, isOwn, transport.identity.isOfCluster(reply.headers) {
-        transport.histories.noteRefusal(reply.headers, from: id)
+        transport.histories.noteRefusal(reply.headers, from: id, isProven: reply.isProven)
         transport.input.peerSaysRemoved()
       }
       let text = String(utf8: reply.body).split(separator: "\n").first.map { String($0) } ?? ""

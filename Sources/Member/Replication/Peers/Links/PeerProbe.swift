@@ -57,6 +57,9 @@ final class PeerProbe {
     probeTimer?.once(after: interval.next())
   }
 
+  /// Nil unless the last probe has returned one.
+  var status: MemberStatus? { try? last?.result.get() }
+
   func complete(_ report: inout MemberReport) {
     guard let last else { return }
     (report.status, report.age) = (try? last.result.get(), transport.dialer.loop.now - last.at)

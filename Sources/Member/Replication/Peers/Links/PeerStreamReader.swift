@@ -65,7 +65,7 @@ final class PeerStreamReader: PeerCallOwner {
         return fail("the stream type is unsupported by version \(headers["x-server-version"] ?? "")")
       }
       if PeerIdentity.isUnsupported(headers) { return fail(LinkObstacle.unsupportedReleaseText) }
-      guard peer.transport.histories.admitsReply(headers, from: peer.id) else {
+      guard peer.transport.histories.admitsReply(headers, from: peer.id, isProven: call.isProven) else {
         return fail(LinkObstacle.otherHistoryText)
       }
       isOpen = true
@@ -73,9 +73,9 @@ final class PeerStreamReader: PeerCallOwner {
       peer.transport.noteRelease(of: peer.id, headers)
       peer.streamOpened(kind)
     case 410 where peer.transport.identity.isOfCluster(headers):
-      peer.transport.histories.noteRefusal(headers, from: peer.id)
+      peer.transport.histories.noteRefusal(headers, from: peer.id, isProven: call.isProven)
       peer.transport.input.peerSaysRemoved()
-    case 412: peer.transport.histories.noteRefusal(headers, from: peer.id)
+    case 412: peer.transport.histories.noteRefusal(headers, from: peer.id, isProven: call.isProven)
     default: break  // the body has the reason
     }
   }
@@ -115,12 +115,14 @@ final class PeerStreamReader: PeerCallOwner {
     stop()
     peer.streamFailed(kind, reason, isRefused: isRefused, isRejected: rejection != nil)
     if let pause, peer.obstacle == nil { return start(after: pause) }
-    guard rejection != nil || peer.obstacle != nil || status == 412 else {
+    guard rejection != nil || peer.obstacle != nil || isRefusedByPeer else {
       backoff.reset()
       return start(after: Limits.Peer.dialInterval)
     }
     start(after: backoff.failed(at: peer.transport.dialer.loop.now, isRefusal: needsOperator(rejection)))
   }
+
+  private var isRefusedByPeer: Bool { status == 412 || status == PeerGate.closedStatus }
 
   /// A series has about six attempts, so a flapping link is dialed about twice as often as without them.
   private static var quickSeriesInterval: TimeSpan { Limits.Peer.dialInterval * 5 }
@@ -146,7 +148,7 @@ final class PeerStreamReader: PeerCallOwner {
   private func needsOperator(_ rejection: ConnectionFailure?) -> Bool {
     if let obstacle = peer.obstacle { return LinkObstacle(reason: obstacle) != .otherHistory }
     if case .tls(let error) = rejection { return error.cause != .other }
-    return status == 412
+    return isRefusedByPeer
   }
 
   private func start(after pause: TimeSpan) {

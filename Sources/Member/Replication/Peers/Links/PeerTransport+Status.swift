@@ -7,6 +7,8 @@ extension PeerTransport {
   /// For this member's status.
   package var openLinks: [PeerLink] { peers.values.compactMap(\.openLink).sorted { $0.id < $1.id } }
 
+  package func lastStatus(of id: MemberID) -> MemberStatus? { peers[id]?.probe.status }
+
   /// The cluster as this member's status and the last probes show it.
   package func view(own: MemberStatus) -> ClusterView {
     ClusterView(

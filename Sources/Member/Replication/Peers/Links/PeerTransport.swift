@@ -127,6 +127,17 @@ package final class PeerTransport {
     remotes = [:]
   }
 
+  /// Opens or closes the peer port. The port itself ends the connections of callers that have not proved the secret.
+  package func setPeerPort(isClosed: Bool) {
+    guard let gate = dialer.gate, gate.isClosed != isClosed else { return }
+    gate.isClosed = isClosed
+    guard isClosed else { return }
+    dialer.idle.close()
+    for peer in peers.values {
+      peer.disconnect("the peer port has closed, so the link is opened again with the join secret")
+    }
+  }
+
   // MARK: Messages
 
   func send(_ message: RaftMessage) {

@@ -7,6 +7,7 @@ import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
 import EtcdTransfer
+import EtcdTransport
 import EtcdWire
 
 /// Handles HTTP requests of other members on the peer port: streams, messages, snapshots and forwarded requests.
@@ -102,7 +103,10 @@ package final class PeerPortHandler: ExchangeHandler {
         _ = transport.histories.admitsRequest(exchange.headers, from: from)
       }
       exchange.userData = IgnoredBody()
-      reply(exchange, json: (network.replica.statement.text + "\n").bytes)
+      let isProven = transport.dialer.gate != nil && exchange.connection?.certificateName != nil
+      reply(
+        exchange, json: (network.replica.statement.text + "\n").bytes,
+        isProven ? [HistoryExchange.provenField: "true"] : [:])
     } else if path.hasPrefix("/members/promote/") {
       guard allows(exchange, .post, "POST") else { return }
       collectBody(exchange, limit: Limits.Peer.forwardedRequestBytes) { [unowned self] exchange, _ in
@@ -293,9 +297,11 @@ package final class PeerPortHandler: ExchangeHandler {
 
   // MARK: Forwarded requests
 
-  private func reply(_ exchange: Exchange, json: Bytes) {
-    exchange.respond(
-      200, ["content-type": "application/json", "x-etcd-cluster-id": identity.clusterID.hex], body: json)
+  private func reply(_ exchange: Exchange, json: Bytes, _ headers: HeaderList = HeaderList()) {
+    var headers = headers
+    headers.add("content-type", "application/json")
+    headers.add("x-etcd-cluster-id", identity.clusterID.hex)
+    exchange.respond(200, headers, body: json)
   }
 
   private func promote(_ exchange: Exchange) {

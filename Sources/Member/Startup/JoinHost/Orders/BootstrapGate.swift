@@ -23,22 +23,9 @@ final class BootstrapGate {
   func route(isPeerPort: Bool) -> Route { .any { [self] in serve($0, isPeerPort: isPeerPort) } }
 
   private func serve(_ request: PageRequest, isPeerPort: Bool) {
-    guard gate.isDirect(request.exchange, isPeerPort: isPeerPort) else { return }
-    if request.exchange.method == .get {
-      var reply = RecoveryReply()
-      reply.challenge = gate.challenge
-      return request.reply(200, reply.json)
-    }
-    guard request.exchange.method == .put else {
-      return PlainText.methodNotAllowed(request.exchange, allow: "GET, PUT")
-    }
     let isForced: Bool = request.query["force"] == "true"
-    var isAdmitted: Bool = false
-    gate.admit(request, RecoveryOrder.bootstrapTarget(isForced: isForced).bytes, isPeerPort: isPeerPort) {
-      isAdmitted = true
-    }
-    guard isAdmitted else { return }
-    gate.renewChallenge()
+    let target: String = RecoveryOrder.bootstrapTarget(isForced: isForced)
+    guard gate.admitsCommand(request, target: target, isPeerPort: isPeerPort) else { return }
     request.reply(200, JSONValue(["waiting": .string(allow(isForced ? .forced : .given))]))
   }
 }

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdConfig
+import EtcdDiagnosis
 import EtcdHTTP
 import EtcdJoin
 import EtcdJoinSecret
@@ -23,7 +24,9 @@ struct OrderGate {
   /// - Parameter requireRoot: nil if the process has no open store, and so no users.
   init(_ settings: Settings, requireRoot: RootCheck?) throws {
     credentials =
-      settings.join.secretFile.isEmpty ? nil : try JoinCredentials(forOrders: settings.join.secretFile)
+      settings.join.secretFile.isEmpty
+      ? nil
+      : try JoinCredentials(forOrders: settings.join.secretFile, trustedFile: settings.join.trustedSecretFile)
     verifiesPeers = !settings.peerTLS.trustedCAFile.isEmpty
     needsHosts =
       settings.peerTLS.allowedCommonNames.isEmpty && settings.peerTLS.outgoingCertificateFile.isEmpty
@@ -44,6 +47,23 @@ struct OrderGate {
     PlainText.reply(
       exchange, 403, "recovery commands must go directly to a member, not through a proxy or a browser\n")
     return false
+  }
+
+  /// For a command without a body, whose signature covers its target. A GET gets the challenge. True for a PUT that is to be carried out;
+  /// any other request has its reply.
+  mutating func admitsCommand(_ request: PageRequest, target: String, isPeerPort: Bool) -> Bool {
+    guard isDirect(request.exchange, isPeerPort: isPeerPort) else { return false }
+    var isAdmitted: Bool = false
+    switch request.exchange.method {
+    case .get:
+      var reply = RecoveryReply()
+      reply.challenge = challenge
+      request.reply(200, reply.json)
+    case .put: admit(request, target.bytes, isPeerPort: isPeerPort) { isAdmitted = true }
+    default: PlainText.methodNotAllowed(request.exchange, allow: "GET, PUT")
+    }
+    if isAdmitted { renewChallenge() }
+    return isAdmitted
   }
 
   /// Calls `serve`, or refuses the request.
