@@ -7,6 +7,7 @@ extension Settings {
   /// `--peer-auto-tls` does not prevent it, because its certificates prove nothing.
   package var securesPeersWithSecret: Bool {
     isMemberWithSecret && peerTLS.isEmpty && peerTLS.trustedCAFile.isEmpty
+      && peerTLS.outgoingCertificateFile.isEmpty
   }
 
   package var securesClientsWithSecret: Bool {
