@@ -56,7 +56,6 @@ package final class HistoryKeeper {
   /// The last snapshot that this process has installed.
   private var installation: (index: UInt64, sender: MemberID) = (0, .none)
   private let own: MemberID
-  private let isWitness: Bool
   private let state: StateMachine
   private let releases: ClusterReleases
   /// Nil unless the join secret protects the peer port.
@@ -76,12 +75,13 @@ package final class HistoryKeeper {
     self.state = state
     self.releases = releases
     self.edition = edition
-    isWitness = releases.role(of: own) == .witness
     isBlank = lastTerm <= 1
     self.record.lineage.move(to: start)
     // The membership shows this only after the log is replayed, and never for a witness. A peer may connect earlier.
     if !isBlank, !record.isNew, record.participants[own] == nil { self.record.participants[own] = .some(nil) }
   }
+
+  private var isWitness: Bool { releases.role(of: own) == .witness }
 
   /// Nil while it is unknown.
   package var current: History? { record.history }

@@ -160,6 +160,9 @@ final class Lobby {
       })
   }
 
+  /// No member has shown a peer port that is open or lacks the secret.
+  var isPeerPortClosed: Bool { ports.peers.gate?.isClosed == true }
+
   /// Nil unless the join secret protects the peer port.
   private var peerPort: PeerPortState? {
     guard ports.peers.gate != nil else { return nil }
