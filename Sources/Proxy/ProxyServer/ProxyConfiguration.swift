@@ -20,6 +20,7 @@ package struct ProxyConfiguration: Sendable {
   let source: ClusterSource
   let upstream: UpstreamSettings
   let pipeline: PipelineSettings
+  let standby: StandbyTLS?
   package let listenURLs: [EndpointURL]
   package let metricsURLs: [EndpointURL]
 
@@ -29,26 +30,35 @@ package struct ProxyConfiguration: Sendable {
   /// Blocks while it resolves a host name in the listen address.
   ///
   /// - Parameter usesServerRecords: nil unless DNS has decided that.
-  init(_ settings: ProxySettings, usesServerRecords: Bool? = nil) throws {
+  init(_ given: ProxySettings, usesServerRecords: Bool? = nil, standby: StandbyTLS? = nil) throws {
+    var settings: ProxySettings = try given.resolvingCertificate()
+    if standby?.clients != nil {
+      settings.features.certificate = .standby
+      settings.features.forwardsIdentity = true
+    }
     self.settings = settings
+    self.standby = standby
     let keepsLocalhost: Bool = !settings.isTCP && !settings.compatibility.resolvesListenHost
     listenURLs = try settings.listenURLs().map {
       keepsLocalhost && $0.host == "localhost" ? $0 : try Self.bindable($0)
     }
     metricsURLs = try settings.metricsURLs()
     source = try ClusterSource(
-      settings, usesServerRecords: usesServerRecords ?? (settings.recordKind == "server"), ownURLs: listenURLs)
-    upstream = UpstreamSettings(settings, source)
+      settings, usesServerRecords: usesServerRecords ?? (settings.recordKind == "server"), ownURLs: listenURLs,
+      standby: standby)
+    upstream = UpstreamSettings(settings, source, standby: standby)
     pipeline = PipelineSettings(settings, listening: listenURLs)
   }
 
   /// What a start does before it serves, and what `--check-config` and a reload do: throws whatever keeps the proxy from starting, as far
   /// as that is known without its members and its ports. It creates no files.
-  package static func checked(_ settings: ProxySettings) throws -> ProxyConfiguration {
+  package static func checked(_ settings: ProxySettings, standby: StandbyTLS? = nil) throws
+    -> ProxyConfiguration
+  {
     if settings.forwardsPages, !settings.isTCP, let problem = HTTPServer.tooFewDescriptors() {
       throw ProxyFailure(problem)
     }
-    let made = try ProxyConfiguration(settings)
+    let made = try ProxyConfiguration(settings, standby: standby)
     if let url = made.metricsURLs.first(where: { own in
       own.portNumber != 0 && made.listenURLs.contains { $0.authority == own.authority }
     }) {
@@ -57,7 +67,7 @@ package struct ProxyConfiguration: Sendable {
     }
     try made.checkEndpoints()
     _ = try made.serverTLS(.silent, isTrial: true)
-    _ = try UpstreamTLS(made.upstream, settings.features, .silent)
+    _ = try UpstreamTLS(made.upstream, made.settings.features, .silent)
     if case .query(.clientRecords(_, let tls?)) = made.source.seeds, !tls.trustedCAFile.isEmpty {
       _ = try TLSContext(.client, tls)
     }
@@ -108,9 +118,16 @@ package struct ProxyConfiguration: Sendable {
     listenURLs.compactMap { SocketAddress(literal: $0.host, port: $0.portNumber ?? 0) }
   }
 
-  /// Nil if no port uses TLS. Unless it is a trial, it may generate a key pair.
+  /// Nil if no port uses TLS, or a standby's gate provides it. Unless it is a trial, it may generate a key pair.
   func serverTLS(_ log: Log, isTrial: Bool = false) throws -> TLSContext? {
-    try portTLS(isTrial: isTrial).clientContext(settings.listenURLs(), metrics: metricsURLs, log)
+    guard standby?.clients == nil else { return nil }
+    let port: PortTLS = portTLS(isTrial: isTrial)
+    let urls: [EndpointURL] = try settings.listenURLs()
+    guard settings.hasOptionalClientCertificates, (urls + metricsURLs).contains(where: \.scheme.isSecure),
+      var own = try port.settings(for: urls, forClientsToo: false)
+    else { return try port.clientContext(urls, metrics: metricsURLs, log) }
+    own.isClientCertificateOptional = true
+    return try TLSContext.logged(.server, own, log)
   }
 
   private func portTLS(isTrial: Bool) -> PortTLS {

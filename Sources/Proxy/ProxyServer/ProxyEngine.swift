@@ -56,6 +56,7 @@ final class ProxyEngine: ReloadableProxy {
     // The main thread logs what there is to say about the certificates and the members.
     let mainLog: Log = main == nil ? log : .silent
     tls = try configuration.serverTLS(mainLog)
+    http.clientGate = configuration.standby?.clients?.gate
     members = UpstreamMembers(
       loop, configuration.upstream, tls: try UpstreamTLS(configuration.upstream, features, mainLog),
       via: main?.via ?? ViaMark(), ioThreads: ioThreads, connectionLimit: http.connectionLimit, seed: seed,

@@ -17,12 +17,16 @@ extension ProxySettings {
   /// Nil without `--discovery-srv`.
   var records: RecordSource? {
     discovery.domain.isEmpty
-      ? nil : RecordSource(discovery, takesEitherKind: recordKind == "auto", needsTLS: callsWithTLS)
+      ? nil : RecordSource(discovery, takesEitherKind: recordKind == "auto", needsTLS: ignoresPlainMembers)
   }
+
+  /// With a certificate from the join secret, such a member is called with TLS instead.
+  fileprivate var ignoresPlainMembers: Bool { callsWithTLS && !features.certificate.isFromSecret }
 }
 
 extension ClusterSource {
-  init(_ settings: ProxySettings, usesServerRecords: Bool, ownURLs: [EndpointURL]) throws {
+  init(_ settings: ProxySettings, usesServerRecords: Bool, ownURLs: [EndpointURL], standby: StandbyTLS?) throws
+  {
     self.init(try Self.seeds(settings, usesServerRecords: usesServerRecords))
     let compatibility = settings.compatibility
     let hasMirror = settings.features.mirror.isOn
@@ -36,7 +40,12 @@ extension ClusterSource {
     extendsSeeds = !compatibility.syncsEndpoints
     startsWithoutEndpoints = hasMirror
     prefersTLS = settings.callsWithTLS && !settings.isTCP
-    ignoresPlainRecords = settings.callsWithTLS
+    ignoresPlainRecords = settings.ignoresPlainMembers
+    if settings.features.certificate == .issued { forcesTLS = { true } }
+    if let standby, let clients = standby.clients {
+      forcesTLS = standby.membersHaveSecret
+      clientGate = clients.gate
+    }
     toleratesPlainMembers = settings.toleratesPlainMembers
     ignoresPlainPeers =
       settings.peerTLS != TLSFiles() && !compatibility.usesSavedPeers
@@ -50,6 +59,7 @@ extension ClusterSource {
     if settings.discovery.usesToken { return .query(.token(settings.discovery)) }
     if let records = settings.records {
       if usesServerRecords { return .query(.peerRecords(records)) }
+      if settings.features.certificate == .issued { return .query(.clientRecords(records, tls: nil)) }
       // Without --tcp, each connection verifies its member, so the proxy can start while all of them are down.
       let checks: Bool =
         settings.compatibility.checksRecords
@@ -73,7 +83,7 @@ extension ClusterSource {
 }
 
 extension UpstreamSettings {
-  init(_ settings: ProxySettings, _ source: ClusterSource) {
+  init(_ settings: ProxySettings, _ source: ClusterSource, standby: StandbyTLS?) {
     let given = settings.timings
     let features = settings.features
     self.init(
@@ -97,6 +107,9 @@ extension UpstreamSettings {
     if given.hasFailureWait { timings.failureWait = given.failureWait }
     if !settings.isTCP { setTimeouts(given) }
     setTLS(settings, source)
+    if settings.features.certificate == .issued { verifyMembers(settings) }
+    if let own = standby?.clients?.upstream { endpointTLS = own }
+    if let own = standby?.peers { peerTLS = own }
   }
 
   private mutating func passThrough(_ settings: ProxySettings) {
@@ -151,6 +164,14 @@ extension UpstreamSettings {
     peerTLS = outgoing(settings.peerTLS, trustsAll: settings.peerTLS.isAutomatic)
     // As between members: without a CA of their own, peers' certificates must name the domain.
     if peerTLS.trustedCAFile.isEmpty { peerTLS.serverName = settings.discovery.domain }
+  }
+
+  /// Other proxies have certificates from the same CA, for hosts that DNS or a peer port could name. So only the operator's own
+  /// endpoints may be anything but a member. That makes a list from a peer port a mere hint, which needs no verification.
+  private mutating func verifyMembers(_ settings: ProxySettings) {
+    endpointTLS.insecureSkipVerify = false
+    endpointTLS.acceptMemberName(only: settings.endpoints.isEmpty)
+    if peerTLS.trustedCAFile.isEmpty { peerTLS.insecureSkipVerify = true }
   }
 }
 

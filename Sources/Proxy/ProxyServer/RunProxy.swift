@@ -26,17 +26,19 @@ protocol ReloadableProxy: ProxyProgram {
 ///   - companion: the lobby of a standby. Its configuration is a member's, and is reloaded as such.
 package func runProxy(
   _ settings: ProxySettings, _ live: LiveConfiguration, log: Log, seed: UInt64, complain: (String) -> Void,
-  companion: ProxyCompanion? = nil
+  companion: ProxyCompanion? = nil, standby: StandbyTLS? = nil
 ) -> ProgramEnd {
   signal(SIGUSR1, SIG_IGN)
   let wording: ProxyWording = settings.compatibility.wording
   let log: Log = log.named(wording.logPackage)
   log(wording.linesAtLaunch)
   do {
-    let certificates: [CertificateUse] = try ProxyConfiguration.checked(settings).certificates
+    let checked: ProxyConfiguration = try ProxyConfiguration.checked(settings, standby: standby)
+    let certificates: [CertificateUse] = checked.certificates
     for warning in certificates.compactMap(\.misuse) { log(.warning, warning) }
     return try runProgram(live, certificates, log: log, companion: companion) { loop in
-      let first = try ProxyConfiguration(settings, usesServerRecords: settings.startsWithServerRecords(log))
+      let first = try ProxyConfiguration(
+        checked.settings, usesServerRecords: checked.settings.startsWithServerRecords(log), standby: standby)
       let program: any ReloadableProxy =
         settings.isTCP
         ? try GatewayProgram(loop, first, seed: seed, log: log)
@@ -58,7 +60,10 @@ private func follow(
   var current: ProxyConfiguration = first
   let apply: (ProxySettings, Bool, @escaping () -> Void) throws -> Void = {
     [unowned program] settings, usesServerRecords, done in
-    let new = try ProxyConfiguration(settings, usesServerRecords: usesServerRecords)
+    let new = try ProxyConfiguration(settings, usesServerRecords: usesServerRecords, standby: first.standby)
+    guard new.settings.features.certificate == first.settings.features.certificate else {
+      throw ProxyFailure("a certificate from another kind of CA in --certs-dir needs a restart or SIGUSR2")
+    }
     try program.reload(new, done)
     current = new
   }

@@ -43,7 +43,12 @@ final class TenantGate: AnswerSource {
     do throws(RPCStatus) { revision = try message.decoded(CompactionRequest.self).revision } catch {
       return server.fail(error)
     }
-    usage.ledger.compact(keys.prefix, to: revision, user: user.name, among: usage.keySpaces.map(\.prefix)) {
+    let hasToken: Bool = call.head.token?.isEmpty == false
+    let certificateID: String? = hasToken ? nil : ForwardedUser(holderOf: call.exchange)?.certificateID
+    usage.ledger.compact(
+      keys.prefix, to: revision, user: user.name, certificateID: certificateID,
+      among: usage.keySpaces.map(\.prefix)
+    ) {
       switch $0 {
       case .failure(let status): server.fail(status)
       case .success(let header):

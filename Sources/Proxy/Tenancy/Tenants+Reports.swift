@@ -17,8 +17,11 @@ extension Tenants {
   package func serve(_ exchange: Exchange, showsAllClients: Bool, orLater handler: any ExchangeHandler) -> Bool
   {
     // Without client certificates, nothing tells a tenant from Prometheus.
-    if showsAllClients ? exchange.connection?.certificateName == nil : Self.isPublic(exchange) { return false }
-    guard let answer = caller(token: exchange.headers.token, exchange, orLater: handler) else { return true }
+    let hasCertificates: Bool =
+      hasOptionalCertificates
+      ? exchange.connection?.isSecure == true : exchange.connection?.certificateName != nil
+    if showsAllClients ? !hasCertificates : Self.isPublic(exchange) { return false }
+    guard let answer = callerOfPage(exchange, orLater: handler) else { return true }
     do throws(RPCStatus) {
       let caller = try answer.get()
       let isAdmin = caller.map { admins.contains(Key($0)) } ?? false

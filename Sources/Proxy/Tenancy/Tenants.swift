@@ -20,6 +20,8 @@ package final class Tenants: ProxyState {
   let loop: EventLoop
   let gate: TenantGate
   private let tokens: TokenUsers
+  /// A tenant can connect with TLS and leave its certificate out.
+  let hasOptionalCertificates: Bool
   /// The user of a token, as the proxy itself decides during an outage; nil if members decide.
   package var localUser: (_ token: String) -> Result<String, RPCStatus>? = { _ in nil }
 
@@ -27,7 +29,8 @@ package final class Tenants: ProxyState {
     let ledger = TenantLedger(link.members)
     loop = link.loop
     usage = UsageMonitor(ledger, loop, log: link.log)
-    (gate, tokens) = (TenantGate(loop, usage), TokenUsers(ledger, loop))
+    (gate, tokens) = (TenantGate(loop, usage), TokenUsers(link))
+    hasOptionalCertificates = link.members.tls.certificate == .issued
     adopt(file)
   }
 
@@ -65,13 +68,26 @@ package final class Tenants: ProxyState {
   /// The user of the token, or else the name in the certificate, as at a member.
   func caller(token: String?, _ exchange: Exchange, orLater handler: any ExchangeHandler) -> TokenUsers.Answer?
   {
-    let certificate = exchange.certificateHolder.flatMap { $0.isEmpty ? nil : $0 }
+    let certificate: String? = ForwardedUser(holderOf: exchange)?.name
     guard let token, !token.isEmpty else { return .success(certificate) }
     if let local = localUser(token) { return local.map(\.self) }
-    let answer = tokens.user(of: token, connection: exchange.connection.map(ObjectIdentifier.init)) {
+    return user(of: .token(Key(token)), exchange, orLater: handler)?.map { $0 ?? certificate }
+  }
+
+  /// As `caller`, for a request that the proxy may answer itself, so that no member checks the ID of its certificate.
+  func callerOfPage(_ exchange: Exchange, orLater handler: any ExchangeHandler) -> TokenUsers.Answer? {
+    let token: String? = exchange.headers.token
+    guard token?.isEmpty != false, let holder = ForwardedUser(holderOf: exchange), let id = holder.certificateID
+    else { return caller(token: token, exchange, orLater: handler) }
+    return user(of: .certificate(user: Key(holder.name), id: id), exchange, orLater: handler)
+  }
+
+  private func user(
+    of credential: TokenUsers.Credential, _ exchange: Exchange, orLater handler: any ExchangeHandler
+  ) -> TokenUsers.Answer? {
+    tokens.user(of: credential, connection: exchange.connection.map(ObjectIdentifier.init)) {
       HeldRequest(exchange, handler).resume
     }
-    return answer?.map { $0 ?? certificate }
   }
 
   static func refusal(of caller: String?) -> RPCStatus {

@@ -6,12 +6,16 @@ extension ProxyCommandLine {
     "endpoints", "discovery", "discovery-srv", "join", "initial-cluster", "discovery-token",
   ]
 
+  private static let replacedByDirectory: [String] = [
+    "cert-file", "key-file", "trusted-ca-file", "cert", "key", "cacert", "auto-tls", "insecure-skip-tls-verify",
+  ]
+
   /// Checks that the settings of `etcd proxy` fit together, and selects the logger.
   mutating func complete() throws(ConfigFailure) {
     let defaults: Self = command.defaults
     let changed: [Flag<Self>] = flags.filter { $0.text(of: self) != $0.text(of: defaults) }
     if let fault = faultOfMode(changed) ?? faultOfValues { throw .bare(fault) }
-    let urls: [EndpointURL] = try given.listenURLs() + given.metricsURLs()
+    let urls: [EndpointURL] = try proxySettings.listenURLs() + given.metricsURLs()
     if !urls.contains(where: \.scheme.isSecure),
       let flag = changed.first(where: { $0.traits.contains(.listenerTLS) })
     {
@@ -50,6 +54,9 @@ extension ProxyCommandLine {
       return
         "--\(flag) (\(origin(of: flag).text)) cannot be used with --tcp, which forwards connections without looking into them"
     }
+    if changed.contains("certs-dir"), let flag = Self.replacedByDirectory.first(where: changed.contains) {
+      return "--certs-dir cannot be used with --\(flag) (\(origin(of: flag).text)); remove one of them"
+    }
     let needs: [(flag: String, other: String)] = [
       ("send-proxy-protocol", "tcp"), ("stale", "mirror"), ("cert", "key"), ("key", "cert"),
       ("cert-file", "key-file"), ("key-file", "cert-file"),
@@ -69,7 +76,7 @@ extension ProxyCommandLine {
       return "--listen-addr and --data-dir must not be empty"
     }
     if given.resolverTTL < .seconds(1) { return "--resolver-ttl must be at least 1s" }
-    if proxyFeatures.forwardsIdentity, given.clientTLS.trustedCAFile.isEmpty {
+    if proxyFeatures.forwardsIdentity, proxySettings.clientTLS.trustedCAFile.isEmpty {
       return "--forward-identity requires --trusted-ca-file, to verify the clients' certificates"
     }
     return proxyFeatures.fault ?? given.drain.fault ?? clientPorts.fault ?? tls.fault

@@ -24,6 +24,7 @@ package struct ProxyCommandLine: ProgramSettings, CommonFlagOwner {
   let command: ProxyCommand
   var given: ProxySettings = ProxySettings()
   var older: OlderProxyFlags = OlderProxyFlags()
+  var certificateDirectory: String = ""
   package var configFile: String = ""
   var checksOnly: Bool = false
   var printsConfig: Bool = false
@@ -42,11 +43,25 @@ package struct ProxyCommandLine: ProgramSettings, CommonFlagOwner {
     if !given.join.isEmpty, !isSet("refresh-interval") {
       settings.timings.refreshInterval = Limits.Upstream.joinRefreshInterval
     }
+    if !certificateDirectory.isEmpty { expandCertificateDirectory(into: &settings) }
     command.translate(self, &settings)
     settings.clientPorts.browserHosts = browserHosts(
       clientPorts.hostWhitelist, addresses: settings.advertisedURLs + settings.listenAddresses)
     settings.toleratesPlainMembers = isSet("require-tls") && !given.requiresTLS
     return settings
+  }
+
+  private func expandCertificateDirectory(into settings: inout ProxySettings) {
+    let directory = CertificateDirectory(certificateDirectory)
+    func assign(to files: inout TLSFiles) {
+      files.certificateFile = directory.certFile
+      files.keyFile = directory.keyFile
+      files.trustedCAFile = directory.caFile
+    }
+    assign(to: &settings.memberTLS)
+    if !given.isTCP { assign(to: &settings.clientTLS) }
+    settings.features.certificate = .directory(
+      mayForwardIdentity: !isSet("forward-identity") || proxyFeatures.forwardsIdentity)
   }
 
   /// Starts the proxy, or prints the page of `--check-config`.

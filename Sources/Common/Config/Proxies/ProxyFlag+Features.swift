@@ -27,6 +27,10 @@ extension ProxyFlag {
       "Forward the common name of each client's certificate, so that members apply that user's permissions. The members must list this proxy in --identity-proxies."
     ),
     Row(
+      "certs-dir", .text(\.certificateDirectory), "",
+      "Directory with ca.crt, tls.crt and tls.key, for TLS to both clients and members. With the files of `etcdctl cert --proxy`, the proxy also forwards its clients' identities, and mirrors without a password.",
+      [.guarded, .tcp]),
+    Row(
       "tenants-file", .text(\.proxyFeatures.tenantsFile), "",
       "YAML file that maps certificate names and users to isolated namespaces with limits. Other callers are refused. SIGHUP reloads it.",
       .guarded),

@@ -16,6 +16,9 @@ extension ProxyFlag {
         etcd proxy --readonly --discovery-srv example.com --mirror all --stale 1h
         curl localhost:2379/kv/app/mode    # the value of the key /app/mode
 
+        # In front of a cluster with a join secret, after `etcdctl cert edge --proxy --host proxy.example.com`
+        etcd proxy --readonly --discovery-srv example.com --listen-addr 0.0.0.0:2379 --certs-dir edge
+
         # TLS for clients, for the members' client ports, and for the peer ports that a discovery URL names
         etcd proxy --readonly --discovery https://discovery.example.com/TOKEN --listen-addr 0.0.0.0:2379 \\
           --cert-file proxy.pem --key-file proxy-key.pem \\

@@ -34,12 +34,12 @@ enum ProxyFlag {
       "Find the members by the value of their own --join. It names their peer ports too.", .tcp),
     Row(
       "listen-addr", .list(\.given.listenAddresses), "localhost:2379",
-      "Addresses or URLs on which to serve clients. An address uses TLS if --cert-file is set. With --cert, a port on the network that checks no client certificates must be written as a URL.",
+      "Addresses or URLs on which to serve clients. An address uses TLS if --certs-dir or --cert-file is set. With --cert, a port on the network that checks no client certificates must be written as a URL.",
       .tcp),
     Row(
       "readonly", .bool(\.given.features.isReadOnly), "false", "Reject all requests that could modify data.",
       [.reloads, .guarded]),
-    declared[flag: "mirror"], declared[flag: "stale"],
+    declared[flag: "mirror"], declared[flag: "stale"], declared[flag: "certs-dir"],
     Row(
       "data-dir", .text(\.given.dataDirectory), "default.proxy",
       "Directory for the mirror and for what the proxy knows about its cluster. The default one is created only if it is needed.",

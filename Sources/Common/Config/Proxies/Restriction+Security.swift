@@ -185,7 +185,7 @@ extension Restriction {
       // A CA file alone makes certificates mandatory.
       case "client-cert-auth": return !files.trustedCAFile.isEmpty || files.requiresClientCertificate
       case "ca-file": return value.map { $0 == files.trustedCAFile } ?? !files.trustedCAFile.isEmpty
-      case "join-secret-file" where !settings.join.isOn: return true
+      case "join-secret-file" where settings.proxy != "off": return true
       default: break
       }
       let effective: String = flag.flag.text(of: settings)

@@ -36,12 +36,14 @@ extension Restriction {
   /// For `etcd proxy`, the gRPC proxy and the gateway.
   static func requireEffect(of line: ProxyCommandLine) throws(ConfigFailure) {
     let proxy: ProxySettings = line.proxySettings
-    let hasPair: Bool = !line.given.clientTLS.isEmpty || line.given.clientTLS.isAutomatic
+    let hasDirectory: Bool = !line.certificateDirectory.isEmpty
+    let files: TLSFiles = hasDirectory ? proxy.clientTLS : line.given.clientTLS
+    let hasPair: Bool = !files.isEmpty || files.isAutomatic
     let clients = Port(
-      files: line.given.clientTLS, urls: try proxy.listenURLs(),
+      files: files, urls: try proxy.listenURLs(),
       remedy: hasPair
         ? "Remove http:// from --listen-addr" : "Set --cert-file, --key-file and --trusted-ca-file",
-      hasOtherUse: try proxy.metricsURLs().contains(where: \.scheme.isSecure))
+      hasOtherUse: try proxy.metricsURLs().contains(where: \.scheme.isSecure) || hasDirectory)
     let members: String? = proxy.isTCP ? fault(ofTCPProxy: line) : fault(ofEndpoints: proxy)
     try refuse(
       clients.fault ?? members ?? fault(ofPeers: proxy) ?? fault(ofDiscovery: proxy.discovery)
@@ -100,7 +102,8 @@ extension Restriction {
   private static func isPlain(_ endpoint: String) -> Bool { endpoint.lowercased().hasPrefix("http://") }
 
   private static func fault(ofEndpoints proxy: ProxySettings) -> String? {
-    guard !proxy.endpoints.isEmpty else { return nil }
+    // For `--certs-dir`, the issuer of its certificate decides.
+    guard !proxy.endpoints.isEmpty, proxy.features.certificate == .flags else { return nil }
     if proxy.peerTLS != TLSFiles(), !proxy.callsWithTLS,
       !proxy.endpoints.contains(where: { $0.hasPrefix("https:") })
     {

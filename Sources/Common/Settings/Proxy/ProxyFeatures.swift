@@ -10,6 +10,7 @@ package struct ProxyFeatures: Sendable, Equatable {
   package var isolatesNamespace: Bool = false
   /// Members get the name in each client's certificate, and apply the permissions of that user.
   package var forwardsIdentity: Bool = false
+  package var certificate: ProxyCertificate = .flags
   /// Maps callers to isolated namespaces. Empty: all clients share `namespace`.
   package var tenantsFile: String = ""
   /// Every member list names the proxy instead of the members.

@@ -24,8 +24,8 @@ package final class CallHead {
   /// The client wants this stream to end while there is no leader.
   package let requiresLeader: Bool
   package let token: String?
-  /// The name in the client's certificate, if the proxy forwards it. Nil for a call with a token, which takes precedence.
-  package let user: String?
+  /// The user in the client's certificate, if the proxy forwards it. Nil for a call with a token, which takes precedence.
+  package let user: ForwardedUser?
   /// The `TokenRefresher.round` in which the token was last noted.
   var tokenRound: Int = 0
   /// The headers for a member, as far as they are the same for all calls. They are kept once a second call has needed them.

@@ -1,6 +1,5 @@
 import EtcdBase
 import EtcdHTTP
-import EtcdTelemetry
 
 extension HeaderList {
   /// The call has a token, in any field that a member may read. Such a call shares no reply with others, since the member judges it by its
@@ -31,7 +30,7 @@ extension ProxyCall {
   /// The client's token or forwarded user, for calls that the proxy makes for the client.
   package var callerFields: HeaderList {
     var fields = exchange.headers.callerFields
-    if let user = head.user { fields.addClaim(ofUser: user) }
+    head.user?.addClaim(to: &fields)
     return fields
   }
 }

@@ -60,7 +60,7 @@ final class ForwardedHeaders {
   }
 
   /// The certificate user for whom the request is sent.
-  func user(of forwarded: ForwardedRequest) -> String? {
+  func user(of forwarded: ForwardedRequest) -> ForwardedUser? {
     guard tls.forwardsIdentity else { return nil }
     if let head = forwarded.head { return head.user }
     return ForwardedUser.ofOther(forwarded.exchange)
@@ -74,7 +74,7 @@ final class ForwardedHeaders {
     if forwarded.isTranslated { translateFields(of: forwarded.exchange) } else { copyFields(of: forwarded) }
     via.add(to: &request.headers)
     // A client's own claim was not copied; see `IdentityFields`.
-    if let user = user(of: forwarded) { request.headers.addClaim(ofUser: user) }
+    user(of: forwarded)?.addClaim(to: &request.headers)
     if let call = forwarded.context, call.kind == .other,
       let leases = call.namespace.leases
     {

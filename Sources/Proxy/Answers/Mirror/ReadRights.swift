@@ -30,12 +30,14 @@ package final class ReadRights {
     package let token: Bytes
     /// The name in the client's certificate; empty unless the proxy forwards it.
     package let user: Bytes
+    package let certificateID: String?
     package let range: RangeRequest
   }
 
   struct Read: Hashable {
     var token: Bytes
     var user: Bytes = []
+    var certificateID: String?
     var key: Bytes
     var rangeEnd: Bytes
     /// All keys without a token. It is allowed only while authentication is off.
@@ -67,8 +69,8 @@ package final class ReadRights {
 
   /// Old replies are allowed while the cluster cannot be reached. What clients were allowed last then holds.
   package var remembers = false
-  /// False if it remembers only whether authentication is off, because the proxy has the users' permissions.
-  package var remembersClients: Bool = true
+  /// False for the clients whose permissions the proxy saves, and whose single reads it therefore does not remember.
+  package var remembersClients: (withToken: Bool, withCertificate: Bool) = (true, true)
   /// The cluster cannot be reached. Ignored unless `remembers` is set.
   package var isOutage = false
   private var remembered: RememberedReads = .init()
@@ -114,11 +116,11 @@ package final class ReadRights {
 
   /// The verdict if it is known. Otherwise nil, and `caller` hears it later. `token` and `user` are empty for an anonymous client.
   package func check(
-    _ key: Bytes, _ rangeEnd: Bytes, token: Bytes, user: Bytes = [], now: Instant,
+    _ key: Bytes, _ rangeEnd: Bytes, token: Bytes, user: Bytes = [], certificateID: String? = nil, now: Instant,
     _ caller: @autoclosure () -> any RightsCaller
   ) -> Verdict? {
     if allowEverything(now: now) { return .allowed }
-    let read = Read(token: token, user: user, key: key, rangeEnd: rangeEnd)
+    let read = Read(token: token, user: user, certificateID: certificateID, key: key, rangeEnd: rangeEnd)
     if isOutage, remembers { return isRemembered(read) ? .remembered : .passOn }
     if let verdict = verdictOrProbe(read, now: now) { return verdict }
     checks[read]?.callers.append(caller())
@@ -126,9 +128,16 @@ package final class ReadRights {
   }
 
   /// Checks a read that is being forwarded, so that its current verdict applies during the next outage. Nobody waits for the reply.
-  package func refresh(_ key: Bytes, _ rangeEnd: Bytes, token: Bytes, user: Bytes, now: Instant) {
-    guard remembers, remembersClients, !allowEverything(now: now) else { return }
-    _ = verdictOrProbe(Read(token: token, user: user, key: key, rangeEnd: rangeEnd), now: now)
+  package func refresh(
+    _ key: Bytes, _ rangeEnd: Bytes, token: Bytes, user: Bytes, certificateID: String? = nil, now: Instant
+  ) {
+    let read = Read(token: token, user: user, certificateID: certificateID, key: key, rangeEnd: rangeEnd)
+    guard remembers, remembersClient(of: read), !allowEverything(now: now) else { return }
+    _ = verdictOrProbe(read, now: now)
+  }
+
+  private func remembersClient(of read: Read) -> Bool {
+    read.user.isEmpty ? remembersClients.withToken : remembersClients.withCertificate
   }
 
   /// Returns nil while a probe for this read is under way.
@@ -154,7 +163,10 @@ package final class ReadRights {
     probed[lastNumber] = read
     let range = RangeRequest(
       key: read.key, rangeEnd: read.rangeEnd, limit: 1, revision: .max, countOnly: true)
-    probes.append(Probe(number: lastNumber, token: read.token, user: read.user, range: range))
+    probes.append(
+      Probe(
+        number: lastNumber, token: read.token, user: read.user, certificateID: read.certificateID, range: range)
+    )
   }
 
   /// The reply to a probe. Nil for a success.
@@ -177,7 +189,7 @@ package final class ReadRights {
   private func verdict(_ status: RPCStatus?, on read: Read, isLate: Bool) -> Verdict {
     let verdict = Self.verdict(status)
     switch verdict {
-    case .allowed: if remembers, remembersClients || read == .open { remembered.insert(read) }
+    case .allowed: if remembers, remembersClient(of: read) || read == .open { remembered.insert(read) }
     case .refused:
       if read == .open { noteAuthenticationEnabled() }
       remembered.noteDenial(of: read)

@@ -10,7 +10,13 @@ struct RememberedReads {
   private struct Client: Hashable {
     let token: Bytes
     let user: Bytes
-    init(of read: Read) { (token, user) = (read.token, read.user) }
+    let certificateID: String?
+
+    init(of read: Read) {
+      token = read.token
+      user = read.user
+      certificateID = read.certificateID
+    }
   }
 
   /// One pass over the reads of a client.

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdInternalClient
 import EtcdMirror
+import EtcdSettings
 import EtcdStateMachine
 import EtcdUpstream
 import EtcdWire
@@ -50,6 +51,7 @@ package final class MemberStates {
   }
 
   var history: UpstreamHistory { members.history }
+  var certificate: ProxyCertificate { members.tls.certificate }
 
   /// Terms begin again in another history.
   func forgetLeader() { (leader, term) = (nil, 0) }

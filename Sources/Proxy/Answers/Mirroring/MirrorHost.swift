@@ -101,8 +101,11 @@ package final class MirrorHost {
     mirror.progressReplies = options.hasAllRevisions ? .reliable : .unknown
     rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
     rights.wasOpen = rights.remembers && (kept ?? files.unconverted)?.get(.meta, Self.openMark) != nil
-    rights.remembersClients = !settings.cachesCredentials
-    if settings.cachesCredentials { outage.logins = OfflineLogins(self, members) }
+    // The record of a certificate user contains no secret, so it needs no consent.
+    let savesUsers: Bool =
+      settings.cachesCredentials || members.tls.certificate == .issued && options.outageStaleness > .zero
+    rights.remembersClients = (withToken: !settings.cachesCredentials, withCertificate: !savesUsers)
+    if savesUsers { outage.logins = OfflineLogins(self, members, savesPasswords: settings.cachesCredentials) }
     if options.outageStaleness > .zero { outage.answers = SavedAnswers(self, members) }
     guard mirror.store.isCopy else { return }
     let backend: any Backend = mirror.store.backend
@@ -166,7 +169,7 @@ package final class MirrorHost {
     mirror.membersReported(members.history.decision.followed?.history, now: loop.now)
   }
 
-  /// The cluster has another history: drops the copy, and what is known of permissions and members.
+  /// The cluster has another history, or has revoked the proxy's certificate: drops the copy, and what is known of permissions and members.
   func dropState() {
     guard !isClosed else { return }
     mirror.dropState(now: loop.now)
@@ -330,10 +333,19 @@ package final class MirrorHost {
     rights.noteAuthenticationEnabled()
     guard failure.status != logged.refusal else { return }
     logged.refusal = failure.status
+    if failure.status == .proxyCertificateRevoked {
+      log(.error, "the mirror drops its copy and its saved users: \(failure.status.message)")
+      return dropState()
+    }
     log(
       .warning,
-      "the mirror may not read the keys, so members answer everything: \(failure). With authentication, --mirror-user "
-        + "must be NAME:PASSWORD of a user who may read all mirrored keys")
+      "the mirror may not read the keys, so members answer everything: \(failure). " + refusalAdvice)
+  }
+
+  private var refusalAdvice: String {
+    members.certificate == .issued && client.settings.user.isEmpty
+      ? "Run `etcdctl cert NAME --proxy` again, which lets the proxy's user read all keys"
+      : "With authentication, --mirror-user must be NAME:PASSWORD of a user who may read all mirrored keys"
   }
 
   // MARK: The watch stream
@@ -418,7 +430,9 @@ package final class MirrorHost {
   func sendProbes() {
     for probe in rights.removeProbes() {
       var metadata: HeaderList = probe.token.isEmpty ? [:] : ["token": String(utf8: probe.token)]
-      if !probe.user.isEmpty { metadata.addClaim(ofUser: String(utf8: probe.user)) }
+      if !probe.user.isEmpty {
+        metadata.addClaim(ofUser: String(utf8: probe.user), certificateID: probe.certificateID)
+      }
       judging.probe(probe.range, metadata: metadata, timeout: Limits.Mirror.rightTime) {
         [unownedSelf] refusal in
         guard let host = unownedSelf.target else { return }

@@ -79,7 +79,8 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   private func checkPermission(_ call: ProxyCall, _ query: ReadQuery) -> ReadRights.Verdict? {
     let (key, end) = requiredRange(call, query)
     return host.rights.check(
-      key, end, token: call.head.token?.bytes ?? [], user: call.head.user?.bytes ?? [], now: host.now, call)
+      key, end, token: call.head.token?.bytes ?? [], user: call.head.user?.name.bytes ?? [],
+      certificateID: call.head.user?.certificateID, now: host.now, call)
   }
 
   /// A member serves this read, for example while the mirror reconnects, but the mirror may have to serve it during the next outage.
@@ -88,7 +89,8 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
     let (key, end) = requiredRange(call, query)
     if case .range = query, !mirror.options.coverage.contains(key, end) { return }
     host.rights.refresh(
-      key, end, token: call.head.token?.bytes ?? [], user: call.head.user?.bytes ?? [], now: host.now)
+      key, end, token: call.head.token?.bytes ?? [], user: call.head.user?.name.bytes ?? [],
+      certificateID: call.head.user?.certificateID, now: host.now)
     host.sendProbes()
   }
 

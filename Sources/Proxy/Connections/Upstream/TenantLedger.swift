@@ -70,9 +70,9 @@ package final class TenantLedger {
   }
 
   /// Records a tenant's compaction. `prefixes` are those of all tenants. Fails if the revision is in the future or not above the tenant's
-  /// record and, with authentication on, unless `user` may write some key under the prefix.
+  /// record and, with authentication on, unless `user` may write some key under the prefix, and `certificateID` is still that user's.
   package func compact(
-    _ prefix: Bytes, to revision: Int64, user: String, among prefixes: [Bytes],
+    _ prefix: Bytes, to revision: Int64, user: String, certificateID: String?, among prefixes: [Bytes],
     _ done: @escaping (Result<ResponseHeader, RPCStatus>) -> Void
   ) {
     var request = ByteWriter()
@@ -81,6 +81,7 @@ package final class TenantLedger {
     request.append(counted: user.bytes)
     request.append(number: prefixes.count)
     for other in prefixes { request.append(counted: other) }
+    if let certificateID { request.append(counted: certificateID.bytes) }
     call(.compact, request.bytes, done) { try ResponseHeader(decoding: $0.raw()) }
   }
 

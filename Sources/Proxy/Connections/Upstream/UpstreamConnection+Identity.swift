@@ -26,13 +26,17 @@ extension UpstreamConnection {
     // Anonymous clients share these calls, which must not run as the user in the certificate. As etcd 3.4: auth/store.go, AuthInfoFromTLS.
     if !isListed { request.headers.add("grpcgateway-accept", "*/*") }
     if !request.headers.contains(IdentityFields.claim), !request.headers.contains("x-forwarded-for") {
-      request.headers.add(IdentityFields.claim, IdentityFields.ownRequest)
+      // Only the mirror acts as the proxy's user. The replies to many other calls reach anonymous clients.
+      let isMirror: Bool = lane == .mirror && !request.headers.contains(ConnectionCheck.field)
+      request.headers.add(
+        IdentityFields.claim,
+        isMirror && certificate == .issued ? IdentityFields.ownUser : IdentityFields.ownRequest)
     }
     return request
   }
 }
 
 extension ProxyFeatures {
-  /// Members recognize such a proxy by the common name of its certificate.
-  package var needsListing: Bool { forwardsIdentity || hasTenants }
+  /// Members recognize such a proxy by its certificate.
+  package var needsListing: Bool { forwardsIdentity || hasTenants || certificate.isFromSecret }
 }

@@ -86,6 +86,7 @@ package final class UpstreamConnection: Listed, CallConnection {
   var roundTrip: TimeSpan? { connection?.roundTrip }
   var loop: EventLoop { dialer.loop }
   var forwardsIdentity: Bool { dialer.tls.forwardsIdentity }
+  var certificate: ProxyCertificate { dialer.tls.certificate }
   var identity: ClusterIdentity { finding?.identity ?? ClusterIdentity() }
   var address: SocketAddress? { connection?.address }
   var sentBytes: UInt64 { connection?.sentBytes ?? 0 }
@@ -121,8 +122,11 @@ package final class UpstreamConnection: Listed, CallConnection {
       handler)
   }
 
-  /// A request for a certificate user may only go to a member that lists this proxy.
-  func admits(_ request: any RoutedRequest) -> Bool { !forwardsIdentity || isListed || !request.namesUser }
+  /// A request for a certificate user may only go to a member that lists this proxy. A standby also serves clusters without TLS, whose
+  /// members ignore the user while authentication is off.
+  func admits(_ request: any RoutedRequest) -> Bool {
+    !forwardsIdentity || isListed || !request.namesUser || certificate == .standby && !pool.url.scheme.isSecure
+  }
 
   /// The waiter that got this connection opens no call on it.
   func returnUnused() {
@@ -139,6 +143,7 @@ package final class UpstreamConnection: Listed, CallConnection {
       isChecking = false
       pool.protocols.checked(lane, found, at: loop.now)
       guard let found else { return close(lastFailure ?? health(after: CallFailure.connectionLost.text)) }
+      if found.expectsTLS { return close(UpstreamTLS.plainRefusal) }
       (finding, servesPages) = (found, found.servesPages && lane == .calls)
       guard found.closesConnection || lastFailure != nil, !lane.isHTTP2 else { return submit() }
       isClosed = true
@@ -264,6 +269,7 @@ package final class UpstreamConnection: Listed, CallConnection {
       health.reason = dialer.tls.explained(error, lane.isHTTP2 ? .back2 : .back1)
       health.isRejection = error.cause != .other && error.cause != .notTLS
     case .notConnected(let error)? where error.errno == ETIMEDOUT: health.state = .silent
+    case .expectsTLS?: health.reason = UpstreamTLS.plainRefusal
     case .notServing?: health.wasAccepted = false
     default: break
     }

@@ -12,6 +12,7 @@ package final class UpstreamTLS {
   package let forwardsIdentity: Bool
   /// The certificate for endpoints is meant to have a common name, which members list in `--identity-proxies`.
   let needsListing: Bool
+  package let certificate: ProxyCertificate
   private var endpointSettings: TLSSettings
   private let peerSettings: TLSSettings
   private let log: Log
@@ -22,6 +23,7 @@ package final class UpstreamTLS {
 
   package init(_ settings: UpstreamSettings, _ features: ProxyFeatures, _ log: Log) throws {
     (forwardsIdentity, needsListing) = (features.forwardsIdentity, features.needsListing)
+    certificate = features.certificate
     (endpointSettings, peerSettings, self.log) = (settings.endpointTLS, settings.peerTLS, log)
     if Self.namesFiles(endpointSettings), settings.certificateCheck == .calls || forwardsIdentity {
       _ = try context(.back1)
@@ -29,7 +31,7 @@ package final class UpstreamTLS {
     }
     if Self.namesFiles(endpointSettings), settings.certificateCheck == .metrics { _ = try context(.metrics) }
     if Self.namesFiles(peerSettings) { _ = try context(.peers) }
-    if forwardsIdentity, !hasCommonName {
+    if forwardsIdentity, !hasCommonName, certificate != .standby {
       throw ProxyFailure(
         "to forward identities, the proxy needs a client certificate with a common name that the members list in --identity-proxies"
       )
@@ -89,6 +91,7 @@ package final class UpstreamTLS {
 
   /// The error with its cause, as far as the proxy knows it.
   func explained(_ error: TLSError, _ side: Side) -> String {
+    if error.secretAuthority != nil, let advice = advice(afterRejecting: error) { return "\(error): \(advice)" }
     guard error.cause == .certificateRefused, made[side]?.lacksUsage(for: .client) == true else {
       return error.explained
     }
@@ -96,12 +99,33 @@ package final class UpstreamTLS {
       "\(error): the proxy's certificate is not made for clients: it needs the extended key usage clientAuth"
   }
 
+  /// For a server whose certificate is from a join secret. Nil if the usual explanation fits.
+  private func advice(afterRejecting error: TLSError) -> String? {
+    switch (certificate, error.cause) {
+    case (.issued, .unknownAuthority) where error.secretAuthority == .client:
+      "the server has another join secret than the one that issued --certs-dir; issue the files again with `etcdctl cert --proxy`"
+    case (.issued, .wrongHost), (.standby, .wrongHost):
+      "the server is no member, but a proxy with a certificate for other hosts"
+    case (.flags, .unknownAuthority), (.directory, .unknownAuthority):
+      "the cluster is secured by a join secret. " + Self.certificateAdvice
+    default: nil
+    }
+  }
+
+  private static let certificateAdvice: String =
+    "Run `etcdctl cert NAME --proxy --host HOST`, and start `etcd proxy` with `--certs-dir NAME`"
+
+  /// Why an endpoint has refused a connection without TLS.
+  static let plainRefusal: String =
+    "\(ConnectionFailure.expectsTLS). If the cluster has a join secret: \(certificateAdvice)"
+
   /// Why a peer port with TLS ended the connection before its reply.
   func reason(forPeer rejection: ConnectionFailure) -> String {
     if case .tls(let error) = rejection {
       let advice: String =
         "; peer ports have their own flags: --peer-trusted-ca-file, --peer-cert-file and --peer-key-file"
-      return explained(error, .peers) + (Self.namesFiles(peerSettings) ? "" : advice)
+      return explained(error, .peers)
+        + (Self.namesFiles(peerSettings) || error.secretAuthority != nil ? "" : advice)
     }
     // A peer port checks the address after the handshake, so it sends no alert.
     return

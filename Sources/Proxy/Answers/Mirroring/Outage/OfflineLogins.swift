@@ -14,7 +14,8 @@ import EtcdTLS
 import EtcdUpstream
 import EtcdWire
 
-/// `--cache-credentials`: authenticates the proxy's known users while the mirror serves through an outage.
+/// Authenticates the proxy's known users while the mirror serves through an outage. A proxy with an issued certificate does so for
+/// certificate users, and `--cache-credentials` for all.
 ///
 /// At any other time it only observes. Its tokens are random, exist only in this process, and are dropped when the cluster is back. A member
 /// rejects them like any invalid token, after which clients log in again.
@@ -33,13 +34,13 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
   /// Nil unless it has issued a token in this outage.
   private var tokens: SimpleTokens?
 
-  init(_ host: MirrorHost, _ members: UpstreamMembers) {
+  init(_ host: MirrorHost, _ members: UpstreamMembers, savesPasswords: Bool) {
     let wake = Wake()
     let completions = Completions(wake)
     self.host = host
     self.members = members
     passwords = PasswordPool(keys: [], completions)
-    users = SavedUsers(host.unownedSelf, passwords)
+    users = SavedUsers(host.unownedSelf, passwords, savesPasswords: savesPasswords)
     wakeWatch = wake.watch(on: host.loop, completions.deliver)
   }
 
@@ -55,8 +56,10 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
   // MARK: Logins
 
   package func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
-    if let user = call.head.user, !host.rights.wasOpen { users.note(user, password: nil) }
-    guard call.kind == .other, call.server.method.name == "Authenticate" else { return false }
+    if let user = call.head.user, !host.rights.wasOpen { users.note(SavedUser.ID(user), password: nil) }
+    guard users.savesPasswords, call.kind == .other, call.server.method.name == "Authenticate" else {
+      return false
+    }
     let request: AuthenticateRequest = try message.decoded(AuthenticateRequest.self)
     let original = Bytes(message)
     call.answer = self
@@ -80,8 +83,10 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
   /// An endpoint has accepted a login.
   package func loggedIn(_ request: AuthenticateRequest, reply: Bytes) {
     // Another mirror may have answered from its own records.
-    guard (try? AuthenticateResponse(decoding: reply))?.header?.staleSeconds == 0 else { return }
-    users.note(request.name, password: request.password)
+    guard users.savesPasswords, (try? AuthenticateResponse(decoding: reply))?.header?.staleSeconds == 0 else {
+      return
+    }
+    users.note(SavedUser.ID(name: Key(request.name), hasPassword: true), password: request.password)
   }
 
   /// `done` gets a token, an error, or nil if the cluster has to decide. It may be called at once.
@@ -139,7 +144,7 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
 
   /// The user of a token, or the error that makes its client log in again. Nil if the cluster has to decide.
   package func user(ofToken token: String) -> Result<String, RPCStatus>? {
-    guard isActive else { return nil }
+    guard isActive, users.savesPasswords else { return nil }
     return tokens?.user(of: token, now: host.now).map { .success($0) } ?? demandLogin(.invalidAuthToken)
   }
 
@@ -151,13 +156,11 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
   /// The keys that a caller may read. Nil if the cluster has to decide.
   func readable(by head: CallHead) -> Result<KeyIntervals, RPCStatus>? {
     guard isActive else { return nil }
-    let name: Result<String, RPCStatus>? =
-      if let token = head.token, !token.isEmpty { user(ofToken: token) } else {
-        head.user.map { .success($0) } ?? demandLogin(.userEmpty)
-      }
-    switch name {
+    if let user = head.user { return users[SavedUser.ID(user)].map { .success($0.readable) } }
+    guard let token = head.token, !token.isEmpty else { return demandLogin(.userEmpty) }
+    switch user(ofToken: token) {
     case .success(let name)?:
-      return users[SavedUser.ID(name: Key(name), hasPassword: head.user == nil)].map { .success($0.readable) }
+      return users[SavedUser.ID(name: Key(name), hasPassword: true)].map { .success($0.readable) }
     case .failure(let status)?: return .failure(status)
     case nil: return nil
     }

@@ -6,7 +6,7 @@ import EtcdBase
 /// Each part is a row that is committed together with the copy's age, and its times are relative to that age. So no crash, and no jump of
 /// the wall clock, makes a part look newer than it is compared with the keys.
 package final class OutageState {
-  /// Nil without `--cache-credentials`.
+  /// Nil unless the proxy saves its users.
   package var logins: OfflineLogins?
   /// Nil without `--stale`.
   package var answers: SavedAnswers?
@@ -39,9 +39,9 @@ package final class OutageState {
       let json: JSONValue? = backend.get(.meta, row).flatMap { try? JSONValue(parsing: $0) }
       return json?["stamp"]?.string?.bytes == stamp.row ? json?["value"] : nil
     }
+    isChanged = false
     if let json = value(at: Self.usersRow) { logins?.users.load(json, asOf: stamp.time) }
     if let json = value(at: Self.answersRow) { answers?.load(json, asOf: stamp.time) }
-    isChanged = false
   }
 
   func tick() {

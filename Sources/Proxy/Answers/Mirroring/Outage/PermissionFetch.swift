@@ -13,14 +13,14 @@ final class PermissionFetch {
   /// A token of the proxy's own, for the next fetch. Using a client's would keep that from expiring.
   private(set) var token: String
   private let client: Client
-  private let user: String
+  private let user: SavedUser.ID
   private let password: String?
   private let mirrored: [KeyRange]
   private var ranges: [KeyRange] = []
   private var done: ((Result<KeyIntervals, RPCStatus>) -> Void)?
 
   /// - Parameter password: nil for a certificate user.
-  init(_ client: Client, user: String, password: String?, token: String, mirrored: [KeyRange]) {
+  init(_ client: Client, user: SavedUser.ID, password: String?, token: String, mirrored: [KeyRange]) {
     self.mirrored = mirrored.map { KeyRange($0.key.isEmpty ? [0] : $0.key, $0.rangeEnd) }
     self.client = client
     self.user = user
@@ -43,13 +43,13 @@ final class PermissionFetch {
 
   private var metadata: HeaderList {
     var fields: HeaderList = token.isEmpty ? [:] : ["token": token]
-    if password == nil { fields.addClaim(ofUser: user) }
+    if password == nil { fields.addClaim(ofUser: user.text, certificateID: user.certificateID) }
     return fields
   }
 
   private func logIn(_ password: String) {
     token = ""
-    call("Authenticate", AuthenticateRequest(name: user, password: password)) {
+    call("Authenticate", AuthenticateRequest(name: user.text, password: password)) {
       [self] (reply: AuthenticateResponse) in
       token = reply.token
       fetchRoles()
@@ -57,7 +57,7 @@ final class PermissionFetch {
   }
 
   private func fetchRoles() {
-    call("UserGet", AuthUserGetRequest(name: user)) { [self] (reply: AuthUserGetResponse) in
+    call("UserGet", AuthUserGetRequest(name: user.text)) { [self] (reply: AuthUserGetResponse) in
       guard reply.roles.contains("root") else { return fetchPermissions(of: reply.roles[...]) }
       finish(.success(KeyIntervals(merging: [KeyRange([0], RangeEnd.open)])))
     }
@@ -105,7 +105,7 @@ final class PermissionFetch {
       switch result.flatMap({ Client.decode($0).mapError(\.status) as Result<Reply, RPCStatus> }) {
       case .success(let reply): then(reply)
       // A proxy with a namespace shows no roles, so only the mirrored keys as a whole can be tried.
-      case .failure(let status) where status.code == .permissionDenied && status != .permissionDenied:
+      case .failure(let status) where status.code == .permissionDenied && !status.needsOperator:
         verify(mirrored[...])
       case .failure(let status): finish(.failure(status))
       }

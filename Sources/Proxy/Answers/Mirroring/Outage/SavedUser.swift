@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdForwarding
 import EtcdMVCC
 
 /// What the cluster last said about a user.
@@ -7,11 +8,15 @@ struct SavedUser {
   struct ID: Hashable, Comparable {
     let name: Key
     let hasPassword: Bool
+    /// See `ForwardedUser.certificateID`.
+    var certificateID: String?
 
     var text: String { String(utf8: name.bytes) }
 
     static func < (a: ID, b: ID) -> Bool {
-      a.name == b.name ? !a.hasPassword && b.hasPassword : a.name < b.name
+      (a.name, a.hasPassword ? 1 : 0, a.certificateID ?? "") < (
+        b.name, b.hasPassword ? 1 : 0, b.certificateID ?? ""
+      )
     }
   }
 
@@ -30,10 +35,17 @@ struct SavedUser {
   func json(asOf time: Instant) -> JSONValue {
     JSONValue([
       "name": .string(id.text), "hash": id.hasPassword ? .string(String(utf8: hash)) : nil,
+      "certificateID": id.certificateID.map { .string($0) },
       "authRevision": authRevision.map { .integer($0) }, "age": .integer((time - confirmedAt).nanoseconds),
       "readable": .array(
         readable.keyRanges.map { JSONValue(strings: [Base64.encode($0.key), Base64.encode($0.rangeEnd)]) }),
     ])
+  }
+}
+
+extension SavedUser.ID {
+  init(_ user: ForwardedUser) {
+    self.init(name: Key(user.name), hasPassword: false, certificateID: user.certificateID)
   }
 }
 
@@ -47,7 +59,8 @@ extension SavedUser {
       return ends.count == 2 ? KeyRange(ends[0], ends[1]) : nil
     }
     self.init(
-      id: ID(name: Key(name), hasPassword: json["hash"] != nil), hash: json["hash"]?.string?.bytes ?? [],
+      id: ID(name: Key(name), hasPassword: json["hash"] != nil, certificateID: json["certificateID"]?.string),
+      hash: json["hash"]?.string?.bytes ?? [],
       readable: KeyIntervals(merging: ranges), authRevision: json["authRevision"]?.uint64,
       confirmedAt: confirmedAt)
   }

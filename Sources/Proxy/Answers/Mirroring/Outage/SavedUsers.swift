@@ -26,6 +26,8 @@ final class SavedUsers {
     init(usedAt: Instant) { self.usedAt = usedAt }
   }
 
+  /// `--cache-credentials`. Otherwise only certificate users have records.
+  let savesPasswords: Bool
   private let host: UnownedReference<MirrorHost>
   private let passwords: PasswordPool
   private var entries: [SavedUser.ID: Entry] = [:]
@@ -37,7 +39,8 @@ final class SavedUsers {
   private var nextReview: Instant?
   private var answeredAt: Instant?
 
-  init(_ host: UnownedReference<MirrorHost>, _ passwords: PasswordPool) {
+  init(_ host: UnownedReference<MirrorHost>, _ passwords: PasswordPool, savesPasswords: Bool) {
+    self.savesPasswords = savesPasswords
     self.host = host
     self.passwords = passwords
   }
@@ -54,9 +57,8 @@ final class SavedUsers {
   }
 
   /// A client has used the proxy with this certificate, or a member has accepted this password.
-  func note(_ name: String, password: String?) {
+  func note(_ id: SavedUser.ID, password: String?) {
     guard let now = host.target?.now else { return }
-    let id = SavedUser.ID(name: Key(name), hasPassword: password != nil)
     if let known = entries[id], known.password?.text.bytes == password?.bytes {
       known.usedAt = now
       return
@@ -162,7 +164,7 @@ final class SavedUsers {
       let began = host.now
       let authRevision = due.authRevision
       let fetch = PermissionFetch(
-        host.judging, user: id.text, password: entry.password?.text, token: entry.token,
+        host.judging, user: id, password: entry.password?.text, token: entry.token,
         mirrored: host.mirror.options.coverage.ranges)
       entry.isFetching = true
       fetchCount += 1
@@ -212,6 +214,10 @@ final class SavedUsers {
 
   func load(_ json: JSONValue, asOf time: Instant) {
     for record in (json.array ?? []).compactMap({ SavedUser($0, asOf: time) }) {
+      guard savesPasswords || !record.id.hasPassword else {
+        host.target?.storeSoon()
+        continue
+      }
       entries[record.id] = Entry(usedAt: record.confirmedAt)
       entries[record.id]?.record = record
     }

@@ -28,6 +28,8 @@ struct ConnectionCheck {
   let closesConnection: Bool
   /// The member says that this port serves only gRPC.
   let refusesHTTP: Bool
+  /// A member with a join secret has refused plain text.
+  let expectsTLS: Bool
   /// Nil if the endpoint does not know `--identity-proxies`. It holds only for the connection that was asked.
   var listing: IdentityFields.Listing?
   /// The member that has answered; nil if a proxy or Go etcd has.
@@ -39,6 +41,7 @@ struct ConnectionCheck {
     closesConnection = headers.has("connection", "close")
     listing = headers[IdentityFields.listing].flatMap { IdentityFields.Listing(rawValue: $0) }
     refusesHTTP = status == 421 && body.elementsEqual(GRPC.onlyGRPC.utf8)
+    expectsTLS = status == 400 && String(utf8: body).contains("etcdctl cert")
     servesPages = status == 404 && !headers.contains("grpc-status")
     guard status == 200, let json = try? JSONValue(parsing: body),
       json["cluster"] != nil || headers.contains(Self.field)
@@ -63,7 +66,7 @@ struct ConnectionCheck {
   /// Checks a new connection. Calls `done` once, with nil if the connection was lost.
   static func run(on connection: UpstreamConnection, _ done: @escaping (Self?) -> Void) {
     askForPage(.connection(connection)) { page in
-      guard var found = page, !found.isFromPage else { return done(page) }
+      guard var found = page, !found.isFromPage, !found.expectsTLS else { return done(page) }
       // An HTTP/2 connection that is open to the same port at the same time leads to the same process.
       let isHTTP2: Bool = connection.lane.isHTTP2
       askForCluster(isHTTP2 ? .connection(connection) : .pool(connection.pool, .check)) { identity in

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdDiscovery
 import EtcdInternalClient
 import EtcdSettings
+import EtcdTransport
 
 /// The part of a `ProxyConfiguration` that says how the proxy finds its cluster.
 package struct ClusterSource: Sendable {
@@ -26,6 +27,9 @@ package struct ClusterSource: Sendable {
   package var ownURLs: [EndpointURL] = []
   /// An endpoint without a scheme uses TLS.
   package var prefersTLS: Bool = false
+  /// Whether every client port is called with TLS, whatever its URL says. A member with a join secret accepts that, so a forged list or
+  /// record cannot lead the proxy to plain text.
+  package var forcesTLS: @Sendable () -> Bool = { false }
   /// Client ports without TLS do not count if SRV records or a member list name them.
   package var ignoresPlainRecords: Bool = false
   /// They do count if a member list from the peer ports has no others.
@@ -38,6 +42,8 @@ package struct ClusterSource: Sendable {
   package var startsWithoutEndpoints: Bool = false
   /// The priorities and weights of SRV records apply.
   package var followsRecordWeights: Bool = false
+  /// A standby's own port, which requires TLS while the members do.
+  package var clientGate: ClientGate?
   package var modeFile: ProxyCompatibility.ModeFile?
 
   package init(_ seeds: Seeds) { self.seeds = seeds }
@@ -88,6 +94,15 @@ package struct ClusterSource: Sendable {
       }
     let url: EndpointURL? = try? EndpointURL(
       parsing: "\(parsed.isUnixSocket ? "unix" : "http")\(isSecure ? "s" : "")://\(parsed.authority)")
-    return url.map { MemberEndpoint(url: $0, name: name, label: text) }
+    return url.map { MemberEndpoint(url: dialed($0), name: name, label: text) }
+  }
+
+  /// The URL by which the proxy calls a client port.
+  func dialed(_ url: EndpointURL) -> EndpointURL { forcesTLS() ? url.withTLS : url }
+}
+
+extension EndpointURL {
+  var withTLS: EndpointURL {
+    scheme.isSecure ? self : (try? EndpointURL(parsing: "\(scheme.rawValue)s://\(authority)")) ?? self
   }
 }

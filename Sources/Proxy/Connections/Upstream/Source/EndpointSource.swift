@@ -137,7 +137,8 @@ package final class EndpointSource {
       configure(usable)
     }
     lookup.onAnswer = { [unowned self, unowned lookup] in
-      members.history.vouch(for: configured.allSatisfy { lookup.answer.contains($0.url) } ? nil : [])
+      let answer: [EndpointURL] = lookup.answer.map(source.dialed)
+      members.history.vouch(for: configured.allSatisfy { answer.contains($0.url) } ? nil : [])
     }
   }
 

@@ -43,9 +43,15 @@ package struct MemberList: Equatable, Sendable {
   var peersByClient: [EndpointURL: Set<EndpointURL>] = [:]
   /// The members that will advertise a client URL once they have started.
   var unpublishedCount: Int = 0
+  /// The members advertise only client URLs with TLS.
+  let requiresTLS: Bool
 
-  /// - Parameter clusterHeader: the value of `X-Etcd-Cluster-ID`.
-  package init(body: Bytes, clusterHeader: String?) throws(ProxyFailure) {
+  /// - Parameters:
+  ///   - clusterHeader: the value of `X-Etcd-Cluster-ID`.
+  ///   - dialed: see `ClusterSource.dialed`.
+  package init(body: Bytes, clusterHeader: String?, dialed: (EndpointURL) -> EndpointURL = { $0 })
+    throws(ProxyFailure)
+  {
     let json: JSONValue
     do throws(JSONError) { json = try JSONValue(parsing: body) } catch {
       throw ProxyFailure("the answer is no list of members: \(error)")
@@ -56,14 +62,16 @@ package struct MemberList: Equatable, Sendable {
       throw ProxyFailure("the answer has no X-Etcd-Cluster-ID that can be read")
     }
     clusterID = id
-    clientURLs = Self.urls(members, "clientURLs")
+    let advertised: [EndpointURL] = Self.urls(members, "clientURLs")
+    requiresTLS = advertised.allSatisfy(\.scheme.isSecure)
+    clientURLs = Set(advertised.map(dialed)).sorted()
     peerURLs = Self.urls(members, "peerURLs")
     for member in members {
       let role: EndpointRole =
         member["isWitness"]?.bool == true ? .witness : member["isLearner"]?.bool == true ? .learner : .voter
       if role != .voter { nonVoterPeers.formUnion(Self.urls([member], "peerURLs")) }
       if role != .witness, member["clientURLs"]?.strings?.isEmpty != false { unpublishedCount += 1 }
-      for url in Self.urls([member], "clientURLs") {
+      for url in Self.urls([member], "clientURLs").map(dialed) {
         names[url] = member["name"]?.string
         peersByClient[url, default: []].formUnion(Self.urls([member], "peerURLs"))
         // Members may share a URL, such as that of a load balancer.

@@ -139,7 +139,9 @@ final class MemberListSource {
     let isUsable: (ClusterIdentity) -> Bool = { [history] in
       history.choice.doubt == .replaced || history.decision.followed?.conflicts(with: $0) != true
     }
-    survey = PeerSurvey(peers, dialer, members.tls, loop: members.loop, isUsable: isUsable) {
+    survey = PeerSurvey(
+      peers, dialer, members.tls, loop: members.loop, dialed: source.dialed, isUsable: isUsable
+    ) {
       [unowned self] results in
       switch choose(from: scope?.screen(results) ?? results) {
       case .success(let list):
@@ -213,6 +215,7 @@ final class MemberListSource {
         "proxy: the peers now belong to cluster \(String(list.clusterID, radix: 16)), and to \(String(former, radix: 16)) before"
       )
     }
+    source.clientGate?.requiresTLS = list.requiresTLS
     save(list.peerURLs)
     rejections.backoff.reset()
     schedule.succeeded(peers: list.peerURLs, unpublished: list.unpublishedCount, at: members.now)

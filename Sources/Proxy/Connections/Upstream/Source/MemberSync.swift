@@ -86,7 +86,12 @@ final class MemberSync {
     if exchange(&unpublishedCount, with: count) < count { unpublishedPause.reset() }
     if count > 0 { schedule(unpublishedPause.next()) }
     // Learners serve hardly any call. A member that has not started yet has no name.
-    let voters: [ClusterMember] = list.filter { !$0.isLearner && !$0.name.isEmpty }
+    var voters: [ClusterMember] = list.filter { !$0.isLearner && !$0.name.isEmpty }
+    for index in voters.indices where source.forcesTLS() {
+      voters[index].clientURLs = voters[index].clientURLs.compactMap {
+        try? EndpointURL(parsing: $0).withTLS.text
+      }
+    }
     let found: [MemberEndpoint] = source.extendsSeeds ? extendSeeds(by: voters) : voters.flatMap(endpoints)
     // The proxy could not return from a provisional choice without the earlier endpoints.
     let earlier: Set<EndpointURL> = members.history.choice.earlierSites(in: .endpoints).subtracting(

@@ -17,6 +17,7 @@ final class PeerSurvey {
   private let dialer: PeerCall.Dialer
   private let tls: UpstreamTLS
   private let peers: [EndpointURL]
+  private let dialed: (EndpointURL) -> EndpointURL
   private let isUsable: (ClusterIdentity) -> Bool
   private var fetches: [EndpointURL: PeerFetch] = [:]
   private var results: [EndpointURL: Result<Reply, ProxyFailure>] = [:]
@@ -28,8 +29,10 @@ final class PeerSurvey {
   /// Calls `done` once, after `init` has returned: when all peers have answered or failed, or shortly after the first usable answer.
   init(
     _ peers: [EndpointURL], _ dialer: PeerCall.Dialer, _ tls: UpstreamTLS, loop: EventLoop,
+    dialed: @escaping (EndpointURL) -> EndpointURL,
     isUsable: @escaping (ClusterIdentity) -> Bool, _ done: @escaping (Results) -> Void
   ) {
+    self.dialed = dialed
     (self.peers, self.dialer, self.tls, self.isUsable, self.done) = (peers, dialer, tls, isUsable, done)
     timer = Timer(loop) { [weak self] in self?.finish() }
     for peer in Set(peers) { askForMembers(peer) }
@@ -45,7 +48,9 @@ final class PeerSurvey {
         throw ProxyFailure(
           "GET /members was answered with status \(reply.status)" + (reply.status == 404 ? hint : ""))
       }
-      askForHistory(peer, try MemberList(body: reply.body, clusterHeader: reply.headers["x-etcd-cluster-id"]))
+      askForHistory(
+        peer,
+        try MemberList(body: reply.body, clusterHeader: reply.headers["x-etcd-cluster-id"], dialed: dialed))
     }
   }
 
