@@ -23,8 +23,8 @@ final class ServiceBench {
   let dispatcher: CallDispatcher
   private let hashes: HashQueue
 
-  init() throws {
-    context = replica.context(loop: loop)
+  init(_ settings: Settings = .defaults) throws {
+    context = replica.context(settings, loop: loop)
     let authorizer = Authorizer(context, tokens: try TokenProvider(.defaults, .silent))
     let responder = Responder(
       store: replica.stateMachine.store,

@@ -125,7 +125,7 @@ package final class CallDispatcher: ExchangeHandler, CallOwner {
   // MARK: Requests
 
   package func requestBegan(_ exchange: Exchange) {
-    if certificateUsers.hasProxies { certificateUsers.noteForwardedUser(of: exchange) }
+    if certificateUsers.isEnabled { certificateUsers.noteForwardedUser(of: exchange) }
     guard exchange.isGRPC else {
       if options.requests == .grpc {
         return PlainText.reply(exchange, 421, GRPC.onlyGRPC, certificateUsers.listingFields(for: exchange))

@@ -1,13 +1,11 @@
+import EtcdBase
 import EtcdHTTP
 
 /// The identity that a call presents. Whoever knows the users has to check it.
 package enum ClaimedIdentity {
   case none
   case token(String)
-  /// The common name of the client's certificate.
-  case certificate(String)
-  /// The same, as a proxy in `--identity-proxies` reports it.
-  case forwarded(String)
+  case certified(CertifiedUser)
   /// A sender that is not listed has named a user.
   case forged
 }
@@ -28,13 +26,14 @@ extension ServerCall {
     return json == nil ? users.identity(of: exchange) : users.identity(ofJSON: exchange)
   }
 
-  /// The user that a listed proxy names, even while authentication is off.
+  /// The user that a proxy names, even while authentication is off.
   package var forwardedUser: String? { isFinished ? nil : owner.certificateUsers.forwardedUser(of: exchange) }
 }
 
 extension Exchange {
   /// The common name of the client's certificate.
   var certificateName: String? { connection?.certificateName }
+  package var issuedCertificate: IssuedCertificate? { connection?.issuedCertificate }
 }
 
 extension HeaderList {

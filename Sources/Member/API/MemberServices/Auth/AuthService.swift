@@ -66,7 +66,9 @@ final class AuthService: Service {
   /// etcd 3.5 sends it through the log. Members of 3.4 stop at such an entry, so it is a linearizable read here.
   private func authStatus(_ call: ServerCall) throws(RPCStatus) {
     // As etcd 3.7: everybody may ask, but a token must be valid.
-    _ = try authorizer.credential(of: call)
+    do throws(RPCStatus) { _ = try authorizer.credential(of: call) } catch {
+      guard error == .certificateRevoked || error == .proxyCertificateRevoked else { throw error }
+    }
     proposer.awaitReadIndex { [status, authorizer] failure in
       if let failure { return call.fail(failure) }
       let auth = authorizer.stateMachine.auth

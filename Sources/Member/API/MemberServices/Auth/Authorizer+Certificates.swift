@@ -7,21 +7,39 @@ import EtcdWire
 // Users that certificates name, directly or through a proxy.
 
 extension Authorizer {
-  /// True if a proxy in `--identity-proxies` makes the request for itself, and not for a client.
-  package func isListedProxy(_ exchange: Exchange) -> Bool { certificateUsers.isListedProxy(exchange) }
-
   /// Nil unless the identity comes from a certificate.
   func credential(ofCertified identity: ClaimedIdentity) throws(RPCStatus) -> Credential? {
-    let auth = stateMachine.auth
     switch identity {
     case .none, .token: return nil
     case .forged: throw .forgedIdentity
-    case .certificate(let name): return Credential(user: name, revision: auth.revision)
-    case .forwarded(let name):
-      let user = Credential(user: name, revision: auth.revision)
-      if !proxiesMayBeRoot, (try? auth.checkAdmin(user)) != nil { throw .forwardedRoot }
-      return user
+    case .certified(let user):
+      if let refusal = refusal(of: user) { throw refusal }
+      return Credential(user: user.name, revision: stateMachine.auth.revision)
     }
+  }
+
+  /// Why a certificate does not stand for its user now; nil if it does.
+  ///
+  /// Entries carry only the user and the auth revision. A revocation advances that revision, so a write that it overtakes is checked again.
+  func refusal(of user: CertifiedUser) -> RPCStatus? {
+    let auth: AuthStore = stateMachine.auth
+    if let refusal = refusal(of: user.sender) { return refusal }
+    if let refusal = user.rootRefusal, auth.isEnabled,
+      auth.isAdmin(Credential(user: user.name, revision: auth.revision))
+    {
+      return refusal
+    }
+    if let id = user.certificateID {
+      return auth.hasCertificate(id, user: user.name) ? nil : .certificateRevoked
+    }
+    // All clients of such a proxy have an ID. A proxy that dropped it would revive their revoked certificates.
+    if case .issuedProxy = user.sender, !user.name.isEmpty { return .certificateRevoked }
+    return nil
+  }
+
+  func refusal(of sender: CertifiedUser.Sender) -> RPCStatus? {
+    guard case .issuedProxy(let name, let id) = sender else { return nil }
+    return stateMachine.auth.hasCertificate(id, user: name) ? nil : .proxyCertificateRevoked
   }
 
   /// The existing user for whom the console can act without a sign-in. Nil while authentication is off.

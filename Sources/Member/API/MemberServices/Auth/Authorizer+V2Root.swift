@@ -58,8 +58,8 @@ extension Authorizer {
     // After `userEmpty`, a client with a wrong password would authenticate again until its deadline.
     case .none: done(.notV2Root)
     case .forged: done(.forgedIdentity)
-    case .forwarded where !proxiesMayBeRoot: done(.forwardedRoot)
-    case .certificate(let name), .forwarded(let name): done(v2Root(name) == nil ? .notV2Root : nil)
+    case .certified(let user):
+      done(refusal(of: user) ?? user.rootRefusal ?? (v2Root(user.name) == nil ? .notV2Root : nil))
     case .token(let token):
       guard let user = BasicCredentials(token) else { return done(.invalidAuthToken) }
       checkV2Root(user.name, password: user.password, for: exchange) { verdict in
@@ -74,7 +74,7 @@ extension Authorizer {
 
   func hasV2RootCertificate(_ call: ServerCall) -> Bool {
     switch call.identity {
-    case .certificate(let name), .forwarded(let name): v2Root(name) != nil
+    case .certified(let user): v2Root(user.name) != nil
     case .none, .token, .forged: false
     }
   }

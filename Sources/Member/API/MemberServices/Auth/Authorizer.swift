@@ -14,8 +14,6 @@ package final class Authorizer: RightsChecks {
   let tokens: TokenProvider
   let passwords: PasswordPool
   package let certificateUsers: CertificateUsers
-  /// `--identity-proxies-allow-root`.
-  let proxiesMayBeRoot: Bool
   let verifiesPeers: Bool
   private let loop: EventLoop
   private let history: HistoryKeeper
@@ -28,9 +26,9 @@ package final class Authorizer: RightsChecks {
     passwords = PasswordPool(keys: tokens.signingKeys, member.completions)
     let settings = member.settings
     certificateUsers = CertificateUsers(
-      isEnabled: settings.clientTLS.requiresClientCertificate, proxies: settings.identityProxies)
-    proxiesMayBeRoot = settings.identityProxiesMayBeRoot
-    verifiesPeers = !settings.peerTLS.trustedCAFile.isEmpty
+      isEnabled: settings.clientTLS.requiresClientCertificate || settings.securesClientsWithSecret,
+      proxies: settings.identityProxies, proxiesMayBeRoot: settings.identityProxiesMayBeRoot)
+    verifiesPeers = !settings.peerTLS.trustedCAFile.isEmpty || settings.securesPeersWithSecret
     loop = member.loop
     history = member.history
     signedTokens = tokens.key.map { TokenVerifier($0) }
@@ -113,14 +111,13 @@ package final class Authorizer: RightsChecks {
   }
 
   package func standingAccess(of user: inout Credential?, _ call: ServerCall) -> StandingAccess {
+    // Since the call began, a certificate may have been revoked, or the user of a proxy's client may have become root.
+    if isEnabled, case .certified(let holder) = call.identity, let refusal = refusal(of: holder) {
+      return .refused(refusal)
+    }
     if user == nil { user = try? credential(of: call) }
     let hasToken: Bool = if case .token = call.identity { true } else { false }
-    let access = auth.standingAccess(of: user, byPassword: hasToken)
-    // The user may have been granted the root role since the call began.
-    if isEnabled, !proxiesMayBeRoot, access == .unrestricted, case .forwarded = call.identity {
-      return .refused(.forwardedRoot)
-    }
-    return access
+    return auth.standingAccess(of: user, byPassword: hasToken)
   }
 
   /// The header of a proposal, with the name of its caller.

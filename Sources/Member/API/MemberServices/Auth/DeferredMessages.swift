@@ -70,6 +70,7 @@ extension RPCStatus {
     [
       .permissionDenied, .userEmpty, .userNotFound, .forwardedRoot, .invalidAuthToken, .authOldRevision,
       .futureRevision, .compacted, .replyTooLarge, .badLeaderTransferee, .leaseNotFound, .keyNotFound,
+      .certificateRevoked, .proxyCertificateRevoked, .rootThroughIssuedProxy,
     ].contains(self)
   }
 }

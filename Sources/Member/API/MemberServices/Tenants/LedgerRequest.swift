@@ -5,7 +5,7 @@ import EtcdWire
 /// A decoded and validated request to a `LedgerRoute`.
 enum LedgerRequest {
   case usage(prefixes: [Bytes], leaseTags: [Int64], keys: [Bytes])
-  case compact(prefix: Bytes, revision: Int64, user: String, prefixes: [Bytes])
+  case compact(prefix: Bytes, revision: Int64, user: String, prefixes: [Bytes], certificateID: String?)
   case user(token: String)
 
   static let malformed: RPCStatus = RPCStatus(.invalidArgument, "etcdserver: malformed request about tenants")
@@ -23,7 +23,8 @@ enum LedgerRequest {
       case .compact:
         self = try .compact(
           prefix: reader.prefix(), revision: reader.int64(), user: reader.string(),
-          prefixes: reader.list(of: "prefixes", limit: Limits.Ledger.prefixes) { try $0.prefix() })
+          prefixes: reader.list(of: "prefixes", limit: Limits.Ledger.prefixes) { try $0.prefix() },
+          certificateID: reader.remaining == 0 ? nil : reader.string())
       case .user: self = .user(token: try reader.string())
       }
     } catch { throw error as? RPCStatus ?? Self.malformed }

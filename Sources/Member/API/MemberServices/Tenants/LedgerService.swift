@@ -34,14 +34,16 @@ package final class LedgerService {
   func refusal(of exchange: Exchange) -> RPCStatus? {
     if member.status.isWitness { return .notSupportedForWitness }
     if member.status.isLearner { return .notSupportedForLearner }
-    if authorizer.isListedProxy(exchange) { return nil }
+    let users: CertificateUsers = authorizer.certificateUsers
+    if users.isListedProxy(exchange), let proxy = users.proxy(of: exchange) {
+      return auth.isEnabled ? authorizer.refusal(of: proxy) : nil
+    }
     if exchange.isForwarded, !exchange.headers.has(IdentityFields.claim, IdentityFields.ownRequest) {
       return RPCStatus(
         .failedPrecondition, "etcdserver: a proxy with tenants must connect directly to the members")
     }
     guard auth.isEnabled else { return nil }
-    var holder = ""
-    if case .certificate(let name) = authorizer.certificateUsers.identity(of: exchange) { holder = name }
+    let holder: String = (try? authorizer.credential(ofCertified: users.identity(of: exchange)))?.user ?? ""
     let caller = exchange.headers.token.map { user(ofToken: $0, exchange) ?? "" } ?? holder
     let name = exchange.connection?.certificateName ?? ""
     if (try? auth.checkAdmin(Credential(user: caller, revision: auth.revision))) != nil { return nil }
@@ -77,7 +79,10 @@ package final class LedgerService {
         compactions.register(accounts)
         done(result)
       }
-    case .compact(let prefix, let revision, let user, let prefixes):
+    case .compact(let prefix, let revision, let user, let prefixes, let certificateID):
+      if auth.isEnabled, let certificateID, !auth.hasCertificate(certificateID, user: user) {
+        throw .certificateRevoked
+      }
       try requireWriter(user, under: prefix)
       compactions.compact(prefix, to: revision, among: prefixes) { [member] failure in
         done(failure.map { .failure($0) } ?? .success(Self.reply(member.status.header().encoded())))

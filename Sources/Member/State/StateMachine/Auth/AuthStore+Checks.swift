@@ -41,7 +41,7 @@ extension AuthStore {
     guard user.isRoot else { throw .permissionDenied }
   }
 
-  func isAdmin(_ caller: Credential) -> Bool {
+  package func isAdmin(_ caller: Credential) -> Bool {
     guard isEnabled else { return true }
     return users[Key(caller.user)]?.isRoot ?? false
   }

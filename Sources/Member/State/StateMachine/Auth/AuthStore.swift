@@ -40,6 +40,8 @@ package final class AuthStore {
   package private(set) var isEnabled = false
   /// The user root exists, so authentication is enabled or may be by the next entry.
   package private(set) var hasRoot: Bool = false
+  /// The role `SecretRoles.clientTLS` exists.
+  package private(set) var requiresClientTLS: Bool = false
   /// Grows with each change of users, roles or the enabled state, so that a credential can be outdated.
   package private(set) var revision: UInt64 = 0
   /// The revision of the store at the start of this process, which has not seen the changes before it.
@@ -115,8 +117,7 @@ package final class AuthStore {
       }
       roles[Key(row.key)] = role
     }
-    hasRoot = users[Key(Self.root)] != nil
-    generation &+= 1
+    noteChange()
   }
 
   // MARK: On and off
@@ -143,9 +144,14 @@ package final class AuthStore {
   /// Users or roles have changed. Earlier credentials become outdated, and permissions are computed again.
   func advance() {
     revision += 1
-    hasRoot = users[Key(Self.root)] != nil
-    generation &+= 1
+    noteChange()
     backend.put(.auth, Self.revisionKey, MetaKey.encode(revision))
+  }
+
+  private func noteChange() {
+    hasRoot = users[Key(Self.root)] != nil
+    requiresClientTLS = roles[Key(SecretRoles.clientTLS)] != nil
+    generation &+= 1
   }
 
   func put(_ record: AuthUser) {
@@ -197,6 +203,11 @@ package final class AuthStore {
 
   /// Identifies a password hash in a signed token. It does not help to guess the password, because the salt stays secret.
   package static func stamp(ofHash hash: Bytes) -> UInt32? { hash.isEmpty ? nil : CRC32C.of(hash) }
+
+  /// Whether a certificate with this ID stands for this user. A user who was deleted and added again does not have its role.
+  package func hasCertificate(_ id: String, user: String) -> Bool {
+    users[Key(user)]?.record.hasRole(SecretRoles.name(forCertificate: id)) ?? false
+  }
 
   /// True if the user exists, and can authenticate only with a certificate.
   package func isWithoutPassword(_ name: String) -> Bool { users[Key(name)]?.hasNoPassword ?? false }

@@ -183,15 +183,33 @@ struct V2Authorizer {
     switch passwords.certificateUsers.identity(ofV2: call.exchange) {
     case .none, .token: return .nobody
     case .forged: return .refused(.forgedIdentity)
-    case .certificate(let name), .forwarded(let name):
-      guard store.isEnabled, !name.isEmpty, let user = api.tree.user(name) else { return .nobody }
-      return user.isRoot && !mayBeRoot(call) ? .refused(.forwardedRoot) : .user(user)
+    case .certified(let holder):
+      if let refusal = passwords.refusal(of: holder) { return .refused(refusal) }
+      if let root = issuedRoot(call.exchange) { return .root(root) }
+      guard store.isEnabled, !holder.name.isEmpty, let user = api.tree.user(holder.name) else { return .nobody }
+      if user.isRoot, let refusal = holder.rootRefusal { return .refused(refusal) }
+      return .user(user)
     }
   }
 
-  private func mayBeRoot(_ call: V2Call) -> Bool {
-    passwords.proxiesMayBeRoot || call.exchange.headers.claimedUser == nil
+  /// A v3 user with the root role and a certificate from the join secret's CA. Such a user need not have a password.
+  private func issuedRoot(_ exchange: Exchange) -> Credential? {
+    guard v3.isEnabled, exchange.issuedCertificate != nil,
+      let user = try? passwords.credential(ofCertified: passwords.certificateUsers.identity(of: exchange))
+    else { return nil }
+    return v3.isAdmin(user) ? user : nil
   }
+
+  /// The user that the request's certificate names; nil if the request has a password instead.
+  private func certifiedUser(_ call: V2Call) -> CertifiedUser? {
+    guard (call.exchange.headers["authorization"] ?? "").isEmpty,
+      case .certified(let user) = passwords.certificateUsers.identity(ofV2: call.exchange)
+    else { return nil }
+    return user
+  }
+
+  /// Whether the certificate of an open call no longer counts.
+  func isRevoked(_ call: V2Call) -> Bool { certifiedUser(call).flatMap(passwords.refusal(of:)) != nil }
 
   /// The caller whose roles are checked again while a watch is open; nil if nobody was identified.
   private func standingCaller(_ caller: Caller, _ call: V2Call) -> V2Caller? {
@@ -199,10 +217,8 @@ struct V2Authorizer {
     case .nobody: return .guest
     case .root(let user): return .root(user)
     case .user(let user):
-      if call.exchange.headers["authorization"]?.isEmpty == false {
-        return .user(user.name, hash: user.password)
-      }
-      return mayBeRoot(call) ? .user(user.name, hash: nil) : .nonRootUser(user.name)
+      guard let holder = certifiedUser(call) else { return .user(user.name, hash: user.password) }
+      return holder.rootRefusal == nil ? .user(user.name, hash: nil) : .nonRootUser(user.name)
     case .impostor, .busy, .refused: return nil
     }
   }

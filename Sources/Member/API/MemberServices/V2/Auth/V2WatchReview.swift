@@ -63,7 +63,9 @@ final class V2WatchReview {
   }
 
   private func end(_ watch: Watch, unlessPermitted caller: V2Caller, _ roles: [V2Role]) {
-    if api.authorizer.permits(caller, roles, watch.key, isWrite: false, recursive: watch.isRecursive) { return }
+    let isPermitted: Bool = api.authorizer.permits(
+      caller, roles, watch.key, isWrite: false, recursive: watch.isRecursive)
+    if isPermitted, !api.authorizer.isRevoked(watch.call) { return }
     api.watches.revoke(watch.call)
   }
 }
