@@ -42,4 +42,17 @@ package struct MemberContext {
     self.log = log
     self.tracer = tracer
   }
+
+  /// The client ports refuse plain text, whatever their URLs say.
+  package var requiresClientTLS: Bool {
+    stateMachine.auth.requiresClientTLS && settings.securesClientsWithSecret
+  }
+
+  /// Configured client URLs, with the scheme that clients must use now.
+  package func withClientScheme(_ urls: [EndpointURL]) -> [EndpointURL] {
+    guard requiresClientTLS else { return urls }
+    return urls.map { url in
+      (try? EndpointURL(parsing: "\(url.scheme.isUnix ? "unixs" : "https")://\(url.authority)")) ?? url
+    }
+  }
 }

@@ -13,7 +13,7 @@ extension MemberContext {
     let count = stateMachine.membership.members.count
     let parts = [
       "ready: \(mode) \(settings.name)",
-      "clients \(list(settings.listenClientURLs + settings.listenClientHTTPURLs))",
+      "clients \(list(withClientScheme(settings.listenClientURLs + settings.listenClientHTTPURLs)))",
       "peers \(list(settings.listenPeerURLs))",
       "cluster \(status.clusterID.hex) (\(count) \(count == 1 ? "member" : "members"))",
       consoleURL.map { "console \($0)" },
@@ -24,11 +24,11 @@ extension MemberContext {
   private var consoleURL: String? {
     let urls = settings.listenClientHTTPURLs.isEmpty ? settings.listenClientURLs : settings.listenClientHTTPURLs
     guard settings.clientPorts.enableConsole, !settings.isWitness,
-      let url = urls.first(where: { !$0.scheme.isUnix })
+      let url = withClientScheme(urls).first(where: { !$0.scheme.isUnix })
     else { return nil }
     // A browser cannot open a wildcard address.
     let wildcards = ["", "0.0.0.0", "::"]
-    let reachable = ([url] + settings.advertiseClientURLs).first {
+    let reachable = ([url] + withClientScheme(settings.advertiseClientURLs)).first {
       $0.scheme == url.scheme && $0.port == url.port && !wildcards.contains($0.host)
     }
     return "\(url.scheme)://\(reachable?.authority ?? "localhost:\(url.port)")/"

@@ -205,7 +205,8 @@ package final class ClusterSurvey: ClusterObserver {
     // Members may have come or gone meanwhile. Only those that are there now are reported.
     facts.members = records.compactMap { found[$0.id] }.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
     facts.etcdctl.endpoints =
-      isWitness ? records.flatMap(\.clientURLs) : member.settings.advertiseClientURLs.map(\.text)
+      isWitness
+      ? records.flatMap(\.clientURLs) : member.withClientScheme(member.settings.advertiseClientURLs).map(\.text)
     for done in exchange(&waiting, with: []) { done(facts) }
   }
 }

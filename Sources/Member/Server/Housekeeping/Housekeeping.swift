@@ -12,6 +12,7 @@ import EtcdRecovery
 import EtcdReplica
 import EtcdStateMachine
 import EtcdTelemetry
+import EtcdTransport
 import EtcdV2Tree
 import EtcdWAL
 import EtcdWatchers
@@ -67,6 +68,7 @@ final class Housekeeping {
       checks.history.save()
       checks.noteMembers(now: member.loop.now)
       recorder?.caughtUp()
+      ports.clients.clientGate?.requiresTLS = member.requiresClientTLS
       ports.openToClients()
       member.log.named("etcdmain")(.notice, member.readySummary)
       if let warning = member.ignoredSettings { member.log.named("etcdmain")(.warning, warning) }
@@ -165,5 +167,8 @@ final class Housekeeping {
 
   func finishedApplying() { publish() }
 
-  private func publish() { if publisher.step() { clusterVersion.setWhenAlone() } }
+  private func publish() {
+    ports.clients.clientGate?.requiresTLS = driver.replica.stateMachine.auth.requiresClientTLS
+    if publisher.step() { clusterVersion.setWhenAlone() }
+  }
 }

@@ -4,41 +4,44 @@ import EtcdInterfaces
 import EtcdStateMachine
 import EtcdWire
 
-/// Publishes this member's name and client URLs as soon as there is a leader, and again until that is applied.
-/// As etcd 3.4: etcdserver/server.go, publish.
+/// Publishes this member's name and client URLs as soon as there is a leader, and again until that is applied. It publishes them anew
+/// when the cluster begins or ceases to require TLS of its clients. As etcd 3.4: etcdserver/server.go, publish.
 final class Publisher {
   private unowned let proposer: any Proposer
   private unowned let status: any ReplicaStatus
   private let membership: ClusterMembership
-  private let settings: Settings
+  private let member: MemberContext
   private let log: Log
   /// Whether the cluster's history is settled enough for clients to come.
   private let mayPublish: () -> Bool
   /// Called once.
   private let published: () -> Void
   private var state = State.waiting
+  /// It stays true while a change is being published.
+  private(set) var isPublished: Bool = false
 
-  private enum State { case waiting, proposed, published }
+  private enum State: Equatable { case waiting, proposed, published(requiresTLS: Bool) }
 
   init(_ member: MemberContext, mayPublish: @escaping () -> Bool, published: @escaping () -> Void) {
     proposer = member.proposer
     status = member.status
     membership = member.stateMachine.membership
-    settings = member.settings
+    self.member = member
     log = member.log
     self.mayPublish = mayPublish
     self.published = published
   }
 
-  var isPublished: Bool { state == .published }
+  private var settings: Settings { member.settings }
 
   /// Call it with every tick, and when entries were applied. True if it has begun to publish.
   func step() -> Bool {
+    if state == .published(requiresTLS: !member.requiresClientTLS) { state = .waiting }
     guard state == .waiting, status.leaderID != 0, membership[status.id] != nil, mayPublish() else {
       return false
     }
     state = .proposed
-    if status.isLeader, membership.count == 1 {
+    if status.isLeader, membership.count == 1, !SecureBootstrap(member).isPending {
       propose()
     } else {
       // The form of the entry depends on the members and the cluster version of now, not on those of an old log.
@@ -50,7 +53,14 @@ final class Publisher {
   }
 
   private func propose() {
-    let urls: [String] = settings.advertiseClientURLs.map(\.text)
+    let bootstrap: SecureBootstrap = SecureBootstrap(member)
+    if bootstrap.isPending {
+      return bootstrap.run { [unowned self] in
+        if let failure = $0 { failed(failure) } else { state = .waiting }
+      }
+    }
+    let requiresTLS: Bool = member.requiresClientTLS
+    let urls: [String] = member.withClientScheme(settings.advertiseClientURLs).map(\.text)
     let record: MemberRecord = MemberRecord(id: status.id, peerURLs: [], name: settings.name, clientURLs: urls)
     let attributes: MemberAttributes = MemberAttributes(name: settings.name, clientUrls: urls)
     proposer.propose(
@@ -59,9 +69,9 @@ final class Publisher {
       or: V2Request(method: "PUT", path: MembershipPath.attributes(status.id), val: record.attributesJSON)
     ) { [unowned self] failure in
       if let failure { return failed(failure) }
-      state = .published
+      state = .published(requiresTLS: requiresTLS)
       logSuccess(urls)
-      published()
+      if !exchange(&isPublished, with: true) { published() }
     }
   }
 
