@@ -37,7 +37,7 @@ func run(
     var standby = settings
     standby.proxy = "on"
     standby.dataDirectory = settings.directory.member
-    return lobby { proxy(standby, companion: $0) }
+    return lobby { proxy(standby, companion: $0, standby: try StandbyTLS(settings, log)) }
   }
 
   func lobby(host: (@escaping LobbyOpener) throws -> ProgramEnd) -> ProgramEnd {
@@ -49,10 +49,10 @@ func run(
     }
   }
 
-  func proxy(_ settings: Settings, companion: LobbyOpener? = nil) -> ProgramEnd {
+  func proxy(_ settings: Settings, companion: LobbyOpener? = nil, standby: StandbyTLS? = nil) -> ProgramEnd {
     runProxy(
       settings.proxySettings, configuration, log: log, seed: seed, complain: process.complain,
-      companion: companion)
+      companion: companion, standby: standby)
   }
 
   func refuse(_ reason: String) -> ProgramEnd {

@@ -14,6 +14,9 @@ package typealias LobbyOpener = (EventLoop, _ restart: @escaping () -> Void) thr
 /// It lives until the process exits or executes the next stage. Only the main thread uses it.
 private let lobby: PerProcess<Lobby?> = PerProcess { nil }
 
+/// The lobby's peer port is closed, as it is unless a signed reply shows a member that may lack the join secret.
+package var isLobbyClosed: Bool { lobby.value?.isPeerPortClosed == true }
+
 /// Runs the lobby until the process is to end or to change its stage.
 ///
 /// - Parameter host: runs the loop, alone or with a proxy.
