@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# `make demo`: starts a discovery service, three members that bootstrap from it, and a readonly proxy. Their data is temporary.
+# `make demo`: starts a discovery service, three members that bootstrap from it, and a readonly proxy. One secret secures them all.
+# Their data is temporary.
 #
 #   demo.sh [DIRECTORY OF THE PROGRAMS]
 set -eu
@@ -21,8 +22,10 @@ trap clean_up EXIT
 urls=()
 for port in ${DEMO_PORTS:-2379 4001 7001 12379 12380 22379 22380 32379 32380}; do
   while [[ "${urls[*]} " == *":$port "* ]] || (: < "/dev/tcp/127.0.0.1/$port") 2> /dev/null; do port=$((port + 1)); done
-  urls+=("http://127.0.0.1:$port")
+  urls+=("https://127.0.0.1:$port")
 done
+# The discovery service has no TLS.
+for n in 1 2; do urls[n]=${urls[n]/https/http}; done
 proxy=${urls[0]}
 members=${urls[3]},${urls[5]},${urls[7]}
 
@@ -41,21 +44,29 @@ echo "Starting a discovery service, three members and a readonly proxy, with the
 start_member discovery "${urls[@]:1:2}" --initial-cluster "discovery=${urls[2]}"
 await "${urls[1]}"
 discovery=$("$programs/etcd" discovery-token --size 3 --endpoints "${urls[1]}")
-for n in 1 2 3; do start_member "m$n" "${urls[@]:2*n+1:2}" --discovery "$discovery"; done
-await "$members"
-start proxy --readonly --discovery "$discovery" --data-dir "$data/proxy" --listen-addr "$proxy" 2> "$data/proxy.log"
-await "$proxy"
+secret=$data/join.secret
+(umask 077; head -c 32 /dev/urandom | base64 > "$secret")
+for n in 1 2 3; do start_member "m$n" "${urls[@]:2*n+1:2}" --discovery "$discovery" --join-secret-file "$secret"; done
+await "$members" --join-secret-file "$secret"
+
+echo
+echo "The holder of the secret is root. It issues certificates for the proxy and for an application:"
+as_root=(--join-secret-file "$secret" --endpoints "${urls[3]}")
+show "${as_root[@]}" cert edge --proxy --host 127.0.0.1 --dir "$data/edge"
+show "${as_root[@]}" cert app --read greeting --dir "$data/app"
+start proxy --readonly --discovery "$discovery" --certs-dir "$data/edge" --data-dir "$data/proxy" --listen-addr "$proxy" 2> "$data/proxy.log"
+await "$proxy" --cacert "$data/app/ca.crt"
 
 cat << END
 
 Discovery URL:   $discovery
 Members:         $members
-Readonly proxy:  $proxy (open it in a browser for the web console)
+Readonly proxy:  $proxy
 
-Writes go to a member, and reads go through the proxy:
+Root writes at a member, and the application reads through the proxy:
 END
-show --endpoints "${urls[3]}" put greeting hello
-show --endpoints "$proxy" get greeting
+show "${as_root[@]}" put greeting hello
+show --certs-dir "$data/app" --endpoints "$proxy" get greeting
 echo
 [ "$programs" = bin ] || echo "This is an unoptimized debug build. Do not measure or deploy it: \`make build\` makes the optimized programs."
 echo "Try these commands in another terminal. Ctrl-C stops the demo and deletes its data."

@@ -23,17 +23,19 @@ check_running() {
   for process in "${started[@]}"; do kill -0 "$process" 2> /dev/null || exit 1; done
 }
 
+# answers ENDPOINT FLAG...
 # Succeeds if the endpoint answers a read. With authentication enabled, an authentication error counts as success.
 answers() {
   local output
-  output=$(env -i "$programs/etcdctl" --endpoints "$1" --command-timeout 1s get health 2>&1) || [[ $output == *"user name is empty"* ]]
+  output=$(env -i "$programs/etcdctl" --endpoints "$@" --command-timeout 1s get health 2>&1) || [[ $output == *"user name is empty"* ]]
 }
 
+# await ENDPOINTS FLAG...
 # Waits until all these endpoints answer.
 await() {
   local endpoint
   for endpoint in ${1//,/ }; do
-    until answers "$endpoint"; do
+    until answers "$endpoint" "${@:2}"; do
       check_running
       sleep 0.2
     done

@@ -35,12 +35,12 @@ def ctl(endpoint, *words, tool=OURCTL):
     return run([tool, "--endpoints", endpoint, *words], env=PATIENT_ETCDCTL)
 
 
-def check_readonly(score, endpoint):
+def check_readonly(score, endpoint, *flags):
     for tool in (OURCTL, GOCTL):
-        code, _, err = ctl(endpoint, "put", "greeting", "bye", tool=tool)
+        code, _, err = ctl(endpoint, *flags, "put", "greeting", "bye", tool=tool)
         score.check("the proxy rejects a write of " + tool, code != 0 and "readonly" in err, err)
-        score.equal("and serves a read", ctl(endpoint, "get", "greeting", tool=tool)[:2], (0, "greeting\nhello\n"))
-    score.equal("it lists only itself", ctl(endpoint, "member", "list")[1].count(", started, "), 1)
+        score.equal("and serves a read", ctl(endpoint, *flags, "get", "greeting", tool=tool)[:2], (0, "greeting\nhello\n"))
+    score.equal("it lists only itself", ctl(endpoint, *flags, "member", "list")[1].count(", started, "), 1)
 
 
 def check_cluster(score, members, flags, env=None):
@@ -97,7 +97,10 @@ def demo(score):
     try:
         assert until(lambda: "Ctrl-C" in script.tail() or script.process.poll() is not None, 120), script.tail()
         score.check("the demo shows a read through its proxy", "%s get greeting\ngreeting\nhello" % script.endpoint in script.tail(), script.tail())
-        check_readonly(score, script.endpoint)
+        files, = temporary.glob("*/app")
+        trust = ["--cacert", files / "ca.crt"]
+        check_readonly(score, script.endpoint, *trust, "--cert", files / "tls.crt", "--key", files / "tls.key")
+        score.check("a client without a certificate reads nothing", "user name is empty" in ctl(script.endpoint, *trust, "get", "greeting")[2])
     finally:
         script.process.send_signal(signal.SIGINT)
         script.process.wait(60)
