@@ -1,4 +1,5 @@
-# A three-member cluster behind a proxy on 127.0.0.1:2379, without TLS. See docs/join.md.
+# A three-member cluster behind a proxy on 127.0.0.1:2379. See docs/join.md.
+# The secret secures the peer ports. Clients use no TLS, because the client URL says http.
 # You can enable authentication (docs/users.md) without changing this file.
 #
 #   openssl rand -hex 32 > join.secret
@@ -6,8 +7,8 @@
 services:
   etcd:
     image: etcd:3.7.1
-    command: [etcd, "--join=etcd:2380", --cluster-size=3]
-    # As a variable, the path also reaches the recovery commands of etcdctl in the container.
+    command: [etcd, "--join=etcd:2380", --cluster-size=3, "--listen-client-urls=http://0.0.0.0:2379"]
+    # As a variable, the path also reaches etcdctl in the container, which then acts as root.
     environment: {ETCD_JOIN_SECRET_FILE: /run/secrets/join}
     deploy: {replicas: 3}
     restart: unless-stopped

@@ -3,7 +3,7 @@
 #
 #   kubectl create secret generic etcd-join --from-literal=secret="$(openssl rand -hex 32)"
 #
-# This example does not use TLS. The network policy limits the peer port to these pods. You can enable authentication
+# The secret secures the peer ports. Clients use no TLS, because the client URL says http. You can enable authentication
 # (docs/users.md) without changing this file.
 apiVersion: v1
 kind: Service
@@ -62,9 +62,10 @@ spec:
             - --join=etcd-peers:2380
             - --cluster-size=3
             - --data-dir=/var/lib/etcd/data
+            - --listen-client-urls=http://0.0.0.0:2379
             - --listen-metrics-urls=http://0.0.0.0:2381
           env:
-            # As a variable, the path also reaches the recovery commands of etcdctl in this container.
+            # As a variable, the path also reaches etcdctl in this container, which then acts as root.
             - {name: ETCD_JOIN_SECRET_FILE, value: /run/secrets/etcd-join/secret}
           ports:
             - {name: client, containerPort: 2379}
