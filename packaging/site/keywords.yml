@@ -8,7 +8,8 @@ docs/limitations.md: production ready maturity unsupported known issues license 
 docs/service-discovery.md: register service discovery registration follow configuration file confd consul
 docs/swift-client.md: swift client library sdk code application session lock election
 docs/json-api.md: curl http rest json websocket base64 grpc gateway
-docs/deploy-cluster.md: deploy set up setup create three 3 node cluster production systemd static
+docs/deploy.md: deploy set up setup create three 3 node cluster production
+docs/deploy-cluster.md: cfssl external systemd static
 docs/bootstrap.md: bootstrap discovery token url dns srv
 docs/join.md: join autoscaling self-healing compose standby
 docs/helm.md: helm chart kubernetes k8s statefulset bitnami values
@@ -17,6 +18,7 @@ docs/witness.md: witness two 2 node tiebreaker arbiter
 docs/sizing.md: hardware requirements memory ram cpu disk ssd capacity tuning timeout heartbeat latency zone region large
 docs/client-ports.md: log logging access rate limit throttle load balancer haproxy nginx signal
 docs/security.md: security secure hardening firewall port open network encryption rest audit
+docs/secret.md: secret leaked convert peer-port client-tls
 docs/tls.md: tls ssl https mtls x509 certificate cert ca renew rotate expired revoke crl
 docs/users.md: authentication auth rbac user role permission password access root login
 docs/proxies.md: proxy readonly read-only reject block writes

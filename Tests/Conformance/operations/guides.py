@@ -91,7 +91,7 @@ def part_service_discovery():
 
 
 def part_bootstrap():
-    for section, words in (("token", "http://127.0.0.1:32380"), ("dns", "http://n2.example.test:2379"), ("tls", "greeting\nhello")):
+    for section, words in (("token", "http://127.0.0.1:32380"), ("dns", "https://n2.example.test:2379")):
         with Reader("bootstrap.md", section) as reader:
             reader.check(words)
 

@@ -15,6 +15,7 @@ score = Score("packages")
 # The other guides have their own cases.
 INSTALL = "install.md#install-the-debian-package"
 EXAMPLE_CLUSTER = [INSTALL, "deploy-cluster.md", "users.md#enable-authentication"]
+SECURED_SERVICES = "install.md#run-a-secured-cluster-as-services"
 PROXY = "proxies.md#deploy-a-proxy"
 LOST_QUORUM = "recovery.md#recover-from-a-lost-quorum"
 GUIDES = [*EXAMPLE_CLUSTER, PROXY, "tls.md#rotate-a-ca", "monitoring.md", "backup.md#save-and-restore-a-snapshot", "members.md#replace-a-member",
@@ -455,19 +456,39 @@ def part_root_password_without_tls():
     operator.follow([LOST_PASSWORD], [ROOT_CERTIFICATE])
 
 
-def part_srv():
-    """The name server has the records that the page shows."""
+def publish_zone(operator, page):
+    """Starts a name server with the records that the page shows."""
     need(zones.DNSMASQ, "Debian's dnsmasq")
-    operator = Operator(others=[9])
-    page = pathlib.Path(ROOT, "docs/deploy-srv.md").read_text()
-    records = ["host-record=%s,%s" % found for found in re.findall(r"^(\S+)\. +\d+ IN A +(\S+)$", page, re.M)]
-    records += ["srv-host=%s,%s,%s" % (name, host, port) for name, port, host in re.findall(r"^(\S+)\. +\d+ IN SRV 0 0 (\d+) (\S+)\.$", page, re.M)]
-    zones.Names("listen-address=%s254" % NETWORK, *records)
+    zones.Names("listen-address=%s254" % NETWORK, "local=/example.com/", *zone_records(manual_text(page)))
     own = scratch("resolv.conf")
     for path in [own] + [machine.root + "/etc/resolv.conf" for machine in operator.machines.values()]:
         pathlib.Path(path).write_text("nameserver %s254\n" % NETWORK)
     # Only this script's mount namespace sees the change.
     command(["mount", "--bind", own, "/etc/resolv.conf"])
+
+
+def part_secured():
+    """deploy.md with services in place of its processes. secured_guide.py follows the page itself."""
+    operator = Operator(others=[4])
+    publish_zone(operator, "deploy.md")
+    operator.follow([INSTALL])
+    operator.machines["proxy"] = operator.machines.pop("m4")
+    operator.write_scp()
+    members, proxy = blocks(manual_text(SECURED_SERVICES))
+    read, = blocks(manual_text("deploy.md#read-through-the-proxy"))
+    operator.follow(["deploy.md#create-the-secret", "deploy.md#connect-as-root"])
+    operator.carry_out("The members", "m1 m2 m3", members)
+    operator.must("until etcdctl endpoint health --cluster; do sleep 1; done")
+    operator.follow(["deploy.md#issue-the-certificates"])
+    operator.carry_out("The proxy", "proxy", proxy)
+    operator.carry_out("The application", "here", read)
+    operator.expect("9-17")
+    operator.refused("here", "etcdproxy: readonly", read.strip().replace("get", "put"), "closed")
+
+
+def part_srv():
+    operator = Operator(others=[9])
+    publish_zone(operator, "deploy-srv.md")
     for name in ("m1", "m2", "m3"):
         # As Debian's installer does on a machine that gets its address by DHCP.
         operator.machines[name].must("echo 127.0.1.1 %s.example.test >> /etc/hosts" % name)
@@ -551,7 +572,8 @@ def part_licences():
 
 PARTS = {"licences": part_licences, "services": part_services, "debian": part_debian, "archive": part_archive, "containers": part_containers,
          "guide": part_guide, "resize": part_resize, "one_address": part_one_address, "all_addresses": part_all_addresses,
-         "root_password": part_root_password, "root_password_without_tls": part_root_password_without_tls, "srv": part_srv, "upgrade": part_upgrade}
+         "root_password": part_root_password, "root_password_without_tls": part_root_password_without_tls, "srv": part_srv, "upgrade": part_upgrade,
+         "secured": part_secured}
 
 if __name__ == "__main__":
     if "--prepare" in sys.argv:

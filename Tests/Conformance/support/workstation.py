@@ -21,6 +21,16 @@ def manual_text(address):
     return text[first.start():min(ends, default=len(text))]
 
 
+def blocks(text):
+    return re.findall(r"^```sh\n(.*?)^```", text, re.S | re.M)
+
+
+def zone_records(text):
+    """The lines of a zone file, as settings of dnsmasq."""
+    records = ["host-record=%s,%s" % found for found in re.findall(r"^(\S+)\. +\d+ IN A +(\S+)$", text, re.M)]
+    return records + ["srv-host=%s,%s,%s" % (name, host, port) for name, port, host in re.findall(r"^(\S+)\. +\d+ IN SRV 0 0 (\d+) (\S+)\.$", text, re.M)]
+
+
 class Workstation:
     """Where the operator sits. Folders and exported variables stay from block to block."""
     STEP = re.compile(r"^(?:<!-- run: (?P<where>[^>]+) -->\n)?```sh\n(?P<block>.*?)^```|^<!-- test:\n(?P<order>.*?)^-->|^#+ (?P<title>.*?)$", re.S | re.M)
