@@ -9,6 +9,8 @@ import EtcdTLS
 final class SimulatedProcess: OperatingSystem, @unchecked Sendable {
   /// Releasing the objects of a dead process would run their deinitializers, which a kill does not.
   private static var all: [SimulatedProcess] = []
+  /// By secret. Deriving them in every process would take most of a run's real time.
+  private static var authorities: [Bytes: SecretAuthorities] = [:]
 
   let machine: Machine
   let values: ProcessValues = ProcessValues()
@@ -40,6 +42,11 @@ final class SimulatedProcess: OperatingSystem, @unchecked Sendable {
     localDisk.value = disk
     localStoreEngine.value = SimulatedEngine()
     secureRandomSource.value = { count in (0..<count).map { _ in UInt8(chance.below(256)) } }
+    secretAuthorities.value = { secret in
+      let derived = Self.authorities[secret] ?? SecretAuthorities(secret: secret)
+      Self.authorities[secret] = derived
+      return derived
+    }
     System.replacement = caller
   }
 

@@ -30,6 +30,9 @@ struct Stranger {
           "\(host.name) accepts a request in plain text")
         if send(by: anonymous).needsToken {
           counts.add("refusals of anonymous clients")
+          expect(
+            !chance.oneIn(8) || anonymous.fetch("GET", "/v2/keys/", timeout: .seconds(1)).status != 200,
+            "\(host.name) serves v2 keys to an anonymous client")
           isReady = true
         }
       }
