@@ -26,6 +26,22 @@ import Testing
     #expect(heard == [.allowed, .passOn])
   }
 
+  @Test(arguments: [false, true])
+  func `a verdict is not shared with an earlier certificate of the same name`(isOutage: Bool) {
+    let (rights, now) = (ReadRights(), Instant(nanoseconds: 0))
+    rights.remembers = true
+    func read(_ id: String?) -> ReadRights.Verdict? {
+      rights.check("a".bytes, [], token: [], user: "ann".bytes, certificateID: id, now: now, Caller { _ in })
+    }
+    #expect(read("new") == nil)
+    for probe in rights.removeProbes() {
+      rights.replied(probe.certificateID == "new" ? .futureRevision : .userEmpty, to: probe.number, now: now)
+    }
+    rights.isOutage = isOutage
+    #expect(read("new") == (isOutage ? .remembered : .allowed))
+    for other in ["old", nil] { #expect(read(other) == (isOutage ? .passOn : nil)) }
+  }
+
   @Test func `a failed probe does not renew an earlier permission`() {
     let rights = ReadRights()
     rights.remembers = true
