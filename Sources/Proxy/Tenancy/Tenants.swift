@@ -29,7 +29,8 @@ package final class Tenants: ProxyState {
     let ledger = TenantLedger(link.members)
     loop = link.loop
     usage = UsageMonitor(ledger, loop, log: link.log)
-    (gate, tokens) = (TenantGate(loop, usage), TokenUsers(link))
+    gate = TenantGate(loop, usage)
+    tokens = TokenUsers(link)
     hasOptionalCertificates = link.members.tls.certificate == .issued
     adopt(file)
   }
