@@ -16,6 +16,8 @@ import EtcdWire
 final class PeerPortUpkeep {
   private typealias Refusal = PeerPortCommand.Refusal
 
+  /// What the port does now. It follows the record within a tick. Nil only during `init`.
+  private(set) var state: PeerPortState?
   /// Only on a leader, and not while the port is held open.
   private(set) var unproven: [UnprovenMember]?
   private let replica: Replica
@@ -24,7 +26,6 @@ final class PeerPortUpkeep {
   private unowned let proposer: any Proposer
   private let loop: EventLoop
   private let log: Log
-  private var announced: PeerPortState?
   /// Nil while a round of requests, or the proposal that follows it, is under way.
   private var nextRound: Instant?
 
@@ -44,7 +45,6 @@ final class PeerPortUpkeep {
   private var record: PeerPortRecord { replica.history.record.peerPort }
   private var membership: ClusterMembership { replica.stateMachine.membership }
   private var others: [MemberRecord] { membership.members.filter { $0.id != replica.id } }
-  var state: PeerPortState { record.state }
 
   /// Call it with every tick.
   func tick(now: Instant) {
@@ -62,10 +62,10 @@ final class PeerPortUpkeep {
   }
 
   private func followRecord() {
-    guard state != announced else { return }
-    announced = state
+    guard state != record.state else { return }
+    state = record.state
     transport.setPeerPort(isClosed: record.isClosed)
-    switch state {
+    switch record.state {
     case .closed: log(.info, "the peer port is closed to callers without the join secret")
     case .open: log(.warning, "the peer port is open to anybody until every member has the join secret")
     case .heldOpen: log(.warning, "the peer port is open to anybody until `etcdctl cluster peer-port close`")
@@ -131,7 +131,9 @@ final class PeerPortUpkeep {
     let former = record
     let caller = ProposalCallback { [unowned self] result in
       followRecord()
-      if record != former, record.isLogged, record.isClosed == entry.isClosed { return done(.success(state)) }
+      if record != former, record.isLogged, record.isClosed == entry.isClosed {
+        return done(.success(record.state))
+      }
       guard case .failed(let failure) = result else { return done(.failure(changed)) }
       done(.failure(Refusal(status: 503, failure.message)))
     }

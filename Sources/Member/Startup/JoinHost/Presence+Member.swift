@@ -22,6 +22,7 @@ extension Presence {
   /// Adds the state of a running member.
   mutating func describe(_ member: MemberContext, _ status: MemberStatus) {
     adopt(status, clusterID: member.status.clusterID.rawValue)
+    clientURLs = member.withClientScheme(member.settings.advertiseClientURLs).map(\.text)
     leads = status.leader == status.id
     revision = status.isWitness ? nil : member.stateMachine.store.currentRevision
     if let revision {
