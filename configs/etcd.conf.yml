@@ -246,9 +246,18 @@ join:
 # Go etcd.
 cluster-size: 3
 
-# File with a secret that all members share. Required with --join unless peers authenticate by
+# File with a secret that all members share. It secures each port that has no certificates of its
+# own, and whoever holds it is root. Required with --join unless peers authenticate by
 # certificate. Not in Go etcd.
 join-secret-file:
+
+# File with a second secret whose certificates and signatures are accepted too, while the secret
+# is being replaced. Requires --join-secret-file. Not in Go etcd.
+trusted-secret-file:
+
+# Comma-separated host names and IP addresses, such as a load balancer's, to add to the
+# certificates that the member makes from --join-secret-file. Not in Go etcd.
+extra-hosts: []
 
 # Whether empty members with --join bootstrap a cluster by themselves ('auto'), or only after
 # `etcdctl cluster init` ('manual'). Not in Go etcd.
