@@ -286,4 +286,5 @@ def go_commands():
         check(site, site.proxy(" ".join([command, *flags]), command, flags, traits))
 
 
-score.run([every_route_has_a_row, member, proxy_command, go_commands])
+if __name__ == "__main__":
+    score.run([every_route_has_a_row, member, proxy_command, go_commands])
