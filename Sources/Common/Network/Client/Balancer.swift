@@ -13,6 +13,7 @@ package final class Balancer: CallRouter {
   private let resolver: Resolver
   /// For all endpoints, or with `mixesSchemes` for those without `http`.
   private var tls: TLSContext?
+  private let secretTLS: [TLSContext]
   private var tlsFiles: TLSFileWatch
   private var channels: [Channel] = []
   /// Connections that received a GOAWAY and still have calls.
@@ -34,6 +35,7 @@ package final class Balancer: CallRouter {
     if let deciding = endpoints.first(where: { !settings.mixesSchemes || $0.scheme != .http }) {
       tls = try Client.context(settings, deciding)
     }
+    secretTLS = try Client.secretContexts(settings)
     self.loop = loop
     self.settings = settings
     resolver = Resolver(loop)
@@ -119,6 +121,7 @@ package final class Balancer: CallRouter {
       settings.keepaliveTime > .zero ? max(settings.keepaliveTime, Limits.Client.pingInterval) : .zero
     return Channel(
       index, endpoint, loop, resolver, tls: settings.mixesSchemes && endpoint.scheme == .http ? nil : tls,
+      secretTLS: secretTLS,
       keepalive: Keepalive(interval: interval, timeout: settings.keepaliveTimeout, onlyWithStreams: true),
       owner: self)
   }

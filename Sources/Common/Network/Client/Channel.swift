@@ -25,6 +25,10 @@ package final class Channel: CallConnection {
   private weak var owner: (any ChannelOwner)?
   private lazy var unownedSelf = UnownedReference(self)
   private let tls: TLSContext?
+  /// See `ClientSettings.secretTLS`.
+  private let secretTLS: [TLSContext]
+  /// What the present attempt has left of `secretTLS`. The first is in use.
+  private(set) var untriedSecretTLS: ArraySlice<TLSContext> = []
   private let keepalive: Keepalive
   private let version: ClientConnection.Version
 
@@ -39,13 +43,15 @@ package final class Channel: CallConnection {
 
   package init(
     _ index: Int, _ endpoint: ClientEndpoint, _ loop: EventLoop, _ resolver: Resolver, tls: TLSContext?,
-    keepalive: Keepalive = .off, version: ClientConnection.Version = .http2, owner: any ChannelOwner
+    secretTLS: [TLSContext] = [], keepalive: Keepalive = .off, version: ClientConnection.Version = .http2,
+    owner: any ChannelOwner
   ) {
     self.index = index
     self.endpoint = endpoint
     self.loop = loop
     self.resolver = resolver
     self.tls = tls
+    self.secretTLS = secretTLS
     self.keepalive = keepalive
     self.version = version
     self.owner = owner
@@ -56,7 +62,7 @@ package final class Channel: CallConnection {
     close()
   }
 
-  package var isSecure: Bool { tls != nil }
+  package var isSecure: Bool { tls != nil || !untriedSecretTLS.isEmpty }
   /// The validity of the server's certificate; nil without one.
   package var certificate: CertificateValidity? { connection?.certificate }
 
@@ -75,14 +81,43 @@ package final class Channel: CallConnection {
 
   package func connect() {
     guard connection == nil else { return }
+    untriedSecretTLS = secretTLS[...]
+    dial()
+  }
+
+  private func dial() {
     var settings = OutgoingConnection.Settings(version, dialTimeout: Limits.Client.connectTimeout)
     settings.keepalive = keepalive
     settings.awaitsSettings = version == .http2
     connection = OutgoingConnection(
-      to: endpoint.destination, settings, tls: tls, loop: loop, resolver: resolver, owner: self)
+      to: endpoint.destination, settings, tls: untriedSecretTLS.first ?? tls, loop: loop, resolver: resolver,
+      owner: self)
     connectTimer = Timer(loop, after: Limits.Client.connectTimeout) { [unownedSelf] in
       unownedSelf.target?.end("connection error: desc = \"transport: timed out\"", .unreachable)
     }
+    guard !untriedSecretTLS.isEmpty else { return }
+    // A name with a dead address would otherwise delay the fallback until the timeout.
+    ticker = Timer(loop, every: Limits.Client.fallbackTime) { [unownedSelf] in
+      guard let channel = unownedSelf.target, let attempt = channel.connection?.rejectedAttempt else { return }
+      _ = withExtendedLifetime(channel.ticker) { channel.fallBack(from: attempt) }
+    }
+  }
+
+  /// Dials again if the handshake has failed because the server is not of the kind that the present context is for. No request was sent.
+  private func fallBack(from attempt: OutgoingConnection) -> Bool {
+    guard !untriedSecretTLS.isEmpty, !attempt.isPeerVerified else { return false }
+    switch attempt.failure {
+    case .tls(let error) where error.secretAuthority != nil:
+      guard error.secretAuthority == .peer, untriedSecretTLS.count > 1 else { return false }
+      untriedSecretTLS.removeFirst()
+    case .tls, .lost, .writeFailed:
+      guard tls != nil || endpoint.scheme?.isSecure != true else { return false }
+      untriedSecretTLS = []
+    default: return false
+    }
+    close()
+    dial()
+    return true
   }
 
   /// Gives up a server that cannot serve, if the endpoint has another address to try. Open calls continue.
@@ -138,6 +173,7 @@ extension Channel: OutgoingConnectionOwner {
   package func outgoingFreed(_ connection: OutgoingConnection) {}
 
   package func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
+    if fallBack(from: connection) { return }
     didMeetTLS = didMeetTLS || connection.isEncrypted
     if case .tls(let error) = failure { didMeetTLS = error.cause != .notTLS }
     end(failure.grpcText(authority: endpoint.authority, wasReady: isReady), EndpointFailure.Cause(failure))
@@ -153,6 +189,8 @@ extension ConnectionFailure {
       switch self {
       case .missingPort: "Error while dialing dial tcp: address \(authority): missing port in address"
       case .unknownHost, .notConnected: "Error while dialing \(self)"
+      case .tls(let error) where error.isOfUnknownSecret && tlsFailure == nil:
+        "authentication handshake failed: \(error) (the CA of a join secret that this side does not trust)"
       case .tls(let error): "authentication handshake failed: \(tlsFailure ?? error.description)"
       case .expectsTLS, .notHTTP2: "the server speaks no HTTP/2 without TLS"
       case .lost where wasReady, .finished, .closed: ""
@@ -170,7 +208,7 @@ extension EndpointFailure.Cause {
     case .missingPort: self = .malformed
     case .unknownHost: self = .unknownHost
     case .notConnected(let error): self = .init(error)
-    case .tls(let error): self = .tls(error.cause)
+    case .tls(let error): self = error.isOfUnknownSecret ? .unknownSecret : .tls(error.cause)
     case .expectsTLS: self = .wantsTLS
     case .notHTTP2: self = .notGRPC
     case .lost: self = .hungUp
@@ -178,6 +216,10 @@ extension EndpointFailure.Cause {
     case .writeFailed, .finished, .closed: self = .other
     }
   }
+}
+
+extension TLSError {
+  fileprivate var isOfUnknownSecret: Bool { cause == .unknownAuthority && secretAuthority != nil }
 }
 
 extension ClientEndpoint {

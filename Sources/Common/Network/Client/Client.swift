@@ -54,7 +54,18 @@ package final class Client {
     case .http, .https, .unixs: wanted = wanted ?? TLSSettings()
     case .unix, nil: break
     }
-    guard var wanted else { return nil }
+    guard let wanted else { return nil }
+    return try context(wanted, protocols: protocols)
+  }
+
+  static func secretContexts(_ settings: ClientSettings, protocols: [String] = ["h2"]) throws(ClientError)
+    -> [TLSContext]
+  {
+    try settings.secretTLS.map { wanted throws(ClientError) in try context(wanted, protocols: protocols) }
+  }
+
+  private static func context(_ wanted: TLSSettings, protocols: [String]) throws(ClientError) -> TLSContext {
+    var wanted = wanted
     wanted.protocols = protocols
     do throws(TLSError) { return try TLSContext(.client, wanted) } catch { throw .tls(error) }
   }

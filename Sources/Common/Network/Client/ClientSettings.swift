@@ -13,6 +13,9 @@ package struct ClientSettings {
   package var keepaliveTimeout = TimeSpan.seconds(20)
   /// Encrypts where endpoints have no scheme or `https`; nil means plain, or the system's authorities for `https`.
   package var tls: TLSSettings?
+  /// From a join secret: for a client port, and then for a peer port. Every connection tries these first, whatever its scheme. It falls back
+  /// to the scheme and `tls` only if the server does not speak TLS, or has a certificate that no secret has issued.
+  package var secretTLS: [TLSSettings] = []
   /// Both empty: no authentication.
   package var user = ""
   package var password = ""

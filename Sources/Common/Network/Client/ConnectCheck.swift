@@ -24,14 +24,18 @@ package final class ConnectCheck: ChannelOwner {
     self.done = done
     resolver = Resolver(loop)
     pending = settings.endpoints.count
+    let secretTLS: [TLSContext] = try Client.secretContexts(settings)
     for (index, text) in settings.endpoints.enumerated() {
       let endpoint = ClientEndpoint(text)
       let tls = try Client.context(settings, endpoint)
-      channels.append(Channel(index, endpoint, loop, resolver, tls: tls, owner: self))
+      channels.append(Channel(index, endpoint, loop, resolver, tls: tls, secretTLS: secretTLS, owner: self))
     }
     for channel in channels { channel.connect() }
     timer = Timer(loop, after: Limits.Client.endpointCheckTime) { [unowned self] in end() }
   }
+
+  /// What the first endpoint needs of `ClientSettings.secretTLS`; nil if the connection has fallen back.
+  package var secretTLS: TLSSettings? { channels.first?.untriedSecretTLS.first?.settings }
 
   package func channelReady(_ channel: Channel) {
     channel.close()

@@ -14,6 +14,8 @@ package struct EndpointFailure: Error, Equatable, Sendable {
     /// It is not written as `host:port`.
     case malformed
     case tls(TLSError.Cause)
+    /// The server's certificate is from the CA of a join secret that this client does not trust.
+    case unknownSecret
     /// The port expects TLS, but this client does not use it.
     case wantsTLS
     /// The port does not use gRPC.
@@ -46,7 +48,7 @@ package struct EndpointFailure: Error, Equatable, Sendable {
   /// Waiting cannot fix this: a person must change the endpoint, a certificate or a flag.
   package var isLasting: Bool {
     switch cause {
-    case .malformed, .wantsTLS, .notGRPC, .noPassword: true
+    case .malformed, .unknownSecret, .wantsTLS, .notGRPC, .noPassword: true
     case .tls(let cause): cause != .other
     case .refused, .unreachable, .unknownHost, .silent, .hungUp, .notServing, .noLeader, .other: false
     }

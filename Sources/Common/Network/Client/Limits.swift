@@ -15,6 +15,8 @@ extension Limits.Client {
   static var streamRetryInterval: TimeSpan { .milliseconds(500) }
   /// Endpoints that failed are connected to once more for this long, to learn why.
   static var endpointCheckTime: TimeSpan { .seconds(1) }
+  /// How long the other addresses of a name may take for a handshake with the join secret, once one has turned out not to use it.
+  static var fallbackTime: TimeSpan { .milliseconds(500) }
   /// Largest page fetched from a member, such as its metrics.
   static var pageBytes: Int { 4 * 1024 * 1024 }
 }

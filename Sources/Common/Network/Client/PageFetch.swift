@@ -27,6 +27,7 @@ package final class PageFetch: ChannelOwner {
   ) throws(ClientError) {
     let endpoint = ClientEndpoint(endpoint)
     let tls = try Client.context(settings, endpoint, protocols: ["http/1.1"])
+    let secretTLS: [TLSContext] = try Client.secretContexts(settings, protocols: ["http/1.1"])
     self.done = done
     resolver = Resolver(loop)
     // Other headers may hold a signature, which is not to be sent twice.
@@ -38,7 +39,7 @@ package final class PageFetch: ChannelOwner {
       method, path, authority: endpoint.requestAuthority, scheme: tls == nil ? "http" : "https",
       headers: headers, body: body.map { .bytes($0) } ?? .none
     )
-    channel = Channel(0, endpoint, loop, resolver, tls: tls, version: .http1, owner: self)
+    channel = Channel(0, endpoint, loop, resolver, tls: tls, secretTLS: secretTLS, version: .http1, owner: self)
     timer = Timer(loop, after: timeout) { [weak self] in self?.end(.noAnswer("i/o timeout")) }
     channel?.connect()
     guard mayHedge else { return }
