@@ -16,6 +16,7 @@ extension ClusterFacts {
     found +=
       [missingCompaction(), trimmedHistory(), difference(), versions(), go37BelowItsVersion()].compactMap(
         \.self) + joinPlan()
+    found += peerPort() + [authentication()].compactMap(\.self)
     found += settings() + failedChecks() + deletions()
     return Finding.Severity.allCases.flatMap { severity in
       found.filter { $0.condition.classification.severity == severity }

@@ -76,6 +76,12 @@ package enum Condition: Hashable, Sendable {
   case differentSetting(flag: String, [Group])
   case unchecked(check: String, members: [String], error: String)
 
+  // The join secret
+  case openPeerPort(obstacles: [String])
+  case heldPeerPort
+  case outsidePeerPort(UnprovenMember.Reason)
+  case noAuthentication
+
   case history(HistoryCondition)
   case join(JoinCondition)
   /// Rendered by the member that has found it, which may run another release.
@@ -127,6 +133,9 @@ extension Condition {
     case .unsupportedRelease, .go37BelowItsVersion: (.warning, .version)
     case .differentSetting: (.warning, .settings)
     case .unchecked: (.warning, .unchecked)
+    case .openPeerPort, .noAuthentication: (.warning, .security)
+    case .heldPeerPort: (.note, .security)
+    case .outsidePeerPort: (.problem, .security)
     case .join(let condition): condition.classification
     case .reported(let finding): (finding.severity, finding.subject)
     }

@@ -15,7 +15,7 @@ package struct Finding: Hashable, Sendable {
   /// What it is about. Stable, for programs that read the JSON.
   package enum Subject: String, Hashable, Sendable {
     case quorum, reachability, leader, alarm, clock, certificate, disk, quota, fragmentation, version, hash
-    case settings, learner, lag, unchecked, witness, repair, deletion, history, backup, join, standby
+    case settings, learner, lag, unchecked, witness, repair, deletion, history, backup, join, standby, security
   }
 
   package var severity = Severity.note

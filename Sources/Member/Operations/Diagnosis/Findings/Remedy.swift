@@ -43,6 +43,10 @@ package indirect enum Remedy: Hashable, Sendable {
   case finishMigration
   case setFlag(String, value: String, on: [String])
 
+  // The join secret
+  case giveSecret(String)
+  case openPeerPort, closePeerPort, enableAuthentication
+
   // Disks and backups
   case freeDiskSpace
   case fixVolume

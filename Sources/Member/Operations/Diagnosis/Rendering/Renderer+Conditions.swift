@@ -141,6 +141,15 @@ extension Renderer {
     case .unchecked(let check, let names, let error):
       return "could not check \(check) of \(list(names)): \(error)"
 
+    case .openPeerPort(let obstacles):
+      return
+        "the peer port is open, so whoever reaches it can read and change all data. It closes once every member has proved the join secret"
+        + (obstacles.isEmpty ? "" : ": " + obstacles.joined(separator: "; "))
+    case .heldPeerPort: return "the peer port is held open, so whoever reaches it can read and change all data"
+    case .outsidePeerPort(let reason): return "is cut off from the closed peer port, because it \(reason.text)"
+    case .noAuthentication:
+      return "authentication is off, so every client has full access, even without a certificate"
+
     case .history(let condition): return text(of: condition)
     case .join(let condition): return text(of: condition)
     case .reported(let finding): return finding.text

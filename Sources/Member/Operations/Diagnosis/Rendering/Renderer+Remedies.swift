@@ -71,6 +71,16 @@ extension Renderer {
       text = "finish the migration soon, so that the cluster version is 3.7 or no member runs Go etcd 3.7"
     case .setFlag(let flag, let value, let members): text = "restart \(list(members)) with --\(flag)=\(value)"
 
+    case .giveSecret(let member):
+      text = "run this release on \(member), with the --join-secret-file of the other members"
+    case .openPeerPort:
+      text = "if it cannot use the secret, open the port with `etcdctl cluster peer-port open`"
+    case .closePeerPort:
+      text = "once every member has the secret, close it with `etcdctl cluster peer-port close`"
+    case .enableAuthentication:
+      text =
+        "create the user root if it is missing, with `etcdctl user add root`, and run `etcdctl auth enable`"
+
     case .freeDiskSpace: text = "free up disk space or enlarge the volume. No restart is needed"
     case .fixVolume:
       text =
