@@ -13,6 +13,8 @@ extension Limits {
 extension Limits.Backup {
   /// Entries that a restore applies between two commits of its store.
   static var restoredEntries: Int { 10_000 }
+  /// For the names of the restored users. A member reads only 64 KiB of its restore's output.
+  static var userListBytes: Int { 16 * 1024 }
 }
 
 extension Limits.Etcdctl {

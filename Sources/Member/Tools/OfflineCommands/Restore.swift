@@ -158,11 +158,33 @@ struct Restore {
       if try file.image.value(.auth, Key(AuthStore.enabledKey)) != [1] {
         Output.errorLine("Authentication is off in the restored data, so every client will have full access.")
       }
+      if let users: String = try Self.usersNotice(file.image) { Output.errorLine(users) }
       // The row of a bump has no key.
       let keys = try liveKeys(file.image).count { !$0.isEmpty }
       return (keys, try Self.alarms(in: file.image))
     }
     Self.log("verified the restored store", [("keys", "\(keys)"), ("alarms", alarms.joined(separator: ","))])
+  }
+
+  /// A restore also revives the passwords and certificates of users that were deleted since. Nil without users.
+  private static func usersNotice(_ image: any StoreImage) throws -> String? {
+    guard let bucket = image.bucketNames.firstIndex(of: Bucket.authUsers.name.bytes) else { return nil }
+    var names: [String] = []
+    try image.forEachPair(in: bucket, after: nil) { key, _ in
+      names.append(goQuoted(Bytes(key)))
+      return true
+    }
+    if names.isEmpty { return nil }
+    var bytes: Int = 0
+    let listed: ArraySlice<String> = names.prefix {
+      bytes += $0.utf8.count + 2
+      return bytes <= Limits.Backup.userListBytes
+    }
+    let rest: [String] =
+      listed.count < names.count
+      ? ["\(names.count - listed.count) more that `etcdctl user list` will show"] : []
+    return "The restored data has these users, with the passwords and certificates that they had then: "
+      + (listed + rest).joined(separator: ", ") + ". Delete again any that must not have access."
   }
 
   private static func alarms(in image: any StoreImage) throws -> [String] {
