@@ -48,7 +48,11 @@ extension EndpointFailure.Cause {
     case .unreachable: "nobody answers there: check the address, and what lies between"
     case .unknownHost: "this host has no address: check its name, and DNS"
     case .malformed: "an endpoint is written HOST:PORT, with http:// or https:// in front"
-    case .wantsTLS: "the server wants TLS there: write https:// in front, and name its CA with --cacert"
+    case .wantsTLS:
+      "the server wants TLS there: write https:// in front, and name its CA with --cacert. "
+        + "For a cluster with a join secret, give --certs-dir or --join-secret-file instead"
+    case .unknownSecret:
+      "give the join secret of that cluster with --join-secret-file, or use --certs-dir with files that were issued from it"
     case .notGRPC:
       "no member of etcd answers there: name a URL of --listen-client-urls. If it is waiting to join, `etcdctl cluster status` says why"
     case .notServing:

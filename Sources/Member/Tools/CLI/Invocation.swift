@@ -17,6 +17,9 @@ package final class Invocation {
   package var logsFailedAttempts = true
   /// The longest wait between attempts to connect; nil for that of Go's client.
   package var reconnectSeconds: Double?
+  /// The command's requests contain a password. Set it before the first connection.
+  package var sendsPassword: Bool = false
+  private var madeChoice: TLSChoice?
   private var isEnvironmentRead = false
   private var made: Client?
   private var waitTimer: Timer?
@@ -58,8 +61,10 @@ package final class Invocation {
     let hasUser: Bool = flags.isChanged("user") || ProcessEnvironment["ETCDCTL_USER"] != nil
     // Such a command may name a plain endpoint, as long as no password is sent there.
     let dropsTLS: Bool = !hasUser && flags.list("endpoints").allSatisfy(TLSRequest.isPlain)
-    let overridden: [String] = ["endpoints", "cacert", "cert", "key"]
-      .filter { isOurs && (dropsTLS || flags.isChanged($0)) }.map(Environment.variable)
+    let droppable: [String] = ["endpoints", "cacert", "cert", "key"]
+    let overridden: [String] = (droppable + ["certs-dir"])
+      .filter { isOurs && (dropsTLS && droppable.contains($0) || flags.isChanged($0)) }.map(
+        Environment.variable)
     if flags.isChanged("password"), !hasUser {
       throw .badArguments("--password needs --user")
     }
@@ -120,7 +125,9 @@ package final class Invocation {
       }
     }
     let found: [String] = try lookUpEndpoints()
-    if let fault = TLSRequest.fault(of: tlsFlags(), at: found) { throw .badArguments(fault) }
+    if try !tlsChoice().isIssued, let fault = TLSRequest.fault(of: tlsFlags(), at: found) {
+      throw .badArguments(fault)
+    }
     discovered = found
     return found
   }
@@ -129,9 +136,10 @@ package final class Invocation {
     let domain = flags.text("discovery-srv")
     guard !domain.isEmpty else { return flags.list("endpoints").map { trimmed($0) } }
     let asksForTLS: Bool = !tlsFlags().isEmpty || flags.bool("insecure-skip-tls-verify")
+    let encryptsAll: Bool = try forbidsPlainText()
     var found = try DNSEndpoints.find(
       domain: domain, serviceName: flags.text("discovery-srv-name"),
-      acceptsInsecure: flags.bool("insecure-discovery") && !asksForTLS)
+      acceptsInsecure: flags.bool("insecure-discovery") && (encryptsAll || !asksForTLS))
     if found.isEmpty {
       // etcd 3.4 uses the default endpoint then, which the user did not choose.
       guard flags.isChanged("endpoints") else {
@@ -148,13 +156,30 @@ package final class Invocation {
 
   /// The flags that ask for TLS.
   private func tlsFlags(_ prefix: String = "") -> [String] {
-    ["cacert", "cert", "key"].map { prefix + $0 }.filter { !flags.text($0).isEmpty }
+    (["cacert", "cert", "key"].map { prefix + $0 } + (prefix.isEmpty ? ["certs-dir"] : []))
+      .filter { !flags.text($0).isEmpty }
       + (flags.bool(prefix + "insecure-transport") ? [] : [prefix + "insecure-transport=false"])
   }
 
-  /// The operator has asked for TLS, and has named no endpoint without it.
+  private var hasLogin: Bool { !flags.text("user").isEmpty || !flags.text("auth-jwt-token").isEmpty }
+
+  private func tlsChoice() throws(Failure) -> TLSChoice {
+    if let madeChoice { return madeChoice }
+    try readEnvironment()
+    let choice = try TLSChoice(files: files(), directory: flags.text("certs-dir"), hasLogin: hasLogin, flags)
+    madeChoice = choice
+    return choice
+  }
+
+  private func forbidsPlainText() throws(Failure) -> Bool {
+    try tlsChoice().forbidsPlainText(
+      written: flags.list("endpoints").map { trimmed($0) }, sendsPassword: sendsPassword || hasLogin)
+  }
+
+  /// The credentials need TLS, or the operator has asked for it and has named no endpoint without it.
   private func requiresTLS() throws(Failure) -> Bool {
     let given: [String] = try endpoints()
+    if try forbidsPlainText() { return true }
     if given.contains(where: TLSRequest.isPlain) { return false }
     return !tlsFlags().isEmpty || given.contains { ClientEndpoint($0).scheme == .https }
   }
@@ -204,14 +229,15 @@ package final class Invocation {
     return try makeClient(settings)
   }
 
-  /// An authenticated client of a second cluster. Its flags for TLS and user begin with `flagPrefix`.
+  /// An authenticated client of a second cluster. Its flags for TLS and user begin with `flagPrefix`. The join secret and `--certs-dir`
+  /// belong to the first cluster.
   package func client(at endpoint: String, flagPrefix: String, prompt: String) throws(Failure) -> Client {
     var settings: ClientSettings = try commonSettings(for: [endpoint])
     if let fault = TLSRequest.fault(of: tlsFlags(flagPrefix), at: [endpoint]) { throw .badArguments(fault) }
     if !flags.text(flagPrefix + "password").isEmpty, flags.text(flagPrefix + "user").isEmpty {
       throw .badArguments("--\(flagPrefix)password needs --\(flagPrefix)user")
     }
-    settings.tls = tls(flagPrefix)
+    settings.tls = tls(files(flagPrefix), flagPrefix)
     (settings.user, settings.password, settings.markedPassword) = credentials(flagPrefix, prompt: prompt)
     return try signedIn(makeClient(settings))
   }
@@ -250,9 +276,14 @@ package final class Invocation {
       throw .badArguments("empty string is passed to --\(name) option")
     }
     // Without `--insecure-discovery`, the certificate must carry the domain, so that forged DNS records do no harm.
-    settings.tls = tls(serverName: flags.bool("insecure-discovery") ? "" : flags.text("discovery-srv"))
+    let choice: TLSChoice = try tlsChoice()
+    settings.tls = tls(
+      choice.files, serverName: flags.bool("insecure-discovery") ? "" : flags.text("discovery-srv"))
     settings.tls?.insecureSkipVerify = flags.bool("insecure-skip-tls-verify")
     settings.encryptsAll = try requiresTLS()
+    settings.secretTLS = choice.secretTLS
+    // An endpoint without a scheme would otherwise fall back to plain text.
+    if settings.encryptsAll, !choice.secretTLS.isEmpty { settings.tls = settings.tls ?? TLSSettings() }
     // etcd 3.4 uses the scheme of the first endpoint for all, which may turn off TLS for the others.
     let schemes: Set<ClientEndpoint.Scheme?> = Set(endpoints.map { ClientEndpoint($0).scheme })
     settings.mixesSchemes =
@@ -281,10 +312,14 @@ package final class Invocation {
     return value == 0 ? standard : min(Int(value), Limits.Client.receiveBytes)
   }
 
-  private func tls(_ prefix: String = "", serverName: String = "") -> TLSSettings? {
-    var settings: TLSSettings = TLSSettings(
+  private func files(_ prefix: String = "") -> TLSSettings {
+    TLSSettings(
       certFile: flags.text(prefix + "cert"), keyFile: flags.text(prefix + "key"),
       trustedCAFile: flags.text(prefix + "cacert"))
+  }
+
+  private func tls(_ files: TLSSettings, _ prefix: String = "", serverName: String = "") -> TLSSettings? {
+    var settings: TLSSettings = files
     settings.serverName = serverName
     let isGiven: Bool = !settings.isEmpty || !settings.trustedCAFile.isEmpty || !serverName.isEmpty
     return isGiven || !flags.bool(prefix + "insecure-transport") ? settings : nil

@@ -33,7 +33,7 @@ enum V2Users {
   }
 
   @Sendable static func add(_ run: V2Invocation) throws(V2Failure) {
-    let (client, word) = try clientAndName(run)
+    let (client, word) = try clientAndName(run, sendsPassword: true)
     let (name, password): (String, String) =
       if let both = word.cut(at: ":") { both } else { (word, try newPassword()) }
     try V2Auth.request(client, "PUT", "users/" + name, user(name, password: password))
@@ -70,7 +70,7 @@ enum V2Users {
   }
 
   @Sendable static func changePassword(_ run: V2Invocation) throws(V2Failure) {
-    let (client, name) = try clientAndName(run)
+    let (client, name) = try clientAndName(run, sendsPassword: true)
     try V2Auth.request(client, "PUT", "users/" + name, user(name, password: newPassword()), good: [200])
     Output.line("Password updated")
   }
@@ -88,7 +88,11 @@ enum V2Users {
     JSONValue(["user": .string(name), "password": password.isEmpty ? nil : .string(password), "roles": .null])
   }
 
-  private static func clientAndName(_ run: V2Invocation) throws(V2Failure) -> (V2Client, String) {
-    (try run.client(arguments: 1, "Please provide a username"), run.words[0])
+  private static func clientAndName(_ run: V2Invocation, sendsPassword: Bool = false) throws(V2Failure) -> (
+    V2Client, String
+  ) {
+    var run: V2Invocation = run
+    run.sendsPassword = sendsPassword
+    return (try run.client(arguments: 1, "Please provide a username"), run.words[0])
   }
 }

@@ -31,18 +31,16 @@ final class V2Client {
 
   typealias Reply = PeerFetch.Reply
 
-  private let dialer: PeerCall.Dialer
+  private let dialer: V2Dialer
   private var members: [EndpointURL]
   private var pinned = 0
   private let headerTimeout: TimeSpan
   private let totalTimeout: TimeSpan
   var isDebugging = false
-  /// Returns one line for each member that could not be reached: why, and what to do.
-  var explain: (_ endpoints: [String]) -> [String] = { _ in [] }
   /// `user:password`. The first is sent, and a second one replaces it if it is refused. Empty: no authentication.
   var credentials: [String] = []
 
-  init(_ dialer: PeerCall.Dialer, _ endpoints: [EndpointURL], headerTimeout: TimeSpan, totalTimeout: TimeSpan) {
+  init(_ dialer: V2Dialer, _ endpoints: [EndpointURL], headerTimeout: TimeSpan, totalTimeout: TimeSpan) {
     self.dialer = dialer
     members = endpoints.shuffled()
     self.headerTimeout = headerTimeout
@@ -127,7 +125,7 @@ final class V2Client {
       // Status 501 is the refusal of a readonly proxy. After any other failure, the write may have been executed.
       if query.writes, absence == nil, (try? outcome.get())?.status != 501 { break }
     }
-    let advice: [String] = hasReply ? [] : explain(endpoints)
+    let advice: [String] = hasReply ? [] : dialer.advice(endpoints)
     if query.hasShortError {
       throw .other((reasons.suffix(1) + advice.map { "  \($0)" }).joined(separator: "\n"))
     }
@@ -154,8 +152,9 @@ final class V2Client {
 
   /// Sends a request to one member.
   func get(_ member: EndpointURL, _ request: Request, timeout: TimeSpan?) -> Result<Reply, PeerFetchFailure> {
-    dialer.loop.wait {
-      PeerFetch(dialer, member, request, timeout: timeout, limit: Limits.Etcdctl.v2ReplyBytes, $0)
+    let (dialer, url) = dialer.route(to: member)
+    return dialer.loop.wait {
+      PeerFetch(dialer, url, request, timeout: timeout, limit: Limits.Etcdctl.v2ReplyBytes, $0)
     }
   }
 

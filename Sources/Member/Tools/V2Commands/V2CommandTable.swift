@@ -4,29 +4,29 @@ import EtcdOfflineCommands
 
 /// Every command and flag of the v2 mode, in the order of the help page. As etcd 3.4: etcdctl/ctlv2/ctl.go.
 enum V2CommandTable {
-  static let globalFlags: [CommandFlag] = [
-    .bool("debug", "output cURL commands which can be used to reproduce the request"),
-    .bool("no-sync", "don't synchronize cluster information before sending request"),
-    .text(
-      "output", "output response in the given format (`simple`, `extended` or `json`)", default: "simple",
-      shorthand: "o"),
-    .text("discovery-srv", "domain name to query for SRV records describing cluster endpoints", shorthand: "D"),
-    .bool("insecure-discovery", "accept insecure SRV records describing cluster endpoints"),
-    .text("peers", "DEPRECATED - \"--endpoints\" should be used instead", shorthand: "C"),
-    .text("endpoint", "DEPRECATED - \"--endpoints\" should be used instead"),
-    .text(
-      "endpoints",
-      "a comma-delimited list of machine addresses in the cluster "
-        + "(default: \"http://127.0.0.1:2379,http://127.0.0.1:4001\")"),
-    .text("cert-file", "identify HTTPS client using this SSL certificate file"),
-    .text("key-file", "identify HTTPS client using this SSL key file"),
-    .text("ca-file", "verify certificates of HTTPS-enabled servers using this CA bundle"),
-    .text("username", "provide username[:password] and prompt if password is not supplied.", shorthand: "u"),
-    .duration("timeout", "connection timeout per request", default: "2s"),
-    .duration("total-timeout", "timeout for the command execution (except watch)", default: "5s"),
-    V2Command.help,
-    .bool("version", "print the version", shorthand: "v"),
-  ]
+  static let globalFlags: [CommandFlag] =
+    [
+      .bool("debug", "output cURL commands which can be used to reproduce the request"),
+      .bool("no-sync", "don't synchronize cluster information before sending request"),
+      .text(
+        "output", "output response in the given format (`simple`, `extended` or `json`)", default: "simple",
+        shorthand: "o"),
+      .text(
+        "discovery-srv", "domain name to query for SRV records describing cluster endpoints", shorthand: "D"),
+      .bool("insecure-discovery", "accept insecure SRV records describing cluster endpoints"),
+      .text("peers", "DEPRECATED - \"--endpoints\" should be used instead", shorthand: "C"),
+      .text("endpoint", "DEPRECATED - \"--endpoints\" should be used instead"),
+      .text(
+        "endpoints",
+        "a comma-delimited list of machine addresses in the cluster "
+          + "(default: \"http://127.0.0.1:2379,http://127.0.0.1:4001\")"),
+      .text("cert-file", "identify HTTPS client using this SSL certificate file"),
+      .text("key-file", "identify HTTPS client using this SSL key file"),
+      .text("ca-file", "verify certificates of HTTPS-enabled servers using this CA bundle"),
+      .text("username", "provide username[:password] and prompt if password is not supplied.", shorthand: "u"),
+      .duration("timeout", "connection timeout per request", default: "2s"),
+      .duration("total-timeout", "timeout for the command execution (except watch)", default: "5s"),
+    ] + TLSChoice.flags + [V2Command.help, .bool("version", "print the version", shorthand: "v")]
 
   static let all: [V2Command] = [
     V2Command(

@@ -2,7 +2,6 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdEvent
-import EtcdInternalClient
 import EtcdPlatform
 import EtcdTLS
 import EtcdTransport
@@ -13,6 +12,8 @@ struct V2Invocation {
   let flags: FlagValues
   let arguments: [Argument]
   let loop: EventLoop
+  /// The command's requests contain a password.
+  var sendsPassword: Bool = false
 
   var format: String { global.text("output") }
   var words: [String] { arguments.map(\.text) }
@@ -65,57 +66,51 @@ struct V2Invocation {
 
   /// A client that uses the endpoints as given.
   func unsyncedClient() throws(V2Failure) -> V2Client {
-    let endpoints = try endpoints()
+    let choice: TLSChoice = try tlsChoice()
+    let written: [String] = listedWords(
+      ["endpoints", "endpoint", "peers"].lazy.map { self.setting($0) }.first { !$0.isEmpty }
+        ?? "127.0.0.1:2379,127.0.0.1:4001")
+    let encryptsAll: Bool = choice.forbidsPlainText(
+      written: written, sendsPassword: sendsPassword || !setting("username").isEmpty)
+    let endpoints = try endpoints(written, encryptsAll: encryptsAll)
     let total = global.duration("total-timeout")
     let dialTimeout = total > .zero ? min(total, V2Client.dialTimeout) : V2Client.dialTimeout
+    let isSecure: Bool = encryptsAll || endpoints.contains { $0.scheme.isSecure }
     let dialer = PeerCall.Dialer(
-      loop: loop, resolver: Resolver(loop), tls: try tls(isNeeded: endpoints.contains { $0.scheme.isSecure }),
+      loop: loop, resolver: Resolver(loop), tls: try tls(choice.files, isNeeded: isSecure),
       dialTimeout: dialTimeout)
-    let client = V2Client(dialer, endpoints, headerTimeout: global.duration("timeout"), totalTimeout: total)
+    let client = V2Client(
+      V2Dialer(dialer, choice, encryptsAll: encryptsAll), endpoints, headerTimeout: global.duration("timeout"),
+      totalTimeout: total)
     client.isDebugging = global.bool("debug")
     client.credentials = credentials()
-    client.explain = advice
     return client
   }
 
-  private func advice(_ endpoints: [String]) -> [String] {
-    var settings = ClientSettings(endpoints: endpoints)
-    settings.tls = tlsSettings
-    let found: [EndpointFailure]? = try? loop.wait { try ConnectCheck(loop, settings, $0) }
-    // The v2 mode has other names for these flags.
-    return (found ?? []).map {
-      $0.advice.replacing("--cacert", with: "--ca-file").replacing("--cert", with: "--cert-file").replacing(
-        "--key", with: "--key-file")
-    }
-  }
-
-  private func endpoints() throws(V2Failure) -> [EndpointURL] {
-    let discovered = try discoveredEndpoints()
-    let given =
-      discovered.isEmpty
-      ? ["endpoints", "endpoint", "peers"].lazy.map { self.setting($0) }.first { !$0.isEmpty }
-      : discovered.joined(separator: ",")
+  private func endpoints(_ written: [String], encryptsAll: Bool) throws(V2Failure) -> [EndpointURL] {
+    let discovered = try discoveredEndpoints(encryptsAll: encryptsAll)
     for (flag, otherName) in [("ca-file", "cacert"), ("cert-file", "cert")] where setting(flag).isEmpty {
       if let fault = TLSRequest.faultOfVariables(ofUnset: flag, otherName: otherName) { throw .plain(fault) }
     }
-    let scheme: String = tlsFlags.isEmpty ? "http://" : "https://"
-    let urls: [String] = listedWords(given ?? "127.0.0.1:2379,127.0.0.1:4001").map {
+    let scheme: String = tlsFlags.isEmpty && !encryptsAll ? "http://" : "https://"
+    let urls: [String] = (discovered.isEmpty ? written : discovered).map {
       $0.contains("://") ? $0 : scheme + $0
     }
-    if let fault = TLSRequest.fault(of: tlsFlags, at: urls) { throw .plain(fault) }
+    if !encryptsAll, let fault = TLSRequest.fault(of: tlsFlags, at: urls) { throw .plain(fault) }
     return try V2Failure.plainly(V2Client.urls(urls))
   }
 
   /// Endpoints from DNS. Empty without `--discovery-srv`. As etcd 3.4: ctlv2/command/util.go,
   /// getDomainDiscoveryFlagValue.
-  private func discoveredEndpoints() throws(V2Failure) -> [String] {
+  private func discoveredEndpoints(encryptsAll: Bool) throws(V2Failure) -> [String] {
     let domain = setting("discovery-srv")
     if domain.isEmpty { return [] }
     let acceptsInsecure = global.bool("insecure-discovery") || !setting("insecure-discovery").isEmpty
     let suffix = setting("discovery-srv-name")
     do throws(Failure) {
       return try DNSEndpoints.find(
-        domain: domain, serviceName: suffix, acceptsInsecure: acceptsInsecure && tlsFlags.isEmpty)
+        domain: domain, serviceName: suffix,
+        acceptsInsecure: acceptsInsecure && (encryptsAll || tlsFlags.isEmpty))
     } catch { throw .plain(error.text) }
   }
 
@@ -126,15 +121,21 @@ struct V2Invocation {
     return ProcessEnvironment[Environment.variable(name)] ?? ""
   }
 
-  private var tlsFlags: [String] { ["ca-file", "cert-file", "key-file"].filter { !setting($0).isEmpty } }
-
-  private var tlsSettings: TLSSettings {
-    TLSSettings(
-      certFile: setting("cert-file"), keyFile: setting("key-file"), trustedCAFile: setting("ca-file"))
+  private var tlsFlags: [String] {
+    ["ca-file", "cert-file", "key-file", "certs-dir"].filter { !setting($0).isEmpty }
   }
 
-  private func tls(isNeeded: Bool) throws(V2Failure) -> TLSContext? {
-    var settings = tlsSettings
+  private func tlsChoice() throws(V2Failure) -> TLSChoice {
+    let files = TLSSettings(
+      certFile: setting("cert-file"), keyFile: setting("key-file"), trustedCAFile: setting("ca-file"))
+    do throws(Failure) {
+      return try TLSChoice(
+        files: files, directory: setting("certs-dir"), hasLogin: !setting("username").isEmpty, global)
+    } catch { throw .plain(error.text) }
+  }
+
+  private func tls(_ files: TLSSettings, isNeeded: Bool) throws(V2Failure) -> TLSContext? {
+    var settings = files
     settings.protocols = []
     guard isNeeded || !settings.isEmpty || !settings.trustedCAFile.isEmpty else { return nil }
     do throws(TLSError) { return try TLSContext(.client, settings) } catch { throw .plain("\(error)") }

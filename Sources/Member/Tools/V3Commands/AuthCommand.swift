@@ -2,6 +2,7 @@ import EtcdAdminCommands
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
+import EtcdEvent
 import EtcdInternalClient
 import EtcdTLS
 import EtcdV3Support
@@ -94,6 +95,7 @@ private func addUser(_ invocation: Invocation) throws(Failure) {
     query.password = try newPassword(invocation, user)
   }
   query.name = user
+  invocation.sendsPassword = !query.password.isEmpty
   try invocation.changeAuth(EtcdRPC.userAdd, query, "User \(user) created")
 }
 
@@ -124,12 +126,25 @@ private func pipedPassword() throws(Failure) -> String {
 private func changePassword(_ invocation: Invocation) throws(Failure) {
   let user = try invocation.expectArguments(1, "user passwd command requires user name as its argument")[0]
   let query = AuthUserChangePasswordRequest(name: user, password: try newPassword(invocation, user))
+  invocation.sendsPassword = true
   try invocation.changeAuth(EtcdRPC.userChangePassword, query, "Password updated")
 }
 
 private func deleteUser(_ invocation: Invocation) throws(Failure) {
   let user = try invocation.expectArguments(1, "user delete command requires user name as its argument")[0]
+  let client: Client = try invocation.client()
+  // One attempt, which logs no failure: the deletion reports it.
+  let found: Result<AuthUserGetResponse, RPCFailure> = invocation.loop.wait {
+    client.attempt(
+      EtcdRPC.userGet.method, AuthUserGetRequest(name: user).encoded(),
+      RPCOptions(deadline: invocation.deadline), $0)
+  }.flatMap(Client.decode)
   try invocation.changeAuth(EtcdRPC.userDelete, AuthUserDeleteRequest(name: user), "User \(user) deleted")
+  for role in (try? found.get())?.roles ?? [] where CertificateRole(name: role) != nil {
+    let result = try invocation.call(EtcdRPC.roleDelete, .init(role: role), deadline: invocation.deadline)
+    guard case .failure(let failure) = result else { continue }
+    Output.errorLine("Warning: the unused role \(role) remains (\(failure)). Run `etcdctl role delete \(role)`")
+  }
 }
 
 private func getUser(_ invocation: Invocation) throws(Failure) {

@@ -87,7 +87,8 @@ private func add(_ invocation: Invocation) throws(Failure) {
   // Scripts read the variables from standard output, and start the member with flags that further variables would contradict.
   let command = StartCommand(
     name: name, peerURLs: reply.member?.peerURLs ?? [], clientURLs: [], members: reply.members,
-    id: reply.member?.id ?? 0, clientAuthority: invocation.clientAuthority, isWitness: query.isWitness)
+    id: reply.member?.id ?? 0, clientAuthority: invocation.clientAuthority, isWitness: query.isWitness,
+    model: invocation.statusOfAnyMember())
   Output.errorLine(
     "\nWith these variables alone the member listens on localhost only. The whole command:\n\n\(command.text)\n\n"
       + command.advice.joined(separator: "\n"))

@@ -23,7 +23,9 @@ extension Command {
       """,
     flags: [
       .bool("dry-run", "Print the changes without making them"),
-      .bool("prune", "Delete the users and roles that the file does not list, except root"),
+      .bool(
+        "prune",
+        "Delete the users and roles that the file does not list, except root and those of `etcdctl cert`"),
       .duration("wait", "How long to retry while the cluster is unavailable", default: "0s"),
     ], isOurs: true, run: apply)
 }
@@ -37,6 +39,7 @@ private func apply(_ invocation: Invocation) throws(Failure) {
   }
   // A refused password is an expected result here.
   invocation.logsFailedAttempts = false
+  invocation.sendsPassword = file.users.contains { file.password(of: $0.name) != nil }
   try AuthApplyRun(invocation, file).run()
 }
 
@@ -120,6 +123,10 @@ private final class AuthApplyRun {
       let count = changes.count == 1 ? "1 change" : "\(changes.count) changes"
       Output.line(
         changes.isEmpty ? "No changes" : isDryRun ? "Dry run: \(count) not applied" : "Applied \(count)")
+    }
+    for user in planner.unprunedUsers {
+      Output.errorLine(
+        "Note: --prune keeps the user \(user), which has a certificate. `etcdctl user delete` ends its access")
     }
     guard !unchecked.isEmpty else { return }
     let reason =

@@ -1,4 +1,6 @@
+import EtcdBase
 import EtcdCLI
+import EtcdDiagnosis
 import EtcdWire
 
 /// Computes the calls that make a cluster match an `AuthFile`. It does no I/O.
@@ -9,6 +11,8 @@ import EtcdWire
 /// - Without root's password in the file, the caller keeps the role root.
 /// - Authentication is enabled last, and only with a user root that this plan has created.
 /// - Grants precede revocations, so an application that moves to another role keeps its access.
+///
+/// The roles that `etcdctl cert` and `cluster client-tls` manage, and the users with a certificate, are not the file's to remove.
 struct AuthPlanner {
   let file: AuthFile
   let state: AuthState
@@ -35,6 +39,12 @@ struct AuthPlanner {
     file.users.map(\.name).filter { state.users[$0]?.password == .unknown && !isRecreated($0) }
   }
 
+  /// The users that `--prune` keeps, with their roles, because `etcdctl cert` has issued certificates to them.
+  var unprunedUsers: [AuthName] {
+    let unlisted = Set(state.users.keys).subtracting(file.users.map(\.name) + [.root])
+    return unlisted.filter { prunes && !certificateRoles(of: $0).isEmpty }.sorted()
+  }
+
   private var enables: Bool { file.isEnabled == true && !state.isEnabled }
 
   /// While authentication is disabled, no call reveals whether a user could authenticate. Only a new user is certain to match the file.
@@ -47,6 +57,10 @@ struct AuthPlanner {
     let isImplied =
       file.users.contains { $0.roles.contains(.root) } && !file.roles.contains { $0.name == .root }
     return (isImplied ? [AuthFile.Role(name: .root, permissions: [])] : []) + file.roles
+  }
+
+  private func certificateRoles(of user: AuthName) -> [AuthName] {
+    state.users[user]?.roles.filter { CertificateRole(name: $0.text) != nil } ?? []
   }
 
   // MARK: Steps
@@ -73,14 +87,17 @@ struct AuthPlanner {
     var steps: [AuthStep] = isRecreated(user.name) ? [.deleteUser(user.name)] : []
     if present == nil { steps.append(.addUser(user.name)) }
     if present?.password == .differs, user.name != .root { steps.append(.setPassword(user.name)) }
+    // A user that is created again keeps its certificates.
     return steps
-      + user.roles.filter { present?.roles.contains($0) != true }.map { .grantRole($0, user: user.name) }
+      + (user.roles + certificateRoles(of: user.name)).withoutDuplicates.filter {
+        present?.roles.contains($0) != true
+      }.map { .grantRole($0, user: user.name) }
   }
 
   private var revocations: [AuthStep] {
     var steps: [AuthStep] = []
     for user in file.users where !isRecreated(user.name) {
-      for role in state.users[user.name]?.roles ?? [] where !user.roles.contains(role) {
+      for role in state.users[user.name]?.roles ?? [] where !user.roles.contains(role) && !role.isManaged {
         steps.append(.revokeRole(role, user: user.name))
       }
     }
@@ -97,8 +114,10 @@ struct AuthPlanner {
   }
 
   private var deletions: [AuthStep] {
-    let users = Set(state.users.keys).subtracting(file.users.map(\.name) + [.root])
-    let roles = Set(state.roles.keys).subtracting(file.roles.map(\.name) + [.root])
+    let kept: [AuthName] = unprunedUsers
+    let users = Set(state.users.keys).subtracting(file.users.map(\.name) + [.root] + kept)
+    let roles = Set(state.roles.keys.filter { !$0.isManaged })
+      .subtracting(file.roles.map(\.name) + [.root] + kept.flatMap { state.users[$0]?.roles ?? [] })
     return users.sorted().map(AuthStep.deleteUser) + roles.sorted().map(AuthStep.deleteRole)
   }
 
@@ -107,7 +126,8 @@ struct AuthPlanner {
   private func checkRoles() throws(Failure) {
     let defined = Set(roles.map(\.name))
     for user in file.users {
-      for role in user.roles where !defined.contains(role) && (prunes || state.roles[role] == nil) {
+      for role in user.roles
+      where !defined.contains(role) && (prunes && !role.isManaged || state.roles[role] == nil) {
         let reason =
           state.roles[role] == nil ? "and does not exist in the cluster" : "so --prune would delete it"
         throw Failure(.error, "\(user.place): the role \(role) is not defined in the file, \(reason)")
@@ -141,4 +161,8 @@ struct AuthPlanner {
       )
     }
   }
+}
+
+extension AuthName {
+  fileprivate var isManaged: Bool { text == SecretRoles.clientTLS || CertificateRole(name: text) != nil }
 }

@@ -152,7 +152,9 @@ final class AuthSession {
       throw error
     }
     client.token = givenToken
-    if givenToken.isEmpty { caller = client.settings.tls?.commonName.map(AuthName.init) }
+    if givenToken.isEmpty {
+      caller = (client.settings.secretTLS.first ?? client.settings.tls)?.commonName.map(AuthName.init)
+    }
     return true
   }
 

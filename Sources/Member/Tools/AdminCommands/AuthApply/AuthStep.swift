@@ -31,7 +31,7 @@ enum AuthStep: Equatable, CustomStringConvertible {
     }
   }
 
-  private static func text(_ permission: Permission) -> String {
+  static func text(_ permission: Permission) -> String {
     let key = goQuoted(permission.key)
     let keys =
       switch permission.rangeEnd {

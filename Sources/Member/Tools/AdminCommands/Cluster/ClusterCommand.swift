@@ -12,7 +12,8 @@ import Glibc
 
 extension Command {
   package static let cluster: Command = Command(
-    use: "cluster <subcommand>", short: "Commands for automatic membership (--join) and for recovery",
+    use: "cluster <subcommand>",
+    short: "Commands for automatic membership (--join), recovery and the join secret",
     commands: [
       Command(
         use: "init", short: "Lets empty members bootstrap a new cluster",
@@ -48,7 +49,7 @@ extension Command {
         long:
           "Shows the size, the voters and the pending changes. If no endpoint is a member, it prints why and fails.",
         run: status),
-    ] + recovery, isOurs: true)
+    ] + recovery + security, isOurs: true)
 }
 
 private func status(_ invocation: Invocation) throws(Failure) {
@@ -162,8 +163,9 @@ private func allowBootstrap(at endpoint: String, _ invocation: Invocation) throw
   let client = try RecoveryClient(endpoint, invocation)
   var attempts: Int = 0
   while true {
-    let reply = try client.allowBootstrap(
-      isForced: invocation.flags.bool("force"), timeout: invocation.flags.duration("command-timeout"))
+    let reply = try client.put(
+      RecoveryOrder.bootstrapTarget(isForced: invocation.flags.bool("force")),
+      challengedAt: RecoveryOrder.bootstrapPath, timeout: invocation.flags.duration("command-timeout"))
     attempts += 1
     switch reply {
     case .refused(status: 401, _):
@@ -214,7 +216,7 @@ private func request(
 private func explanation(_ reply: CallOutcome<JSONValue>) -> String {
   switch reply {
   case .answered(let json): "waiting: " + (json["waiting"]?.string ?? "")
-  case .refused(status: 401, _): "authentication is on: give --user root"
+  case .refused(status: 401, _): "authentication is on: give --user root, or --join-secret-file"
   case .refused(_, let reason), .noAnswer(let reason): reason
   case .notUnderstood:
     "this is a proxy that does not forward the request, or a member without --join. After a lost quorum, use `etcdctl cluster recover`"

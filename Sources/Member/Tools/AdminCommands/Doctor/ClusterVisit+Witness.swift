@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdCLI
 import EtcdDiagnosis
+import EtcdTransport
 import EtcdV3Support
 import EtcdWire
 
@@ -33,6 +34,8 @@ extension ClusterVisit {
       // It runs, and wants the certificate of a peer.
       case .noAnswer(let reason)
       where member.clientURLs.isEmpty && LinkObstacle(reason: reason) == .certificate:
+        (member.facts, member.error) = (MemberFacts(), "")
+      case .refused(status: PeerGate.closedStatus, _) where member.clientURLs.isEmpty:
         (member.facts, member.error) = (MemberFacts(), "")
       case .noAnswer(let reason) where member.isWitness: member.error = reason
       default: break

@@ -71,7 +71,7 @@ extension EtcdctlCall {
     let used: [String] = try invocation.endpoints()
     let isInherited: Bool = ProcessEnvironment[Environment.variable("endpoints")] == used.joined(separator: ",")
     if flags.isChanged("endpoints") && !isInherited || !flags.text("discovery-srv").isEmpty { endpoints = used }
-    for name in ["cacert", "cert", "key"]
+    for name in ["cacert", "cert", "key"] + TLSChoice.flags.map(\.name)
     where flags.isChanged(name) && ProcessEnvironment[Environment.variable(name)] != flags.text(name) {
       self.flags.append("--\(name)=\(flags.text(name))")
     }

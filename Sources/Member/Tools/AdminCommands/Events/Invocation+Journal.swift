@@ -17,7 +17,8 @@ extension Invocation {
     let page: CallOutcome<JSONValue> = try page("/diagnosis/events", token: client.token)
     switch page.read({ $0["events"].flatMap { [ClusterEvent](json: $0) } }) {
     case .answered(let events): return events
-    case .refused(status: 401, _): throw Failure(.error, "authentication is on: give --user root")
+    case .refused(status: 401, _):
+      throw Failure(.error, "authentication is on: give --user root, or --join-secret-file")
     case .refused(_, let reason): throw Failure(.error, reason)
     case .noAnswer(let reason): throw Failure(.error, "no endpoint replies: " + reason)
     case .notUnderstood:

@@ -7,7 +7,6 @@ import EtcdHTTP
 import EtcdInternalClient
 import EtcdJoin
 import EtcdJoinSecret
-import EtcdPlatform
 import EtcdTLS
 
 /// Sends recovery orders to the process at one endpoint. It needs no token, because a cluster without a quorum issues none.
@@ -23,12 +22,10 @@ struct RecoveryClient {
     (self.endpoint, loop, settings) = (endpoint, invocation.loop, client.settings)
     authorization = client.settings.user.isEmpty ? client.token : client.settings.basicAuthorization
     let flags = invocation.flags
-    let file =
-      flags.isChanged("join-secret-file")
-      ? flags.text("join-secret-file") : ProcessEnvironment["ETCD_JOIN_SECRET_FILE"] ?? ""
+    let file: String = try SecretFiles(flags).own
     credentials =
       file.isEmpty ? nil : try Failure.describing(code: .badArguments) { try JoinCredentials(forOrders: file) }
-    settings.tls?.sharedName = flags.text("join-name")
+    if flags.isChanged("join-name") { settings.tls?.sharedName = flags.text("join-name") }
   }
 
   /// Needs no credentials.
@@ -58,12 +55,14 @@ struct RecoveryClient {
     throw Failure(.error, explain(outcome))
   }
 
-  /// One request of `cluster init`. Only a process that can still bootstrap has a challenge.
-  func allowBootstrap(isForced: Bool, timeout: TimeSpan) throws(Failure) -> CallOutcome<JSONValue> {
-    let target: String = RecoveryOrder.bootstrapTarget(isForced: isForced)
+  /// A `PUT` without a body, which signs its target in reply to the challenge at `path`. For `cluster init`, only a process that can still
+  /// bootstrap has a challenge.
+  func put(_ target: String, challengedAt path: String, timeout: TimeSpan) throws(Failure) -> CallOutcome<
+    JSONValue
+  > {
     var headers = HeaderList()
     if let credentials {
-      let greeting = try fetch("GET", RecoveryOrder.bootstrapPath, [:], nil, timeout: timeout)
+      let greeting = try fetch("GET", path, [:], nil, timeout: timeout)
       if case .noAnswer = greeting { return greeting }
       if case .answered(let json) = greeting, let challenge = RecoveryReply(json: json)?.challenge {
         headers = HeaderList(

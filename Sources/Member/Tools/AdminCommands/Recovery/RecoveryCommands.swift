@@ -49,9 +49,8 @@ extension Command {
   ]
 
   static let accessFlags: [CommandFlag] = [
-    .text("join-secret-file", "Authenticate with the members' join secret (default: $ETCD_JOIN_SECRET_FILE)"),
     .text(
-      "join-name", "Also accept a server certificate for this DNS name, as members do for the name in --join"),
+      "join-name", "Also accept a server certificate for this DNS name, as members do for the name in --join")
   ]
   private static let confirmFlag: CommandFlag = .bool(
     "confirm", "Carry the command out; without this flag, it only shows what it would do")

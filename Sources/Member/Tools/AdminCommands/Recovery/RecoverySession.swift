@@ -142,7 +142,7 @@ struct RecoverySession {
   )
     throws(Failure) -> String
   {
-    let kept = (flags + ["join-secret-file", "join-name"]).compactMap { name in
+    let kept = (flags + ["join-name"]).compactMap { name in
       invocation.givenText(name).map { "--\(name)=\($0)" }
     }
     return try EtcdctlCall(invocation)(

@@ -231,7 +231,7 @@ private final class MemberReplacement {
       name: name(of: member), peerURLs: member.peerURLs, clientURLs: old?.clientURLs ?? [], members: members,
       id: member.id,
       given: invocation.arguments.dropFirst().map(\.text), clientAuthority: invocation.clientAuthority,
-      isWitness: isWitness)
+      isWitness: isWitness, model: invocation.statusOfAnyMember())
     Output.line("\nStart it on its machine:\n\n\(command.text)\n")
     for line in command.advice { Output.line(line) }
     Output.flush()
@@ -266,5 +266,19 @@ private final class MemberReplacement {
 
 extension Invocation {
   /// If this command shows a certificate, the members probably want one of every client. See `StartCommand`.
-  package var clientAuthority: String? { flags.text("cert").isEmpty ? nil : flags.text("cacert") }
+  package var clientAuthority: String? {
+    let directory: String = flags.text("certs-dir")
+    guard directory.isEmpty else { return CertificateDirectory(directory).caFile }
+    return flags.text("cert").isEmpty ? nil : flags.text("cacert")
+  }
+
+  /// Prefers a member that has a join secret. Nil if no endpoint reports a status.
+  package func statusOfAnyMember() -> MemberStatus? {
+    let pages = try? fetch(MemberStatus.path, from: endpoints(), timeout: Limits.Etcdctl.doctorTime)
+    var statuses: [MemberStatus] = []
+    for case .answered(let status) in (pages ?? []).map({ $0.json.read { MemberStatus(json: $0) } }) {
+      statuses.append(status)
+    }
+    return statuses.first { $0.peerPort != nil } ?? statuses.first
+  }
 }

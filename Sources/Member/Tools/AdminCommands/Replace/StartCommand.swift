@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDiagnosis
 import EtcdWire
 
 /// The command line that starts a new member of a running cluster, and what a reader must fill in.
@@ -16,15 +17,18 @@ package struct StartCommand {
   /// The file of the authority for clients' certificates, mostly that of the servers too. Nil: clients need no certificate.
   var clientAuthority: String?
   var isWitness: Bool
+  /// The status of a running member, which shows the ports that the join secret secures.
+  var model: MemberStatus?
 
   package init(
     name: String, peerURLs: [String], clientURLs: [String], members: [ClusterMember], id: UInt64,
-    given: [String] = [], clientAuthority: String? = nil, isWitness: Bool = false
+    given: [String] = [], clientAuthority: String? = nil, isWitness: Bool = false, model: MemberStatus? = nil
   ) {
     (self.name, self.peerURLs, self.clientURLs, self.members, self.id) = (
       name, peerURLs, clientURLs, members, id
     )
     (self.given, self.clientAuthority, self.isWitness) = (given, clientAuthority, isWitness)
+    self.model = model
   }
 
   /// A flag with its value; nil for a switch.
@@ -50,6 +54,9 @@ package struct StartCommand {
           ? "--listen-client-urls: this is a guess; a witness serves only its status, health and metrics there."
           : "--listen-client-urls, --advertise-client-urls: these are a guess; name the addresses for clients.")
     }
+    if usesSecret, !known.contains("join-secret-file") {
+      advice.append("--join-secret-file: name a copy of the members' join secret.")
+    }
     if settings.contains(where: { $0.value?.hasPrefix("/PATH/") == true && !known.contains($0.flag) }) {
       advice.append(
         "/PATH/...: name the member's certificate, its key and the authority, as on the other members.")
@@ -60,6 +67,8 @@ package struct StartCommand {
         : "Other settings, as in the configuration of the other members.")
     return advice
   }
+
+  private var usesSecret: Bool { model?.peerPort != nil || model?.clientTLS != nil }
 
   private var settings: [Setting] {
     let clients = clientURLs.isEmpty ? guessedClientURLs : clientURLs
@@ -75,7 +84,8 @@ package struct StartCommand {
       settings.removeAll { $0.flag == "advertise-client-urls" }
       settings.insert(("witness", nil), at: 0)
     }
-    if peerURLs.contains(where: { $0.hasPrefix("https:") }),
+    if usesSecret { settings.append(("join-secret-file", "join.secret")) }
+    if model?.peerPort == nil, peerURLs.contains(where: { $0.hasPrefix("https:") }),
       known.isDisjoint(with: ["peer-auto-tls", "peer-cert-file"])
     {
       settings += [
@@ -83,7 +93,9 @@ package struct StartCommand {
         ("peer-trusted-ca-file", "/PATH/ca.crt"), ("peer-client-cert-auth", nil),
       ]
     }
-    if clients.contains(where: { $0.hasPrefix("https:") }), known.isDisjoint(with: ["auto-tls", "cert-file"]) {
+    if model?.clientTLS == nil, clients.contains(where: { $0.hasPrefix("https:") }),
+      known.isDisjoint(with: ["auto-tls", "cert-file"])
+    {
       settings += [("cert-file", "/PATH/server.crt"), ("key-file", "/PATH/server.key")]
       if let clientAuthority {
         let file = clientAuthority.isEmpty ? "/PATH/ca.crt" : clientAuthority

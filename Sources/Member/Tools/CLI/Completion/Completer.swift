@@ -64,7 +64,7 @@ struct Completer {
   ]
   private static let files: Set<String> = [
     "cert", "key", "cacert", "data-dir", "wal-dir", "backup-dir", "backup-wal-dir", "dest-cert", "dest-key",
-    "dest-cacert",
+    "dest-cacert", "certs-dir", "join-secret-file", "trusted-secret-file", "dir",
   ]
 
   private func values(of flag: CommandFlag, _ typed: String, before: String) -> Completion {
