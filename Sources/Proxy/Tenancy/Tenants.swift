@@ -3,6 +3,8 @@ import EtcdEvent
 import EtcdForwarding
 import EtcdHTTP
 import EtcdPolicy
+import EtcdServices
+import EtcdSettings
 import EtcdTelemetry
 import EtcdUpstream
 import EtcdWire
