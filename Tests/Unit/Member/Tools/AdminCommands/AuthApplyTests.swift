@@ -37,6 +37,25 @@ import Testing
       ], caller: admin)
   }
 
+  @Test func `certificates and the rule for TLS outlast pruning, and a user that is created again`() throws {
+    let (app, shop, shared) = (AuthName("app"), AuthName("shop"), AuthName("shared"))
+    let (ofApp, ofShop) = (
+      AuthName(CertificateRole(isProxy: false).name), AuthName(CertificateRole(isProxy: false).name)
+    )
+    var state = AuthState(
+      isEnabled: true,
+      roles: [
+        ofApp: [], ofShop: [], shared: [], AuthName(SecretRoles.clientTLS): [], AuthName("cert-manager"): [],
+      ],
+      users: [app: .init(roles: [ofApp], password: .matches), shop: .init(roles: [ofShop, shared])],
+      caller: .root)
+    let file: String = "users: [{name: app, password-file: good}]"
+    #expect(try plan(file, state) == [.deleteRole(AuthName("cert-manager"))])
+    state.users[app]?.password = .impossible
+    #expect(
+      try plan(file, state, prunes: false) == [.deleteUser(app), .addUser(app), .grantRole(ofApp, user: app)])
+  }
+
   @Test(arguments: [
     ("", "line 1: expected a map"), ("users: []\nuser: []", "line 2: unknown key"),
     ("users: []\nusers: []", "line 2: \"users\" appears twice"),
