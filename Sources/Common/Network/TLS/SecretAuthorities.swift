@@ -72,7 +72,8 @@ package struct SecretAuthorities: Sendable {
 
 /// Derives the CAs of a secret, and remembers the last two results: those of the own secret and of the trusted one. The simulator replaces it.
 package let secretAuthorities: PerProcess<(_ secret: Bytes) -> SecretAuthorities> = PerProcess {
-  { secret in
+  let derived: Mutex<[(secret: Bytes, authorities: SecretAuthorities)]> = Mutex([])
+  return { secret in
     derived.withLock { known in
       if let found = known.first(where: { $0.secret == secret }) { return found.authorities }
       let authorities = SecretAuthorities(secret: secret)
@@ -81,8 +82,6 @@ package let secretAuthorities: PerProcess<(_ secret: Bytes) -> SecretAuthorities
     }
   }
 }
-
-private let derived: Mutex<[(secret: Bytes, authorities: SecretAuthorities)]> = Mutex([])
 
 extension SecretAuthorities.Kind {
   fileprivate var namePrefix: String { "etcd \(rawValue) CA " }

@@ -175,7 +175,8 @@ extension Result {
   @Test func `an open member dials as the URL says, until its gate closes`() throws {
     let site = try Site(peers: peerGate(isClosed: false))
     let gate: PeerGate = try peerGate(isClosed: false)
-    let (plain, unverified) = (site.dialer(gate: gate), site.dialer(tls: try caller(nil), gate: gate))
+    let plain = site.dialer(gate: gate)
+    let unverified = site.dialer(tls: try caller(nil), gate: gate)
     for dialer in [plain, unverified] { #expect(try !site.result("/raft", dialer).get().isProven) }
     #expect(try site.result("/raft", plain, scheme: "https").get().isProven)
     gate.isClosed = true

@@ -5,7 +5,8 @@ import Testing
 
 @Suite struct JoinCredentialsTests {
   @Test func `a trusted secret verifies, but does not sign`() throws {
-    let (old, new) = (NSTemporaryDirectory() + "/old-\(UUID())", NSTemporaryDirectory() + "/new-\(UUID())")
+    let old: String = NSTemporaryDirectory() + "/old-\(UUID())"
+    let new: String = NSTemporaryDirectory() + "/new-\(UUID())"
     for path in [old, new] { try path.write(toFile: path, atomically: false, encoding: .utf8) }
     defer { for path in [old, new] { unlink(path) } }
     let onlyOld = try JoinCredentials(forRecords: old, trustedFile: "")
