@@ -24,16 +24,16 @@ extension Authorizer {
   func refusal(of user: CertifiedUser) -> RPCStatus? {
     let auth: AuthStore = stateMachine.auth
     if let refusal = refusal(of: user.sender) { return refusal }
+    if let id = user.certificateID, !auth.hasCertificate(id, user: user.name) { return .certificateRevoked }
     if let refusal = user.rootRefusal, auth.isEnabled,
       auth.isAdmin(Credential(user: user.name, revision: auth.revision))
     {
       return refusal
     }
-    if let id = user.certificateID {
-      return auth.hasCertificate(id, user: user.name) ? nil : .certificateRevoked
-    }
     // All clients of such a proxy have an ID. A proxy that dropped it would revive their revoked certificates.
-    if case .issuedProxy = user.sender, !user.name.isEmpty { return .certificateRevoked }
+    if case .issuedProxy = user.sender, user.certificateID == nil, !user.name.isEmpty {
+      return .certificateRevoked
+    }
     return nil
   }
 

@@ -76,7 +76,7 @@ import Testing
     #expect(isServed(read(edge, claim: "Etcd-User shop;new")))
   }
 
-  @Test(arguments: ["shop", "shop;", "shop;2", "shop;1;1", "absent;1"])
+  @Test(arguments: ["shop", "shop;", "shop;2", "shop;1;1", "absent;1", "admin;1"])
   func `an issued proxy must forward an ID of the user`(user: String) {
     #expect(read(edge, claim: "Etcd-User " + user).contains(RPCStatus.certificateRevoked.message))
   }
