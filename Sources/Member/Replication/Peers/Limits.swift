@@ -14,6 +14,8 @@ extension Limits.History {
 }
 
 extension Limits.Peer {
+  /// After the peer port has closed, the peers have this long to learn that and to end their streams without the secret.
+  static var unprovenStreamTime: TimeSpan { .seconds(1) }
   /// Between two rounds of asking the other members for their member lists, which anyone with a server certificate can cause.
   static var memberListInterval: TimeSpan { .milliseconds(500) }
   /// For a member list. A member that hangs must delay neither the next round nor `--check-config` for long.

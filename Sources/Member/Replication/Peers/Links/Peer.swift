@@ -116,7 +116,7 @@ final class Peer {
     for reader in readers.values where reader.isOpen { reader.fail(reason) }
   }
 
-  private func closeWriters() { for writer in exchange(&writers, with: [:]).values { writer.close() } }
+  func closeWriters() { for writer in exchange(&writers, with: [:]).values { writer.close() } }
 
   func detach(_ exchange: Exchange) {
     for (kind, writer) in writers where writer.serves(exchange) {

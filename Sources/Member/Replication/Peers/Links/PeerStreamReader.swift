@@ -47,6 +47,9 @@ final class PeerStreamReader: PeerCallOwner {
       peer.transport.dialer, url, request, timeout: nil, readTimeout: peer.transport.readTimeout, owner: self)
   }
 
+  /// It has a call, and no reply from a holder of the join secret.
+  var isUnproven: Bool { call?.isProven == false }
+
   func stop() {
     again = nil
     call?.cancel()

@@ -23,6 +23,8 @@ package final class PeerTransport {
   private var remotes: [MemberID: (pipeline: PeerPipeline, urls: [EndpointURL], heardAt: Instant)] = [:]
   var warnings: LinkWarnings
   private var heartbeat: Timer?
+  /// Set for a short time after the peer port has closed.
+  private var unprovenStreamsDue: Instant?
   private var tlsFiles: TLSFileWatch
   var pushes: [StorePush] = []
   /// The requests of `fetch` that wait for their reply. Their callers bound them.
@@ -48,6 +50,7 @@ package final class PeerTransport {
     warnings = LinkWarnings(identity, dialer.loop, log: log)
     heartbeat = Timer(dialer.loop, every: Limits.Peer.heartbeatInterval) { [unowned self] in
       for peer in peers.values { peer.heartbeat() }
+      dropUnprovenStreams()
       guard !peers.values.allSatisfy(\.hasAllStreams), self.tlsFiles.takeChange() else { return }
       for peer in peers.values { peer.tlsFilesChanged() }
     }
@@ -128,13 +131,23 @@ package final class PeerTransport {
   }
 
   /// Opens or closes the peer port. The port itself ends the connections of callers that have not proved the secret.
+  ///
+  /// Raft does not repeat a forwarded proposal. So a stream is ended by its sender, after its last message, and the reader then opens it again
+  /// with the secret. A reader gives up only a stream that its sender has not ended in time.
   package func setPeerPort(isClosed: Bool) {
     guard let gate = dialer.gate, gate.isClosed != isClosed else { return }
     gate.isClosed = isClosed
+    unprovenStreamsDue = isClosed ? dialer.loop.now + Limits.Peer.unprovenStreamTime : nil
     guard isClosed else { return }
     dialer.idle.close()
+    for peer in peers.values { peer.closeWriters() }
+  }
+
+  private func dropUnprovenStreams() {
+    guard let due = unprovenStreamsDue, dialer.loop.now >= due else { return }
+    unprovenStreamsDue = nil
     for peer in peers.values {
-      peer.disconnect("the peer port has closed, so the link is opened again with the join secret")
+      for reader in peer.readers.values where reader.isUnproven { reader.fail("the peer port has closed") }
     }
   }
 
