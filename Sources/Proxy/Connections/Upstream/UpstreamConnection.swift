@@ -52,6 +52,8 @@ package final class UpstreamConnection: Listed, CallConnection {
   package let pool: ConnectionPool
   private let dialer: UpstreamDialer
   private var connection: OutgoingConnection?
+  /// `UpstreamTLS.issuedVersion` at the handshake.
+  private let issuedVersion: Int
   private var isClosed = false
   /// Why the connection ended while its check was under way.
   private var lastFailure: EndpointHealth?
@@ -70,6 +72,7 @@ package final class UpstreamConnection: Listed, CallConnection {
     self.lane = lane
     self.dialer = dialer
     self.pool = pool
+    issuedVersion = dialer.tls.issuedVersion
     lastChange = dialer.loop.now
     if let rejection = pool.currentRejection() {
       dialer.loop.post { [self] in close(rejection) }
@@ -222,6 +225,8 @@ package final class UpstreamConnection: Listed, CallConnection {
       health.state = .silent
       return close(health)
     }
+    // Members keep the connection of a revoked certificate open, so new files would otherwise have no effect.
+    if isAvailable, issuedVersion != dialer.tls.issuedVersion { return drain() }
     connection.tick(at: now)
     if settings.readTimeout > .zero, lane == .http1, hasCalls, silence >= settings.readTimeout {
       return close("i/o timeout")

@@ -311,6 +311,7 @@ package final class UpstreamMembers {
   }
 
   private func tick() {
+    tls.tick()
     if let index = pools.firstIndex(where: { $0.endpoint.isDropped && !isInUse($0) }) {
       leaving.append(pools.remove(at: index))
       updateTable()

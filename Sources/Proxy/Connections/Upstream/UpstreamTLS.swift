@@ -17,6 +17,9 @@ package final class UpstreamTLS {
   private let peerSettings: TLSSettings
   private let log: Log
   private var made: [Side: TLSContext] = [:]
+  /// Counts the changes of an issued certificate's files.
+  private(set) var issuedVersion: Int = 0
+  private var issuedFiles: TLSFileWatch?
 
   /// HTTP/1.1 and HTTP/2 offer different protocols in the handshake with an endpoint.
   package enum Side: Hashable { case back1, back2, peers, metrics }
@@ -25,6 +28,7 @@ package final class UpstreamTLS {
     (forwardsIdentity, needsListing) = (features.forwardsIdentity, features.needsListing)
     certificate = features.certificate
     (endpointSettings, peerSettings, self.log) = (settings.endpointTLS, settings.peerTLS, log)
+    if certificate == .issued { issuedFiles = TLSFileWatch(endpointSettings) }
     if Self.namesFiles(endpointSettings), settings.certificateCheck == .calls || forwardsIdentity {
       _ = try context(.back1)
       _ = try context(.back2)
@@ -44,6 +48,8 @@ package final class UpstreamTLS {
       )
     }
   }
+
+  func tick() { if issuedFiles?.takeChange() == true { issuedVersion += 1 } }
 
   /// Only the names that an endpoint's certificate may have can change, with the kind of SRV records.
   func reconfigure(_ settings: TLSSettings) {
