@@ -27,7 +27,8 @@ check_running() {
 # Succeeds if the endpoint answers a read. With authentication enabled, an authentication error counts as success.
 answers() {
   local output
-  output=$(env -i "$programs/etcdctl" --endpoints "$@" --command-timeout 1s get health 2>&1) || [[ $output == *"user name is empty"* ]]
+  output=$(env -i "$programs/etcdctl" --endpoints "$@" --command-timeout 1s get health 2>&1) ||
+    [[ $output =~ etcdserver:\ (user name is empty|permission denied) ]]
 }
 
 # await ENDPOINTS FLAG...

@@ -100,7 +100,7 @@ def demo(score):
         files, = temporary.glob("*/app")
         trust = ["--cacert", files / "ca.crt"]
         check_readonly(score, script.endpoint, *trust, "--cert", files / "tls.crt", "--key", files / "tls.key")
-        score.check("a client without a certificate reads nothing", "user name is empty" in ctl(script.endpoint, *trust, "get", "greeting")[2])
+        score.check("a client without a certificate reads nothing", "permission denied" in ctl(script.endpoint, *trust, "get", "greeting")[2])
     finally:
         script.process.send_signal(signal.SIGINT)
         script.process.wait(60)

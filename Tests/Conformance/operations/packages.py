@@ -481,9 +481,9 @@ def part_secured():
     operator.must("until etcdctl endpoint health --cluster; do sleep 1; done")
     operator.follow(["deploy.md#issue-the-certificates"])
     operator.carry_out("The proxy", "proxy", proxy)
-    operator.carry_out("The application", "here", read)
+    operator.carry_out("The application", "application", read)
     operator.expect("9-17")
-    operator.refused("here", "etcdproxy: readonly", read.strip().replace("get", "put"), "closed")
+    score.check("the proxy rejects a write", "etcdproxy: readonly" in operator.application(read.strip().replace("get", "put") + " closed")[2])
 
 
 def part_srv():

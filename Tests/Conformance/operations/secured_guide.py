@@ -47,8 +47,8 @@ class Reader(Workstation):
     def step(self, where, block):
         block = self.changes.get(block, block)
         self.typed += block.splitlines()
-        if where == "here":
-            return self.here(block)
+        if where in ("here", "application"):
+            return super().step(where, block)
         for name in where.split():
             patience = ["ETCD_ELECTION_TIMEOUT=" + STEADY[1]] if name in MEMBERS else []
             self.machines[name].command = [*SHELL, *patience, *shlex.split(block)]
@@ -59,7 +59,7 @@ class Reader(Workstation):
         return pathlib.Path(self.machines[name].log).read_text()
 
     def refused(self, title, pattern, command):
-        code, out, err = self.here(command)
+        code, out, err = self.application(command)
         self.score.check(title, code != 0 and re.search(pattern, err), out + err)
 
     def check_effort(self):
@@ -83,14 +83,14 @@ class Reader(Workstation):
     def is_secured(self):
         self.refused("the proxy rejects a write", "etcdproxy: readonly", AS_SHOP + "put /shop/hours closed")
         self.refused("the application cannot read other keys", "permission denied", AS_SHOP + "get /other")
-        self.refused("a client without a certificate reads nothing", "user name is empty",
+        self.refused("a client without a certificate reads nothing", "permission denied",
                      "etcdctl --cacert shop/ca.crt --endpoints proxy.example.com:2379 get /shop/hours")
         self.score.equal("curl reads with the same files", self.here(CURL + "/kv/shop/hours")[1], "9-17")
         self.score.equal("the proxy's host lacks the secret", list(self.machines["proxy"].volume.rglob("*.secret")), [])
         for host in (self.machines[name] for name in MEMBERS):
             self.score.equal("the peer port of %s is closed" % host, host.get("/members/events", 2380)[0], 426)
             status, body = host.get("/version")
-            self.score.check("its client port serves nothing without TLS", status != 200 and "TLS" in body, (status, body))
+            self.score.check("its client port serves nothing without TLS", status == 400 and "etcdctl cert" in body, (status, body))
             self.refused("and the application cannot write there", "permission denied",
                          "etcdctl --certs-dir shop --endpoints %s put /shop/hours closed" % host.endpoint)
 
@@ -102,7 +102,7 @@ class Reader(Workstation):
         for name in MEMBERS:
             self.machines[name].start()
         self.score.check("root writes again after the outage", until(lambda: self.here("etcdctl put /shop/hours 10-18")[0] == 0, PATIENCE_SECONDS))
-        self.score.check("and the proxy catches up", until(lambda: "10-18" in self.here(AS_SHOP + "get /shop/hours")[1], PATIENCE_SECONDS))
+        self.score.check("and the proxy catches up", until(lambda: "10-18" in self.application(AS_SHOP + "get /shop/hours")[1], PATIENCE_SECONDS))
 
 
 def publish(zone, *more):

@@ -1,6 +1,6 @@
 """Follows the operations guides, on machines and at the operator's own computer.
 
-`<!-- run: WHERE -->` before a block of the page says where it runs: `here`, on `each` machine at once, on `each in turn`, or on one by its name. `<!-- test:`
+`<!-- run: WHERE -->` before a block of the page says where it runs: `here`, as an `application`, on `each` machine at once, on `each in turn`, or on one by its name. `<!-- test:`
 holds what happens to the machines meanwhile: each line is a method of `Workstation` with its arguments.
 """
 import concurrent.futures
@@ -62,6 +62,10 @@ class Workstation:
         return run(["timeout", "-k", "5", "120", "bash", "-euc", ". %s\ncd %s\n%s\nexport -p > %s" % (self.state, self.work, block, self.state)], timeout=150,
                    env={"ETCDCTL_DIAL_TIMEOUT": "5s"})  # some commands wait this long for a lost machine, several times
 
+    def application(self, block):
+        """A second shell, without the credentials and endpoints of the first."""
+        return self.here("(unset ETCD_JOIN_SECRET_FILE ETCDCTL_ENDPOINTS\n%s\n)" % block)
+
     def everywhere(self, names, block):
         with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
             results = list(pool.map(lambda name: self.machines[name].run("set -eu\n" + block, input="N\n" * 9), names))
@@ -80,6 +84,8 @@ class Workstation:
         names = sorted(self.machines)
         if where == "here":
             return self.here(block)
+        if where == "application":
+            return self.application(block)
         if where == "each in turn":
             return self.in_turn(names, block)
         return self.everywhere(names if where == "each" else [where], block)
