@@ -7,6 +7,7 @@ import os
 import pathlib
 import socket
 import stat
+import subprocess
 import threading
 
 from cryptography import x509
@@ -72,21 +73,42 @@ def credentials(score: Score) -> None:
     for words in (["get", "a"], ["doctor"], ["cluster", "peer-port", "open"], ["cert", "x", "--dir", scratch("x")]):
         fails(score, f"another secret: {words[0]}", shell(new_secret(), at, *words), UNKNOWN_SECRET)
     fails(score, "no credentials", shell("", at, "get", "a"), "give --certs-dir or --join-secret-file")
+    fails(score, "no credentials, over HTTP/1.1", shell("", at, "events"), "etcdctl cert NAME")
+    works(score, "the doctor tells a user how to see more", shell("", at, "--certs-dir", shop, "doctor"), "with --join-secret-file")
     fails(score, "no credentials, https", shell("", "https://" + at, "get", "a"), "--join-secret-file")
 
     works(score, "v2: root", shell(secret, at, "member", "list", env=V2), "name=m0")
     works(score, "v2: root at an http URL", shell(secret, "http://" + at, "cluster-health", env=V2), "cluster is healthy")
     works(score, "v2: --certs-dir", shell("", "http://" + at, "--certs-dir", shop, "member", "list", env=V2), "name=m0")
-    fails(score, "v2: another secret", shell(new_secret(), at, "member", "list", env=V2), UNKNOWN_SECRET)
+    fails(score, "v2: another secret", shell(new_secret(), at, "get", "a", env=V2), UNKNOWN_SECRET)
 
     code, text = cluster.ctl("member", "add", "m1", "--learner", "--peer-urls", f"https://127.0.0.1:{free_port()}")
     score.check("member add asks for the secret, and for no certificate", code == 0 and "--join-secret-file" in text and "cert-file" not in text, text)
 
 
+def long_commands(score: Score) -> None:
+    """They start while the member is down, so they cannot know yet that it uses the secret."""
+    cluster, plain, file = SecuredCluster(size=1), Server(OURS), pathlib.Path(scratch("followed"))
+    member, shop = cluster.members[0], cluster.cert("shop", "--read", "/shop/", "--write", "/shop/")
+    member.stop()
+    commands = [["--certs-dir", shop, "register", "/shop/a", "here"], ["follow", "/shop/a", str(file)], ["make-mirror", plain.endpoint]]
+    running = [subprocess.Popen([OURCTL, "--endpoints", member.endpoint, "--join-secret-file", cluster.secret, *words], stderr=subprocess.DEVNULL)
+               for words in commands]
+    try:
+        member.start()
+        score.check("follow sees what register has put", until(lambda: file.exists() and file.read_text() == "here", PATIENCE_SECONDS))
+        score.check("make-mirror copies it to a plain cluster", until(lambda: "here" in etcdctl(plain.endpoint, "get", "/shop/a")[1], PATIENCE_SECONDS))
+    finally:
+        for process in running:
+            process.kill()
+            process.wait()
+
+
 def other_clusters(score: Score) -> None:
     """The variable is set, and the server does not use the secret."""
     secret = new_secret()
-    for name, binary in (("this release", OURS), ("0.6.0", need(EARLIER, "release 0.6.0")), ("Go", need(GO, "Go etcd"))):
+    for name, binary in (("this release", OURS), ("0.6.0", EARLIER), ("Go", GO)):
+        need(binary, name)
         member = Server(binary, flags=["--enable-v2"])
         at = member.endpoint
         works(score, f"{name}: put", shell(secret, at, "put", "a", "b"))
@@ -155,14 +177,14 @@ def certificates(score: Score) -> None:
     cluster = SecuredCluster(size=1)
     at, place = cluster.endpoints, scratch_folder("work")
     os.chdir(place)
-    works(score, "cert", cluster.ctl("cert", "shop", "--read", "/a,b/", "--write", "/w/"), 'READ on prefix "/a,b/", WRITE on prefix "/w/"')
+    works(score, "cert", cluster.ctl("cert", "shop", "--read", "/a,b/", "--write", "/w/"), 'read on prefix "/a,b/", write on prefix "/w/"')
     modes = {path.name: stat.S_IMODE(path.stat().st_mode) for path in pathlib.Path(place).rglob("*")}
     score.equal("files and modes", modes, {"shop": 0o700, "ca.crt": 0o600, "tls.crt": 0o600, "tls.key": 0o600})
     first = cluster.cert("shop")
     issued = x509.load_pem_x509_certificate(contents(first)["tls.crt"])
     score.equal("ten years, and a day before", (issued.not_valid_after - issued.not_valid_before).days, 3651)
     before = contents("shop")
-    works(score, "a renewal adds permissions", cluster.ctl("cert", "shop", "--read", "/w/"), 'READ on prefix "/a,b/", READWRITE on prefix "/w/"')
+    works(score, "a renewal adds permissions", cluster.ctl("cert", "shop", "--read", "/w/"), 'read on prefix "/a,b/", readwrite on prefix "/w/"')
     score.check("and replaces the key", contents("shop").keys() == before.keys() and contents("shop")["tls.key"] != before["tls.key"])
     for certs in (first, "shop"):
         works(score, "both certificates write", etcdctl(at, "put", "/w/1", "x", certs=certs))
@@ -280,7 +302,7 @@ def replacement(score: Score) -> None:
     restart(cluster.members[0], "trust", old, new)
     fails(score, "no certificate while a member would refuse it", with_both("cert", "shop", "--dir", shop), f"{cluster.members[1].url} would not accept")
     restart(cluster.members[1], "trust", old, new)
-    works(score, "cert from the new secret", with_both("cert", "shop", "--dir", shop), 'WRITE on prefix "/shop/"')
+    works(score, "cert from the new secret", with_both("cert", "shop", "--dir", shop), 'write on prefix "/shop/"')
     score.equal("ca.crt has both CAs", contents(shop)["ca.crt"].count(b"BEGIN CERTIFICATE"), 2)
     for member in cluster.members:
         restart(member, "swap", new, old)
@@ -295,4 +317,4 @@ def replacement(score: Score) -> None:
     fails(score, "nor do its certificates count", etcdctl(at, "put", "/shop/a", "b", certs=stale), "does not accept the certificate")
 
 
-Score("etcdctl_secret").run([credentials, other_clusters, passwords_on_the_wire, certificates, switches, restore, recover, replacement])
+Score("etcdctl_secret").run([credentials, long_commands, other_clusters, passwords_on_the_wire, certificates, switches, restore, recover, replacement])

@@ -55,6 +55,9 @@ package final class PageFetch: ChannelOwner {
     }
   }
 
+  /// What the endpoint needs of `ClientSettings.secretTLS`; nil if the connection has fallen back.
+  package var secretTLS: TLSSettings? { channel?.untriedSecretTLS.first?.settings }
+
   package func channelReady(_ channel: Channel) {
     certificate = channel.certificate
     call = channel.open(request, self)
@@ -82,6 +85,13 @@ extension PageFetch: CallHandler {
     body += bytes
   }
 
-  package func callEnded(_ call: Call) { end(CallOutcome(status: call.status, body: body)) }
+  package func callEnded(_ call: Call) {
+    // Of other refusals, only the first line is kept. This one has its remedy in the second.
+    if call.status == 400, body.starts(with: "Client sent an HTTP request to an HTTPS server".utf8) {
+      return end(.refused(status: 400, trimmed(String(utf8: body.prefix(256)).replacing("\n", with: " "))))
+    }
+    end(CallOutcome(status: call.status, body: body))
+  }
+
   package func callFailed(_ call: Call, _ failure: CallFailure) { end(.noAnswer("the connection ended")) }
 }

@@ -4,9 +4,12 @@ extension ClusterFacts {
   /// What is wrong, worst first. Empty if all is well.
   package func symptoms() -> [Symptom] {
     // A member that holds another history must not simply be restarted or replaced, as its other findings would advise.
+    // The same holds for one that lacks the join secret.
     let conflicts = historyConflicts()
+    let security = peerPort() + [authentication()].compactMap(\.self)
+    let explained = conflicts + security.filter { !$0.member.isEmpty }
     var found =
-      conflicts + availability().filter { symptom in !conflicts.contains { $0.member == symptom.member } }
+      conflicts + availability().filter { symptom in !explained.contains { $0.member == symptom.member } }
     found += foreignEndpoints() + alarms() + hashes()
     for check in [space, diskSpace, diskSpeed] { found += members.compactMap(check) }
     found += members.flatMap(certificates) + clocks()
@@ -16,8 +19,7 @@ extension ClusterFacts {
     found +=
       [missingCompaction(), trimmedHistory(), difference(), versions(), go37BelowItsVersion()].compactMap(
         \.self) + joinPlan()
-    found += peerPort() + [authentication()].compactMap(\.self)
-    found += settings() + failedChecks() + deletions()
+    found += security + settings() + failedChecks() + deletions()
     return Finding.Severity.allCases.flatMap { severity in
       found.filter { $0.condition.classification.severity == severity }
     }
@@ -59,9 +61,11 @@ extension ClusterFacts {
   /// A check without a result must not pass for a good one. An unfit member already has a finding, which explains the failure.
   private func failedChecks() -> [Symptom] {
     let members = members.filter { standing(of: $0).cause?.stillReplicates ?? true }
+    // In a cluster that the secret has secured, nobody knows root's first password.
+    let remedy: Remedy = replies.contains { $0.facts.clientTLS == .required } ? .retryWithSecret : .retryAsRoot
     return Set(members.flatMap(\.unchecked.keys)).sorted().flatMap { check in
       Self.groups(members.compactMap { member in member.unchecked[check].map { (member.title, $0) } }).map {
-        Symptom(.unchecked(check: check, members: $0.names, error: $0.value), remedies: [.retryAsRoot])
+        Symptom(.unchecked(check: check, members: $0.names, error: $0.value), remedies: [remedy])
       }
     }
   }

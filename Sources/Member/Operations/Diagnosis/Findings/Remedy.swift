@@ -45,7 +45,7 @@ package indirect enum Remedy: Hashable, Sendable {
 
   // The join secret
   case giveSecret(String)
-  case openPeerPort, closePeerPort, enableAuthentication
+  case openPeerPort, closePeerPort, enableAuthentication, retryWithSecret
 
   // Disks and backups
   case freeDiskSpace

@@ -77,6 +77,8 @@ extension Renderer {
       text = "if it cannot use the secret, open the port with `etcdctl cluster peer-port open`"
     case .closePeerPort:
       text = "once every member has the secret, close it with `etcdctl cluster peer-port close`"
+    case .retryWithSecret:
+      text = "run the doctor again at a member, with --join-secret-file and no other credentials"
     case .enableAuthentication:
       text =
         "create the user root if it is missing, with `etcdctl user add root`, and run `etcdctl auth enable`"

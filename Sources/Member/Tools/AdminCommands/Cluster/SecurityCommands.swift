@@ -63,7 +63,8 @@ private func orderPeerPort(isClosed: Bool, _ invocation: Invocation) throws(Fail
         mayPass = mayPass || LinkObstacle(reason: reason) == nil
       case .notUnderstood:
         reasons.append(
-          "\(endpoint) does not know this command: it is a proxy, Go etcd, or a release before 0.7.0")
+          "\(endpoint) does not know this command: it is a peer URL, a proxy, Go etcd, or a release before 0.7.0"
+        )
       }
     }
     guard mayPass, invocation.loop.clock < deadline else {

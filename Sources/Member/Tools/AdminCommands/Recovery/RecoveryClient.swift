@@ -10,7 +10,7 @@ import EtcdJoinSecret
 import EtcdTLS
 
 /// Sends recovery orders to the process at one endpoint. It needs no token, because a cluster without a quorum issues none.
-struct RecoveryClient {
+final class RecoveryClient {
   let endpoint: String
   private let loop: EventLoop
   private var settings: ClientSettings
@@ -100,7 +100,10 @@ struct RecoveryClient {
         timeout: timeout
       ) { outcome = $0 }
     }
-    defer { withExtendedLifetime(fetch) {} }
+    defer {
+      // A peer port logs each handshake that takes it for a client port, and an upload has many requests.
+      if let used = fetch.secretTLS { settings.secretTLS.trimPrefix { $0.material != used.material } }
+    }
     while true {
       if let outcome { return outcome.read { try? JSONValue(parsing: $0) } }
       loop.turn(waits: true)

@@ -41,7 +41,7 @@ struct SecurityFindingsTests {
     cluster.stop(2)
     #expect(cluster.peerPort() == [])
     cluster.members[0].facts?.unprovenMembers = [UnprovenMember(MemberID(3), .otherSecret)]
-    #expect(cluster.peerPort().map(\.condition) == [.outsidePeerPort(.otherSecret)])
+    #expect(cluster.conditions == [.outsidePeerPort(.otherSecret)])
   }
 
   @Test(arguments: [ClientTLSState.optional, .required])
