@@ -20,7 +20,9 @@ extension Settings {
       ("listen-client-urls", listenClientURLs), ("listen-client-http-urls", listenClientHTTPURLs),
       ("advertise-client-urls", advertiseClientURLs),
     ]
-    let asksForPlainText: Bool = lists.contains { isGiven($0.flag) && !$0.urls.allSatisfy(\.scheme.isSecure) }
+    let given: [EndpointURL] = lists.filter { isGiven($0.flag) }.flatMap(\.urls)
+    // Beside a plain URL, a secure one would otherwise give full access to anyone who can speak TLS.
+    let asksForPlainText: Bool = !given.isEmpty && !given.contains(where: \.scheme.isSecure)
     return securesClientsWithSecret && !isWitness && !asksForPlainText
   }
 

@@ -14,8 +14,9 @@ import Testing
     ("--listen-peer-urls https://0.0.0.0:2 --peer-auto-tls", true, true, true),
     ("--advertise-client-urls http://a:1", true, true, false),
     (
-      "--listen-client-urls https://0.0.0.0:1,unix://a:1 --advertise-client-urls https://a:1", true, true, false
+      "--listen-client-urls https://0.0.0.0:1,unix://a:1 --advertise-client-urls https://a:1", true, true, true
     ),
+    ("--listen-client-urls https://0.0.0.0:1,http://[::1]:2 --advertise-client-urls=", true, true, true),
     ("--listen-peer-urls https://0.0.0.0:2 --peer-cert-file c --peer-key-file k", false, true, true),
     (
       "--listen-client-urls https://0.0.0.0:1 --advertise-client-urls https://a:1 --auto-tls", true, false,
