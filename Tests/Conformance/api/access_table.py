@@ -174,7 +174,8 @@ def owned_lease(site, front, key):
 
 
 def is_refusal(code, text):
-    return code in (7, 16) or re.search("permission denied|user name is empty|user name not found|invalid auth token|was revoked|may not act for", text) is not None
+    reasons = "permission denied|user name is empty|user name not found|invalid auth token|was revoked|may not act for"
+    return code in (7, 16) or re.search(reasons, text) is not None
 
 
 def ask_call(site, caller, method):

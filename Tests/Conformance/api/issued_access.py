@@ -56,7 +56,8 @@ def check(score: Score, site: Site, front) -> None:
             for caller in pair[1:] if " " in route else pair[:1 + (route in json_paths())]:
                 was_admitted, reply = ask_page(site, caller, "", route) if " " in route else ask_call(site, caller, route)
                 title = f"{front.name}: {route} ({type(caller).__name__}) as {who}"
-                score.check(title, was_admitted == is_admitted(route, row, who, front.traits), f"is {'admitted' if was_admitted else 'refused'}: {reply[:200]!r}")
+                score.check(title, was_admitted == is_admitted(route, row, who, front.traits),
+                            f"is {'admitted' if was_admitted else 'refused'}: {reply[:200]!r}")
                 if who != "root" or "direct" not in front.traits:
                     score.check(title + " shows no other key", not re.search(f"/secret(?!-)|{SECRET}", reply), reply[:300])
 
