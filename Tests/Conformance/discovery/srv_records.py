@@ -6,6 +6,7 @@ usage: srv_records.py [part ...]
 """
 import re
 from support.clusters import check_shared_write, listed_members
+from support.secured import etcdctl, fetch, new_secret
 from support.zones import *
 from srv_proxy_cases import FRONT_PARTS
 
@@ -58,6 +59,23 @@ def part_http():
                 and "restarting member" in members[1].text())
     stop(members)
     names.kill()
+
+
+def part_secret():
+    """The secret alone is enough for both kinds of records."""
+    secret, two = new_secret(), ("n1", "n2")
+    for service, scheme in (("etcd-server", "http"), ("etcd-server-ssl", "https")):
+        names = Names(*hosts("secret.test", two), *services(service, "secret.test", two))
+        client_urls = {host: "%s://%s.secret.test:2379" % (scheme, host) for host in two}
+        members = [Member(OURS, host, "secret.test", scheme, ["--join-secret-file", secret, "--advertise-client-urls", url,
+                                                             "--listen-client-urls", "%s://%s:2379" % (scheme, HOSTS[host][0])])
+                   for host, url in client_urls.items()]
+        for member, url in zip(members, client_urls.values()):
+            score.check(scheme + ": root writes by the secret", until(lambda url=url: etcdctl(url, "put", "k", "v", secret=secret)[0] == 0, 60), member.tail())
+            score.equal(scheme + ": whether anonymous clients are served", fetch(url, "POST /v3/kv/range", {"key": "aw=="})[0] == 200, scheme == "http")
+            score.equal(scheme + ": the peer port is closed", fetch(member.advertise, "GET /status")[0], 426)
+        stop(members)
+        names.kill()
 
 
 def part_https():
@@ -319,7 +337,7 @@ def part_search_list():
 
 
 PARTS = {"etcdctl": part_etcdctl, "etcdctl_tls": part_etcdctl_tls, "http": part_http, "https": part_https, "outside": part_outside, "refused": part_refused, "mixed": part_mixed, "name": part_name, "six": part_six,
-         "unresolvable": part_unresolvable, "missing": part_missing, "search_list": part_search_list}
+         "unresolvable": part_unresolvable, "missing": part_missing, "search_list": part_search_list, "secret": part_secret}
 PARTS.update(FRONT_PARTS)
 
 
