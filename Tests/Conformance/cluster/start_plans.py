@@ -131,6 +131,7 @@ def join_fixtures() -> dict[str, Fixture]:
     put_key(members)
     for member in [alone, *members]:
         await_file(member, "member/join", '"history":"')
+        await_file(member, "member/snap/history", '"closed":true,"index"')
     await_file(members[2], "member/peers")
     await_file(standby, "member/join", '"knownCluster":"')
     for node in [standby, alone, *members]:

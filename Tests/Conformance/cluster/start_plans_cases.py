@@ -45,6 +45,7 @@ def handover(word: str, value: object = None) -> str:
 
 FORCE = "--force-new-cluster"
 JOIN_FORCE = "--join " + FORCE
+SECRET = "--join-secret-file"
 MARKER = "member/forced-new-cluster"
 RECOVER = handover("recover", {"bump": 100})
 DAMAGED = handover("damaged", "a row is wrong")
@@ -119,7 +120,8 @@ ROWS = [
     # With --join and with data, a member starts unless there is a reason to stay out.
     Row("single", "--join", "serve"),
     Row("joined", "--join", "serve", has="member/join", plan="wait serve"),
-    Row("joined", "", "serve", lacks="member/join"),
+    Row("joined", SECRET, "serve", lacks="member/join"),
+    Row("joined", "", "refuse", "has closed its peer ports.*--join-secret-file", has="member/join", check=1),
     Row("restored", "--join", "serve", after=handover("lobby")),
     Row("joined_third restored_alone peers", "--join", "wait", "would form a second cluster", plan="wait serve"),
     Row("joined unreadable_record", "--join", "refuse", "cannot be read. Unless the cluster has been restored"),
@@ -135,9 +137,9 @@ ROWS = [
 
     # A pledge to a restore or recovery keeps a member out, unless its start is forced.
     Row("joined pledge", "--join", "wait", "stopped for .*other-host"),
-    Row("joined pledge", "", "refuse", "has stopped for a restore or recovery on other-host", check=1),
+    Row("joined pledge", SECRET, "refuse", "has stopped for a restore or recovery on other-host", check=1),
     Row("standby pledge", JOIN_FORCE, "wait", "stopped for .*other-host"),
-    Row("joined pledge", FORCE, "force"),
+    Row("joined pledge", f"{SECRET} {FORCE}", "force"),
     Row("joined pledge", JOIN_FORCE, "force", plan="wait force"),
     Row("joined pledge", "--join", "force", "bumped the revision from 2 to 102", after=RECOVER),
 
@@ -149,7 +151,7 @@ ROWS = [
 
     # A committed restore comes before everything else. One that is not committed is discarded.
     Row("joined prepared_restore", "--join", "serve", lacks="upload.part", plan="wait serve"),
-    Row("joined prepared_restore committed", "", "refuse", "interrupted after its commit", has="upload.part/committed", check=1),
+    Row("joined prepared_restore committed", SECRET, "refuse", "interrupted after its commit", has="upload.part/committed", check=1),
     Row("joined prepared_restore committed set_aside", "", "refuse", "interrupted after its commit", check=1),
     Row("joined prepared_restore committed", "--join", "install", lacks="upload.part"),
     Row("joined prepared_restore committed set_aside", "--join", "install", lacks="upload.part"),

@@ -47,10 +47,10 @@ class Node(Server):
         return ["--initial-cluster", ",".join("%s=%s" % (node.name, node.peer_url) for node in self.group)]
 
     def command(self, flags: str) -> list[str]:
-        """`--join` and `--wal-dir` get their values here."""
+        """`--join`, `--join-secret-file` and `--wal-dir` get their values here."""
         values = {
             "--join": [",".join(node.peer_url for node in self.group), "--cluster-size", str(self.size), "--join-secret-file", str(SECRET)],
-            "--wal-dir": [str(self.separate_wal)]}
+            "--join-secret-file": [str(SECRET)], "--wal-dir": [str(self.separate_wal)]}
         words = [word for flag in flags.split() for word in (flag, *values.get(flag, ()))]
         return [*self.prefix, self.binary, *self.identity(), "--data-dir", str(self.data), "--listen-peer-urls", self.peer_url,
                 "--listen-client-urls", self.url, "--advertise-client-urls", self.url, *([] if "--join" in words else self.initial_cluster()), *words]
