@@ -18,7 +18,8 @@ package final class ConnectCheck: ChannelOwner {
   /// Calls `done` once with the failed endpoints, in their order, after `init` has returned. Leaves out those that do not respond
   /// in time. Keep the check until then.
   package init(
-    _ loop: EventLoop, _ settings: ClientSettings, _ done: @escaping ([EndpointFailure]) -> Void
+    _ loop: EventLoop, _ settings: ClientSettings, timeout: TimeSpan? = nil,
+    _ done: @escaping ([EndpointFailure]) -> Void
   ) throws(ClientError) {
     self.loop = loop
     self.done = done
@@ -31,7 +32,7 @@ package final class ConnectCheck: ChannelOwner {
       channels.append(Channel(index, endpoint, loop, resolver, tls: tls, secretTLS: secretTLS, owner: self))
     }
     for channel in channels { channel.connect() }
-    timer = Timer(loop, after: Limits.Client.endpointCheckTime) { [unowned self] in end() }
+    timer = Timer(loop, after: timeout ?? Limits.Client.endpointCheckTime) { [unowned self] in end() }
   }
 
   /// What the first endpoint needs of `ClientSettings.secretTLS`; nil if the connection has fallen back.

@@ -11,10 +11,6 @@ extension Limits.Diagnosis {
 extension Limits.Etcdctl {
   /// Signatures of `cluster init` that may be refused in a row. Another `cluster init` can use up the challenge first.
   static var bootstrapAttempts: Int { 3 }
-  /// As RFC 5280: ub-common-name.
-  static var commonNameBytes: Int { 64 }
-  /// The longest validity that `etcdctl cert` issues: a hundred years.
-  static var certificateDays: Int64 { 36_500 }
   /// How long members may take to adopt a change of the peer port or of client TLS, unless `--command-timeout` is given.
   static var securityChangeTime: TimeSpan { .seconds(15) }
   /// Covers an election, or the reconnection of a member that has just restarted.

@@ -152,7 +152,9 @@ final class V2Client {
 
   /// Sends a request to one member.
   func get(_ member: EndpointURL, _ request: Request, timeout: TimeSpan?) -> Result<Reply, PeerFetchFailure> {
-    let (dialer, url) = dialer.route(to: member)
+    let began: Instant = dialer.loop.clock
+    let (dialer, url) = dialer.route(to: member, timeout: timeout ?? Self.dialTimeout)
+    let timeout: TimeSpan? = timeout.map { max(.zero, $0 - (dialer.loop.clock - began)) }
     return dialer.loop.wait {
       PeerFetch(dialer, url, request, timeout: timeout, limit: Limits.Etcdctl.v2ReplyBytes, $0)
     }

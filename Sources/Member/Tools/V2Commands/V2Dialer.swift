@@ -21,10 +21,12 @@ struct V2Dialer {
   var loop: EventLoop { usual.loop }
 
   /// With the join secret, this makes a connection of its own, so that no request is sent twice.
-  func route(to url: EndpointURL) -> (dialer: PeerCall.Dialer, url: EndpointURL) {
+  func route(to url: EndpointURL, timeout: TimeSpan) -> (dialer: PeerCall.Dialer, url: EndpointURL) {
     let secure: EndpointURL =
       url.scheme == .http ? EndpointURL(scheme: .https, host: url.host, port: url.port) : url
-    guard !settings.secretTLS.isEmpty, !url.scheme.isUnix, var secretTLS = check([url.text]).secretTLS else {
+    guard !settings.secretTLS.isEmpty, !url.scheme.isUnix,
+      var secretTLS = check([url.text], timeout: timeout).secretTLS
+    else {
       return (usual, settings.encryptsAll ? secure : url)
     }
     secretTLS.protocols = []
@@ -43,11 +45,15 @@ struct V2Dialer {
     }
   }
 
-  private func check(_ endpoints: [String]) -> (failures: [EndpointFailure], secretTLS: TLSSettings?) {
+  private func check(_ endpoints: [String], timeout: TimeSpan? = nil) -> (
+    failures: [EndpointFailure], secretTLS: TLSSettings?
+  ) {
     var settings: ClientSettings = settings
     settings.endpoints = endpoints
     var check: ConnectCheck?
-    let failures: [EndpointFailure]? = try? loop.wait { check = try ConnectCheck(loop, settings, $0) }
+    let failures: [EndpointFailure]? = try? loop.wait {
+      check = try ConnectCheck(loop, settings, timeout: timeout, $0)
+    }
     return (failures ?? [], check?.secretTLS)
   }
 }

@@ -2,6 +2,10 @@ import EtcdBase
 import EtcdCLI
 
 extension Limits.Etcdctl {
+  /// As RFC 5280: ub-common-name.
+  static var commonNameBytes: Int { 64 }
+  /// The longest validity that `etcdctl cert` issues: a hundred years.
+  static var certificateDays: Int64 { 36_500 }
   /// Puts that `make-mirror` has in progress while it copies: enough to hide the round trip.
   static var mirrorPuts: Int { 64 }
   /// The time between SIGTERM and SIGKILL for the command of `lock`, while the lock is still held: enough to clean up.

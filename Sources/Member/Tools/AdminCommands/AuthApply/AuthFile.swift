@@ -40,5 +40,5 @@ struct AuthName: Hashable, Comparable, CustomStringConvertible {
 }
 
 extension Permission {
-  func hasRange(of other: Permission) -> Bool { key == other.key && rangeEnd == other.rangeEnd }
+  package func hasRange(of other: Permission) -> Bool { key == other.key && rangeEnd == other.rangeEnd }
 }

@@ -1,6 +1,7 @@
 import EtcdBase
 import EtcdCLI
 import EtcdDiagnosis
+import EtcdV3Support
 import EtcdWire
 
 /// Computes the calls that make a cluster match an `AuthFile`. It does no I/O.

@@ -19,8 +19,8 @@ enum AuthStep: Equatable, CustomStringConvertible {
     switch self {
     case .addRole(let role): "add role \(role)"
     case .deleteRole(let role): "delete role \(role)"
-    case .grantPermission(let permission, let role): "grant \(Self.text(permission)) to role \(role)"
-    case .revokePermission(let permission, let role): "revoke \(Self.text(permission)) from role \(role)"
+    case .grantPermission(let permission, let role): "grant \(permission.summary) to role \(role)"
+    case .revokePermission(let permission, let role): "revoke \(permission.summary) from role \(role)"
     case .addUser(let user): "add user \(user)"
     case .deleteUser(let user): "delete user \(user)"
     case .setPassword(let user): "change the password of user \(user)"
@@ -30,16 +30,19 @@ enum AuthStep: Equatable, CustomStringConvertible {
     case .disable: "disable authentication"
     }
   }
+}
 
-  static func text(_ permission: Permission) -> String {
-    let key = goQuoted(permission.key)
+extension Permission {
+  /// `read on prefix "/a"`
+  package var summary: String {
+    let key = goQuoted(self.key)
     let keys =
-      switch permission.rangeEnd {
+      switch rangeEnd {
       case []: "key \(key)"
-      case RangeEnd.open: permission.key == [0] ? "all keys" : "keys from \(key)"
-      case RangeEnd.ofPrefix(permission.key): "prefix \(key)"
-      default: "range [\(key), \(goQuoted(permission.rangeEnd)))"
+      case RangeEnd.open: self.key == [0] ? "all keys" : "keys from \(key)"
+      case RangeEnd.ofPrefix(self.key): "prefix \(key)"
+      default: "range [\(key), \(goQuoted(rangeEnd)))"
       }
-    return "\(permission.permType) on \(keys)"
+    return "\(permType) on \(keys)"
   }
 }

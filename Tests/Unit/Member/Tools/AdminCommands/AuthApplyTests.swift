@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdTLS
+import EtcdV3Support
 import EtcdWire
 import Testing
 
@@ -38,10 +39,11 @@ import Testing
   }
 
   @Test func `certificates and the rule for TLS outlast pruning, and a user that is created again`() throws {
-    let (app, shop, shared) = (AuthName("app"), AuthName("shop"), AuthName("shared"))
-    let (ofApp, ofShop) = (
-      AuthName(CertificateRole(isProxy: false).name), AuthName(CertificateRole(isProxy: false).name)
-    )
+    let app = AuthName("app")
+    let shop = AuthName("shop")
+    let shared = AuthName("shared")
+    let ofApp = AuthName(CertificateRole(isProxy: false).name)
+    let ofShop = AuthName(CertificateRole(isProxy: false).name)
     var state = AuthState(
       isEnabled: true,
       roles: [

@@ -1,3 +1,4 @@
+import EtcdAdminCommands
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
@@ -9,7 +10,7 @@ import EtcdV3Support
 import EtcdWire
 
 extension Command {
-  package static let cert: Command = Command(
+  static let cert: Command = Command(
     use: "cert <NAME>", short: "Creates a user or a proxy, and issues its certificate from the join secret",
     long: """
       Creates the user NAME unless it exists, and writes ca.crt, tls.crt and tls.key into the directory NAME, for --certs-dir.
@@ -135,7 +136,7 @@ private struct Account {
 
   /// What the user may do afterwards.
   var grants: [String] {
-    permissions.map(AuthStep.text)
+    permissions.map(\.summary)
       + ((presentRoles ?? []) + missingRoles).withoutDuplicates.filter { $0 != role.name }.map {
         "the role " + $0
       }

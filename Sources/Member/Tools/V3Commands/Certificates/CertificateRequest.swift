@@ -1,8 +1,10 @@
+import EtcdAdminCommands
 import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdDisk
 import EtcdTLS
+import EtcdV3Support
 import EtcdWire
 
 /// The checked arguments of `etcdctl cert`, and what follows from them for an existing user. It does no I/O.

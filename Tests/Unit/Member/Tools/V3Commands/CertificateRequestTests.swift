@@ -3,11 +3,12 @@ import EtcdDisk
 import EtcdEvent
 import EtcdPlatform
 import EtcdTLS
+import EtcdV3Support
 import EtcdWire
 import Testing
 
-@testable import EtcdAdminCommands
 @testable import EtcdCLI
+@testable import EtcdV3Commands
 
 @Suite struct CertificateRequestTests {
   private func request(_ line: String) throws -> CertificateRequest {
@@ -29,8 +30,10 @@ import Testing
   }
 
   @Test func `a user keeps its ID and its kind`() throws {
-    let (client, proxy) = (try request("a"), try request("a --proxy --host=b"))
-    let (clientRole, proxyRole) = (try client.role(among: nil), try proxy.role(among: nil))
+    let client = try request("a")
+    let proxy = try request("a --proxy --host=b")
+    let clientRole = try client.role(among: nil)
+    let proxyRole = try proxy.role(among: nil)
     #expect(try client.role(among: ["cert-manager", clientRole.name]) == clientRole)
     #expect(try proxy.role(among: [proxyRole.name]) == proxyRole)
     #expect(try client.role(among: ["cert-manager"]).id.count == 32)
@@ -54,7 +57,8 @@ import Testing
   }
 
   @Test func `a failure in the cluster leaves the directory as it was`() throws {
-    let (disk, path) = (localDisk.value, "/tmp/etcd-cert-" + secureRandomLetters(12))
+    let disk = localDisk.value
+    let path = "/tmp/etcd-cert-" + secureRandomLetters(12)
     defer { try? disk.removeTree(path) }
     let secrets = ClusterSecrets(secret: Bytes(repeating: 1, count: 32))
     func write(fails: Bool) throws {

@@ -6,10 +6,12 @@ import EtcdTLS
 package struct CertificateRole: Equatable {
   private static let proxyMark: String = "proxy"
   private static let randomBytes: Int = 16
-  let id: String
+  package let id: String
 
   /// Draws a new ID.
-  init(isProxy: Bool) { id = (isProxy ? Self.proxyMark : "") + hex(secureRandomBytes(Self.randomBytes)) }
+  package init(isProxy: Bool) {
+    id = (isProxy ? Self.proxyMark : "") + hex(secureRandomBytes(Self.randomBytes))
+  }
 
   package init?(name: String) {
     guard let id = SecretRoles.certificateID(ofRole: name) else { return nil }
@@ -20,6 +22,6 @@ package struct CertificateRole: Equatable {
     self.id = id
   }
 
-  var name: String { SecretRoles.name(forCertificate: id) }
-  var isProxy: Bool { id.hasPrefix(Self.proxyMark) }
+  package var name: String { SecretRoles.name(forCertificate: id) }
+  package var isProxy: Bool { id.hasPrefix(Self.proxyMark) }
 }
