@@ -207,6 +207,7 @@ TARGETS = {
     "GET /kv/*": "/kv" + PREFIX + "k", "GET /console/*": "/console/", "GET /debug/pprof": "/debug/pprof/", "GET /v2/keys": "/v2/keys/secret",
     "GET /console/deleted": "/console/deleted?range_end=&key=" + base64.b64encode((PREFIX + "k").encode()).decode(),
     "GET /diagnosis/revision": "/diagnosis/revision?revision=1", "PUT /v2/keys": "/v2/keys/written?value=1",
+    "PUT /cluster/peer-port": "/cluster/peer-port?state=closed",
     "DELETE /v2/members": "/v2/members/1", "PUT /v2/auth/users": "/v2/auth/users/absent", "PUT /v2/auth/roles": "/v2/auth/roles/absent"}
 
 
