@@ -64,6 +64,13 @@ TOOLS = [
     "deployments local_cluster", "config_examples coverage readonly_proxy", "helm_chart package templates tenants", "release_stages", "scratch_cleanup",
     *each("agents", "checked_service takeover supervised_service followed_file prefix_file outages secured_proxy"), "guides service_discovery"]
 
+# Clusters that are secured by one secret.
+SECRET = [
+    *each("secured_guide", "srv discovery_url"), *each("peer_secret", "static_list joining rollout reopening recovery"),
+    *each("secret_rollout", "upgrade_and_rollback client_tls"), *each("secure_bootstrap", "static joining existing restores"),
+    *each("etcdctl_secret", "credentials passwords_on_the_wire certificates replacement"), *each("issued_certificates", "recreated_user other_programs"),
+    *each("issued_access", "member proxies")]
+
 RELEASES = ["release_files", "backup_histories releases empty_ranges", "migration users", "beside_35", "data_exchange snapshots killed"]
 
 FAULTS = [
@@ -85,4 +92,4 @@ CLIENT_LIBRARY = ["swift_client members_secure", "swift_package example programs
 COSTS = ["workload_costs heap instructions memory", "request_costs", "workload_costs replicated_put"]
 
 # `make proof` runs these on the release build.
-PROOF = SLOW + FAULTS + API + CLUSTERS + TOOLS + RELEASES + CLIENT_LIBRARY + PROXIES + COSTS
+PROOF = SLOW + SECRET + FAULTS + API + CLUSTERS + TOOLS + RELEASES + CLIENT_LIBRARY + PROXIES + COSTS
