@@ -228,7 +228,7 @@ package final class HistoryKeeper {
   private func notePeerPort(ofProvenPeer theirs: PeerPortRecord) {
     adopt(theirs)
     // This member joins a cluster that has not closed its peer ports yet.
-    let isNewcomer = isWitness || !record.hasServed && record.branch == nil
+    let isNewcomer = isWitness || record.isNew && !record.hasServed && record.branch == nil
     if theirs == .open, record.peerPort == .assumedClosed, isNewcomer { change { $0.peerPort = .open } }
   }
 

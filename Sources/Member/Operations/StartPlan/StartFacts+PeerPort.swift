@@ -15,8 +15,14 @@ extension StartFacts {
   /// Nil if the directory is empty, or was restored and has not run since.
   private var recordedPeerPort: PeerPortRecord? {
     guard hasData else { return nil }
-    if historyFile?["directory"] != nil { return PeerPortRecord(json: historyFile?["peerPort"]) }
+    if historyFile?["directory"] != nil { return storedPeerPort }
+    // Nothing shows that the copy describes this store, so its index does not count. But a lost file must not open the port.
+    if storedPeerPort.isClosed { return .assumedClosed }
     return hasWAL && historyFile?["branch"] == nil ? .open : nil
+  }
+
+  private var storedPeerPort: PeerPortRecord {
+    PeerPortRecord(json: (historyFile ?? orphanedHistoryFile)?["peerPort"])
   }
 
   private var isAdmittedToOpenCluster: Bool {
@@ -26,7 +32,8 @@ extension StartFacts {
 
   /// The member would serve its store to anybody again, and its peers would refuse it.
   var refusalWithoutSecret: String? {
-    guard peerPort.isClosed, settings.join.secretFile.isEmpty, settings.peerTLS.isEmpty else { return nil }
+    let hasLoggedClosing = hasData && storedPeerPort.isLogged && storedPeerPort.isClosed
+    guard hasLoggedClosing, settings.join.secretFile.isEmpty, settings.peerTLS.isEmpty else { return nil }
     return
       "the cluster of \(directory.path) has closed its peer ports to processes without the join secret. Start this member with "
       + "--join-secret-file. To do without the secret, first run `etcdctl cluster peer-port open` while this member runs with it"

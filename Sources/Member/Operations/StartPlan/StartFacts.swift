@@ -38,6 +38,8 @@ package struct StartFacts {
   package var needsRestoreCheck: Bool = false
   /// The content of the history file; nil if it is missing or damaged.
   package var historyFile: JSONValue?
+  /// The content of its copy beside the WAL; nil unless the original is missing.
+  package var orphanedHistoryFile: JSONValue?
 
   /// The content of `member/join`, which is empty if the file is missing or unreadable.
   package var record: JoinRecord = JoinRecord()

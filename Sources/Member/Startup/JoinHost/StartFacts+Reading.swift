@@ -38,6 +38,7 @@ extension StartFacts {
     hasCommittedRestore = PreparedData(directory, disk).isCommitted
     needsRestoreCheck = files.needsRestoreCheck
     historyFile = try? RecordFiles(disk, directory).read()
+    if historyFile == nil { orphanedHistoryFile = RecordFiles(disk, directory).copy.read() }
 
     do { record = try files.read() } catch { recordProblem = "\(error)" }
     isRecordOfData = files.describesData(record)

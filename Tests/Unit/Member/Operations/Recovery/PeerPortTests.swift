@@ -120,6 +120,10 @@ extension Member {
     for member in [joiner, witness, serving] { member.hear(.open) }
     #expect([joiner, witness, serving].map(\.peerPort) == [.open, .open, .assumedClosed])
 
+    let unrecorded = Member(1, .unknown, isNew: false, lastTerm: 2, peerPort: .assumedClosed)
+    unrecorded.hear(.open)
+    #expect(unrecorded.peerPort == .assumedClosed)
+
     let branch = Branch(origin: .restored, parent: nil, revision: 5, firstRevision: 5)
     let restored = member(.assumedClosed, .branching(branch))
     #expect(restored.keeper.hear(statement(2, .branching(branch)), isProven: true) == nil)

@@ -54,6 +54,15 @@ private func file(_ peerPort: PeerPortRecord) -> JSONValue {
     #expect(peerPort(isNewCluster: true, isClosed: nil) == .assumedClosed)
   }
 
+  @Test(arguments: [true, false])
+  func `the copy beside the WAL keeps the port closed when the history file is lost`(hasSecret: Bool) {
+    var facts = facts(hasSecret: hasSecret)
+    facts.orphanedHistoryFile = file(.logged(isClosed: true, index: 9))
+    #expect(hasSecret ? facts.peerPort == .assumedClosed : facts.contradiction != nil)
+    facts.orphanedHistoryFile = file(.logged(isClosed: false, index: 9))
+    #expect(facts.peerPort == .open && facts.plan == .serve)
+  }
+
   @Test func `only a logged closing refuses a start without the secret`() {
     let closed = file(.logged(isClosed: true, index: 9))
     #expect(facts(hasSecret: false, history: closed).contradiction?.contains("--join-secret-file") == true)
