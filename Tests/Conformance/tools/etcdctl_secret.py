@@ -70,7 +70,7 @@ def credentials(score: Score) -> None:
     fails(score, "a missing directory", shell("", "http://" + at, "--certs-dir", shop + "/none", "get", "a"), "no such file")
     fails(score, "a missing secret", shell(secret + ".none", at, "get", "a"), "no such file")
 
-    for words in (["get", "a"], ["doctor"], ["cluster", "peer-port", "open"], ["cert", "x", "--dir", scratch("x")]):
+    for words in (["get", "a"], ["doctor"], ["cluster", "init"], ["cluster", "peer-port", "open"], ["cert", "x", "--dir", scratch("x")]):
         fails(score, f"another secret: {words[0]}", shell(new_secret(), at, *words), UNKNOWN_SECRET)
     fails(score, "no credentials", shell("", at, "get", "a"), "give --certs-dir or --join-secret-file")
     fails(score, "no credentials, over HTTP/1.1", shell("", at, "events"), "etcdctl cert NAME")

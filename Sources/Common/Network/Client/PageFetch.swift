@@ -58,6 +58,9 @@ package final class PageFetch: ChannelOwner {
   /// What the endpoint needs of `ClientSettings.secretTLS`; nil if the connection has fallen back.
   package var secretTLS: TLSSettings? { channel?.untriedSecretTLS.first?.settings }
 
+  /// Why no connection was made.
+  package var failure: EndpointFailure? { channel?.failure }
+
   package func channelReady(_ channel: Channel) {
     certificate = channel.certificate
     call = channel.open(request, self)

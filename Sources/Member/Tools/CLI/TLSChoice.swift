@@ -10,7 +10,7 @@ import EtcdTLS
 package struct TLSChoice {
   /// The global flags, besides those of the three files.
   package static let flags: [CommandFlag] = [
-    .text("certs-dir", "directory with ca.crt, tls.crt and tls.key, such as `etcdctl cert` writes"),
+    .text("certs-dir", "directory with ca.crt, tls.crt and tls.key, as the command cert writes them"),
     .text(
       "join-secret-file",
       "the members' join secret; acts as root unless other credentials are given (default: $ETCD_JOIN_SECRET_FILE)"

@@ -8,6 +8,7 @@ import EtcdInternalClient
 import EtcdJoin
 import EtcdJoinSecret
 import EtcdTLS
+import EtcdTransport
 
 /// Sends recovery orders to the process at one endpoint. It needs no token, because a cluster without a quorum issues none.
 final class RecoveryClient {
@@ -105,6 +106,10 @@ final class RecoveryClient {
       if let used = fetch.secretTLS { settings.secretTLS.trimPrefix { $0.material != used.material } }
     }
     while true {
+      if let failure = fetch.failure, failure.cause == .unknownSecret {
+        // Unlike a process that does not reply, this is not worth waiting for.
+        return .refused(status: PeerGate.closedStatus, failure.explanation)
+      }
       if let outcome { return outcome.read { try? JSONValue(parsing: $0) } }
       loop.turn(waits: true)
     }
