@@ -27,3 +27,8 @@ package func secureRandomLetters(_ count: Int) -> String {
   }
   return String(utf8: text)
 }
+
+/// A random bcrypt hash, for which nobody knows a password. A user without any hash could not be given a password later.
+package func unusablePasswordHash(cost: Int) -> String {
+  "$2a$\(cost / 10)\(cost % 10)$" + secureRandomLetters(53)
+}

@@ -59,6 +59,7 @@ final class Publisher {
         if let failure = $0 { failed(failure) } else { state = .waiting }
       }
     }
+    let warning: String? = bootstrap.warning
     let requiresTLS: Bool = member.requiresClientTLS
     let urls: [String] = member.withClientScheme(settings.advertiseClientURLs).map(\.text)
     let record: MemberRecord = MemberRecord(id: status.id, peerURLs: [], name: settings.name, clientURLs: urls)
@@ -71,6 +72,7 @@ final class Publisher {
       if let failure { return failed(failure) }
       state = .published(requiresTLS: requiresTLS)
       logSuccess(urls)
+      if let warning { log(.warning, warning) }
       if !exchange(&isPublished, with: true) { published() }
     }
   }

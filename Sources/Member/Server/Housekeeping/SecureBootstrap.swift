@@ -20,9 +20,30 @@ struct SecureBootstrap {
   var isPending: Bool {
     let state: StateMachine = member.stateMachine
     let isSecured: Bool = state.auth.isEnabled && state.auth.requiresClientTLS
+    return member.settings.bootstrapsSecured && !isSecured && isNewCluster
+  }
+
+  /// For a member with a secret that is about to be the first to publish, although authentication is off.
+  var warning: String? {
+    let settings: Settings = member.settings
+    guard !settings.join.secretFile.isEmpty, !settings.isWitness, !member.stateMachine.auth.isEnabled,
+      isNewCluster
+    else { return nil }
+    let (reason, lastStep): (String, String) =
+      settings.securesClientsWithSecret
+      ? (
+        "none of this member's client URLs is https",
+        ", then `etcdctl cluster client-tls on --join-secret-file FILE`"
+      )
+      : ("this member's client port has TLS settings of its own", "")
+    return "this new cluster has no authentication, because \(reason). Every client has full access. "
+      + "To secure it, run `etcdctl user add root` and `etcdctl auth enable`\(lastStep)"
+  }
+
+  private var isNewCluster: Bool {
+    let state: StateMachine = member.stateMachine
     let hasRun: Bool = state.store.currentRevision > 1 || !state.membership.clientURLs.isEmpty
-    let origin: History.Origin = member.history.current?.origin ?? .bootstrapped
-    return member.settings.bootstrapsSecured && !isSecured && !hasRun && origin == .bootstrapped
+    return !hasRun && (member.history.current?.origin ?? .bootstrapped) == .bootstrapped
   }
 
   /// Proposes all steps at once, if this member leads. `done` gets the reason if authentication could not be enabled.
@@ -45,10 +66,8 @@ struct SecureBootstrap {
     }
   }
 
-  /// Root has a random bcrypt hash, for which nobody knows a password. Without any hash, `user passwd` could not give it one.
   private var rootUser: AuthUserAddRequest {
-    let cost: Int = member.settings.bcryptCost
-    let hash: String = "$2a$\(cost / 10)\(cost % 10)$" + secureRandomLetters(53)
+    let hash: String = unusablePasswordHash(cost: member.settings.bcryptCost)
     // Go etcd 3.4 ignores the hash, and would create root with an empty password.
     return AuthUserAddRequest(
       name: AuthStore.root, password: secureRandomLetters(43), hashedPassword: Base64.encode(hash.bytes))
