@@ -3,6 +3,8 @@
 usage: secure_bootstrap.py [part ...]
 """
 import contextlib
+import pathlib
+import re
 import shutil
 import threading
 from collections.abc import Iterator
@@ -11,6 +13,7 @@ from support.lib import Score, scratch, scratch_folder, until
 from support.secured import PATIENCE_SECONDS, SecuredCluster, SecuredMember, etcdctl, fetch
 
 REQUESTS = [("POST /v3/kv/range", {"key": "YQ==", "serializable": True}), ("POST /v3/kv/put", {"key": "YQ=="}), ("GET /v2/keys/", None)]
+WARNING = "this new cluster has no authentication"
 
 
 @contextlib.contextmanager
@@ -50,6 +53,7 @@ def static(score: Score) -> None:
     with strangers(score, cluster.members):
         cluster.start()
     check_secured(score, cluster, "a new cluster")
+    score.equal("no member warns", [member for member in cluster.everyone if WARNING in member.text()], [])
     score.equal("root is the only user", cluster.must("user", "list"), "root\n")
     login = ("POST /v3/auth/authenticate", {"name": "root", "password": "new"})
     score.check("root has no known password", "authentication failed" in fetch(cluster.members[0].url, *login)[1])
@@ -142,4 +146,112 @@ def restored_plain(score: Score) -> None:
     score.equal("an empty store is not secured after a restore", fetch(member.url, *REQUESTS[0])[0], 200)
 
 
-Score("secure_bootstrap").run([static, joining, existing, restores, restored_plain])
+def warnings(score: Score) -> None:
+    member = SecuredCluster(size=1, flags=["--auto-tls"]).members[0]
+    score.equal("a new cluster with --auto-tls warns", member.text().count(WARNING), 1)
+    score.check("one without a secret does not", WARNING not in SecuredCluster(size=1, scheme="http", secret="").members[0].text())
+    cluster = SecuredCluster(size=1, scheme="http")
+    member = cluster.members[0]
+    member.stop()
+    member.start()
+    lines = [line for line in member.text().splitlines() if WARNING in line]
+    score.equal("one with http URLs warns at its first start only", len(lines), 1)
+    for command in re.findall("`etcdctl (.*?)`", lines[0]):
+        words = command.replace("FILE", cluster.secret).replace("add root", "add root:pw").split()
+        score.equal(f"the advice works: {command}", etcdctl(member.endpoint, *words)[0], 0)
+    until(lambda: "https://" in cluster.must("member", "list"), PATIENCE_SECONDS)
+    check_secured(score, cluster, "after the advice")
+
+
+def snapshot_after(*commands: str) -> str:
+    """Of a plain cluster with one key."""
+    cluster, snapshot = SecuredCluster(size=1, scheme="http"), scratch("snapshot")
+    for command in ("put a restored", *commands):
+        cluster.must(*command.split())
+    cluster.must("snapshot", "save", snapshot)
+    cluster.kill()
+    return snapshot
+
+
+def confirmation(member: SecuredMember, *words: str) -> tuple[str, list[str]]:
+    """The plan of a restore, and the command that carries it out."""
+    plan = member.ctl("cluster", "restore", *words)[1]
+    history = re.search(r"--replace-history=\S+", plan)
+    assert history, plan
+    return plan, ["cluster", "restore", *words, history[0], "--confirm"]
+
+
+def restore(member: SecuredMember, *words: str) -> str:
+    plan, command = confirmation(member, *words)
+    code, text = member.ctl(*command)
+    assert code == 0, text
+    return plan
+
+
+def can_log_in(member: SecuredMember, password: str) -> bool:
+    return '"token"' in fetch("https://" + member.endpoint, "POST /v3/auth/authenticate", {"name": "root", "password": password})[1]
+
+
+def restore_onto_secured(score: Score) -> None:
+    """The URLs say http, so only the role keeps plain text out."""
+    cluster = SecuredCluster(size=2, join=True, scheme="http")
+    member = cluster.members[0]
+    for command in ("user add root:live", "auth enable", "cluster client-tls on"):
+        cluster.must(*command.split())
+    for name, commands, password in [("plain data", [], ""), ("a root user", ["user add root:old"], "old"),
+                                     ("authentication without TLS", ["user add root:older", "auth enable"], "older")]:
+        snapshot = snapshot_after(*commands)
+        with strangers(score, cluster.members):
+            plan = restore(member, snapshot)
+            assert until(lambda: member.ctl("member", "list")[1].count(", false") == 2, PATIENCE_SECONDS), member.tail()
+            cluster.members[1].wait_ready()
+        score.equal(f"{name}: the plan", ["Authentication stays on" in plan, "TLS stays required" in plan, "will have no password" in plan, "full access" in plan],
+                    ["auth enable" not in commands, True, not password, False])
+        check_secured(score, cluster, name)
+        score.equal(f"{name}: the key is restored", cluster.must("get", "a"), "a\nrestored\n")
+        score.equal(f"{name}: root's password", [known for known in ("", "live", "old", "older") if can_log_in(member, known)], [password] if password else [])
+
+
+def restore_in_outage(score: Score) -> None:
+    snapshot, cluster = snapshot_after(), SecuredCluster(size=2, join=True)
+    member = cluster.members[0]
+    cluster.kill()
+    member.start(wait=False)
+    assert until(lambda: "no quorum" in member.ctl("cluster", "restore", snapshot)[1], PATIENCE_SECONDS), member.tail()
+    command = confirmation(member, snapshot, "--force")[1]
+    with strangers(score, [member]):
+        thread = threading.Thread(target=member.ctl, args=[*command, "--wait=20s"])
+        thread.start()
+        assert until(lambda: "set its earlier data aside" in member.text(), PATIENCE_SECONDS), member.tail()
+        member.kill()
+        member.start()
+        thread.join()
+    check_secured(score, cluster, "without a quorum, and killed at the switch")
+    score.equal("the key is restored", cluster.must("get", "a"), "a\nrestored\n")
+
+    cluster.must("auth", "disable")
+    cluster.must("cluster", "client-tls", "off")
+    member.kill()
+    member.scheme = "http"
+    member.start()
+    score.equal("a restart does not undo the operator's choice", fetch(member.url, *REQUESTS[0])[0], 200)
+    plan = restore(member, snapshot, "--force")
+    score.equal("nor does a restore", fetch(member.url, *REQUESTS[0])[0], 200)
+    score.check("its plan says so", "full access" in plan and "does not require TLS" in plan)
+
+
+def restore_onto_stopped(score: Score) -> None:
+    """The member cannot open its store."""
+    snapshot, cluster = snapshot_after(), SecuredCluster(size=1, join=True)
+    member = cluster.members[0]
+    member.stop()
+    for path in pathlib.Path(member.data, "member", "wal").glob("*.wal"):
+        path.write_bytes(b"damaged!" * 512)
+    with strangers(score, [member]):
+        member.start(wait=False)
+        assert until(lambda: "--replace-history" in member.ctl("cluster", "restore", snapshot)[1], PATIENCE_SECONDS), member.tail()
+        restore(member, snapshot)
+    check_secured(score, cluster, "after the restore")
+
+
+Score("secure_bootstrap").run([static, joining, existing, restores, restored_plain, warnings, restore_onto_secured, restore_in_outage, restore_onto_stopped])

@@ -36,6 +36,8 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
   package var yieldedTo: String?
   /// The learners that run without `--join`. They are remembered, because that cannot be seen while they are unreachable.
   package var unmanaged: [MemberID] = []
+  /// As of when the member last served, for a restore while its store is not open.
+  package var security: ClientSecurity?
 
   package init() {}
 
@@ -87,7 +89,7 @@ package struct JoinRecord: Equatable, Sendable, JSONRecord {
       JSONField("yieldedTo", \.yieldedTo), JSONField("unmanaged", \.unmanaged), JSONField("pledges", \.pledges),
       JSONField("ticket", \.ticket), JSONField("isUncontested", \.isUncontested),
       JSONField("known", \.known), JSONField("dropped", \.dropped),
-      JSONField("receipt", \.receipt), JSONField("isRestored", \.isRestored),
+      JSONField("receipt", \.receipt), JSONField("isRestored", \.isRestored), JSONField("security", \.security),
     ]
   }
 }

@@ -71,6 +71,8 @@ package struct Presence: Equatable, Sendable {
   /// Nil while the store is not open.
   package var revision: Int64?
   package var keys: Int64?
+  /// Nil unless its client port uses the join secret.
+  package var security: ClientSecurity?
   /// It was started with `--force-new-cluster`, and has not decided yet whether to obey.
   package var isForcing: Bool = false
   /// See `JoinRecord.superseded`.
@@ -187,7 +189,7 @@ extension Presence: JSONRecord {
       JSONField("superseded", \.superseded), JSONField("receipt", \.receipt),
       JSONField("keys", \.keys), JSONField("canPledge", \.canPledge), JSONField("takeover", \.takeover),
       JSONField("pledges", \.pledges), JSONField("ticket", \.ticket), JSONField("known", \.known),
-      JSONField("dropped", \.dropped),
+      JSONField("dropped", \.dropped), JSONField("security", \.security),
     ]
   }
 }

@@ -79,6 +79,7 @@ package final class JoinAgent {
     surveyor.stop()
     // The lobby needs the identity, even if the member has run for less than a tick.
     keeper.record.cluster = presence.cluster
+    keeper.record.security = security
     keeper.record.note(membershipOf: presence)
     keeper.save(isLast: true)
   }
@@ -141,12 +142,21 @@ package final class JoinAgent {
     own.known = keeper.record.known
     own.dropped = keeper.record.dropped
     own.receipt = keeper.record.receipt
+    own.security = security
     for (place, seat) in own.seats.enumerated() {
       own.seats[place].isUnmanaged = seat.isLearner && keeper.record.unmanaged.contains(seat.id)
       own.seats[place].holder =
         own.leads && pilot.vitals(of: seat.id).isCaughtUp ? view?.holders[seat.id]?.process : nil
     }
     return own
+  }
+
+  private var security: ClientSecurity? {
+    guard member.settings.securesClientsWithSecret else { return nil }
+    let auth: AuthStore = member.stateMachine.auth
+    let applied = ClientSecurity(isAuthEnabled: auth.isEnabled, requiresTLS: auth.requiresClientTLS)
+    // Before the member serves, its store may lag.
+    return clients.isServing ? applied : ClientSecurity(strictestOf: [applied, keeper.record.security])
   }
 
   private func tick() {
@@ -194,6 +204,7 @@ package final class JoinAgent {
 
   private func remember(_ view: MemberView) {
     keeper.record.learn(from: view)
+    keeper.record.security = view.own.security
     let edition = keeper.record.size?.edition
     keeper.record.size = [keeper.record.size, view.latestSize(configured: member.settings.join.clusterSize)]
       .compactMap(\.self).max()

@@ -237,6 +237,7 @@ final class Lobby {
     own.activity = waiting.reason
     own.peerPort = peerPort
     if own.stage != .empty { (own.superseded, own.receipt) = (record.superseded, record.receipt) }
+    own.security = record.security
     own.ticket = record.ticket
     own.known = record.known
     own.dropped = record.dropped

@@ -114,7 +114,8 @@ package final class SnapshotFile {
   /// unsafeBumpRevision. The row that carries the revision is empty. It must be exactly Go's row, because HashKV includes it and
   /// the members of one cluster may be restored with different tools.
   package func restore(
-    to target: String, consistentIndex: UInt64, members: [MemberID: Bytes] = [:], compactedAt: Int64? = nil
+    to target: String, consistentIndex: UInt64, members: [MemberID: Bytes] = [:], compactedAt: Int64? = nil,
+    authRows: [Bytes: [Key: Bytes?]] = [:]
   ) throws(SnapshotError) {
     var meta: [Key: Bytes?] = [
       MetaKey.consistentIndex: MetaKey.encode(consistentIndex), MetaKey.term: MetaKey.encode(1),
@@ -132,7 +133,7 @@ package final class SnapshotFile {
       image,
       setting: [
         Bucket.meta.name.bytes: meta, Bucket.key.name.bytes: rows, Bucket.members.name.bytes: records,
-      ], emptying: Bucket.ofCluster, dropping: V2TreeCopy.bucket)
+      ].merging(authRows) { own, _ in own }, emptying: Bucket.ofCluster, dropping: V2TreeCopy.bucket)
     try SnapshotWriter(changed).write(to: target, withDigest: false)
     do throws(BackendError) { try StoreFile.syncDirectory(of: target) } catch {
       throw .failed(call: "sync", path: target, code: EIO)

@@ -26,6 +26,9 @@ struct Restore {
   var bump: Int64
   /// Set in the child process of a member's `Restorer`. If it is above the snapshot's revision, it applies instead of `bump`.
   var firstRevision: Int64? = ProcessEnvironment["MEMBER_RESTORE_REVISION"].flatMap { Int64($0) }
+  /// Set in that child process if the member's client port uses the join secret.
+  private let replacedSecurity: ClientSecurity? = ProcessEnvironment["MEMBER_RESTORE_SECURITY"]
+    .flatMap { try? JSONValue(parsing: $0.bytes) }.flatMap { ClientSecurity(json: $0) }
   /// For a member's store, which unlike a snapshot does not contain its history.
   var sourceHistory: History?
   let clusterID: ClusterID
@@ -107,6 +110,7 @@ struct Restore {
         "--bump-revision \(bump) is too small: it must be at least \(taken - revision) for this snapshot")
     }
     let v2: V2TreeCopy? = try Failure.describing { try file.v2Tree() }
+    let security = try Failure.describing { try RestoredSecurity(file.image, replacing: replacedSecurity) }
     let branch: Branch = Branch(
       origin: .restored, parent: file.history ?? sourceHistory, revision: taken,
       firstRevision: max(taken, bumped))
@@ -116,14 +120,18 @@ struct Restore {
         try file.restore(
           to: directory.snap + "/db", consistentIndex: UInt64(members.count),
           members: Dictionary(uniqueKeysWithValues: members.map { ($0.id, $0.json) }),
-          compactedAt: bump > 0 ? bumped : nil)
+          compactedAt: bump > 0 ? bumped : nil, authRows: security.rows)
         try writeLog(directory, v2)
         try HistoryFile(disk, member: parentPath(of: directory.snap)).write(branch: branch)
         try writeEvent(directory, revision: revision, next: bumped + 1)
       }
     }
     for written in [target.snap, target.wal] { try makeDurable(written) }
-    if firstRevision != nil { try verify(target) }
+    if firstRevision != nil {
+      try verify(target)
+      let users: String? = try Failure.describing { try Self.usersNotice(file.image) }
+      for notice in security.notices + [users].compactMap(\.self) { Output.errorLine(notice) }
+    }
     let continues = bump > 0 ? [("next-revision", "\(bumped + 1)")] : []
     let parent: [(String, String)] = branch.parent.map { [("parent-history", $0.name)] } ?? []
     Self.log("restored snapshot", details + [("v2-keys", "\(v2?.keyCount ?? 0)")] + continues + parent)
@@ -155,10 +163,6 @@ struct Restore {
     let (keys, alarms): (Int, [String]) = try Failure.describing {
       let file = try SnapshotFile(path: target.snap + "/db")
       _ = try file.status()
-      if try file.image.value(.auth, Key(AuthStore.enabledKey)) != [1] {
-        Output.errorLine("Authentication is off in the restored data, so every client will have full access.")
-      }
-      if let users: String = try Self.usersNotice(file.image) { Output.errorLine(users) }
       // The row of a bump has no key.
       let keys = try liveKeys(file.image).count { !$0.isEmpty }
       return (keys, try Self.alarms(in: file.image))

@@ -101,6 +101,9 @@ extension RollCall {
     Dictionary(survivors.map { ($0.historyLabel, $0.revision ?? 0) }, uniquingKeysWith: max)
   }
 
+  /// What a restore must keep.
+  package var security: ClientSecurity { ClientSecurity(strictestOf: survivors.map(\.security)) }
+
   /// The record of the member that a restore creates in place of the survivors.
   package func recordOfRestore(member: MemberID, receipt: String?) -> JoinRecord {
     var record = JoinRecord()

@@ -144,7 +144,10 @@ final class OrderDispatcher {
       }
     case .upload: done(withRestorer(order) { try $0.receive(payload, order) })
     case .prepare:
-      done(withRestorer(order) { try $0.start(order, firstRevision: firstRevision(order)) })
+      done(
+        withRestorer(order) {
+          try $0.start(order, firstRevision: firstRevision(order), keeping: taker.roll.security)
+        })
     case .discard: done(withRestorer(order) { try $0.discard(order) })
     case .install: install(order, done)
     }

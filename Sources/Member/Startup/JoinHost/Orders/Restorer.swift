@@ -41,6 +41,8 @@ package final class Restorer {
     let watchdog: Timer
     var uploadedBytes: Int64 = 0
     var child: UInt64?
+    /// What the prepared data has at least. Nil unless the client port uses the join secret, without which root could be locked out.
+    var security: ClientSecurity?
   }
 
   private let settings: Settings
@@ -117,7 +119,7 @@ package final class Restorer {
   }
 
   /// - Parameter firstRevision: applies unless the order has a bump.
-  func start(_ order: RecoveryOrder, firstRevision: Int64) throws {
+  func start(_ order: RecoveryOrder, firstRevision: Int64, keeping security: ClientSecurity) throws {
     let options = RecoveryOrder.restoreOptions.compactMap { name in
       order.options[name].map { "--\(name)=\($0)" }
     }
@@ -131,6 +133,10 @@ package final class Restorer {
       Self.variable: prepared.scratch, "MEMBER_RESTORE_REVISION": "\(order.bump == nil ? firstRevision : 0)",
     ]
     variables["MEMBER_RESTORE_WAL"] = order.copy.flatMap(KeptData(settings.directory).walDirectory)
+    if settings.securesClientsWithSecret {
+      job?.security = security
+      variables["MEMBER_RESTORE_SECURITY"] = String(utf8: security.json.serialized())
+    }
     let key = System.random(in: 1...UInt64.max)
     children[key] = try Self.launcher.value(arguments, variables, loop) { [unowned self] failure, errors in
       children[key] = nil
@@ -148,11 +154,15 @@ package final class Restorer {
     guard order.bump != nil || report.firstRevision > roll.highestRevision else {
       throw JoinFailure("the cluster has passed the revision of the prepared data. Run the command again")
     }
+    if let kept = job?.security, kept != ClientSecurity(strictestOf: [kept, roll.security]) {
+      throw JoinFailure("the cluster was secured after the data was prepared. Run the command again")
+    }
     if roll.own.stage != .empty { try JoinFiles(disk, settings.directory).checkRoomForCopy() }
     branch.replaced = roll.replacedTimelines(shown: order.shownRevisions)
     try preparedHistory.write(branch: branch)
     var record = roll.recordOfRestore(member: report.member, receipt: order.receipt)
     record.ticket = ticket
+    record.security = job?.security
     record.isUncontested = !order.isForced
     try JoinFiles(disk, prepared.directory).write(record)
   }
