@@ -247,8 +247,9 @@ join:
 cluster-size: 3
 
 # File with a secret that all members share. It secures each port that has no certificates of its
-# own, and whoever holds it is root. Required with --join unless peers authenticate by
-# certificate. Not in Go etcd.
+# own, and whoever holds it is root. A new cluster gets no authentication and accepts plain text
+# if client URLs are set, as in the sample configuration file, and none of them is https. Required
+# with --join unless peers authenticate by certificate. Not in Go etcd.
 join-secret-file:
 
 # File with a second secret whose certificates and signatures are accepted too, while the secret

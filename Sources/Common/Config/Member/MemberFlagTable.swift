@@ -115,7 +115,7 @@ extension MemberFlag {
       "Initial number of voters with --join. To change it later, use `etcdctl cluster resize`. Not in Go etcd."),
     MemberFlag(
       "join-secret-file", .text(\.join.secretFile), "", .clustering,
-      "File with a secret that all members share. It secures each port that has no certificates of its own, and whoever holds it is root. Required with --join unless peers authenticate by certificate. Not in Go etcd."
+      "File with a secret that all members share. It secures each port that has no certificates of its own, and whoever holds it is root. A new cluster gets no authentication and accepts plain text if client URLs are set, as in the sample configuration file, and none of them is https. Required with --join unless peers authenticate by certificate. Not in Go etcd."
     ),
     MemberFlag(
       "trusted-secret-file", .text(\.join.trustedSecretFile), "", .clustering,
