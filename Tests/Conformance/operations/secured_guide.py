@@ -77,8 +77,8 @@ class Reader(Workstation):
         for name in MEMBERS:
             assert until(lambda name=name: " ".join(words) in self.log(name), PATIENCE_SECONDS), self.log(name)[-3000:]
 
-    def mirror_follows(self):
-        assert until(lambda: "\netcd_proxy_mirror_following 1" in self.here(CURL + "/metrics")[1], PATIENCE_SECONDS), self.log("proxy")[-3000:]
+    def proxy_reports(self, metric):
+        assert until(lambda: "\n%s 1\n" % metric in self.here(CURL + "/metrics")[1], PATIENCE_SECONDS), self.log("proxy")[-3000:]
 
     def is_secured(self):
         self.refused("the proxy rejects a write", "etcdproxy: readonly", AS_SHOP + "put /shop/hours closed")
