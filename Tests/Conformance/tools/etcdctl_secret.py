@@ -169,6 +169,8 @@ def passwords_on_the_wire(score: Score) -> None:
         score.check("the server sees a password that is sent to http://", leaks("http://" + at, "--user root:sesame get a", brief))
         for words in ("--user root:sesame get a", "--user root:sesame doctor", "--user root:sesame cluster recover", "user add clerk:sesame"):
             score.check(f"no plain text: {words}", not leaks(at, words, brief))
+        mixed = f"http://127.0.0.1:{free_port()},{at}"
+        score.check("no plain text: http:// at another endpoint", not leaks(mixed, "--user root:sesame get a", brief))
         score.check("no plain text: v2", not leaks(at, "--username root:sesame get a", V2))
         score.check("no plain text: https", not leaks("https://" + at, "put a sesame", brief))
 
@@ -195,12 +197,19 @@ def certificates(score: Score) -> None:
         return cluster.must("user", "list"), cluster.must("role", "list"), sorted(map(str, pathlib.Path(place).rglob("*"))), contents("shop")
     before = state()
     for words, text in (("other --dir shop", "is not empty"), ("other --dir .", "is not empty"), ("other --dir shop/tls.key", "not a directory"),
-                        ("other --role none", "no such role"), ("../other", "--dir"), ("edge", "is a proxy"), ("shop --proxy --host a", "is not a proxy"),
+                        ("other --role none", "no such role"), ("../other", "--dir"), ("root", "--role root"),
+                        ("edge", "is a proxy"), ("shop --proxy --host a", "is not a proxy"),
                         ("other --proxy --host a --role root", "cannot be combined"), ("other --proxy --host *.etcd.invalid", "reserved for members")):
         fails(score, "cert " + words, cluster.ctl("cert", *words.split()), text)
     fails(score, "cert without the secret", etcdctl(at, "cert", "other", certs="shop"), "needs the join secret")
     fails(score, "cert without the root role", etcdctl(at, "cert", "other", certs="shop", secret=cluster.secret), "permission denied")
     score.equal("the refusals have changed nothing", state(), before)
+
+    cluster.must("user", "add", "bob", "--no-password")
+    cluster.must("user", "grant-role", "bob", cluster.must("user", "get", "shop").split()[-1])
+    fails(score, "cert does not adopt another user's ID", cluster.ctl("cert", "bob"), "bob and shop both have the role")
+    cluster.must("user", "delete", "bob")
+    works(score, "user delete keeps a role that another user has", etcdctl(at, "get", "/w/1", certs="shop"))
 
     cluster.must("role", "add", "cert-manager")
     cluster.must("user", "add", "stale", "--no-password")

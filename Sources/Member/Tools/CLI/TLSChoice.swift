@@ -59,11 +59,12 @@ package struct TLSChoice {
   }
 
   /// True if no connection may be plain, even at an `http` URL from a member list or from DNS. Anybody on the network can make a
-  /// handshake fail, so a password goes out in plain text only if the operator has asked for that.
+  /// handshake fail, so a password goes out in plain text only if the operator has asked for that at every endpoint.
   ///
   /// - Parameter written: the endpoints that the operator has written.
   package func forbidsPlainText(written: [String], sendsPassword: Bool) -> Bool {
-    let asksForPlainText: Bool = written.contains { ClientEndpoint($0).scheme?.isSecure == false }
+    let asksForPlainText: Bool =
+      !written.isEmpty && written.allSatisfy { ClientEndpoint($0).scheme?.isSecure == false }
     return isIssued || !secretTLS.isEmpty && sendsPassword && !asksForPlainText
   }
 }

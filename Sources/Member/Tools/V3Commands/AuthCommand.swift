@@ -141,9 +141,14 @@ private func deleteUser(_ invocation: Invocation) throws(Failure) {
   }.flatMap(Client.decode)
   try invocation.changeAuth(EtcdRPC.userDelete, AuthUserDeleteRequest(name: user), "User \(user) deleted")
   for role in (try? found.get())?.roles ?? [] where CertificateRole(name: role) != nil {
-    let result = try invocation.call(EtcdRPC.roleDelete, .init(role: role), deadline: invocation.deadline)
-    guard case .failure(let failure) = result else { continue }
-    Output.errorLine("Warning: the unused role \(role) remains (\(failure)). Run `etcdctl role delete \(role)`")
+    do throws(Failure) {
+      guard try invocation.holder(of: role, besides: user) == nil else { continue }
+      try invocation.reply(EtcdRPC.roleDelete, .init(role: role))
+    } catch {
+      Output.errorLine(
+        "Warning: the role \(role) remains (\(error.text)). If no user has it, run `etcdctl role delete \(role)`"
+      )
+    }
   }
 }
 

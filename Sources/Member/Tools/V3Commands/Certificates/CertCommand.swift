@@ -128,7 +128,15 @@ private struct Account {
         .error, "--role \(goQuoted(name)): there is no such role to share. Create one with `etcdctl role add`")
     }
     missingRoles = (request.roles + [role.name]).filter { [presentRoles] in presentRoles?.contains($0) != true }
-    if !isNew { presentPermissions = try invocation.reply(EtcdRPC.roleGet, .init(role: role.name)).perm }
+    guard !isNew else { return }
+    if let other: String = try invocation.holder(of: role.name, besides: request.user) {
+      throw Failure(
+        .error,
+        "\(request.user) and \(other) both have the role \(role.name), which holds the certificate ID of only one of them. "
+          + "Take it from the other one with `etcdctl user revoke-role`, and share permissions through an ordinary role"
+      )
+    }
+    presentPermissions = try invocation.reply(EtcdRPC.roleGet, .init(role: role.name)).perm
   }
 
   private var isNew: Bool { missingRoles.contains(role.name) }

@@ -41,6 +41,10 @@ struct CertificateRequest {
     guard (1...Limits.Etcdctl.commonNameBytes).contains(user.utf8.count), isPrintable else {
       return "the name must have 1 to \(Limits.Etcdctl.commonNameBytes) bytes, and no control characters"
     }
+    if user == "root" {
+      return
+        "the user root cannot be deleted, so its certificate could not be revoked. Choose another name, and add --role root"
+    }
     if namesDirectory, user.contains("/") || user == "." || user == ".." {
       return
         "\(goQuoted(user)) cannot be the name of the directory. Give the user's name, and the path with --dir"
@@ -58,7 +62,6 @@ struct CertificateRequest {
         "--read and --write need a prefix that is not empty. For all keys, give --role with a role that has them"
     }
     guard let proxyHosts else { return flags.isChanged("host") ? "--host needs --proxy" : nil }
-    if user == "root" { return "a proxy cannot be the user root" }
     if !wanted.isEmpty || !roles.isEmpty {
       return
         "--proxy cannot be combined with --read, --write or --role: a proxy reads all keys, and writes only for its clients"

@@ -20,7 +20,7 @@ import Testing
     ("", "1 to 64 bytes"), (String(repeating: "é", count: 33), "1 to 64 bytes"), ("a\nb", "control characters"),
     ("a/b", "--dir"), ("..", "--dir"), ("a --dir=", "empty string"), ("a --days=0", "--days"),
     ("a --days=9223372036854775807", "--days"), ("a --read=", "not empty"), ("a --host=b", "needs --proxy"),
-    ("a --proxy", "needs --host"), ("root --proxy --host=b", "cannot be the user root"),
+    ("a --proxy", "needs --host"), ("root", "--role root"),
     ("a --proxy --host=b --role=root", "cannot be combined"),
     ("a --proxy --host=b:2379", "without a scheme or port"),
     ("a --proxy --host=member.etcd.invalid", "reserved"),
