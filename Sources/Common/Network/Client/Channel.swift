@@ -32,6 +32,9 @@ package final class Channel: CallConnection {
   private let keepalive: Keepalive
   private let version: ClientConnection.Version
 
+  /// If set, it is dialed in place of the addresses of the endpoint's name.
+  var pinnedAddress: SocketAddress?
+
   package private(set) var isReady = false
   /// The reason why the last attempt to connect failed; nil after a success.
   package private(set) var failure: EndpointFailure?
@@ -66,6 +69,9 @@ package final class Channel: CallConnection {
   /// The validity of the server's certificate; nil without one.
   package var certificate: CertificateValidity? { connection?.certificate }
 
+  /// The server's address; nil until it is connected, and for a unix socket.
+  var address: SocketAddress? { endpoint.isUnixSocket ? nil : connection?.address }
+
   package func open(_ method: String, timeout: TimeSpan?, metadata: HeaderList, _ handler: any CallHandler)
     -> Call?
   {
@@ -89,9 +95,14 @@ package final class Channel: CallConnection {
     var settings = OutgoingConnection.Settings(version, dialTimeout: Limits.Client.connectTimeout)
     settings.keepalive = keepalive
     settings.awaitsSettings = version == .http2
-    connection = OutgoingConnection(
-      to: endpoint.destination, settings, tls: untriedSecretTLS.first ?? tls, loop: loop, resolver: resolver,
-      owner: self)
+    let tls: TLSContext? = untriedSecretTLS.first ?? tls
+    connection =
+      if let pinnedAddress {
+        OutgoingConnection(to: [pinnedAddress], of: endpoint.host, settings, tls: tls, loop: loop, owner: self)
+      } else {
+        OutgoingConnection(
+          to: endpoint.destination, settings, tls: tls, loop: loop, resolver: resolver, owner: self)
+      }
     connectTimer = Timer(loop, after: Limits.Client.connectTimeout) { [unownedSelf] in
       unownedSelf.target?.end("connection error: desc = \"transport: timed out\"", .unreachable)
     }
@@ -137,9 +148,15 @@ package final class Channel: CallConnection {
 
   private func end(_ reason: String, _ cause: EndpointFailure.Cause) {
     let wasReady = isReady
-    failure = wasReady ? nil : EndpointFailure(endpoint: endpoint.text, cause: cause, reason: reason)
+    failure = wasReady ? nil : endpointFailure(cause, reason)
     close()
     owner?.channelEnded(self, wasReady: wasReady, reason: reason)
+  }
+
+  private func endpointFailure(_ cause: EndpointFailure.Cause, _ reason: String) -> EndpointFailure {
+    var failure = EndpointFailure(endpoint: endpoint.text, cause: cause, reason: reason)
+    if let files = tls?.settings { failure.usesTLSFiles = !files.isEmpty || !files.trustedCAFile.isEmpty }
+    return failure
   }
 
   /// The state of an attempt that is under way; nil without one.
@@ -147,7 +164,7 @@ package final class Channel: CallConnection {
     guard let connection, !isReady else { return nil }
     if let failure = connection.rejectedAttempt?.failure {
       let reason = failure.grpcText(authority: endpoint.authority, wasReady: false)
-      return EndpointFailure(endpoint: endpoint.text, cause: .init(failure), reason: reason)
+      return endpointFailure(.init(failure), reason)
     }
     let addresses = connection.pendingAddresses.map(\.description).sorted().joined(separator: ", ")
     let silence = addresses.isEmpty ? "no answer yet" : "no answer yet from \(addresses)"

@@ -38,6 +38,8 @@ package struct EndpointFailure: Error, Equatable, Sendable {
   package var cause: Cause
   /// grpc's error text, which tools search for.
   package var reason: String
+  /// The client has a certificate or a CA file.
+  package var usesTLSFiles: Bool = false
 
   package init(endpoint: String, cause: Cause, reason: String) {
     self.endpoint = endpoint

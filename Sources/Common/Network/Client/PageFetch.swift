@@ -12,6 +12,8 @@ package final class PageFetch: ChannelOwner {
   private var body = Bytes()
   /// The validity of the server's certificate; nil without one, and until it is connected.
   package private(set) var certificate: CertificateValidity?
+  /// Where the request went; nil until it is connected, and for a unix socket.
+  package private(set) var address: SocketAddress?
   /// Set to nil after the call.
   private var done: ((CallOutcome<Bytes>) -> Void)?
   private var call: Call?
@@ -19,10 +21,11 @@ package final class PageFetch: ChannelOwner {
   private var hedge: PageFetch?
   private var hedgeTimer: Timer?
 
-  /// Calls `done` once, after `init` has returned. `token`: of a user; empty for none.
+  /// Calls `done` once, after `init` has returned. `token`: of a user; empty for none. `address`: dialed in place of the endpoint's name.
   package init(
     _ loop: EventLoop, _ settings: ClientSettings, _ endpoint: String, _ path: String, token: String = "",
-    method: String = "GET", headers: HeaderList = [:], body: Bytes? = nil, timeout: TimeSpan,
+    method: String = "GET", headers: HeaderList = [:], body: Bytes? = nil, address: SocketAddress? = nil,
+    timeout: TimeSpan,
     _ done: @escaping (CallOutcome<Bytes>) -> Void
   ) throws(ClientError) {
     let endpoint = ClientEndpoint(endpoint)
@@ -41,6 +44,7 @@ package final class PageFetch: ChannelOwner {
     )
     channel = Channel(0, endpoint, loop, resolver, tls: tls, secretTLS: secretTLS, version: .http1, owner: self)
     timer = Timer(loop, after: timeout) { [weak self] in self?.end(.noAnswer("i/o timeout")) }
+    channel?.pinnedAddress = address
     channel?.connect()
     guard mayHedge else { return }
     hedgeTimer = Timer(loop, every: Limits.Dial.retryInterval) { [weak self, loop] in
@@ -50,7 +54,9 @@ package final class PageFetch: ChannelOwner {
       hedge = try? PageFetch(loop, settings, endpoint.text, path, token: token, timeout: timeout) {
         [weak self] page in
         if case .noAnswer = page { return }
-        self?.end(page)
+        guard let self else { return }
+        self.address = hedge?.address
+        end(page)
       }
     }
   }
@@ -63,6 +69,7 @@ package final class PageFetch: ChannelOwner {
 
   package func channelReady(_ channel: Channel) {
     certificate = channel.certificate
+    address = channel.address
     call = channel.open(request, self)
     if call == nil { end(.noAnswer("the connection ended")) }
   }

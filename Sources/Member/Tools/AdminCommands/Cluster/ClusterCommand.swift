@@ -136,12 +136,14 @@ private func initialize(_ invocation: Invocation) throws(Failure) {
   let printer = try invocation.printer()
   try printer.require(.simple, .json)
   let deadline = invocation.longDeadline ?? invocation.loop.clock + Limits.Join.restartTime
-  var endpoints = try invocation.endpoints()
+  var clients = try invocation.endpoints().map { endpoint throws(Failure) in
+    try RecoveryClient(endpoint, invocation)
+  }
   var (hasWaited, reason) = (false, "")
   repeat {
-    for endpoint in endpoints {
-      let reply = try allowBootstrap(at: endpoint, invocation)
-      reason = "\(endpoint): \(explanation(reply))"
+    for client in clients {
+      let reply = try allowBootstrap(at: client, invocation)
+      reason = "\(client.endpoint): \(explanation(reply))"
       if case .noAnswer = reply { continue }
       guard case .answered(let json) = reply else { throw Failure(.error, reason) }
       if json["waiting"] == nil, let id = json["cluster"]?.string {
@@ -149,7 +151,7 @@ private func initialize(_ invocation: Invocation) throws(Failure) {
           Output.line("Cluster \(id) " + (hasWaited ? "is running" : "was running already"))
         }
       }
-      (hasWaited, endpoints) = (true, [endpoint])
+      (hasWaited, clients) = (true, [client])
       break
     }
     invocation.loop.pause(Limits.Join.busyInterval)
@@ -157,10 +159,9 @@ private func initialize(_ invocation: Invocation) throws(Failure) {
   throw Failure(.error, reason)
 }
 
-private func allowBootstrap(at endpoint: String, _ invocation: Invocation) throws(Failure) -> CallOutcome<
+private func allowBootstrap(at client: RecoveryClient, _ invocation: Invocation) throws(Failure) -> CallOutcome<
   JSONValue
 > {
-  let client = try RecoveryClient(endpoint, invocation)
   var attempts: Int = 0
   while true {
     let reply = try client.put(
@@ -171,7 +172,7 @@ private func allowBootstrap(at endpoint: String, _ invocation: Invocation) throw
     case .refused(status: 401, _):
       throw Failure(
         .error,
-        "\(endpoint): cluster init needs credentials. Give --join-secret-file, or a peer certificate at a peer URL"
+        "\(client.endpoint): cluster init needs credentials. Give --join-secret-file, or a peer certificate at a peer URL"
       )
     case .refused(status: 403, _) where attempts < Limits.Etcdctl.bootstrapAttempts: continue
     default: return reply

@@ -11,12 +11,16 @@ import EtcdTLS
 import EtcdTransport
 
 /// Sends recovery orders to the process at one endpoint. It needs no token, because a cluster without a quorum issues none.
+///
+/// A name may stand for several members, but challenges and uploads belong to one process. All requests therefore go to the address that
+/// has replied first.
 final class RecoveryClient {
   let endpoint: String
   private let loop: EventLoop
   private var settings: ClientSettings
   private let credentials: JoinCredentials?
   private let authorization: String
+  private var address: SocketAddress?
 
   init(_ endpoint: String, _ invocation: Invocation) throws(Failure) {
     let client = try invocation.unsignedClient(for: [endpoint])
@@ -98,7 +102,7 @@ final class RecoveryClient {
     let fetch = try Failure.describing {
       try PageFetch(
         loop, settings, endpoint, path, method: method, headers: headers, body: body,
-        timeout: timeout
+        address: address, timeout: timeout
       ) { outcome = $0 }
     }
     defer {
@@ -110,8 +114,18 @@ final class RecoveryClient {
         // Unlike a process that does not reply, this is not worth waiting for.
         return .refused(status: PeerGate.closedStatus, failure.explanation)
       }
-      if let outcome { return outcome.read { try? JSONValue(parsing: $0) } }
+      if let outcome {
+        if case .noAnswer = outcome { dropFormerAddress() } else { address = fetch.address }
+        return outcome.read { try? JSONValue(parsing: $0) }
+      }
       loop.turn(waits: true)
     }
+  }
+
+  /// A member may return at another address, as a pod does.
+  private func dropFormerAddress() {
+    let named = ClientEndpoint(endpoint)
+    guard let pinned = address, let port = named.port else { return }
+    if !Resolver.addressesNow(of: named.host, port: port).contains(pinned) { address = nil }
   }
 }
