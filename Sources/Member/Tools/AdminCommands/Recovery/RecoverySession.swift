@@ -3,6 +3,7 @@ import EtcdCLI
 import EtcdConfig
 import EtcdDiagnosis
 import EtcdEvent
+import EtcdInternalClient
 import EtcdJoin
 
 /// What the recovery commands share: finding a process to talk to, asking for the confirmation, and waiting for the result.
@@ -181,11 +182,12 @@ struct RecoverySession {
     var restartedAt: Instant?
     var isLockedOut = false
     try wait { outcome throws(Failure) in
-      if let receipt, case .refused(let status, _) = outcome, [401, 403].contains(status),
-        case .answered(let greeting) = try client.greet(), greeting.receipt == receipt
+      if let receipt, outcome.isDenial, case .answered(let greeting) = try client.greet(),
+        greeting.receipt == receipt
       {
-        isLockedOut = true
-        return nil
+        // The restart also invalidates the challenge, so only a denial by the new process is about the credentials.
+        isLockedOut = try client.attempt(RecoveryOrder(.inspect)).isDenial
+        if isLockedOut { return nil }
       }
       guard case .answered(let reply) = outcome else { return client.explain(outcome) }
       guard let found = reply.roll?.all.first(where: { $0.peerURLs == former.peerURLs }) else {
@@ -247,6 +249,12 @@ struct RecoverySession {
           ? "It is the only member. Add others with `etcdctl member add` and empty data directories."
           : "The other members join it automatically. `etcdctl cluster status` shows the progress.")
     }
+  }
+}
+
+extension CallOutcome {
+  fileprivate var isDenial: Bool {
+    if case .refused(let status, _) = self { status == 401 || status == 403 } else { false }
   }
 }
 
