@@ -13,7 +13,7 @@ package struct RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
   /// The call found no connection, or the server has stated that it did not execute it.
   package var isUnsent: Bool
   /// The next call to this endpoint starts at another address of its name.
-  var hasOtherAddress: Bool = false
+  package internal(set) var hasOtherAddress: Bool = false
 
   package init(
     _ status: RPCStatus, isPastDeadline: Bool = false, unusable: [EndpointFailure] = [], isUnsent: Bool = false

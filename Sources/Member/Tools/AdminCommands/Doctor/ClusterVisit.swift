@@ -483,12 +483,21 @@ package final class ClusterVisit {
     }
     let deadline = invocation.loop.clock + timeout
     return invocation.gather(clients) { client, done in
-      client.attempt(unary.method, query.encoded(), RPCOptions(deadline: deadline)) { result in
-        if case .failure(let failure) = result, failure.means(.invalidAuthToken) || failure.means(.userEmpty) {
-          self.session.tokenWasRefused()
-        }
-        done(result.flatMap(Client.decode))
-      }
+      attempt(unary.method, query.encoded(), on: client, until: deadline) { done($0.flatMap(Client.decode)) }
+    }
+  }
+
+  /// Only a learner or witness at a name with other addresses leads to another attempt.
+  private func attempt(
+    _ method: EtcdWire.Method, _ query: Bytes, on client: Client, until deadline: Instant,
+    _ done: @escaping (Result<Bytes, RPCFailure>) -> Void
+  ) {
+    client.attempt(method, query, RPCOptions(deadline: deadline)) { [self] result in
+      guard case .failure(let failure) = result else { return done(result) }
+      if failure.means(.invalidAuthToken) || failure.means(.userEmpty) { session.tokenWasRefused() }
+      let isWrongMember: Bool = failure.means(.notSupportedForLearner) || failure.means(.notSupportedForWitness)
+      guard isWrongMember, failure.hasOtherAddress, !failure.isPastDeadline else { return done(result) }
+      attempt(method, query, on: client, until: deadline, done)
     }
   }
 }
