@@ -199,7 +199,14 @@ package final class TLSSession {
   }
 
   private func queued(_ fallback: String) -> TLSError {
-    .queued(fallback, context.role, showsCertificate: !context.settings.isEmpty)
+    var error: TLSError = .queued(fallback, context.role, showsCertificate: !context.settings.isEmpty)
+    if error.cause == .certificateRefused, context.role == .server, context.settings.material != nil {
+      error.explanation =
+        serverName == ClusterSecrets.memberName
+        ? "the caller has another join secret"
+        : "the caller does not trust the CA of this join secret, or has dialed a name that the certificate does not have"
+    }
+    return error
   }
 
   private func fail(_ error: TLSError) -> TLSError {
@@ -260,7 +267,14 @@ extension TLSSession {
       [trusted = trust.authorities] in trusted.find($0, isIssuer: $1, store)
     }
     do throws(TLSError) {
-      return try verifier.verify(leaf) { names throws(TLSError) in if !isServer { try checkHost(names) } }
+      // Go checks the host first. A client without the secret's CA would then be told to use another name, which does not help.
+      let isOfSecret: Bool =
+        !isServer && X509_STORE_CTX_get0_cert(store).flatMap(SecretAuthorities.Kind.init(issuerOf:)) != nil
+      let chain: [ParsedCertificate] = try verifier.verify(leaf) { names throws(TLSError) in
+        if !isServer, !isOfSecret { try checkHost(names) }
+      }
+      if isOfSecret { try checkHost(leaf.names) }
+      return chain
     } catch {
       guard isServer else { throw error }
       var worded = error

@@ -194,7 +194,9 @@ extension Log {
     let more = error.explanation.isEmpty ? "" : ": \(error.explanation)"
     // The text about an expired certificate contains the present time.
     let reason = error.cause == .expired ? "expired" : error.reason
-    paced(by: "\(client.host) \(isPeerPort) \(reason)")?(
+    // All members call a process with another secret several times a second, so they share one burst.
+    let hasOtherSecret: Bool = error.cause == .certificateRefused && name == ClusterSecrets.memberName
+    paced(by: "\(hasOtherSecret ? "" : client.host) \(isPeerPort) \(reason)")?(
       .info, "rejected connection from \"\(client)\" (error \"\(error)\", ServerName \"\(name)\")\(more)",
       zap: ZapLine(
         .warning, "rejected connection on \(isPeerPort ? "peer" : "client") endpoint",
