@@ -58,14 +58,20 @@ extension ClusterFacts {
         Symptom.init(reported:))
   }
 
+  /// In a cluster that the secret has secured, nobody knows root's first password.
+  private func retry(at names: [String]) -> Remedy {
+    guard replies.contains(where: { $0.facts.clientTLS == .required }) else { return .retryAsRoot }
+    let withoutSecret: [String] = members.filter { $0.facts != nil && $0.facts?.clientTLS == nil }.map(\.title)
+      .filter(names.contains)
+    return withoutSecret.isEmpty ? .retryWithSecret : .retryWithPassword(withoutSecret)
+  }
+
   /// A check without a result must not pass for a good one. An unfit member already has a finding, which explains the failure.
   private func failedChecks() -> [Symptom] {
     let members = members.filter { standing(of: $0).cause?.stillReplicates ?? true }
-    // In a cluster that the secret has secured, nobody knows root's first password.
-    let remedy: Remedy = replies.contains { $0.facts.clientTLS == .required } ? .retryWithSecret : .retryAsRoot
     return Set(members.flatMap(\.unchecked.keys)).sorted().flatMap { check in
       Self.groups(members.compactMap { member in member.unchecked[check].map { (member.title, $0) } }).map {
-        Symptom(.unchecked(check: check, members: $0.names, error: $0.value), remedies: [remedy])
+        Symptom(.unchecked(check: check, members: $0.names, error: $0.value), remedies: [retry(at: $0.names)])
       }
     }
   }

@@ -46,6 +46,8 @@ package indirect enum Remedy: Hashable, Sendable {
   // The join secret
   case giveSecret(String)
   case openPeerPort, closePeerPort, enableAuthentication, retryWithSecret
+  /// These members do not accept the secret as root.
+  case retryWithPassword([String])
 
   // Disks and backups
   case freeDiskSpace

@@ -79,6 +79,10 @@ extension Renderer {
       text = "once every member has the secret, close it with `etcdctl cluster peer-port close`"
     case .retryWithSecret:
       text = "run the doctor again at a member, with --join-secret-file and no other credentials"
+    case .retryWithPassword(let members):
+      text =
+        "the join secret does not act as root at \(list(members)), so run the doctor again with --user root. To reach a member without TLS, "
+        + "write http:// in front of every endpoint. If root has no password yet, set one with `etcdctl user passwd root`"
     case .enableAuthentication:
       text =
         "create the user root if it is missing, with `etcdctl user add root`, and run `etcdctl auth enable`"
