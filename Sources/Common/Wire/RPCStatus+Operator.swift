@@ -17,12 +17,12 @@ extension RPCStatus {
   /// The client's certificate has an ID, but its user does not have that ID's role.
   package static let certificateRevoked: RPCStatus = RPCStatus(
     .permissionDenied,
-    "etcdserver: the client certificate was revoked, or is for another cluster; issue a new one with `etcdctl cert`"
+    "etcdserver: the client certificate was revoked, or is for another cluster; issue a new one with `etcdctl cert NAME`"
   )
   /// The same for the certificate of the proxy that has sent the request.
   package static let proxyCertificateRevoked: RPCStatus = RPCStatus(
     .permissionDenied,
-    "etcdserver: the proxy's certificate was revoked, or is for another cluster; issue a new one with `etcdctl cert --proxy`"
+    "etcdserver: the proxy's certificate was revoked, or is for another cluster; issue a new one with `etcdctl cert NAME --proxy --host HOST`"
   )
 
   /// Go etcd reports success for such a change, although the user cannot authenticate with the password.

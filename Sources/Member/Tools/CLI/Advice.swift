@@ -19,7 +19,7 @@ extension EndpointFailure {
     let isWritten = cause == .wantsTLS && endpoint.hasPrefix("https:")
     // If an endpoint has no scheme, the scheme of the first endpoint applies to all.
     let what =
-      isWritten ? "the server wants TLS there: write https:// in front of the first endpoint too" : cause.advice
+      isWritten ? "the server wants TLS there: write https:// in front of the first endpoint too" : remedy
     return "\(endpoint): \(what) (\(detail))"
   }
 
@@ -27,8 +27,13 @@ extension EndpointFailure {
   package var explanation: String {
     switch cause {
     case .refused, .unreachable, .other: detail
-    default: "\(cause.advice) (\(detail))"
+    default: "\(remedy) (\(detail))"
     }
+  }
+
+  private var remedy: String {
+    cause.advice
+      + (cause == .tls(.notTLS) && usesTLSFiles ? ", without --cacert, --cert and --key, or --certs-dir" : "")
   }
 
   /// The reason, without the standard phrases of gRPC before it.
@@ -78,8 +83,7 @@ extension TLSError.Cause {
     case .certificateRequired: "the server wants a certificate of the client: give one with --cert and --key"
     case .certificateRefused:
       "the server does not accept the certificate of --cert: use one that the server's CA has signed; its log says why"
-    case .notTLS:
-      "the server speaks without TLS there: write http:// in front, without --cacert, --cert and --key"
+    case .notTLS: "the server speaks without TLS there: write http:// in front"
     case .other: "the TLS handshake failed"
     }
   }

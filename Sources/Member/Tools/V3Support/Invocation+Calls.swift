@@ -34,7 +34,7 @@ extension Invocation {
     return unary.method == EtcdRPC.status.method ? result : result.mapError { explaining($0, client) }
   }
 
-  /// Adds a reason that the failure itself does not tell: a user without a password; or after a timeout, by the member's status, that
+  /// Adds a reason that the failure itself does not tell: a user without a password, or a secret that the server does not use; or after a timeout, by the member's status, that
   /// it has no leader.
   package func explaining(_ failure: RPCFailure, _ client: Client) -> RPCFailure {
     let settings = client.settings
@@ -42,6 +42,12 @@ extension Invocation {
       let cause: EndpointFailure = EndpointFailure(
         endpoint: settings.user, cause: .noPassword, reason: failure.status.message)
       return RPCFailure(failure.status, unusable: [cause])
+    }
+    if failure.means(.userEmpty), !settings.secretTLS.isEmpty, settings.user.isEmpty, client.token.isEmpty {
+      var explained: RPCFailure = failure
+      explained.hint =
+        "this server does not accept the join secret in place of a user: give --user, and write http:// in front of endpoints without TLS"
+      return explained
     }
     guard failure.isPastDeadline, failure.unusable.isEmpty else { return failure }
     let limit = loop.clock + Limits.Etcdctl.statusTimeout

@@ -109,7 +109,7 @@ package final class UpstreamTLS {
   private func advice(afterRejecting error: TLSError) -> String? {
     switch (certificate, error.cause) {
     case (.issued, .unknownAuthority) where error.secretAuthority == .client:
-      "the server has another join secret than the one that issued --certs-dir; issue the files again with `etcdctl cert --proxy`"
+      "the server has another join secret than the one that issued --certs-dir; issue the files again with `etcdctl cert NAME --proxy --host HOST`"
     case (.issued, .wrongHost), (.standby, .wrongHost):
       "the server is no member, but a proxy with a certificate for other hosts"
     case (.flags, .unknownAuthority), (.directory, .unknownAuthority):
