@@ -107,7 +107,8 @@ def joining(score: Score) -> None:
             member.start(wait=False)
         assert until(lambda first=first: "cluster init" in first.ctl("cluster", "status")[1], PATIENCE_SECONDS), first.tail()
         check_closed(score, first)
-        score.check("another secret bootstraps nothing", etcdctl(first.peer_url, "cluster", "init", secret=new_secret())[0] != 0)
+        code, text = etcdctl(first.peer_url, "cluster", "init", secret=new_secret())
+        score.check("another secret bootstraps nothing", code != 0 and "give the join secret of that cluster" in text, text)
         code, text = etcdctl(first.peer_url, "cluster", "init", secret=cluster.secret)
         score.check("the secret does, at a peer URL", code == 0 and "is running" in text, text)
         for member in cluster.members:

@@ -288,7 +288,7 @@ def all_files(node: Node) -> dict[str, tuple[int, int] | None]:
 
 def data_files(node: Node) -> dict[str, tuple[int, int]]:
     """The WAL, the store, the Raft snapshots, and the records that say whose they are."""
-    paths = [path for pattern in ("*.wal", "db", "*.snap", "history*") for path in node.volume.rglob(pattern)]
+    paths = [path for pattern in ("*.wal", "db", "*.snap", "history*") for path in node.volume.rglob(pattern) if path.suffix != ".part"]
     # Without data, each start draws a new member ID and saves it in the join record.
     if paths:
         paths += node.volume.rglob("join")

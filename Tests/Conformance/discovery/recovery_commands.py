@@ -167,12 +167,15 @@ def credentials(score):
     for words in (["user", "add", "root:secret"], ["role", "add", "root"], ["user", "grant-role", "root", "root"], ["user", "add", "app:secret"]):
         host.must(*words)
     for state in ("off", "on"):
-        for flags in ([], ["--user=root:wrong"], ["--user=app:secret"], ["--endpoints=127.0.0.1:2380"]):
+        for flags in ([], ["--user=root:wrong"], ["--user=app:secret"]):
             refuses(score, "%s is refused while authentication is %s" % (flags, state), host, rejoin + flags, "Give --join-secret-file")
+        for port, reason in (("open", "Give --join-secret-file"), ("close", "closed to callers without the join secret")):
+            host.must("cluster", "peer-port", port, KEY)
+            refuses(score, "so is a caller at the peer port after `peer-port %s`" % port, host, [*rejoin, "--endpoints=127.0.0.1:2380"], reason)
         for flags in ([KEY], ["--user=root:secret"], [KEY, "--endpoints=127.0.0.1:2380"]):
             refuses(score, "%s is accepted while authentication is %s" % (flags, state), host, rejoin[:-1] + flags, "nothing was changed")
         host.ctl("auth", "enable")
-    refuses(score, "another secret is refused", host, [*rejoin, "--join-secret-file=%s" % wrong], "the join secret differs")
+    refuses(score, "another secret is refused", host, [*rejoin, "--join-secret-file=%s" % wrong], "give the join secret of that cluster")
     refuses(score, "the only voter does not rejoin unforced", host, ["cluster", "rejoin", "m0", "--confirm", KEY], "add --force")
     for kind in ("http", "readonly", "shared"):
         proxy = Host(kind, ["etcd", *Load.PROXIES[kind], "--join", NAME])

@@ -43,7 +43,8 @@ def without_the_name(score):
 def missing_majority(score):
     a, b, c = hosts = Fleet().form()
     file = save(a)
-    confirmation = shlex.split(plan(a, "restore", file).splitlines()[-1])[2:]
+    printed = shlex.split(plan(a, "restore", file).splitlines()[-1])
+    confirmation = printed[printed.index("cluster") + 1:]
     for host in (b, c):
         host.process.send_signal(signal.SIGSTOP)
     score.check("a restore names the members that it cannot stop", refuses(a, ["restore", file], "cannot stop m1 and m2"))

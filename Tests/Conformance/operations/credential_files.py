@@ -138,7 +138,7 @@ def marked_text(score: Score) -> None:
 
 
 def marked_join_secrets(score: Score) -> None:
-    """The last release takes the mark for a part of the secret."""
+    """The last release takes the mark for a part of the secret. Its empty members bootstrap nothing with those of this release, so these join later."""
     need(EARLIER, "the last release")
     Path(plain := scratch("plain")).write_text("ab" * 32)
     files: list[str] = [marked("ab" * 32 + "\n", encoding) for encoding in ("utf-8", "utf-16-le")]
@@ -146,9 +146,10 @@ def marked_join_secrets(score: Score) -> None:
                                      ("the last release", [EARLIER, OURS, OURS], [files[1]] * 3)):
         clients, peers = ([url("http") for _ in range(3)] for _ in range(2))
         members: list[FrontProcess] = [
-            FrontProcess([program, *member(client, peer)[:-1], f"--name=m{number}", "--join=" + ",".join(peers), "--cluster-size=3",
+            FrontProcess([program, *member(client, peer)[:-1], f"--name=m{number}", "--join=" + peers[0], "--cluster-size=1",
                           f"--join-secret-file={secret}"], 0, wait=False)
             for number, (program, client, peer, secret) in enumerate(zip(programs, clients, peers, secrets))]
+        assert until(lambda first=clients[0]: run([OURCTL, "--endpoints=" + first, "cluster", "resize", "3"])[0] == 0, 90), members[0].tail()
         health: list[str] = [OURCTL, "--endpoints=" + ",".join(clients), "endpoint", "health"]
         score.check(f"a join secret with a mark matches {title}", until(lambda health=health: run(health)[0] == 0, 90), members[0].tail())
         for each in members:

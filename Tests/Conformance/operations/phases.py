@@ -13,10 +13,12 @@ from concurrent.futures import ThreadPoolExecutor
 from support.alerts import firing
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.faults import Faults
-from support.fronts import FrontProcess, fetch
+from support.fronts import FrontProcess
 from support.lib import OURCTL, OURS, Score, Server, free_port, need, run, scratch, until
+from support.peer_port import peer_certificate
 from support.proxies import ask
 from support.relays import Relay
+from support.secured import fetch
 
 need(OURS, "our etcd")
 need(shutil.which("promtool") or "promtool", "Debian's prometheus")
@@ -170,7 +172,8 @@ def lobby(score):
     flags = ["--join", peer, "--cluster-size", "1", "--join-secret-file", secret, "--join-bootstrap", "manual"]
     first = Unlisted(OURS, name="a", flags=flags + ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer], wait=False)
     status_in("waiting", first.client, lambda status: "cluster init" in status["activity"])
-    score.equal("the peer port reports the phase", json.loads(fetch(peer + "/diagnosis")[1])["phase"], "waiting")
+    page = fetch(peer.replace("http", "https"), "GET /diagnosis", certs=peer_certificate(secret))[1]
+    score.equal("the peer port reports the phase", json.loads(page)["phase"], "waiting")
     score.equal("waiting for an operator alerts", alerts(first), {"etcdNoMemberServing", "etcdMemberNotServing"})
     run([OURCTL, "--endpoints", first.endpoint, "cluster", "init", "--join-secret-file", secret], env=PATIENT_ETCDCTL)
     first.wait_ready()

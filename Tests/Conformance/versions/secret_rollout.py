@@ -118,6 +118,21 @@ def with_automatic_peer_tls(score: Score) -> None:
     upgrade_and_rollback(score, has_automatic_tls=True)
 
 
+def closing_under_load(score: Score) -> None:
+    """A proposal that is lost with a follower's unproven connection would time out."""
+    cluster = SecuredCluster(3, "http")
+    writers = [Writer({member.name: Client(member.endpoint)}) for member in cluster.members]
+    for member in cluster.members:
+        for state in ("open", "close"):
+            code, text = member.ctl("cluster", "peer-port", state)
+            assert code == 0, text
+            for writer in writers:
+                writer.await_progress()
+    for writer in writers:
+        writer.check(score, cluster)
+        score.equal("no write has failed", writer.errors, [])
+
+
 def client_tls(score: Score) -> None:
     """The cluster began without a secret. Its clients move to TLS before it requires that."""
     cluster = SecuredCluster(3, "http", secret="")
@@ -148,4 +163,4 @@ def client_tls(score: Score) -> None:
     score.equal("no call of a TLS client has failed", writer.errors, [])
 
 
-Score("secret_rollout").run([upgrade_and_rollback, with_automatic_peer_tls, client_tls])
+Score("secret_rollout").run([upgrade_and_rollback, with_automatic_peer_tls, closing_under_load, client_tls])
