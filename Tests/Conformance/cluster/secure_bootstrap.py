@@ -205,7 +205,7 @@ def restore_onto_secured(score: Score) -> None:
             plan = restore(member, snapshot)
             assert until(lambda: member.ctl("member", "list")[1].count(", false") == 2, PATIENCE_SECONDS), member.tail()
             cluster.members[1].wait_ready()
-        score.equal(f"{name}: the plan", ["Authentication stays on" in plan, "TLS stays required" in plan, "will have no password" in plan, "full access" in plan],
+        score.equal(f"{name}: the plan", [text in plan for text in ("Authentication stays on", "TLS stays required", "will have no password", "full access")],
                     ["auth enable" not in commands, True, not password, False])
         check_secured(score, cluster, name)
         score.equal(f"{name}: the key is restored", cluster.must("get", "a"), "a\nrestored\n")
