@@ -212,6 +212,18 @@ def restore_onto_secured(score: Score) -> None:
         score.equal(f"{name}: root's password", [known for known in ("", "live", "old", "older") if can_log_in(member, known)], [password] if password else [])
 
 
+def restore_earlier_backup(score: Score) -> None:
+    backups = scratch_folder("backups")
+    cluster = SecuredCluster(size=1, join=True, scheme="http", flags=["--backup-dir", backups])
+    for command in ("put a restored", "put a later", "user add root:live", "auth enable", "cluster client-tls on", "put a latest"):
+        cluster.must(*command.split())
+    assert until(lambda: cluster.ctl("snapshot", "restore", "--from", backups, "--revision=4", "--data-dir", scratch("trial"))[0] == 0, PATIENCE_SECONDS)
+    with strangers(score, cluster.members):
+        score.check("the plan says so", "Authentication stays on" in restore(cluster.members[0], "--revision=2"))
+    check_secured(score, cluster, "a backup from before authentication")
+    score.equal("the key is restored", cluster.must("get", "a"), "a\nrestored\n")
+
+
 def restore_in_outage(score: Score) -> None:
     snapshot, cluster = snapshot_after(), SecuredCluster(size=2, join=True)
     member = cluster.members[0]
@@ -254,4 +266,5 @@ def restore_onto_stopped(score: Score) -> None:
     check_secured(score, cluster, "after the restore")
 
 
-Score("secure_bootstrap").run([static, joining, existing, restores, restored_plain, warnings, restore_onto_secured, restore_in_outage, restore_onto_stopped])
+Score("secure_bootstrap").run([static, joining, existing, restores, restored_plain, warnings, restore_onto_secured,
+                               restore_earlier_backup, restore_in_outage, restore_onto_stopped])
