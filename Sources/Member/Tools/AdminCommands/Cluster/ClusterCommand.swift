@@ -151,7 +151,8 @@ private func initialize(_ invocation: Invocation) throws(Failure) {
           Output.line("Cluster \(id) " + (hasWaited ? "is running" : "was running already"))
         }
       }
-      (hasWaited, clients) = (true, [client])
+      hasWaited = true
+      clients = [client]
       break
     }
     invocation.loop.pause(Limits.Join.busyInterval)
