@@ -154,6 +154,15 @@ def other_secret(score: Score) -> None:
     score.check("with the secret it does", until(lambda: VALUE in learner.ctl("get", "key", "--consistency=s")[1], PATIENCE_SECONDS), learner.tail())
 
 
+def listed_with_other_secret(score: Score) -> None:
+    cluster = SecuredCluster(size=2, join=True, start=False)
+    stranger = cluster.members[1]
+    stranger.secret = new_secret()
+    for member in cluster.members:
+        member.start(wait=False)
+    score.check("the log blames the secret", until(lambda: "the caller has another join secret" in stranger.text(), PATIENCE_SECONDS), stranger.tail())
+
+
 def restart(member: SecuredMember, secret: str) -> None:
     member.stop()
     member.secret = secret
@@ -268,4 +277,4 @@ def recovery(score: Score) -> None:
     check("saved")
 
 
-Score("peer_secret").run([static_list, discovery_url, joining, other_secret, rollout, reopening, recovery])
+Score("peer_secret").run([static_list, discovery_url, joining, other_secret, listed_with_other_secret, rollout, reopening, recovery])

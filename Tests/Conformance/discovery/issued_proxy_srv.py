@@ -2,7 +2,8 @@
 import os
 import sys
 
-from support.lib import Score, until
+from support.fronts import FrontProcess
+from support.lib import OURS, Score, free_port, scratch, until
 from support.secured import SecuredCluster, etcdctl, fetch
 from support.zones import Names, services, within
 
@@ -33,7 +34,16 @@ def another_proxy(score):
     score.check("it gets no request", fetch("https://" + front.endpoint, "GET /version")[0] in (502, 503))
 
 
+def without_certificates(score):
+    cluster, port = SecuredCluster(size=1), free_port()
+    Names(ADDRESS, *services("etcd-client-ssl", DOMAIN, ["n1"], cluster.members[0].client))
+    front = FrontProcess([OURS, "proxy", "--listen-addr", f"127.0.0.1:{port}", "--data-dir", scratch("proxy"), "--discovery-srv", DOMAIN], port)
+    score.check("the proxy advises --certs-dir", until(lambda: "--certs-dir NAME" in front.text()), front.tail())
+    code, text = etcdctl(f"https://n1.{DOMAIN}:{cluster.members[0].client}", "get", "a")
+    score.check("and so does etcdctl", code != 0 and "--certs-dir" in text, text)
+
+
 if __name__ == "__main__":
     if not os.environ.get("INSIDE") and "--list" not in sys.argv:
         sys.exit(within())
-    Score("issued proxy by SRV").run([records, another_proxy])
+    Score("issued proxy by SRV").run([records, another_proxy, without_certificates])

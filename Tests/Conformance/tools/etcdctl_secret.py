@@ -14,7 +14,7 @@ from cryptography import x509
 from support import pki
 from support.lib import GO, OURCTL, OURS, Score, Server, free_port, need, run, scratch, scratch_folder, until
 from support.own_releases import EARLIER
-from support.secured import PATIENCE_SECONDS, SecuredCluster, SecuredMember, etcdctl, new_secret
+from support.secured import PATIENCE_SECONDS, SecuredCluster, SecuredMember, etcdctl, fetch, new_secret
 
 UNKNOWN_SECRET = "the CA of a join secret that this side does not trust"
 NO_TLS = "write http:// in front"
@@ -120,7 +120,8 @@ def other_clusters(score: Score) -> None:
         fails(score, f"{name}: a new password needs http://", shell(secret, at, "user", "add", "root:password"), NO_TLS)
         works(score, f"{name}: a new password with http://", shell(secret, member.url, "user", "add", "root:password"))
         works(score, f"{name}: auth enable", shell(secret, at, "auth", "enable"))
-        fails(score, f"{name}: a password needs http://", shell(secret, at, "--user", "root:password", "get", "a"), NO_TLS)
+        fails(score, f"{name}: the secret is no user", shell(secret, at, "get", "a"), "does not accept the join secret")
+        fails(score, f"{name}: a password needs http://", shell(secret, at, "--user", "root:password", "get", "a"), NO_TLS + " (")
         works(score, f"{name}: a password with http://", shell(secret, member.url, "--user", "root:password", "get", "a"), "b")
         member.kill()
 
@@ -287,9 +288,12 @@ def restore(score: Score) -> None:
 def recover(score: Score) -> None:
     cluster = SecuredCluster(size=2, join=True)
     shop = cluster.cert("shop", "--read", "/shop/")
+    admin = cluster.cert("admin", "--role", "root")
     cluster.must("put", "/shop/hours", "open")
     cluster.members[1].kill()
     fails(score, "the doctor works without a quorum", cluster.ctl("doctor"), "no quorum")
+    # A leader steps down only after an election timeout, and until then `recover` refuses.
+    assert until(lambda: "etcd_server_is_leader 0" in fetch(cluster.members[0].url, "GET /metrics", certs=admin)[1], PATIENCE_SECONDS)
     works(score, "recover", cluster.ctl("cluster", "recover", "m0", "--confirm", "--force"), "Recovered the cluster")
     works(score, "the certificate still works", etcdctl(cluster.endpoints, "get", "/shop/hours", certs=shop), "open")
 

@@ -32,6 +32,14 @@ struct SecurityFindingsTests {
     #expect(cluster.symptoms().map(\.remedies) == [[.giveSecret("m1")]])
   }
 
+  @Test func `a member without the secret is checked with a password`() {
+    var cluster: ClusterFacts = cluster(.closed)
+    cluster.members[2].unchecked["the data"] = "user name is empty"
+    #expect(cluster.symptoms().map(\.remedies) == [[.retryWithSecret]])
+    cluster.members[2].facts?.clientTLS = nil
+    #expect(cluster.symptoms().map(\.remedies) == [[.retryWithPassword(["m3"])]])
+  }
+
   @Test func `a port that is held open is a note`() {
     #expect(cluster(.heldOpen).findings().map(\.severity) == [.note])
   }
