@@ -5,52 +5,54 @@ import EtcdWire
 /// Checks that a member of a secured cluster serves neither plain text nor an anonymous client, from its first start on.
 struct Stranger {
   private let host: MemberHost
-  private let plain: Caller = Caller("the stranger without TLS")
-  private let anonymous: Caller = Caller("the stranger with TLS")
+  private let caller: Caller
 
-  static func watch(_ host: MemberHost) { world.operatorProcess.spawn { Stranger(host).run() } }
-
-  private init(_ host: MemberHost) {
-    self.host = host
-    plain.tls = nil
-    anonymous.tls = .anonymous
-    for caller in [plain, anonymous] { caller.use(host) }
+  static func watch(_ host: MemberHost) {
+    for usesTLS in [false, true] { world.operatorProcess.spawn { Stranger(host, usesTLS: usesTLS).run() } }
   }
 
-  /// Its requests wait at a member that is starting, so they are the first ones that the member serves.
+  private init(_ host: MemberHost, usesTLS: Bool) {
+    self.host = host
+    caller = Caller(usesTLS ? "the stranger with TLS" : "the stranger without TLS")
+    caller.tls = usesTLS ? .anonymous : nil
+    caller.use(host)
+  }
+
+  /// Its request waits at a member that is starting, and so is among the first that the member serves.
   private func run() {
     while world.hasTraffic {
       let replica = host.replica
-      var isReady = replica == nil
-      if host.process != nil {
-        // An error about a token shows that the request was processed. A process without a store may accept plain text.
-        let isProcessed = send(by: plain).needsToken
-        expect(
-          !isProcessed || replica == nil || host.replica !== replica,
-          "\(host.name) accepts a request in plain text")
-        if send(by: anonymous).needsToken {
-          counts.add("refusals of anonymous clients")
-          expect(
-            !chance.oneIn(8) || anonymous.fetch("GET", "/v2/keys/", timeout: .seconds(1)).status != 200,
-            "\(host.name) serves v2 keys to an anonymous client")
-          isReady = true
-        }
-      }
+      // A process without a store drops every connection, and frequent handshakes would slow the run down.
+      let isRefused = host.process == nil || send(to: replica) || replica == nil
       sleep(.milliseconds(20))
-      poll(atMost: isReady ? .seconds(2) : .zero, every: .milliseconds(20)) { host.replica !== replica }
+      poll(atMost: isRefused ? .seconds(2) : .zero, every: .milliseconds(20)) { host.replica !== replica }
     }
-    for caller in [plain, anonymous] { caller.disconnect() }
+    caller.disconnect()
   }
 
-  private func send(by caller: Caller) -> Failure {
+  /// Returns false if the member may still be starting.
+  private func send(to replica: Replica?) -> Bool {
+    let sentAt = now
     // The deletion is a write, although it changes nothing.
     let operation: RequestOp.Request =
-      chance.oneIn(3)
+      chance.oneIn(4)
       ? .requestDeleteRange(DeleteRangeRequest(key: Keys.unused))
-      : .requestRange(RangeRequest(key: Keys.unused, serializable: chance.oneIn(2)))
-    let (reply, attempt): (Reply<TxnResponse>, _) = caller.call(
-      "KV/Txn", TxnRequest(only: operation), timeout: .seconds(1))
+      : .requestRange(RangeRequest(key: Keys.unused, serializable: !chance.oneIn(4)))
+    let txn = TxnRequest(only: operation)
+    // Only over HTTP/1.1 does a client send its request before the server has said anything.
+    let (reply, attempt): (Reply<TxnResponse>, _) =
+      chance.oneIn(4) ? caller.call("KV/Txn", txn) : caller.post("kv/txn", txn, timeout: .seconds(5))
     guard let failure = reply.failure else { finding("\(attempt) is served by a secured cluster") }
-    return failure
+    guard case .status = failure.cause else { return caller.tls == nil && now - sentAt < .seconds(1) }
+    guard failure.needsToken else { return true }
+    counts.add("refusals of anonymous clients")
+    // This error shows that the request was processed. Only a process without a store may accept plain text.
+    expect(
+      caller.tls != nil || replica == nil || host.replica !== replica,
+      "\(host.name) accepts a request in plain text")
+    expect(
+      !chance.oneIn(8) || caller.fetch("GET", "/v2/keys/").status != 200,
+      "\(host.name) serves v2 keys to an anonymous client")
+    return true
   }
 }
