@@ -46,4 +46,4 @@ def without_certificates(score):
 if __name__ == "__main__":
     if not os.environ.get("INSIDE") and "--list" not in sys.argv:
         sys.exit(within())
-    Score("issued proxy by SRV").run([records, another_proxy, without_certificates])
+    Score("issued_proxy_srv").run([records, another_proxy, without_certificates])

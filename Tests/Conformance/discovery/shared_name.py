@@ -60,4 +60,4 @@ def doctor_with_learner(score: Score) -> None:
 if __name__ == "__main__":
     if not os.environ.get("INSIDE") and "--list" not in sys.argv:
         sys.exit(within())
-    Score("shared name").run([recovery_commands, doctor_with_learner])
+    Score("shared_name").run([recovery_commands, doctor_with_learner])

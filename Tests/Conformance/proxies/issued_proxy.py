@@ -326,5 +326,5 @@ def earlier_release(score):
 
 
 if __name__ == "__main__":
-    Score("issued proxy").run([settings, permissions, outage, recreated_user, deleted_proxy, tenants, sources, wrong_lists, missing_files,
+    Score("issued_proxy").run([settings, permissions, outage, recreated_user, deleted_proxy, tenants, sources, wrong_lists, missing_files,
                                external_ca, standby, plain_standby, earlier_release])
