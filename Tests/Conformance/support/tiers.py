@@ -68,7 +68,8 @@ TOOLS = [
 SECRET = [
     *each("secured_guide", "srv discovery_url"), *each("peer_secret", "static_list joining rollout reopening recovery"),
     *each("secret_rollout", "upgrade_and_rollback client_tls"), *each("secure_bootstrap", "static joining existing restores restore_onto_secured"),
-    *each("etcdctl_secret", "credentials passwords_on_the_wire certificates replacement"), *each("issued_certificates", "recreated_user other_programs"),
+    *each("etcdctl_secret", "credentials lost_handshake passwords_on_the_wire certificates replacement"),
+    *each("issued_certificates", "recreated_user other_programs"),
     *each("issued_proxy", "settings permissions outage recreated_user deleted_proxy tenants wrong_lists standby earlier_release"),
     *each("issued_access", "member proxies"), "shared_name recovery_commands"]
 

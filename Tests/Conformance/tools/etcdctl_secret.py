@@ -2,6 +2,7 @@
 
 usage: etcdctl_secret.py [CASE ...]
 """
+import contextlib
 import json
 import os
 import pathlib
@@ -137,6 +138,35 @@ def other_clusters(score: Score) -> None:
     works(score, "the peer port still takes the secret", shell(cluster.secret, at, "--certs-dir", own, "cluster", "peer-port", "open"))
     fails(score, "cert with the operator's CA", shell(cluster.secret, at, "--certs-dir", own, "cert", "x", "--dir", scratch("x")), "would not accept")
     fails(score, "client-tls with the operator's CA", shell(cluster.secret, at, "--certs-dir", own, "cluster", "client-tls", "on"), "nothing was changed")
+
+
+def lost_handshake(score: Score) -> None:
+    """A member that restarts drops a handshake, as a plain port of Go etcd does."""
+    cluster = SecuredCluster(size=1, join=True)
+
+    def copy(source: socket.socket, target: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                target.sendall(data)
+            target.shutdown(socket.SHUT_WR)
+
+    def relay(listener: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            drops = 2
+            for _ in range(100):
+                caller = listener.accept()[0]
+                if drops and caller.recv(1, socket.MSG_PEEK) == b"\x16":
+                    drops -= 1
+                    caller.close()
+                    continue
+                ends = caller, socket.create_connection(("127.0.0.1", cluster.members[0].client))
+                for pair in (ends, ends[::-1]):
+                    threading.Thread(target=copy, args=pair, daemon=True).start()
+    for words in ("cluster init", "put a b"):
+        with socket.create_server(("127.0.0.1", free_port())) as listener:
+            threading.Thread(target=relay, args=(listener,), daemon=True).start()
+            result = etcdctl("127.0.0.1:%d" % listener.getsockname()[1], *words.split(), secret=cluster.secret)
+            score.check(f"{words} tries TLS again", result[0] == 0, result)
 
 
 def passwords_on_the_wire(score: Score) -> None:
@@ -330,4 +360,5 @@ def replacement(score: Score) -> None:
     fails(score, "nor do its certificates count", etcdctl(at, "put", "/shop/a", "b", certs=stale), "does not accept the certificate")
 
 
-Score("etcdctl_secret").run([credentials, long_commands, other_clusters, passwords_on_the_wire, certificates, switches, restore, recover, replacement])
+Score("etcdctl_secret").run([credentials, long_commands, other_clusters, lost_handshake, passwords_on_the_wire,
+                             certificates, switches, restore, recover, replacement])

@@ -29,6 +29,9 @@ package final class Channel: CallConnection {
   private let secretTLS: [TLSContext]
   /// What the present attempt has left of `secretTLS`. The first is in use.
   private(set) var untriedSecretTLS: ArraySlice<TLSContext> = []
+  /// The present attempt has fallen back because the server hung up in the handshake. A plain port of Go etcd does that, but so does a
+  /// member that restarts. If the server then asks for TLS, the next attempt will succeed.
+  private(set) var followsHangUp: Bool = false
   private let keepalive: Keepalive
   private let version: ClientConnection.Version
 
@@ -88,6 +91,7 @@ package final class Channel: CallConnection {
   package func connect() {
     guard connection == nil else { return }
     untriedSecretTLS = secretTLS[...]
+    followsHangUp = false
     dial()
   }
 
@@ -124,6 +128,7 @@ package final class Channel: CallConnection {
     case .tls, .lost, .writeFailed:
       guard tls != nil || endpoint.scheme?.isSecure != true else { return false }
       untriedSecretTLS = []
+      followsHangUp = if case .tls = attempt.failure { false } else { true }
     default: return false
     }
     close()
@@ -191,6 +196,7 @@ extension Channel: OutgoingConnectionOwner {
 
   package func outgoingClosed(_ connection: OutgoingConnection, _ failure: ConnectionFailure) {
     if fallBack(from: connection) { return }
+    if followsHangUp, case .expectsTLS = failure { return end("the connection ended", .hungUp) }
     didMeetTLS = didMeetTLS || connection.isEncrypted
     if case .tls(let error) = failure { didMeetTLS = error.cause != .notTLS }
     end(failure.grpcText(authority: endpoint.authority, wasReady: isReady), EndpointFailure.Cause(failure))

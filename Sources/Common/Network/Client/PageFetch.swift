@@ -98,6 +98,7 @@ extension PageFetch: CallHandler {
   package func callEnded(_ call: Call) {
     // Of other refusals, only the first line is kept. This one has its remedy in the second.
     if call.status == 400, body.starts(with: "Client sent an HTTP request to an HTTPS server".utf8) {
+      if channel?.followsHangUp == true { return end(.noAnswer("the connection ended")) }
       return end(.refused(status: 400, trimmed(String(utf8: body.prefix(256)).replacing("\n", with: " "))))
     }
     end(CallOutcome(status: call.status, body: body))
