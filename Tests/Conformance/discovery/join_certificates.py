@@ -6,7 +6,7 @@ import ssl
 from cryptography import x509
 
 from support import pki
-from support.fleet import NAME, PATIENCE_SECONDS, Fleet, Host, Load, enter
+from support.fleet import DEFAULT_JOIN, NAME, PATIENCE_SECONDS, Fleet, Host, Load, enter
 from support.lib import Score, until
 from support.tenancy import file_with
 
@@ -60,7 +60,7 @@ def proxies(score):
 
 def administrator(score):
     hosts = Fleet(*PEER_FLAGS, "--cert-file", SHARED, "--key-file", SHARED, "--trusted-ca-file", CA, "--client-cert-auth",
-                  "--bcrypt-cost=4", "--cluster-size=2").add("m0", "m1")
+                  "--bcrypt-cost=4", "--cluster-size=2", command=DEFAULT_JOIN).add("m0", "m1")
     first, flags = hosts[0], ["--endpoints=https://m0.test:2379", "--cacert", CA, "--cert", ADMIN, "--key", ADMIN]
 
     def apply(root_password, others, *more):

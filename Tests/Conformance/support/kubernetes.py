@@ -92,6 +92,10 @@ class Member(ClusterMember):
     def arguments(self) -> list[str]:
         guide = read(os.path.join(ROOT, "docs", "kubernetes.md")).decode()
         command = re.search(r"^ +etcd (--name .*?) &$", guide, re.S | re.M)[1].replace("\\\n", " ")
+        # Some members are Go etcd, which has no secret.
+        command = command.replace("--join-secret-file join.secret", (
+            "--peer-cert-file peer.pem --peer-key-file peer-key.pem --peer-trusted-ca-file ca.pem --peer-client-cert-auth "
+            "--cert-file server.pem --key-file server-key.pem --trusted-ca-file ca.pem --client-cert-auth"))
         for port, ours in ((2379, self.client), (2380, self.peer), (2381, self.metrics)):
             command = command.replace("10.77.0.$n:%d" % port, "127.0.0.1:%d" % ours)
         words = [pem(word.removesuffix(".pem")) if word.endswith(".pem") else word for word in shlex.split(command)]

@@ -322,8 +322,8 @@ def recover(score: Score) -> None:
     cluster.must("put", "/shop/hours", "open")
     cluster.members[1].kill()
     fails(score, "the doctor works without a quorum", cluster.ctl("doctor"), "no quorum")
-    # A leader steps down only after an election timeout, and until then `recover` refuses.
-    assert until(lambda: "etcd_server_is_leader 0" in fetch(cluster.members[0].url, "GET /metrics", certs=admin)[1], PATIENCE_SECONDS)
+    # The survivor may report a leader for an election timeout, and until then `recover` refuses.
+    assert until(lambda: "\netcd_server_has_leader 0" in fetch(cluster.members[0].url, "GET /metrics", certs=admin)[1], PATIENCE_SECONDS)
     works(score, "recover", cluster.ctl("cluster", "recover", "m0", "--confirm", "--force"), "Recovered the cluster")
     works(score, "the certificate still works", etcdctl(cluster.endpoints, "get", "/shop/hours", certs=shop), "open")
 
