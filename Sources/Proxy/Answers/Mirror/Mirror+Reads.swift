@@ -14,9 +14,26 @@ package enum MirrorAccess: Equatable, Sendable {
   case passOn
 }
 
+/// The newest revision for which the permissions of the mirror's clients were confirmed.
+package struct Permitted: Equatable {
+  package var revision: Int64
+  /// When that revision was certainly still the newest. Nil if that is not known.
+  package var freshSince: Instant?
+
+  package init(revision: Int64, freshSince: Instant?) {
+    self.revision = revision
+    self.freshSince = freshSince
+  }
+}
+
 // Decisions about reads, and the confirmations that linearizable ones need.
 
 extension Mirror {
+  /// The revision that clients see: the copy's, but during an outage none above `permitted`.
+  package var shownRevision: Int64 {
+    min(store.currentRevision, isClusterAway ? permitted?.revision ?? .max : .max)
+  }
+
   /// - Parameter served: the newest revision that the proxy's clients have seen.
   package func access(to range: RangeRequest, served: Int64 = 0, now: Instant) -> MirrorAccess {
     guard options.coverage.contains(range.key, range.rangeEnd) else { return .passOn }
@@ -230,10 +247,10 @@ extension Mirror {
       if !knowsProgress, !missesChanges { reads.failed(.passOn) }
     }
     var settled: [WaitingReads.Settled] = []
-    swap(&settled, &spareSettled)
+    swap(&settled, &reads.spareSettled)
     reads.removeSettled(into: &settled)
     for read in settled { read.reader.mirrorReplied(read.outcome) }
     settled.removeAll(keepingCapacity: true)
-    swap(&settled, &spareSettled)
+    swap(&settled, &reads.spareSettled)
   }
 }

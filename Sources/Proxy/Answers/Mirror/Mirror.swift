@@ -74,8 +74,8 @@ package final class Mirror {
   var copy: CopyInProgress?
   var upstream: UpstreamWatch?
   var reads = WaitingReads()
-  /// Memory for `settleReads`.
-  var spareSettled: [WaitingReads.Settled] = []
+  /// Limits what is shown during an outage. Nil means no limit. Its revision may be above the copy's, and is 0 if nothing is confirmed.
+  package var permitted: Permitted?
   var upkeep = Upkeep()
   /// The time from which the present state was certainly the newest. Nil if that is not known.
   var freshSince: Instant?

@@ -19,6 +19,8 @@ package enum MirrorOutcome: Equatable, Sendable {
 /// All reads that gathered share one. Reads that come while it is under way need the next one: its revision may be older than
 /// what they must see. As `Reads` of a member.
 struct WaitingReads {
+  /// Memory for `Mirror.settleReads`.
+  var spareSettled: [Settled] = []
   struct Waiting {
     let reader: any MirrorReader
     /// The past revision that is read, or 0.
