@@ -2,6 +2,13 @@ import EtcdBase
 import EtcdSettings
 
 extension Limits {
+  package enum Outage {
+    /// An outage begins after this long without an answer. With the default timeouts, an election takes one to two seconds.
+    package static let time: TimeSpan = .seconds(3)
+    /// How often the verdict is reviewed while a question is unanswered.
+    static let reviewInterval: TimeSpan = .milliseconds(100)
+  }
+
   /// The HTTP proxy (`--proxy on` or `readonly`), and the forwarding that both proxies share.
   package enum HTTPProxy {
     /// Attempts of one request, over all endpoints and dead connections.

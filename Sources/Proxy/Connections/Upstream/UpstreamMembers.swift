@@ -19,6 +19,7 @@ package final class UpstreamMembers {
   private var lastID: EndpointTable.ID = 0
   private(set) lazy var waiting: WaitingRoutes = WaitingRoutes(self)
   private(set) lazy var lateness: LatenessMonitor = LatenessMonitor(self)
+  package private(set) lazy var outage: OutageMonitor = OutageMonitor(self)
   let dialer: UpstreamDialer
   private var downstream: DownstreamProxies = DownstreamProxies()
   private(set) var log: EndpointLog
@@ -276,6 +277,7 @@ package final class UpstreamMembers {
     let isNews: Bool = history.choice.report(answers: answers, at: pool.url)
     if let role = health.role { history.choice.report(isVoter: role == .voter, at: pool.url) }
     if isNews || health.state == .opaque || health.role ?? .voter != .voter { history.review() }
+    if health.state == .healthy { outage.answered() }
     reportHealth()
   }
 

@@ -1,0 +1,31 @@
+import EtcdBase
+
+/// Decides whether the cluster is serving or in an outage. It does no I/O.
+///
+/// An *answer* is a reply from a member that has a leader, including a denial or a rate limit. An outage begins when there has been no
+/// answer for `Limits.Outage.time`, and the next answer ends it. That time counts from the first unanswered question, so that neither an idle
+/// proxy nor a short election is in an outage. If every endpoint refuses connections, there is no election to wait for, and it counts from
+/// the last answer.
+struct OutageVerdict {
+  private(set) var isOn: Bool = false
+  /// When the first question after the last answer was asked; nil if there was none.
+  private(set) var askedAt: Instant?
+  private var answeredAt: Instant?
+
+  mutating func asked(at time: Instant) {
+    askedAt = min(askedAt ?? time, max(time, answeredAt ?? time))
+  }
+
+  mutating func answered(at now: Instant) {
+    answeredAt = now
+    askedAt = nil
+    isOn = false
+  }
+
+  /// - Parameter isUnreachable: the last attempt to connect to each endpoint has failed.
+  mutating func review(isUnreachable: Bool, at now: Instant) {
+    guard let askedAt else { return }
+    let since: Instant? = isUnreachable ? answeredAt : askedAt
+    if since.map({ now - $0 >= Limits.Outage.time }) ?? true { isOn = true }
+  }
+}
