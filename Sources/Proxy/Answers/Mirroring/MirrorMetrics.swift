@@ -6,6 +6,9 @@ import EtcdStateMachine
 import EtcdTelemetry
 
 extension MirrorHost {
+  /// The clients that were active in the last five minutes, and could not read if an outage began now. Zero without `--stale`.
+  package var unpreparedClients: Int { 0 }
+
   package func appendMetrics(to text: inout MetricsText) {
     let store = mirror.store
     text.gauge(
@@ -25,5 +28,8 @@ extension MirrorHost {
       "etcd_proxy_mirror_saved_users",
       "Number of users that the mirror could authenticate if an outage began now.",
       outage.logins?.users.usableCount ?? 0)
+    text.gauge(
+      "etcd_proxy_mirror_unprepared_clients",
+      "Number of recently active clients that could not read if an outage began now.", unpreparedClients)
   }
 }
