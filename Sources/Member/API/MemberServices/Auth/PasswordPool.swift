@@ -14,7 +14,8 @@ import Glibc
 package final class PasswordPool {
   package enum Work: Sendable {
     case check(password: String, hash: Bytes)
-    case hash(password: String, cost: Int)
+    /// With a given salt, as in `Passwords.hash`, the result is always the same and can serve to derive a key.
+    case hash(password: String, cost: Int, salt: Bytes = secureRandomBytes(16))
     /// A token for this user that expires at this second.
     case sign(WebToken.Subject, expiry: Int64)
   }
@@ -186,8 +187,8 @@ package final class PasswordPool {
   private static func perform(_ work: Work, _ key: TokenKey?) -> Outcome {
     switch work {
     case .check(let password, let hash): return .checked(isGood: Passwords.matches(password, hash))
-    case .hash(let password, let cost):
-      return .hashed(Result { () throws(RPCStatus) in try Passwords.hash(password, cost: cost) })
+    case .hash(let password, let cost, let salt):
+      return .hashed(Result { () throws(RPCStatus) in try Passwords.hash(password, cost: cost, salt: salt) })
     case .sign(let user, let expiry):
       guard let key else { return .signed(token: nil) }
       let unsigned = WebToken.unsigned(user, algorithm: key.algorithm.rawValue, expiry: expiry)

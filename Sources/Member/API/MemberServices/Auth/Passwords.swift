@@ -9,11 +9,15 @@ package enum Passwords {
   private static let longest = 72
 
   /// - Parameter cost: the binary logarithm of the work, 4 to 31.
-  package static func hash(_ password: String, cost: Int) throws(RPCStatus) -> Bytes {
+  /// - Parameter salt: at least 16 bytes, of which the first 16 are used.
+  package static func hash(_ password: String, cost: Int, salt: Bytes = secureRandomBytes(16)) throws(RPCStatus)
+    -> Bytes
+  {
     let bytes = Array(password.utf8)
     if bytes.count > longest { throw .passwordTooLong }
     if bytes.contains(0) { throw .passwordHoldsZero }
-    guard let salt = bcryptSetting(cost: cost, entropy: secureRandomBytes(16)), let hash = bcrypt(bytes, salt)
+    guard let setting = bcryptSetting(cost: cost, entropy: Bytes(salt.prefix(16))),
+      let hash = bcrypt(bytes, setting)
     else { throw .unmapped("auth: the password cannot be hashed") }
     return "$2a$".bytes + hash.dropFirst(4)
   }

@@ -14,6 +14,13 @@ import Testing
     #expect(try Passwords.hash("secret", cost: 4) != hash)
   }
 
+  @Test func `the first 16 bytes of a given salt determine the hash`() throws {
+    let hash = try Passwords.hash("secret", cost: 4, salt: Bytes(0..<16))
+    #expect(Passwords.matches("secret", hash))
+    #expect(try Passwords.hash("secret", cost: 4, salt: Bytes(0..<32)) == hash)
+    #expect(try Passwords.hash("secret", cost: 4, salt: Bytes(1..<17)) != hash)
+  }
+
   /// Made by Go's golang.org/x/crypto/bcrypt through Debian's etcd.
   @Test(arguments: [
     ("secret", "$2a$04$JlQvadTf.5KVXV6Z48mnQOgnrz5K0tB742XyC6jeBNzRPvkrPklsS"),
