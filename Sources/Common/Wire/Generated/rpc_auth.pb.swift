@@ -46,13 +46,26 @@ package struct AuthDisableRequest: WireMessage {
 }
 
 package struct AuthStatusRequest: WireMessage {
+  package var users: [String] = []
+
   package init() {}
+  package init(
+    users: [String] = []
+  ) {
+    self.users = users
+  }
 
   package var encodedSize: Int {
-    0
+    var size = 0
+    for value in users { size += 2 + WireSize.delimited(value.utf8.count) }
+    return size
   }
 
   package func encode(to writer: inout WireWriter) {
+    for value in users {
+      writer.tag(8002)
+      writer.string(value)
+    }
   }
 
   package mutating func merge(from reader: inout WireReader) throws(DecodeError) {
@@ -60,7 +73,8 @@ package struct AuthStatusRequest: WireMessage {
       let tag = try reader.tag()
       switch tag {
       case 0: return
-      default: try reader.skip(tag)
+      case 8002: users.append(try reader.string())
+      default: try reader.skip(tag, isKnown: tag >> 3 == 1000)
       }
     }
   }
@@ -701,16 +715,19 @@ package struct AuthStatusResponse: WireMessage {
   package var header: ResponseHeader? = nil
   package var enabled: Bool = false
   package var authRevision: UInt64 = 0
+  package var restrictedAt: [UInt64] = []
 
   package init() {}
   package init(
     header: ResponseHeader? = nil,
     enabled: Bool = false,
-    authRevision: UInt64 = 0
+    authRevision: UInt64 = 0,
+    restrictedAt: [UInt64] = []
   ) {
     self.header = header
     self.enabled = enabled
     self.authRevision = authRevision
+    self.restrictedAt = restrictedAt
   }
 
   package var encodedSize: Int {
@@ -718,6 +735,10 @@ package struct AuthStatusResponse: WireMessage {
     if let value = header { size += 1 + WireSize.delimited(value.encodedSize) }
     if enabled { size += 1 + 1 }
     if authRevision != 0 { size += 1 + WireSize.varint(authRevision) }
+    if !restrictedAt.isEmpty {
+      let content = restrictedAt.reduce(0) { $0 + WireSize.varint($1) }
+      size += 2 + WireSize.delimited(content)
+    }
     return size
   }
 
@@ -734,6 +755,11 @@ package struct AuthStatusResponse: WireMessage {
       writer.byte(24)
       writer.varint(authRevision)
     }
+    if !restrictedAt.isEmpty {
+      writer.tag(8002)
+      writer.varint(UInt64(restrictedAt.reduce(0) { $0 + WireSize.varint($1) }))
+      for value in restrictedAt { writer.varint(value) }
+    }
   }
 
   package mutating func merge(from reader: inout WireReader) throws(DecodeError) {
@@ -744,7 +770,9 @@ package struct AuthStatusResponse: WireMessage {
       case 10: try reader.message(&header)
       case 16: enabled = try reader.bool()
       case 24: authRevision = try reader.varint()
-      default: try reader.skip(tag, isKnown: 1...3 ~= tag >> 3)
+      case 8000: restrictedAt.append(try reader.varint())
+      case 8002: try reader.packed(&restrictedAt) { reader throws(DecodeError) in try reader.varint() }
+      default: try reader.skip(tag, isKnown: 1...3 ~= tag >> 3 || tag >> 3 == 1000)
       }
     }
   }
@@ -1294,6 +1322,7 @@ extension AuthDisableRequest: JSONMessage {
 
 extension AuthStatusRequest: JSONMessage {
   package static let descriptor = MessageDescriptor([
+    FieldDescriptor(1000, "users", "users", .string, .repeated),
   ])
 }
 
@@ -1407,6 +1436,7 @@ extension AuthStatusResponse: JSONMessage {
     FieldDescriptor(1, "header", "header", .message(ResponseHeader.self)),
     FieldDescriptor(2, "enabled", "enabled", .bool),
     FieldDescriptor(3, "authRevision", "authRevision", .uint64),
+    FieldDescriptor(1000, "restricted_at", "restrictedAt", .uint64, .repeated),
   ])
 }
 

@@ -80,6 +80,8 @@ extension Limits.Auth {
   /// The highest cost of a hash that a client supplies, unless `--bcrypt-cost` is higher. Anybody can make a member check a password, which
   /// takes a second at this cost, and twice as long with each step.
   static var givenHashCost: Int { 14 }
+  /// Users that one AuthStatus request may name. Each costs a look-up on the event loop.
+  package static var usersPerStatus: Int { 4_096 }
   /// A discovery token of this length is taken to be random, so that knowing it can stand in for a user.
   static var secretTokenBytes: Int { 32 }
   /// Passwords of the v2 API remembered as good until they change.

@@ -10,6 +10,8 @@ extension Limits.Auth {
   package static var webTokenBytes: Int { 8_192 }
   /// Signed tokens whose signature is remembered as good until they expire. They are evicted like simple tokens.
   package static var verifiedTokens: Int { Aging.room(4, of: 4_096) }
+  /// Size of `UserRestrictions`, enough for about 25,000 users. Beyond it, all users count as restricted once, and mirrors confirm them again.
+  static var restrictionBytes: Int { Aging.room(64, of: 1 << 20) }
 }
 
 extension Limits.Compaction {

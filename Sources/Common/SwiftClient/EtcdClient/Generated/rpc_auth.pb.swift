@@ -50,6 +50,9 @@ nonisolated struct Etcdserverpb_AuthStatusRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
+  /// Not of etcd: the users for whom the reply shall have `restricted_at`.
+  var users: [String] = []
+
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
@@ -320,6 +323,9 @@ nonisolated struct Etcdserverpb_AuthStatusResponse: Sendable {
   var enabled: Bool = false
 
   var authRevision: UInt64 = 0
+
+  /// Not of etcd: for each of `users`, an auth revision after which it has lost neither its password nor a permission. Empty for anonymous callers.
+  var restrictedAt: [UInt64] = []
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -676,18 +682,29 @@ nonisolated extension Etcdserverpb_AuthDisableRequest: SwiftProtobuf.Message, Sw
 
 nonisolated extension Etcdserverpb_AuthStatusRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".AuthStatusRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}h\u{f}users\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1000: try { try decoder.decodeRepeatedStringField(value: &self.users) }()
+      default: break
+      }
+    }
   }
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.users.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.users, fieldNumber: 1000)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: Etcdserverpb_AuthStatusRequest, rhs: Etcdserverpb_AuthStatusRequest) -> Bool {
+    if lhs.users != rhs.users {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1224,7 +1241,7 @@ nonisolated extension Etcdserverpb_AuthDisableResponse: SwiftProtobuf.Message, S
 
 nonisolated extension Etcdserverpb_AuthStatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".AuthStatusResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{1}enabled\0\u{1}authRevision\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{1}enabled\0\u{1}authRevision\0\u{4}e\u{f}restricted_at\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1235,6 +1252,7 @@ nonisolated extension Etcdserverpb_AuthStatusResponse: SwiftProtobuf.Message, Sw
       case 1: try { try decoder.decodeSingularMessageField(value: &self._header) }()
       case 2: try { try decoder.decodeSingularBoolField(value: &self.enabled) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.authRevision) }()
+      case 1000: try { try decoder.decodeRepeatedUInt64Field(value: &self.restrictedAt) }()
       default: break
       }
     }
@@ -1254,6 +1272,9 @@ nonisolated extension Etcdserverpb_AuthStatusResponse: SwiftProtobuf.Message, Sw
     if self.authRevision != 0 {
       try visitor.visitSingularUInt64Field(value: self.authRevision, fieldNumber: 3)
     }
+    if !self.restrictedAt.isEmpty {
+      try visitor.visitPackedUInt64Field(value: self.restrictedAt, fieldNumber: 1000)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1261,6 +1282,7 @@ nonisolated extension Etcdserverpb_AuthStatusResponse: SwiftProtobuf.Message, Sw
     if lhs._header != rhs._header {return false}
     if lhs.enabled != rhs.enabled {return false}
     if lhs.authRevision != rhs.authRevision {return false}
+    if lhs.restrictedAt != rhs.restrictedAt {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

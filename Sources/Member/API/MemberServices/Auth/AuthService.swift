@@ -34,7 +34,7 @@ final class AuthService: Service {
   func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
     switch call.method.name {
     case "Authenticate": try AuthenticateCall(self, call, decode(AuthenticateRequest.self, message)).begin()
-    case "AuthStatus": try authStatus(call)
+    case "AuthStatus": try authStatus(decode(AuthStatusRequest.self, message), call)
     case "UserAdd": try addUser(decode(AuthUserAddRequest.self, message), call)
     case "UserChangePassword": try changePassword(decode(AuthUserChangePasswordRequest.self, message), call)
     case "UserGrantRole": try grantRole(decode(AuthUserGrantRoleRequest.self, message), call)
@@ -64,16 +64,25 @@ final class AuthService: Service {
   }
 
   /// etcd 3.5 sends it through the log. Members of 3.4 stop at such an entry, so it is a linearizable read here.
-  private func authStatus(_ call: ServerCall) throws(RPCStatus) {
+  private func authStatus(_ request: AuthStatusRequest, _ call: ServerCall) throws(RPCStatus) {
+    guard request.users.count <= Limits.Auth.usersPerStatus else { throw .tooManyUsers }
     // As etcd 3.7: everybody may ask, but a token must be valid.
     do throws(RPCStatus) { _ = try authorizer.credential(of: call) } catch {
       guard error == .certificateRevoked || error == .proxyCertificateRevoked else { throw error }
     }
+    call.hold(request.encodedSize + request.users.count * MemoryLayout<String>.stride)
     proposer.awaitReadIndex { [status, authorizer] failure in
       if let failure { return call.fail(failure) }
       let auth = authorizer.stateMachine.auth
-      call.reply(
-        AuthStatusResponse(header: status.header(), enabled: auth.isEnabled, authRevision: auth.revision))
+      var reply = AuthStatusResponse(
+        header: status.header(), enabled: auth.isEnabled, authRevision: auth.revision)
+      // The caller is identified again, because the entries up to the read index may have revoked its token.
+      if !request.users.isEmpty, !call.isFinished, let caller = try? authorizer.credential(of: call),
+        !caller.user.isEmpty
+      {
+        reply.restrictedAt = request.users.map(auth.restrictions.revision(of:))
+      }
+      call.reply(reply)
     }
   }
 
@@ -183,6 +192,8 @@ final class AuthService: Service {
 }
 
 extension RPCStatus {
+  fileprivate static let tooManyUsers: RPCStatus = RPCStatus(
+    .invalidArgument, "etcdserver: AuthStatus takes at most \(Limits.Auth.usersPerStatus) users")
   fileprivate static let passwordEmpty: RPCStatus = RPCStatus(
     .invalidArgument,
     "etcdserver: the password is empty; a user who authenticates with a certificate is added with no_password")

@@ -20,12 +20,17 @@ extension AuthStore {
     let key = Key(request.role)
     guard roles.removeValue(forKey: key) != nil else { throw .roleNotFound }
     backend.delete(.authRoles, key.bytes)
+    let restricted: [Key] = holders(of: request.role)
     for user in users.values {
       var record = user.record
       if record.removeRole(request.role) { put(record) }
     }
-    advance()
+    advance(restricting: restricted)
     return AuthRoleDeleteResponse()
+  }
+
+  private func holders(of role: String) -> [Key] {
+    users.compactMap { $0.value.record.hasRole(role) ? $0.key : nil }
   }
 
   func role(_ request: AuthRoleGetRequest) throws(RPCStatus) -> AuthRoleGetResponse {
@@ -47,7 +52,9 @@ extension AuthStore {
     let permission: Permission = try request.validPermission()
     guard var role = roles[Key(request.name)] else { throw .roleNotFound }
     let first = role.keyPermission.firstIndex { $0.key == permission.key }
+    var takesAway: Bool = false
     if let first, role.keyPermission[first].rangeEnd == permission.rangeEnd {
+      takesAway = permission.permType != role.keyPermission[first].permType && permission.permType != .readwrite
       role.keyPermission[first].permType = permission.permType
     } else {
       // Insert it behind the permissions with the same key.
@@ -55,7 +62,7 @@ extension AuthStore {
       role.keyPermission.insert(permission, at: place ?? role.keyPermission.count)
     }
     put(role)
-    advance()
+    advance(restricting: takesAway ? holders(of: request.name) : [])
     return AuthRoleGrantPermissionResponse()
   }
 
@@ -67,7 +74,7 @@ extension AuthStore {
     role.keyPermission.removeAll { $0.key == request.key && $0.rangeEnd == request.rangeEnd }
     if role.keyPermission.count == before { throw .permissionNotGranted }
     put(role)
-    advance()
+    advance(restricting: holders(of: request.role))
     return AuthRoleRevokePermissionResponse()
   }
 }

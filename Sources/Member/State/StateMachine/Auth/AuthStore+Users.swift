@@ -22,7 +22,7 @@ extension AuthStore {
     let key = Key(request.name)
     guard users.removeValue(forKey: key) != nil else { throw .userNotFound }
     backend.delete(.authUsers, key.bytes)
-    advance()
+    advance(restricting: [key])
     tokens.forget(user: request.name)
     return AuthUserDeleteResponse()
   }
@@ -32,14 +32,14 @@ extension AuthStore {
   {
     guard var record = users[Key(request.name)]?.record else { throw .userNotFound }
     record.password = hash(request.password, request.hashedPassword)
-    putWithNewPassword(record)
+    putWithNewPassword(record, restricting: [Key(request.name)])
     tokens.forget(user: request.name)
     return AuthUserChangePasswordResponse()
   }
 
-  private func putWithNewPassword(_ record: AuthUser) {
+  private func putWithNewPassword(_ record: AuthUser, restricting restricted: [Key] = []) {
     put(record)
-    advance()
+    advance(restricting: restricted)
     users[Key(record.name)]?.passwordSetAt = revision
   }
 
@@ -80,7 +80,7 @@ extension AuthStore {
     guard var record = users[Key(request.name)]?.record else { throw .userNotFound }
     guard record.removeRole(request.role) else { throw .roleNotGranted }
     put(record)
-    advance()
+    advance(restricting: [Key(request.name)])
     return AuthUserRevokeRoleResponse()
   }
 }

@@ -50,6 +50,7 @@ package final class AuthStore {
   var users: [Key: User] = [:]
   var roles: [Key: AuthRole] = [:]
   package var tokens: SimpleTokens
+  package private(set) var restrictions: UserRestrictions = UserRestrictions(allAt: 0)
   /// Set for the replay of a backup, which has only the entries that `PermissionTree` has allowed, or that a member without it has applied.
   package var trustsEmptyRanges: Bool = false
   let tokenKind: TokenKind
@@ -117,6 +118,7 @@ package final class AuthStore {
       }
       roles[Key(row.key)] = role
     }
+    restrictions = UserRestrictions(allAt: revision)
     noteChange()
   }
 
@@ -128,6 +130,7 @@ package final class AuthStore {
     guard user.isRoot else { throw .rootRoleNotGranted }
     backend.put(.auth, Self.enabledKey, [1])
     isEnabled = true
+    restrictions = UserRestrictions(allAt: revision)
     generation &+= 1
   }
 
@@ -137,13 +140,17 @@ package final class AuthStore {
     isEnabled = false
     tokens.removeAll()
     advance()
+    restrictions = UserRestrictions(allAt: revision)
   }
 
   // MARK: Changes
 
   /// Users or roles have changed. Earlier credentials become outdated, and permissions are computed again.
-  func advance() {
+  ///
+  /// - Parameter restricted: the users who may have lost their password or a permission.
+  func advance(restricting restricted: [Key] = []) {
     revision += 1
+    for user in restricted { restrictions.note(user, at: revision) }
     noteChange()
     backend.put(.auth, Self.revisionKey, MetaKey.encode(revision))
   }

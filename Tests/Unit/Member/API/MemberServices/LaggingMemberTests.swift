@@ -158,4 +158,28 @@ import Testing
     apply(.authUserChangePassword(AuthUserChangePasswordRequest(name: "root")))
     #expect(catchUp().contains("invalid auth token"))
   }
+
+  @Test func `AuthStatus tells a user without root of restrictions up to the read index`() {
+    addUsers()
+    begin("/v3/auth/status", #"{"users":["root","user","unknown"]}"#, token: "user")
+    apply(.authUserChangePassword(AuthUserChangePasswordRequest(name: "root")))
+    let index: UInt64 = replica.appliedIndex
+    let output = catchUp()
+    #expect(output.contains(#""authRevision":"7","restricted_at":["7","6","6"]"#), "\(output)")
+    #expect(replica.appliedIndex == index)
+  }
+
+  @Test(arguments: [nil, "user"])
+  func `AuthStatus tells no restrictions to an anonymous caller or a revoked token`(token: String?) {
+    addUsers()
+    begin("/v3/auth/status", #"{"users":["user"]}"#, token: token)
+    apply(.authUserChangePassword(AuthUserChangePasswordRequest(name: "user")))
+    let output = catchUp()
+    #expect(output.contains(#""authRevision":"7"}"#), "\(output)")
+  }
+
+  @Test func `AuthStatus refuses too many users`() {
+    let names = String(repeating: #""a","#, count: Limits.Auth.usersPerStatus)
+    #expect(bench.post("/v3/auth/status", #"{"users":[\#(names)"a"]}"#).body.contains("at most 4096 users"))
+  }
 }

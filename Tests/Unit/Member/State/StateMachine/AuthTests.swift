@@ -291,3 +291,78 @@ private final class Replica {
     #expect(lenient == nil)
   }
 }
+
+@Suite struct UserRestrictionsTests {
+  private let replica: Replica = Replica()
+  private var auth: AuthStore { replica.stateMachine.auth }
+
+  /// The role of u may also read x.
+  init() {
+    replica.prepare()
+    replica.become("root")
+    replica.grant("r", .read, "x")
+  }
+
+  private static func grant(_ kind: Permission.Kind, _ key: String, _ end: String = "")
+    -> InternalRaftRequest.Body
+  {
+    let permission = Permission(permType: kind, key: key.bytes, rangeEnd: end.bytes)
+    return .authRoleGrantPermission(AuthRoleGrantPermissionRequest(name: "r", perm: permission))
+  }
+
+  /// The names that count as restricted after these changes, but did not before.
+  private func restricted(by changes: [InternalRaftRequest.Body]) -> [String] {
+    let before: UInt64 = auth.revision
+    for change in changes { #expect(replica.refusal(change) == nil) }
+    let answers = ["root", "u", "unknown"].map { (name: $0, revision: auth.restrictions.revision(of: $0)) }
+    #expect(answers.allSatisfy { $0.revision <= auth.revision })
+    return answers.filter { $0.revision > before }.map(\.name)
+  }
+
+  @Test(arguments: [
+    InternalRaftRequest.Body.authUserDelete(AuthUserDeleteRequest(name: "u")),
+    .authUserChangePassword(AuthUserChangePasswordRequest(name: "u", password: "y")),
+    .authUserRevokeRole(AuthUserRevokeRoleRequest(name: "u", role: "r")),
+    .authRoleRevokePermission(AuthRoleRevokePermissionRequest(role: "r", key: "x".bytes)),
+    .authRoleDelete(AuthRoleDeleteRequest(role: "r")), grant(.write, "a", "c"), grant(.write, "x"),
+  ])
+  func `a loss restricts only the user that it concerns`(change: InternalRaftRequest.Body) {
+    #expect(restricted(by: [change]) == ["u"])
+  }
+
+  @Test func `additions restrict nobody`() {
+    let additions: [InternalRaftRequest.Body] = [
+      .authUserAdd(AuthUserAddRequest(name: "unknown", password: "x")),
+      .authRoleAdd(AuthRoleAddRequest(name: "s")),
+      .authUserGrantRole(AuthUserGrantRoleRequest(user: "u", role: "s")), Self.grant(.read, "x"),
+      Self.grant(.readwrite, "x"), Self.grant(.read, "a", "b"),
+    ]
+    #expect(restricted(by: additions).isEmpty)
+  }
+
+  @Test func `a user who is added again stays restricted`() {
+    let changes: [InternalRaftRequest.Body] = [
+      .authUserDelete(AuthUserDeleteRequest(name: "u")),
+      .authUserAdd(AuthUserAddRequest(name: "u", password: "x")),
+    ]
+    #expect(restricted(by: changes) == ["u"])
+  }
+
+  @Test func `disabling authentication restricts everybody`() {
+    #expect(restricted(by: [.authDisable(AuthDisableRequest())]) == ["root", "u", "unknown"])
+  }
+
+  @Test(arguments: [false, true])
+  func `changes that a member has not seen restrict everybody`(bySnapshot: Bool) {
+    #expect(auth.restrictions.revision(of: "u") < auth.revision)
+    if bySnapshot { auth.install(replica.backend) } else { replica.restart() }
+    #expect(auth.restrictions.revision(of: "u") == auth.revision)
+  }
+
+  @Test func `a full table restricts everybody`() {
+    var restrictions = UserRestrictions(allAt: 1)
+    restrictions.note(Key("u"), at: 2)
+    restrictions.note(Key(Bytes(repeating: 1, count: Limits.Auth.restrictionBytes)), at: 3)
+    #expect(["u", "unknown"].map(restrictions.revision(of:)) == [3, 3])
+  }
+}
