@@ -51,6 +51,8 @@ package struct Presence: Equatable, Sendable {
   package var canPledge: Bool = false
   /// The takeover that this process announces.
   package var takeover: Takeover?
+  /// It has withdrawn its takeover, and is about to restart with another `process`.
+  var hasWithdrawn: Bool = false
   /// Its stored pledges. It reports them only while they keep it out of Raft.
   package var pledges: [Takeover] = []
   /// See `JoinRecord.ticket`.
@@ -190,6 +192,7 @@ extension Presence: JSONRecord {
       JSONField("keys", \.keys), JSONField("canPledge", \.canPledge), JSONField("takeover", \.takeover),
       JSONField("pledges", \.pledges), JSONField("ticket", \.ticket), JSONField("known", \.known),
       JSONField("dropped", \.dropped), JSONField("security", \.security),
+      JSONField("hasWithdrawn", \.hasWithdrawn),
     ]
   }
 }

@@ -5,7 +5,7 @@ import EtcdDiagnosis
 package struct RollCall: Sendable, JSONRecord {
   package var own: Presence = Presence()
   package var others: [Presence] = []
-  /// Why a process with data may be missing from `others` although it is running.
+  /// Why no order may rely on this roll call yet: a running process with data may be missing from it, or a listed one is about to restart.
   package var doubt: String?
   /// Only `etcdctl` 0.6.0 reads it, and cannot restore without it.
   private var canPlan: Bool = true
@@ -38,6 +38,9 @@ package struct RollCall: Sendable, JSONRecord {
     if !survey.isComplete { doubt = "\(own.name) is still asking the other members" }
     if let address = survey.busyAddresses(now: now).first {
       doubt = "the member at \(address) is opening or repairing its data"
+    }
+    if let coordinator = all.first(where: \.hasWithdrawn) {
+      doubt = "\(coordinator.name) is restarting after a canceled command"
     }
     if let other = sightings.first(where: {
       $0.mayShareName && $0.presence.stage != .empty && !others.contains($0.presence)

@@ -48,6 +48,7 @@ package struct TakeoverCheck {
     // By the new number, `etcdctl` sees that the command has ended.
     presence.process &+= 1
     presence.takeover = nil
+    presence.hasWithdrawn = true
     return .wait(reason)
   }
 }

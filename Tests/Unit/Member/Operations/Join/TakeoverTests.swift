@@ -188,6 +188,19 @@ import Testing
       step(&check, after: .seconds(60), stopped(member(2), for: own), stopped(member(3), for: own)) == .resume)
   }
 
+  @Test func `no restore begins until a coordinator that has withdrawn has restarted`() throws {
+    let first = roll(empty(1), empty(2), empty(3))
+    #expect(first.refusalToInstall(replacing: []) == nil)
+    var check = TakeoverCheck(
+      empty(1), Takeover(first, ticket: 5, isRestore: true), first.fence, isForced: false, now: start)
+    let later = start + Limits.Join.takeoverTime
+    _ = check.step(Survey(of: check.presence, seeing: [empty(2), empty(3)], now: later), now: later)
+    let reported = try #require(Presence(json: check.presence.json))
+    for next in [roll(check.presence, empty(2), empty(3)), roll(empty(2), reported, empty(3))] {
+      #expect(next.refusalToInstall(replacing: []) == "m1 is restarting after a canceled command")
+    }
+  }
+
   @Test func `only the coordinator's reply ends a pledge`() {
     let pledge = takeover(by: 1, ticket: 5)
     let check = PledgeCheck(stopped(member(2), for: pledge), now: start)
