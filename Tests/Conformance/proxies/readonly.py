@@ -94,11 +94,13 @@ def websockets():
             watch = JSONSocket(front.port, "/v3/watch")
             if not score.equal("%s: the handshake" % name, watch.status, 101):
                 continue
-            watch.send({"create_request": {"key": "aw=="}})
+            # Each proxy has its own key, because a mirror that lags would begin the watch before the writes for the previous proxy.
+            key = name.encode()
+            watch.send({"create_request": {"key": base64.b64encode(key).decode()}})
             score.check("%s: the watch is created" % name, watch.receive()["result"].get("created"))
             # Debian's 3.4 cannot send long lines over a WebSocket.
             for value in (b"short", b"x" * (1_000_000 if binary == OURS else 10_000)):
-                direct.call("KV/Put", key=b"k", value=value)
+                direct.call("KV/Put", key=key, value=value)
                 score.check("%s: an event of %d bytes" % (name, len(value)), base64.b64decode(watch.receive()["result"]["events"][0]["kv"]["value"]) == value)
             watch.close()
             txn = JSONSocket(front.port, "/v3/kv/txn")
