@@ -716,18 +716,21 @@ package struct AuthStatusResponse: WireMessage {
   package var enabled: Bool = false
   package var authRevision: UInt64 = 0
   package var restrictedAt: [UInt64] = []
+  package var caller: String = ""
 
   package init() {}
   package init(
     header: ResponseHeader? = nil,
     enabled: Bool = false,
     authRevision: UInt64 = 0,
-    restrictedAt: [UInt64] = []
+    restrictedAt: [UInt64] = [],
+    caller: String = ""
   ) {
     self.header = header
     self.enabled = enabled
     self.authRevision = authRevision
     self.restrictedAt = restrictedAt
+    self.caller = caller
   }
 
   package var encodedSize: Int {
@@ -739,6 +742,7 @@ package struct AuthStatusResponse: WireMessage {
       let content = restrictedAt.reduce(0) { $0 + WireSize.varint($1) }
       size += 2 + WireSize.delimited(content)
     }
+    if !caller.isEmpty { size += 2 + WireSize.delimited(caller.utf8.count) }
     return size
   }
 
@@ -760,6 +764,10 @@ package struct AuthStatusResponse: WireMessage {
       writer.varint(UInt64(restrictedAt.reduce(0) { $0 + WireSize.varint($1) }))
       for value in restrictedAt { writer.varint(value) }
     }
+    if !caller.isEmpty {
+      writer.tag(8010)
+      writer.string(caller)
+    }
   }
 
   package mutating func merge(from reader: inout WireReader) throws(DecodeError) {
@@ -772,7 +780,8 @@ package struct AuthStatusResponse: WireMessage {
       case 24: authRevision = try reader.varint()
       case 8000: restrictedAt.append(try reader.varint())
       case 8002: try reader.packed(&restrictedAt) { reader throws(DecodeError) in try reader.varint() }
-      default: try reader.skip(tag, isKnown: 1...3 ~= tag >> 3 || tag >> 3 == 1000)
+      case 8010: caller = try reader.string()
+      default: try reader.skip(tag, isKnown: 1...3 ~= tag >> 3 || 1000...1001 ~= tag >> 3)
       }
     }
   }
@@ -1437,6 +1446,7 @@ extension AuthStatusResponse: JSONMessage {
     FieldDescriptor(2, "enabled", "enabled", .bool),
     FieldDescriptor(3, "authRevision", "authRevision", .uint64),
     FieldDescriptor(1000, "restricted_at", "restrictedAt", .uint64, .repeated),
+    FieldDescriptor(1001, "caller", "caller", .string),
   ])
 }
 

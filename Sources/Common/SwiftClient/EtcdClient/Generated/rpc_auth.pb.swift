@@ -327,6 +327,9 @@ nonisolated struct Etcdserverpb_AuthStatusResponse: Sendable {
   /// Not of etcd: for each of `users`, an auth revision after which it has lost neither its password nor a permission. Empty for anonymous callers.
   var restrictedAt: [UInt64] = []
 
+  /// Not of etcd: the name of the calling user. Set only together with `restricted_at`.
+  var caller: String = String()
+
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
@@ -1241,7 +1244,7 @@ nonisolated extension Etcdserverpb_AuthDisableResponse: SwiftProtobuf.Message, S
 
 nonisolated extension Etcdserverpb_AuthStatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".AuthStatusResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{1}enabled\0\u{1}authRevision\0\u{4}e\u{f}restricted_at\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{1}enabled\0\u{1}authRevision\0\u{4}e\u{f}restricted_at\0\u{1}caller\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1253,6 +1256,7 @@ nonisolated extension Etcdserverpb_AuthStatusResponse: SwiftProtobuf.Message, Sw
       case 2: try { try decoder.decodeSingularBoolField(value: &self.enabled) }()
       case 3: try { try decoder.decodeSingularUInt64Field(value: &self.authRevision) }()
       case 1000: try { try decoder.decodeRepeatedUInt64Field(value: &self.restrictedAt) }()
+      case 1001: try { try decoder.decodeSingularStringField(value: &self.caller) }()
       default: break
       }
     }
@@ -1275,6 +1279,9 @@ nonisolated extension Etcdserverpb_AuthStatusResponse: SwiftProtobuf.Message, Sw
     if !self.restrictedAt.isEmpty {
       try visitor.visitPackedUInt64Field(value: self.restrictedAt, fieldNumber: 1000)
     }
+    if !self.caller.isEmpty {
+      try visitor.visitSingularStringField(value: self.caller, fieldNumber: 1001)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1283,6 +1290,7 @@ nonisolated extension Etcdserverpb_AuthStatusResponse: SwiftProtobuf.Message, Sw
     if lhs.enabled != rhs.enabled {return false}
     if lhs.authRevision != rhs.authRevision {return false}
     if lhs.restrictedAt != rhs.restrictedAt {return false}
+    if lhs.caller != rhs.caller {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

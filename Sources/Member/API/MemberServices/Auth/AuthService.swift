@@ -81,6 +81,7 @@ final class AuthService: Service {
         !caller.user.isEmpty
       {
         reply.restrictedAt = request.users.map(auth.restrictions.revision(of:))
+        reply.caller = caller.user
       }
       call.reply(reply)
     }

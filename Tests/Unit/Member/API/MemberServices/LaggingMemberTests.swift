@@ -165,7 +165,7 @@ import Testing
     apply(.authUserChangePassword(AuthUserChangePasswordRequest(name: "root")))
     let index: UInt64 = replica.appliedIndex
     let output = catchUp()
-    #expect(output.contains(#""authRevision":"7","restricted_at":["7","6","6"]"#), "\(output)")
+    #expect(output.contains(#""authRevision":"7","restricted_at":["7","6","6"],"caller":"user""#), "\(output)")
     #expect(replica.appliedIndex == index)
   }
 
