@@ -12,7 +12,7 @@ SPLIT = [
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "upstream_matrix",
     "namespaces", "mirror_users", "member_metrics", "backup_checks",
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
-    "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "phases", "transfers", "aged_stores", "restore_times",
+    "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "set_aside_copy", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",
     "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64", "lease_timing", "live_watches", "takeovers",
     "ended_alarms", "proxy_settings", "distant_members", "outage_logins", "agents", "package_histories", "access_table", "shared_ca",

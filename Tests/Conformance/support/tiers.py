@@ -36,6 +36,7 @@ PROXIES = [
     *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
     *each("proxy_operation", "probes reload_mode earlier_release changed_defaults"), "member_roles promotion",
     *each("proxy_saved_state", "shared_directory failed_write"),
+    *each("set_aside_copy", "copy_keys_back one_copy changed_flags no_credentials secured_cluster full_disk"),
     *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"),
     *each("tenant_history", "no_more_than_needed only_for_writes"),
     *each("namespace_replies", "relative_keys empty_key"),

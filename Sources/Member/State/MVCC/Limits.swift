@@ -60,6 +60,8 @@ extension Limits.Events {
 extension Limits.Mirror {
   /// Keys of one copy. Their numbers have 31 bits.
   static var copiedKeys: Int { Int(Int32.max) }
+  /// The TTL of the leases in a snapshot of a copy: long enough to read their keys after a restore, and for their holders to return.
+  static var restoredLeaseSeconds: Int64 { 600 }
 }
 
 extension Limits.Page {

@@ -67,6 +67,24 @@ extension Store {
     backend.consistentIndex = UInt64(copiedRevision)
   }
 
+  /// Writes a finished copy of the current keys, each behind `prefix`, to an empty store. It commits whenever `batchBytes` are waiting,
+  /// and the caller commits the last rows.
+  package func copyKeys(into target: any DurableStore, prefix: Bytes, pageKeys: Int64, batchBytes: Int) throws {
+    let new = Store(backend: target, leases: NoLeases())
+    new.beginCopy(at: currentRevision)
+    var request = RangeRequest(key: [0], rangeEnd: [0], limit: pageKeys)
+    while true {
+      let page = try range(request)
+      for var pair in page.kvs {
+        request.key = pair.key + [0]
+        pair.key = prefix + pair.key
+        guard damagedReads == 0, new.copy(pair) else { throw BoltError(content: "the store is damaged") }
+      }
+      guard page.more else { return new.finishCopy() }
+      if target.pendingBytes >= batchBytes { try target.commitUnlessFull() }
+    }
+  }
+
   // MARK: Following
 
   /// Applies the changes that another store made in one revision, in their order. False if they do not fit to what is here:

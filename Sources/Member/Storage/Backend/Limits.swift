@@ -19,6 +19,8 @@ extension Limits {
 extension Limits.Store {
   /// Interval between attempts to write to a full disk.
   package static var fullDiskRetryInterval: TimeSpan { .milliseconds(200) }
+  /// The longest pause between attempts to write a mirror's copy as a snapshot. Each one reads the whole copy.
+  package static var setAsideRetryInterval: TimeSpan { .seconds(600) }
   /// A write of the store that fails with EIO, although the disk has space, is repeated this often. Then the disk counts as broken.
   static var repeatedWrites: Int { 3 }
   /// Longer keys of small buckets go to a table of their own. The engine accepts 511 bytes.

@@ -48,10 +48,10 @@ extension Mirror {
   }
 
   /// The proxy has found that the history has changed. The mirror drops its copy at once, and loads a new one.
-  package func dropState(now: Instant) {
+  package func dropState(setsAside: Bool = true, now: Instant) {
     guard state != .stopped else { return }
-    MirrorRecord.remove(from: store.backend)
-    replaceContent(with: Store(backend: MemoryBackend(), leases: NoLeases()))
+    if !setsAside { MirrorRecord.remove(from: store.backend) }
+    replaceContent(with: Store(backend: MemoryBackend(), leases: NoLeases()), setsAside: setsAside)
     hub.restored(revision: store.currentRevision, compactedRevision: store.currentRevision + 1)
     (lineage, upkeep, lastHeader, freshSince) = (Lineage(), Upkeep(), ResponseHeader(), nil)
     stall = WatchStall()

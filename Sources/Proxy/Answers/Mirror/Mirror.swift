@@ -232,10 +232,10 @@ package final class Mirror {
   }
 
   /// `new` then has the old keys.
-  func replaceContent(with new: Store) {
+  func replaceContent(with new: Store, setsAside: Bool = false) {
     let old = store.backend
     store.install(new)
-    effects.append(.discard(old, keys: new))
+    effects.append(.discard(old, keys: new, setsAside: setsAside))
   }
 
   private func stop(usedBytes: Int64, now: Instant) {

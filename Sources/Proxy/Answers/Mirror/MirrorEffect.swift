@@ -7,8 +7,8 @@ package enum MirrorEffect {
   /// Create an empty store for a new copy, then call `backendReady` or `backendFailed`.
   case openBackend
   /// The mirror no longer uses this store: close and delete it. `keys` may hold millions of keys. Let go of it on another
-  /// thread.
-  case discard(any Backend, keys: Store? = nil)
+  /// thread. With `setsAside`, the cluster may have lost those keys, so save them first.
+  case discard(any Backend, keys: Store? = nil, setsAside: Bool = false)
   /// Send the range to any member, then call `receive(_:for:)` with the reply or `callFailed`. The request has a time limit of
   /// `Limits.Client`.
   case fetchPage(RangeRequest, number: UInt64)

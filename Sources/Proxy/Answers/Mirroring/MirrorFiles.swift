@@ -18,8 +18,10 @@ final class MirrorFiles {
   private var wakeWatch: WakeWatch?
   private var opened: ObjectTable<(store: any DurableStore, path: String)> = ObjectTable()
   private var lastNumber = 0
-  /// A copy from an earlier release whose conversion failed. It is not served, but the next start can try again.
-  private(set) var unconverted: (any DurableStore)?
+  /// A stored copy that is not served, but is kept until a new one is durable: its conversion has failed, or it has other keys and may
+  /// be of another cluster.
+  var unused: (any DurableStore)?
+  let setAside: SetAsideSnapshot
 
   /// Throws if the directory cannot be created, or another process uses it.
   init(_ directory: String, log: Log) throws(DiskError) {
@@ -27,6 +29,7 @@ final class MirrorFiles {
     self.log = log
     _ = try disk.makeDirectories(directory)
     lock = try disk.lockDirectory(directory)
+    setAside = try SetAsideSnapshot(in: directory, reading: CopiedKeys.self, log: log)
   }
 
   /// Calls `onCommitted` on the loop after each commit.
@@ -34,13 +37,32 @@ final class MirrorFiles {
     wakeWatch = wake.watch(on: loop, onCommitted)
   }
 
-  /// The newest store with a finished copy, from an earlier process. All others are deleted.
-  func openKept() -> (any DurableStore)? {
+  /// The newest store with a finished copy, from an earlier process. All others are deleted. A `RelativeCopy` is converted.
+  func openKept(prefix: Bytes, relative: Coverage, absolute: Coverage) -> (any DurableStore)? {
+    guard let old = openNewest() else { return nil }
+    guard !prefix.isEmpty, RelativeCopy.exists(in: old, of: relative) else { return old }
+    log(.info, "converting the mirror's copy from an earlier release")
+    var obsolete: (any DurableStore)?
+    defer { if let obsolete { discard(obsolete) } }
+    do {
+      let new = try create()
+      obsolete = new
+      try RelativeCopy.convert(old, into: new, prefix: prefix, absolute: absolute)
+      obsolete = old
+      return new
+    } catch {
+      log(.warning, "cannot convert the mirror's copy, which is kept until a new one is loaded: \(error)")
+      unused = old
+      return nil
+    }
+  }
+
+  private func openNewest() -> (any DurableStore)? {
     let names = (try? disk.names(in: directory)) ?? []
     let numbers = names.compactMap { $0.hasSuffix(Self.suffix) ? Int($0.dropLast(Self.suffix.count)) : nil }
-    lastNumber = numbers.max() ?? 0
+    lastNumber = names.compactMap { Int($0.prefix { $0 != "." }) }.max() ?? 0
     var kept: (any DurableStore)?
-    for number in numbers.sorted(by: >) {
+    for number in numbers.sorted(by: >) where !setAside.markedStores.contains(path(number)) {
       if kept == nil, let backend = openOrExplain(number) {
         if Mirror.holdsCopy(backend) {
           kept = backend
@@ -73,32 +95,16 @@ final class MirrorFiles {
     }
   }
 
-  /// Returns a new, durable store that `fill` has written, and deletes the old one. On failure, the old one becomes `unconverted`.
-  func convert(_ old: any DurableStore, _ fill: (any DurableStore) throws -> Void) -> (any DurableStore)? {
-    var created: (any DurableStore)?
-    do {
-      let new = try create()
-      created = new
-      try fill(new)
-      try new.commitUnlessFull()
-      discard(old, keys: nil)
-      return new
-    } catch {
-      log(.warning, "cannot convert the mirror's copy, which is kept until a new one is loaded: \(error)")
-      if let created { discard(created, keys: nil) }
-      unconverted = old
-      return nil
-    }
-  }
-
-  /// Deletes `unconverted` if this finished copy can be made durable.
-  func replaceUnconverted(with copy: any Backend) {
-    guard unconverted != nil, let store = opened[ObjectIdentifier(copy)]?.store else { return }
+  /// Deletes `unused` if this finished copy can be made durable.
+  func replaceUnused(with copy: any Backend) {
+    guard unused != nil, let store = opened[ObjectIdentifier(copy)]?.store else { return }
     store.reapCommit()
-    if !store.isCommitting, (try? store.commitUnlessFull()) != nil { discardUnconverted() }
+    if !store.isCommitting, (try? store.commitUnlessFull()) != nil { discardUnused() }
   }
 
-  func discardUnconverted() { if let old = unconverted.take() { discard(old, keys: nil) } }
+  func discardUnused(setsAside: Bool = false) {
+    if let old = unused.take() { discard(old, setsAside: setsAside) }
+  }
 
   private func open(_ number: Int) throws(BackendError) -> any DurableStore {
     let backend: any DurableStore = try defaultStoreEngine.open(
@@ -113,17 +119,20 @@ final class MirrorFiles {
   /// Closes a store and deletes its file, on another thread: that takes a while if it is large.
   ///
   /// - Parameter keys: the index of the store, which is freed there too.
-  func discard(_ backend: any Backend, keys: Store?) {
-    guard let (backend, path) = opened.removeValue(forKey: ObjectIdentifier(backend)) else { return }
+  func discard(_ backend: any Backend, keys: Store? = nil, setsAside: Bool = false) {
+    guard backend !== unused, let (backend, path) = opened.removeValue(forKey: ObjectIdentifier(backend)) else {
+      return
+    }
     if let rule: String = backend.takeDamage() {
       log(.error, "the mirror has replaced \(path), which was damaged: \(rule)")
     }
     backend.endDiskWaits()
     let given = TransferBox((backend: backend, keys: keys))
-    _ = Thread(name: "mirror-discard") {
+    let closing = Thread(name: "mirror-discard") {
       given.value.backend.close()
-      Self.remove(path)
+      if !setsAside { Self.remove(path) }
     }
+    if setsAside { setAside.keep(path, closedBy: closing) }
   }
 
   private static func remove(_ path: String) {
@@ -135,6 +144,7 @@ final class MirrorFiles {
     for (store, _) in opened.values { store.close() }
     opened = ObjectTable()
     wakeWatch = nil
+    setAside.close()
     lock.close()
   }
 

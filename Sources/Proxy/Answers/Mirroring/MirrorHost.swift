@@ -11,6 +11,7 @@ import EtcdPolicy
 import EtcdProxyHistory
 import EtcdSettings
 import EtcdStateMachine
+import EtcdStoreFiles
 import EtcdTelemetry
 import EtcdUpstream
 import EtcdWire
@@ -80,27 +81,21 @@ package final class MirrorHost {
     options.prefixes = (settings.mirrorsAll ? ["all"] : settings.prefixes).map { text in
       (text, namespace.into(settings.mirrorsAll ? .everything : Coverage(prefixes: [text.bytes]).ranges[0]))
     }
-    var kept = files.openKept()
-    if !namespace.isEmpty, let old = kept, let copy = RelativeCopy(in: old, relative: relative) {
-      log(.info, "converting the mirror's copy from an earlier release")
-      kept = files.convert(old) { new in
-        for key in [Self.confirmedAt, Self.openMark] {
-          if let value = old.get(.meta, key) { new.put(.meta, key, value) }
-        }
-        try copy.convert(into: new, prefix: namespace.prefix, absolute: options.coverage)
-      }
+    let kept = files.openKept(prefix: namespace.prefix, relative: relative, absolute: options.coverage)
+    let origin = (kept ?? files.unused).flatMap(Mirror.origin).map {
+      ClusterIdentity(cluster: $0.cluster, history: $0.history)
     }
-    let origin = kept.flatMap(Mirror.origin).map { ClusterIdentity(cluster: $0.cluster, history: $0.history) }
     if let origin, !members.history.trustsStoredData(of: origin) {
       // Without these rows, no read is served from the copy until a member has answered.
       for key in [Self.confirmedAt, Self.openMark] { kept?.delete(.meta, key) }
       doubtedOrigin = origin
     }
     mirror = Mirror(options, backend: kept, age: Self.age(of: kept, loop), now: loop.now)
+    if let kept, doubtedOrigin != nil, !mirror.store.isCopy { files.unused = kept }
     // Progress replies do not matter if each revision has an event.
     mirror.progressReplies = options.hasAllRevisions ? .reliable : .unknown
     rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
-    rights.wasOpen = rights.remembers && (kept ?? files.unconverted)?.get(.meta, Self.openMark) != nil
+    rights.wasOpen = rights.remembers && (kept ?? files.unused)?.get(.meta, Self.openMark) != nil
     // The record of a certificate user contains no secret, so it needs no consent.
     let savesUsers: Bool =
       settings.cachesCredentials || members.tls.certificate == .issued && options.outageStaleness > .zero
@@ -170,10 +165,10 @@ package final class MirrorHost {
   }
 
   /// The cluster has another history, or has revoked the proxy's certificate: drops the copy, and what is known of permissions and members.
-  func dropState() {
+  func dropState(setsAside: Bool = true) {
     guard !isClosed else { return }
-    mirror.dropState(now: loop.now)
-    files.discardUnconverted()
+    mirror.dropState(setsAside: setsAside, now: loop.now)
+    files.discardUnused(setsAside: setsAside)
     reportHistory()
     rights.forgetAll()
     outage.removeAll()
@@ -211,7 +206,7 @@ package final class MirrorHost {
     storeAge()
     // The new copy needs its age and `openMark` to be served after a restart during an outage.
     if mirror.state == .following, outage.storedAt != nil || !rights.wasOpen {
-      files.replaceUnconverted(with: mirror.store.backend)
+      files.replaceUnused(with: mirror.store.backend)
     }
     performEffects()
     // Members serve the watches that require a leader while the mirror does not know of one.
@@ -261,8 +256,8 @@ package final class MirrorHost {
   private func perform(_ effect: MirrorEffect) {
     switch effect {
     case .openBackend: openBackend()
-    case .discard(let backend, let keys):
-      files.discard(backend, keys: keys)
+    case .discard(let backend, let keys, let setsAside):
+      files.discard(backend, keys: keys, setsAside: setsAside)
       // A new copy may have taken its place.
       outage.storedAt = nil
     case .fetchPage(let range, let number): read(range, number, timeout: Limits.Mirror.pageTimeout)
@@ -335,7 +330,9 @@ package final class MirrorHost {
     logged.refusal = failure.status
     if failure.status == .proxyCertificateRevoked {
       log(.error, "the mirror drops its copy and its saved users: \(failure.status.message)")
-      return dropState()
+      // An emptied cluster says the same of a certificate that it has never known, but the mirror has no copy of that cluster.
+      if mirror.store.isCopy { files.setAside.remove() }
+      return dropState(setsAside: false)
     }
     log(
       .warning,
@@ -492,6 +489,7 @@ package final class MirrorHost {
     }.joined(separator: ", ")
   }
 
+  package var setAsidePath: String? { files.setAside.path }
   package var isLoading: Bool { mirror.state == .loading }
   package var isOutOfSpace: Bool { mirror.state == .stopped }
   package var isServingStale: Bool { staleSeconds > 0 && answersDuringOutage }
@@ -533,7 +531,7 @@ package final class MirrorHost {
     let backend: any Backend = mirror.store.backend
     guard !isClosed, !rights.wasOpen else { return }
     // The disk may be too full to remove only the mark.
-    if files.unconverted?.get(.meta, Self.openMark) != nil { files.discardUnconverted() }
+    if files.unused?.get(.meta, Self.openMark) != nil { files.discardUnused() }
     guard backend.get(.meta, Self.openMark) != nil else { return }
     backend.delete(.meta, Self.openMark)
     backend.commitAndWait()
