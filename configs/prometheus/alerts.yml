@@ -391,6 +391,16 @@ groups:
           summary: "The mirror of the proxy {{ $labels.instance }} does not follow the cluster."
           description: Its copy would be old or missing in an outage. Run "etcdctl doctor" against the proxy to see the last error.
 
+      # A client counts for five minutes after its last request, so one that ran only once does not raise the alert.
+      - alert: etcdProxyMirrorClientsUnprepared
+        expr: etcd_proxy_mirror_unprepared_clients > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: docs/alerts.md#etcdproxymirrorclientsunprepared
+          summary: "{{ $value }} of the clients of the proxy {{ $labels.instance }} could not read during an outage."
+          description: The proxy's log names them. Users with a password need --cache-credentials, and one login through this proxy.
+
       - alert: etcdProxyCertificateEndsSoon
         expr: etcd_proxy_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 60 * 60
         for: 1h

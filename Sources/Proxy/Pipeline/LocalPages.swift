@@ -111,7 +111,10 @@ package final class LocalPages {
     // The details would show confined clients the load of the others. A proxy with a namespace in front of this one sets the header.
     let isConfined: Bool =
       features.hasTenants || features.isolatesNamespace || exchange.headers["x-etcd-namespace"] != nil
+    // The doctor must not call such a proxy healthy either.
+    let warnsWithoutDetails: Bool = isConfined && mirror?.unpreparedClients ?? 0 > 0
     let state: JSONValue = JSONValue([
+      "findings": warnsWithoutDetails ? [ProxyFacts.unpreparedClients(count: nil)].json : nil,
       "isReadOnly": .bool(isReadOnly), "endpoints": .array(endpoints),
       "details": isConfined
         ? nil

@@ -79,5 +79,6 @@ extension ProxyFacts.Mirror {
       state = host.isLoading ? .loading : .disconnected
     }
     if state != .following { lastError = host.lastError }
+    unpreparedClients = Int64(host.unpreparedClients)
   }
 }

@@ -213,6 +213,19 @@ tests:
           - {labels: '{alertname="etcdProxyCertificateEndsSoon",instance="proxy"}', value: 1}
           - {labels: '{alertname="etcdProxyCertificateEndsNow",instance="proxy"}', value: 1}
 
+  - name: clients that a mirror could not serve raise an alert, unless they ran only once
+    interval: 1m
+    input_series:
+      - {series: 'up{job="etcd",instance="m1"}', values: 1x20}
+      - {series: 'etcd_proxy_mirror_unprepared_clients{job="front",instance="lasting"}', values: 2x20}
+      - {series: 'etcd_proxy_mirror_unprepared_clients{job="front",instance="once"}', values: 0x14 1x5}
+      - {series: 'etcd_proxy_mirror_unprepared_clients{job="front",instance="prepared"}', values: 0x20}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="etcdProxyMirrorClientsUnprepared",instance="lasting"}', value: 1}
+
   - name: a tenant near a limit is named once, however many proxies report it
     interval: 1m
     input_series:

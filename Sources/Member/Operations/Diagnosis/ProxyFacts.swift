@@ -49,6 +49,8 @@ package struct ProxyFacts: Sendable {
     package var age: TimeSpan?
     /// Nil while the mirror is following.
     package var lastError: String?
+    /// The recently active clients that could not read if an outage began now. Only the proxy's log names them.
+    package var unpreparedClients: Int64 = 0
 
     package init() {}
   }
@@ -84,10 +86,26 @@ package struct ProxyFacts: Sendable {
     if mirror?.state == .full {
       found.append(Finding(.warning, .quota, "forwards all reads, because its mirror is out of space"))
     }
+    if let count = mirror?.unpreparedClients, count > 0 { found.append(Self.unpreparedClients(count: count)) }
     if lastReload?.succeeded == false {
       found.append(Finding(.warning, .settings, "rejected a file at its last reload; its log has the reason"))
     }
     return found
+  }
+
+  /// - Parameter count: nil if the reader may not learn how many clients the proxy has.
+  package static func unpreparedClients(count: Int64?) -> Finding {
+    let number: String = count.map { "\($0) " } ?? ""
+    let clients: String = count == 1 ? "client" : "clients"
+    var finding = Finding(
+      .warning, .settings, "has \(number)recently active \(clients) that could not read during an outage")
+    finding.remedy = [
+      Finding.Step("see the proxy's log, which names each client"),
+      Finding.Step(
+        "for users with a password, start the proxy with --cache-credentials, and have each log in once through this proxy"
+      ),
+    ]
+    return finding
   }
 
   private var endpointFindings: [Finding] {
@@ -124,7 +142,7 @@ extension ProxyFacts.Mirror: JSONRecord {
   package static var fields: [JSONField<Self>] {
     [
       JSONField("state", \.state), JSONField("ageSeconds", \.age), JSONField("lastError", \.lastError),
-      JSONField("prefixes", \.prefixes),
+      JSONField("prefixes", \.prefixes), JSONField("unpreparedClients", \.unpreparedClients),
     ]
   }
 }

@@ -137,10 +137,8 @@ package final class ClusterVisit {
     }
     let pages = try invocation.fetch("/console/proxy", from: candidates, timeout: Limits.Etcdctl.doctorTime)
     return zip(candidates, pages).compactMap { endpoint, page in
-      guard case .answered(let json) = page.json, let facts = json["details"].flatMap(ProxyFacts.decoded) else {
-        return nil
-      }
-      return ProxyReport(endpoint: endpoint, facts: facts)
+      guard case .answered(let json) = page.json else { return nil }
+      return ProxyReport(endpoint: endpoint, page: json)
     }
   }
 

@@ -5,9 +5,28 @@ import EtcdDiagnosis
 struct ProxyReport {
   let endpoint: String
   let facts: ProxyFacts
+  /// A proxy that confines its clients to tenants or a namespace reports only some findings.
+  private let hasDetails: Bool
+
+  /// Nil if the proxy reports nothing.
+  ///
+  /// - Parameter page: the proxy's `/console/proxy`.
+  init?(endpoint: String, page: JSONValue) {
+    let details: ProxyFacts? = page["details"].flatMap(ProxyFacts.decoded)
+    var summary = ProxyFacts()
+    summary.findings = page["findings"].flatMap([Finding].decoded) ?? []
+    guard details != nil || !summary.findings.isEmpty else { return nil }
+    self.endpoint = endpoint
+    facts = details ?? summary
+    hasDetails = details != nil
+  }
 
   var findings: [Finding] {
-    facts.findings.map { Finding($0.severity, $0.subject, "the proxy \(endpoint) \($0.text)") }
+    facts.findings.map { finding in
+      var named: Finding = finding
+      named.text = "the proxy \(endpoint) \(finding.text)"
+      return named
+    }
   }
 
   var json: JSONValue {
@@ -20,6 +39,7 @@ struct ProxyReport {
   }
 
   var lines: [String] {
+    guard hasDetails else { return [] }
     var details: [String] = endpointLines
     if let mirror = facts.mirror {
       details.append(

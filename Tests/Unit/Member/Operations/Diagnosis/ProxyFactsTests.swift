@@ -1,0 +1,25 @@
+import EtcdBase
+import Testing
+
+@testable import EtcdDiagnosis
+
+@Suite struct ProxyFactsTests {
+  private func endpoint(_ url: String, _ state: ProxyFacts.Endpoint.State) -> ProxyFacts.Endpoint {
+    var endpoint = ProxyFacts.Endpoint()
+    endpoint.url = url
+    endpoint.state = state
+    return endpoint
+  }
+
+  @Test func `a mirror is healthy only while all of its clients could read during an outage`() throws {
+    var facts = ProxyFacts()
+    facts.endpoints = [endpoint("http://a:2379", .healthy)]
+    facts.mirror = ProxyFacts.Mirror()
+    facts.mirror?.state = .following
+    #expect(facts.diagnose().isEmpty)
+    facts.mirror?.unpreparedClients = 2
+    let finding: Finding = try #require(facts.diagnose().first)
+    #expect(finding.severity == .warning && finding.text.hasPrefix("has 2 recently active clients"))
+    #expect(finding.line.contains("log") && finding.line.contains("--cache-credentials"))
+  }
+}
