@@ -56,13 +56,13 @@ package final class SavedAnswers: AnswerSource {
     }
     if call.kind == .memberList, var list = try? MemberListResponse(decoding: saved.body) {
       list.header?.staleSeconds = mark(call.exchange, saved)
-      call.server.reply(list)
+      call.send(list.encoded())
     } else if var status = try? StatusResponse(decoding: saved.body) {
       status.header?.staleSeconds = mark(call.exchange, saved)
       status.header?.revision = host.header.revision
       status.leader = 0
       status.errors = [RPCStatus.noLeader.message]
-      call.server.reply(status)
+      call.send(status.encoded())
     }
     return call.server.isFinished
   }
