@@ -50,6 +50,8 @@ package final class LocalPages {
     }
     if status.serves(exchange) {
       status.requestBegan(exchange)
+    } else if exchange.asksForClusterHealth, members.table.lacksVoter {
+      StatusPages.sendHealth(false, problem: "no endpoint is a voter", exchange)
     } else if exchange.isPage(Self.configPath) {
       sendConfig(exchange)
     } else if hasConsole, exchange.isPage(Self.statePath) {

@@ -5,6 +5,8 @@ usage: member_roles.py [part ...]
 import subprocess
 import types
 
+import grpc
+
 from support.clusters import STEADY, Cluster
 from support.fronts import Watch, etcd_proxy, gateway, proxy
 from support.lib import GO, OURS, Client, Score, free_port, message, need, until
@@ -69,14 +71,34 @@ def learner_and_witness():
         score.equal("%s: a learner serves if no endpoint is a voter" % name, [read(front, serializable=True)[0] for _ in range(4)], ["ok"] * 4)
 
 
+def passing_checks(front, status_port):
+    """The health checks that pass. The last one is the probe of another proxy, which counts UNIMPLEMENTED as healthy."""
+    passing = [path for path in ("/health", "/readyz") if ask(status_port, "GET", path).status == 200]
+    with grpc.insecure_channel(front.endpoint) as channel:
+        try:
+            channel.unary_unary("/grpc.health.v1.Health/Check")(b"", timeout=20, metadata=[("hasleader", "true")])
+        except grpc.RpcError as error:
+            if error.code() != grpc.StatusCode.UNIMPLEMENTED:
+                return passing
+    return passing + ["gRPC"]
+
+
 def only_a_learner():
     """The learner reaches the leader, and the proxy does not."""
-    cluster = mixed_cluster(STEADY)
-    _, learner = cluster.members
-    front = proxy(OURS, [learner.endpoint, "127.0.0.1:%d" % free_port()])
-    score.check("the learner answers serializable reads", until(lambda: read(front, serializable=True)[0] == "ok"))
-    score.check("but no others", read(front)[0] != "ok")
-    score.equal("so the proxy is not ready", ask(front.port, "GET", "/readyz").status, 503)
+    _, learner = mixed_cluster(STEADY).members
+    for situation, endpoints in (("a dead voter", [learner.endpoint, "127.0.0.1:%d" % free_port()]), ("no voter", [learner.endpoint])):
+        port = free_port()
+        found = {"plain": etcd_proxy(endpoints), "sharing": etcd_proxy(endpoints, "--share"), "mirror": etcd_proxy(endpoints, "--mirror=all"),
+                 "gRPC proxy": proxy(OURS, endpoints), "TCP": etcd_proxy(endpoints, "--tcp", "--metrics-addr=127.0.0.1:%d" % port)}
+        for mode, front in found.items():
+            name = "%s, %s: " % (situation, mode)
+            if (situation, mode) != ("a dead voter", "TCP"):
+                score.check(name + "the learner answers serializable reads", until(lambda: read(front, serializable=True)[0] == "ok"))
+            score.check(name + "no other read succeeds", read(front)[0] != "ok")
+            score.equal(name + "no health check passes", passing_checks(front, port if mode == "TCP" else front.port), [])
+        score.equal(situation + ": a check of the member alone passes", ask(found["plain"].port, "GET", "/health?serializable=true").status, 200)
+        for front in found.values():
+            front.kill()
 
 
 def promotion():

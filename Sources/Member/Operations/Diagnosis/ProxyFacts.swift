@@ -112,6 +112,9 @@ package struct ProxyFacts: Sendable {
     // One address is enough: many members listen on only one of those of `localhost`.
     let working: [String] = endpoints.filter { !$0.state.isFailure }.map(\.url)
     if working.isEmpty { return [Finding(.problem, .reachability, "has no healthy endpoint")] }
+    if !endpoints.contains(where: { !$0.state.isFailure && $0.role == nil }) {
+      return [Finding(.problem, .reachability, "has no healthy endpoint that is a voter")]
+    }
     let failed: [String] = Set(endpoints.map(\.url)).subtracting(working).sorted()
     return failed.isEmpty
       ? [] : [Finding(.warning, .reachability, "has failed over from " + ClusterFacts.list(failed))]

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdDownstream
 import EtcdEvent
 import EtcdHTTP
 import EtcdInternalClient
@@ -252,7 +253,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   /// As etcd 3.4: api/v3rpc/util.go, isRPCSupportedForLearner.
   var isServedByLearner: Bool {
-    guard let route = head?.route else { return !isGRPC }
+    guard let route = head?.route else { return !isGRPC && !exchange.asksForClusterHealth }
     guard route.kind == .range || route.kind == .rangeStream else {
       return ["Status", "Snapshot"].contains(route.method.name)
     }

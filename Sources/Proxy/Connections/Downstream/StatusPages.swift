@@ -54,7 +54,7 @@ package final class StatusPages: ExchangeHandler {
   }
 
   private static let metricsPath = "/metrics".bytes
-  private static let healthPath = "/health".bytes
+  fileprivate static let healthPath = "/health".bytes
   /// The names that the gRPC proxy of etcd 3.5 has for them.
   private static let ownMetricsPath = "/proxy/metrics".bytes
   private static let ownHealthPath = "/proxy/health".bytes
@@ -113,6 +113,11 @@ package final class StatusPages: ExchangeHandler {
 }
 
 extension Exchange {
+  /// The request asks whether linearizable reads work. A learner's own `/health` passes, although it refuses those of clients.
+  package var asksForClusterHealth: Bool {
+    isPage(StatusPages.healthPath) && !Query((query ?? "").bytes).values("serializable").contains("true")
+  }
+
   /// The request is for this path, with or without a query. Compares bytes, because this runs for each request.
   package func isPage(_ path: Bytes) -> Bool {
     target.starts(with: path) && (target.count == path.count || target[path.count] == UInt8(ascii: "?"))

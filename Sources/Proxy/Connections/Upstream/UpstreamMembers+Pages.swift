@@ -14,8 +14,8 @@ extension UpstreamMembers {
   /// - Parameter query: empty, or with its question mark.
   package func fetchHealth(query: String, _ done: @escaping (String?) -> Void) {
     // The member may wait for a test write, and then for a read.
-    page("/health" + query).start(timeout: Limits.Fitness.probeTimeout + Limits.Page.healthTimeout) {
-      [self] reply in
+    let timeout: TimeSpan = Limits.Fitness.probeTimeout + Limits.Page.healthTimeout
+    page("/health" + query, needsVoter: true).start(timeout: timeout) { [self] reply in
       if reply.status == 200 { return done(nil) }
       if servesOnlyGRPC { return checkHealth(done) }
       done((try? JSONValue(parsing: reply.body))?["reason"]?.string ?? "no member reports that it is healthy")

@@ -342,7 +342,7 @@ package struct EndpointTable {
   /// Whether a client would be served now. If that depends on endpoints that are rarely probed, it has them probed and returns nil.
   mutating func checkHealth(at now: Instant) -> Bool? {
     var result: Bool? = false
-    for record in records where record.servesAll && record.state <= .untested {
+    for record in records where record.servesAll && record.role == .voter && record.state <= .untested {
       if record.state == .healthy { return true }
       if record.state == .opaque, now - record.confirmedAt < Limits.Upstream.idleProbeInterval { return true }
       probeSoon(record.id, at: now)
@@ -351,6 +351,8 @@ package struct EndpointTable {
     return result
   }
 
+  /// There are endpoints, but all are learners or witnesses. They get the requests, and refuse most.
+  package var lacksVoter: Bool { records.contains { $0.servesAll && $0.role != .voter } }
   /// Another endpoint serves more calls than this one.
   func hasBetterRole(than id: ID) -> Bool { self[id]?.isStandIn ?? true }
   /// Another endpoint is healthy, and responds on time or is less late than this one.

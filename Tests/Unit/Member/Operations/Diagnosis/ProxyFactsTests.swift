@@ -11,6 +11,14 @@ import Testing
     return endpoint
   }
 
+  @Test func `a learner is no substitute for a failed voter`() {
+    var facts = ProxyFacts()
+    facts.endpoints = [endpoint("http://a:2379", .unreachable), endpoint("http://b:2379", .healthy)]
+    #expect(facts.diagnose().map(\.severity) == [.warning])
+    facts.endpoints[1].role = "learner"
+    #expect(facts.diagnose().map(\.severity) == [.problem])
+  }
+
   @Test func `a mirror is healthy only while all of its clients could read during an outage`() throws {
     var facts = ProxyFacts()
     facts.endpoints = [endpoint("http://a:2379", .healthy)]

@@ -98,7 +98,7 @@ func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 
     }
     run(until: 600_000) { _ in bad }
     let isHealthy = table.checkHealth(at: at(600_000))
-    #expect(isHealthy == (fault == .learner))
+    #expect(isHealthy == false)
     run(until: 605_000) { _ in good }
     #expect(picks() == [2, 2, 2])
   }
