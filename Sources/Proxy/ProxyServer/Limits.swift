@@ -35,6 +35,4 @@ extension Limits.Upstream {
   static var mirrorProbeInterval: TimeSpan { .seconds(5) }
   /// A plain HTTP proxy gives up a connection that has been silent for this long, so that its clients can fail over.
   static var silenceLimit: TimeSpan { .seconds(3) }
-  /// Requests to an endpoint that has been removed may go on for this long. Shared streams move to another member at once.
-  static var removalTime: TimeSpan { .seconds(30) }
 }

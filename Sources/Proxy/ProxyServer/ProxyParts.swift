@@ -92,8 +92,6 @@ extension UpstreamSettings {
       settings.compatibility.wording.style ?? (settings.isTCP ? .gateway : .httpProxy))
     weights = features.preference.weights
     prefersNearest = features.preference.prefersNearest
-    // A dropped address may lead to a copy of the cluster.
-    if !settings.join.isEmpty { removalTime = Limits.Upstream.removalTime }
     if settings.isTCP {
       passThrough(settings)
     } else if features.handlesCalls {
@@ -126,7 +124,6 @@ extension UpstreamSettings {
     timings.failureWait = hasMirror ? Limits.Mirror.failureWait : Limits.GRPCProxy.failureWait
     if hasMirror { timings.idleInterval = Limits.Upstream.mirrorProbeInterval }
     connectWait = .forProxy
-    removalTime = Limits.Upstream.removalTime
     keepalive = Keepalive(interval: Limits.Client.pingInterval, timeout: .seconds(20), onlyWithStreams: true)
     if !settings.compatibility.sharesDialTimeout { sharedDialTimeout = Limits.Client.connectTimeout }
     if !settings.timings.hasWriteTimeout { sharedWriteTimeout = .zero }

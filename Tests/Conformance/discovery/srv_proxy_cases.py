@@ -512,6 +512,39 @@ def part_proxy_keeps_tls(score):
     names.kill()
 
 
-FRONT_PARTS = {"proxy_start": part_proxy_start, "proxy_keeps_tls": part_proxy_keeps_tls,
+def part_proxy_drops_target(score):
+    """Calls to a target end when its record is removed, unless the proxy follows the member list, which still has it."""
+    domain = "d.test"
+    names = Names(*zone(domain, ["n1"]))
+    cluster = ",".join("s-%s=http://%s.%s:2380" % (host, host, domain) for host in ("n1", "n2"))
+    members = [Member(OURS, host, domain, flags=[*STEADY, "--initial-cluster", cluster, "--advertise-client-urls", "http://%s.%s:2379" % (host, domain)])
+               for host in ("n1", "n2")]
+    for member in members:
+        member.wait_ready(60)
+    ended = {}
+
+    def watch(mode, *flags):
+        port = free_port()
+        front = FrontProcess(proxy_words(domain, port, *flags), port)
+        creation = message("WatchRequest")(create_request={"key": b"never"})
+        call = Client(front.endpoint).stream("Watch/Watch", iter([creation]), metadata=[("token", "its own")], timeout=300)
+        first = next(call).header.member_id
+        threading.Thread(target=lambda: ended.update({mode: (stream_end(call), time.time())}), daemon=True).start()
+        return first
+    modes = {"plain": [], "two threads": ["--threads=2"], "sharing": ["--share"], "TCP": ["--tcp"]}
+    target = {watch(mode, "--refresh-interval=0s", *flags) for mode, flags in modes.items()}
+    assert until(lambda: watch("following") in target)
+    moved = time.time()
+    names.set(*zone(domain, ["n2"]))
+    until(lambda: set(modes) <= set(ended), 60)
+    for mode in modes:
+        code, when = ended.get(mode, (None, moved))
+        score.check(mode + ": the call ends after half a minute", code == 14 and when - moved > 28, (code, when - moved))
+    score.check("a call to a listed member continues", not until(lambda: "following" in ended, 5), ended)
+    for each in (*members, names):
+        each.kill()
+
+
+FRONT_PARTS = {"proxy_start": part_proxy_start, "proxy_drops_target": part_proxy_drops_target, "proxy_keeps_tls": part_proxy_keeps_tls,
                "gateway": part_gateway, "gateway_moves": part_gateway_moves, "gateway_tls": part_gateway_tls,
                "grpcproxy": part_grpcproxy, "grpcproxy_tls": part_grpcproxy_tls, "httpproxy": part_httpproxy}

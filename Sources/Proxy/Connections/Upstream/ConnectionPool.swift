@@ -34,8 +34,8 @@ package final class ConnectionPool {
   package static let memberField: String = "x-etcd-member"
   /// The usual head of a gRPC reply with that field, made once.
   package private(set) var grpcReplyFields: HeaderList = HeaderList()
-  /// When the endpoint was removed.
-  package private(set) var retiredAt: Instant?
+  /// When the endpoint was removed, or when another one last stood in for it.
+  package internal(set) var retiredAt: Instant?
   var protocols: EndpointProtocols = EndpointProtocols()
   /// A certificate was refused, so no connection is attempted until the pause ends or the proxy's own files change.
   var rejection: (health: EndpointHealth, backoff: Backoff, files: TLSFileWatch)?

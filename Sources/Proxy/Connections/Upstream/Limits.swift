@@ -132,6 +132,8 @@ extension Limits.ProxyHistory {
 extension Limits.Upstream {
   /// A proxy with a mirror begins to serve after this time, even if its first SRV lookup has not ended.
   static var startLookupTime: TimeSpan { .seconds(2) }
+  /// Requests to an endpoint that has been removed may go on for this long. Shared streams move to another member at once.
+  static var removalTime: TimeSpan { .seconds(30) }
   /// The pause between probes of an endpoint that gets few requests. With the member list and the other checks, an idle proxy stays
   /// below one request a second for each member.
   package static var idleProbeInterval: TimeSpan { .seconds(2) }

@@ -330,16 +330,27 @@ package final class UpstreamMembers {
     }
     reviewDistances()
     traffic.publish(self)
-    for pool in leaving where now - (pool.retiredAt ?? now) >= settings.removalTime ?? .zero {
-      // The endpoint may only have been replaced by its addresses.
-      if settings.removalTime != nil, !pools.contains(where: { $0.url == pool.url }) { leave(pool) }
-      if pool.connections.isEmpty { leaving.removeAll { $0 === pool } }
-    }
+    reviewRemovedEndpoints()
     lateness.review(by: now)
     reportHealth()
     assert(
       dialer.http1Count == (pools + leaving).flatMap(\.connections).count { !$0.lane.isHTTP2 },
       "a connection has leaked")
+  }
+
+  private func reviewRemovedEndpoints() {
+    for pool in leaving {
+      // It may only have been replaced by its addresses, or be listed again.
+      let isListed: Bool = pools.contains { $0.url == pool.url }
+      if isListed || pools.contains(where: { $0.endpoint.replacedURLs.contains(pool.url) }) {
+        pool.retiredAt = now
+      } else {
+        guard let since = pool.retiredAt, now - since >= settings.removalTime else { continue }
+        leave(pool)
+      }
+      // Tunnels are found by their URL, so those of a listed one need no second pool.
+      if pool.connections.isEmpty, isListed || !isInUse(pool) { leaving.removeAll { $0 === pool } }
+    }
   }
 
   private func reviewDistances() {

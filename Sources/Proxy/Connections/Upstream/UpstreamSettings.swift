@@ -23,8 +23,7 @@ package struct UpstreamSettings: Sendable {
   /// These replace the timeouts above on HTTP/2 connections, where a timeout fails the calls of many clients.
   package var sharedDialTimeout: TimeSpan?
   package var sharedWriteTimeout: TimeSpan?
-  /// Requests to an endpoint that has been removed end after this time. Nil: they may go on.
-  package var removalTime: TimeSpan?
+  var removalTime: TimeSpan = Limits.Upstream.removalTime
   package var keepalive: Keepalive = Keepalive(
     interval: Limits.HTTPProxy.pingInterval, timeout: Limits.HTTPProxy.pingTimeout, onlyWithStreams: true)
   package var prefersNearest: Bool = false

@@ -17,6 +17,8 @@ package struct MemberEndpoint: Equatable, Sendable {
   package internal(set) var address: SocketAddress?
   /// DNS no longer lists the address, but it still has open requests.
   var isDropped: Bool = false
+  /// The URLs that its member advertises, if the proxy uses this endpoint instead of them.
+  var replacedURLs: [EndpointURL] = []
   /// All addresses of the host name at its last lookup.
   var resolved: Set<SocketAddress> = []
 

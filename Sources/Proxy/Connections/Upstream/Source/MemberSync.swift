@@ -131,6 +131,7 @@ final class MemberSync {
       // One name may lead to several members.
       for index in own {
         result[index].name = result[index].name.isEmpty ? member.name : result[index].url.authority
+        result[index].replacedURLs += advertised.map(\.url)
       }
       if own.isEmpty { added += advertised }
     }

@@ -102,6 +102,33 @@ import Testing
     #expect(try result?.get().count == 7)
   }
 
+  private func pass(_ time: TimeSpan) {
+    let end: Instant = loop.now + time
+    #expect(run(loop) { loop.now >= end })
+  }
+
+  @Test func `the time for calls to a removed endpoint starts when no other one stands in for it`() {
+    var settings: UpstreamSettings = members.settings
+    settings.removalTime = .seconds(1)
+    // This shortens the interval of the review.
+    settings.writeTimeout = .milliseconds(400)
+    members.reconfigure(settings)
+    install([fakes[0]])
+    fakes[0].holdsCalls = true
+    var endedAt: Instant?
+    client.call(EtcdRPC.put, PutRequest(), deadline: nil) { [loop] _ in endedAt = loop.now }
+    #expect(run(loop) { fakes[0].held.count == 1 })
+    var seed = MemberEndpoint(url: fakes[1].url)
+    seed.replacedURLs = [fakes[0].url]
+    members.install([seed])
+    pass(.milliseconds(1_200))
+    #expect(endedAt == nil)
+    let removedAt: Instant = loop.now
+    install([fakes[1]])
+    #expect(run(loop) { endedAt != nil })
+    #expect((endedAt ?? removedAt) - removedAt >= .milliseconds(500))
+  }
+
   @Test func `a client of one member calls no other one`() throws {
     install(fakes)
     let pinned = Client(OwnCalls(members, client.settings, lane: .mirror, onlyMember: members.pools[1].id))
