@@ -23,9 +23,10 @@ RESTORE_SEEDS ?= 1-150
 DISCOVERY_SEEDS ?= 1-300
 JOIN_SEEDS ?= 1-60
 SECRET_SEEDS ?= 1-60
+OUTAGE_SEEDS ?= 1-200
 # `make proof` runs the first of these seeds, and `make soak` all of them.
 PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-20 ACCIDENT_SEEDS=1-16 RESTORE_SEEDS=1-16 DISCOVERY_SEEDS=1-40 JOIN_SEEDS=1-15 \
-  SECRET_SEEDS=1-6
+  SECRET_SEEDS=1-6 OUTAGE_SEEDS=1-16
 SECONDS ?=
 # How long `make soak` runs. For `make simulate`, the simulated time of each seed.
 MINUTES ?=
@@ -212,7 +213,7 @@ simulate: simulators
 	  $(SIMULATE) --discovery --seeds $(DISCOVERY_SEEDS) && $(SIMULATE) --twice --secrets --seeds 1-2 --minutes 0.2,\
 	  $(SIMULATE) --twice --proxies 2 --seeds 1-8 --minutes 0.5 && $(SIMULATE) --scenes --seeds $(SCENE_SEEDS) && \
 	  $(SIMULATE) --proxies 3 --seeds $(PROXY_SEEDS) && $(SIMULATE) --secrets --seeds $(SECRET_SEEDS) && \
-	  $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)
+	  $(SIMULATE) --outages --seeds $(OUTAGE_SEEDS) && $(SIMULATE) --accidents --proxies 1 --seeds $(ACCIDENT_SEEDS) --minutes 2)
 
 simulators: libraries
 	ONLY_TARGETS=Simulator $(SWIFT) build $(RELEASE)

@@ -10,12 +10,13 @@ struct Arguments {
     case joins = "--joins"
     case discovery = "--discovery"
     case secrets = "--secrets"
+    case outages = "--outages"
     case benchmark = "--benchmark"
   }
 
   private static let usage: String = """
     usage: simulate [--seed N | --seeds A-B | --seconds S] [--minutes M] [--proxies N]
-                    [--scenes | --accidents | --restores | --joins | --discovery | --secrets | --benchmark]
+                    [--scenes | --accidents | --restores | --joins | --discovery | --secrets | --outages | --benchmark]
                     [--twice] [--keep-going] [--loud] [--commit C]
     """
 

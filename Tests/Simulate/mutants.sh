@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Shows that the simulator finds bugs. A copy of the source gets all of Mutations/*.patch, each behind a switch, and is built once. It then
 # runs with one mutant at a time until that is found: on ordinary seeds, and in the scenes, which are made for rare bugs. Mutants
-# named mirror-* and proxy-* run with three proxies, accident-* with accidents, restore-* with restores, discovery-* with
+# named mirror-* and proxy-* run with outages and then with three proxies, accident-* with accidents, restore-* with restores, discovery-* with
 # faults of DNS, join-* with automatic membership, and peer-port-* and secret-* with secrets.
 # Without a mutant, nothing may be found.
 #
-#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-200 JOIN_SEEDS=1-200 SECRET_SEEDS=1-100 MINUTES=1 SCRATCH=…
+#   mutants.sh [name…]    SEEDS=1-600 SCENES=1-200 JOIN_SEEDS=1-200 SECRET_SEEDS=1-100 OUTAGE_SEEDS=1-100 MINUTES=1 SCRATCH=…
 #   mutants.sh none       only the run without a mutant
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -48,7 +48,7 @@ play_restores() { "$simulate" --restores --seeds "$seeds" > "$1" 2>&1; }
 play_discovery() { "$simulate" --discovery --seeds "$seeds" > "$1" 2>&1; }
 play_join() { "$simulate" --joins --seeds "${JOIN_SEEDS:-1-200}" > "$1" 2>&1; }
 play_secrets() { "$simulate" --secrets --seeds "${SECRET_SEEDS:-1-100}" > "$1" 2>&1; }
-play_proxies() { play "$1" --proxies 3; }
+play_proxies() { "$simulate" --outages --seeds "${OUTAGE_SEEDS:-1-100}" > "$1" 2>&1 && play "$1" --proxies 3; }
 play() {
   local first=${seeds%-*} last=${seeds#*-} middle
   middle=$((first + (last - first) / 10))

@@ -42,9 +42,16 @@ final class PollingClient {
       ? known?.values ?? [] : stream.status == 404 ? [] : key == nil ? listed : [stream.body]
     let range = key.map { KeyRange($0) } ?? KeyRange(Keys.all.start, Keys.all.end)
     let window = truth.window(of: stream.attempt, staleSeconds: stream.staleSeconds)
+    let matches = { (state: State) in state.pairs.filter { range.contains($0.key) }.map(\.value) == values }
     expect(
-      truth.explains(window) { $0.pairs.filter { range.contains($0.key) }.map(\.value) == values },
+      truth.explains(window, matches),
       "\(stream.attempt): no state in \(truth.describe(window)) explains the response \(stream.status) of /kv/")
+    // The password of root is always valid, but its tokens are not.
+    if stream.staleSeconds > 0, !sendsPassword,
+      let oldest = truth.steps[window].first(where: { matches($0.state) })
+    {
+      truth.checkAccess(of: stream.attempt, atRevision: oldest.state.revision) { _ in true }
+    }
     counts.add("polls")
     known = stream.headers["etag"].map { ($0, values) }
   }

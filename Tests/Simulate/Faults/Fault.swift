@@ -7,6 +7,7 @@ enum Fault: CaseIterable {
   case cutClients, slowResponses, muteMember
   // Connections
   case refusedLink, refusedLeader, resetConnections, resetStorm, lostResponses, halfOpenConnections
+  case exhaustedLimit
   case lateNames, failingNames, partialNames
   // Processes
   case kill, killLeader, powerCut, powerCutOfLeader, powerCutOfAll, killDuringSync, restartLoop, gracefulStop

@@ -54,6 +54,9 @@ extension Nemesis {
       impair(both(.resets(percent: chance.among(5, 30)), from, to, port: port), for: .seconds(15))
     case .halfOpenConnections where host is MemberHost && chance.oneIn(2): loseEntries(of: leader)
     case .halfOpenConnections: for socket in sockets(of: host) where chance.oneIn(3) { socket.silence() }
+    case .exhaustedLimit:
+      guard let neighbor = chance.pick(world.proxies).flatMap(Neighbor.init) else { return false }
+      later(within: .seconds(30), neighbor.stop)
     case .lateNames: return breakNames(.late(chance.span(upTo: .seconds(8))))
     case .failingNames: return breakNames(.unreachable)
     case .partialNames: return breakNames(.partial)

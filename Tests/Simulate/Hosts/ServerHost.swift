@@ -7,6 +7,7 @@ import EtcdMemoryStore
 import EtcdPlatform
 import EtcdServer
 import EtcdTelemetry
+import EtcdWire
 import Glibc
 
 /// A machine that runs `etcd`, and the supervisor that restarts it.
@@ -21,8 +22,7 @@ class ServerHost {
   var isRetired: Bool = false
   /// It was restarted after its wall clock had jumped.
   private(set) var isRestartedAfterJump: Bool = false
-  /// See `Attempt.returned`.
-  private(set) var returned: (any: Int64, mirrored: Int64, written: Int64) = (0, 0, 0)
+  private(set) var returned: ReturnedRevisions = ReturnedRevisions()
   /// The end of its log.
   private(set) var lines: [String] = []
 
@@ -59,7 +59,10 @@ class ServerHost {
     guard process == nil, !isRetired else { return }
     machine.hasPower = true
     isRestartedAfterJump = starts > 0 && machine.wallError != .zero
-    (starts, startedAt, isStopping, returned) = (starts + 1, now, false, (0, 0, 0))
+    starts += 1
+    startedAt = now
+    isStopping = false
+    returned = ReturnedRevisions()
     world.noteDisturbance()
     say("\(name) starts: etcd \(arguments.joined(separator: " "))")
     execute(arguments, variables: [:])
@@ -148,17 +151,24 @@ class ServerHost {
     if attempt.starts == starts, traits.hasMirror { returned.written = max(returned.written, revision) }
   }
 
-  /// A read has returned this revision.
-  func checkOrder(of revision: Int64, isFromMirror: Bool, isStale: Bool, _ attempt: Attempt) {
+  /// A read has returned this header.
+  func checkOrder(of header: ResponseHeader, isFromMirror: Bool, isSerializable: Bool, _ attempt: Attempt) {
     guard attempt.starts == starts, !traits.usesLeasing else { return }
+    let revision = header.revision
+    let earlier = attempt.returned
     expect(
-      !traits.ordersReads || revision >= attempt.returned.any,
-      "\(attempt) reads revision \(revision) after \(attempt.returned.any), despite --serializable-ordering")
-    returned.any = max(returned.any, revision)
+      !traits.ordersReads || revision >= earlier.read,
+      "\(attempt) reads revision \(revision) after \(earlier.read), despite --serializable-ordering")
+    returned.read = max(returned.read, revision)
     guard isFromMirror else { return }
-    let floor = isStale ? attempt.returned.mirrored : max(attempt.returned.any, attempt.returned.written)
+    let isStale = header.staleSeconds > 0
+    let floor = isStale ? earlier.outageFloor : max(earlier.read, earlier.written)
     expect(revision >= floor, "\(attempt) reads revision \(revision) from the mirror after \(floor)")
-    returned.mirrored = max(returned.mirrored, revision)
+    if isStale {
+      returned.noteStaleRead(at: revision)
+    } else {
+      returned.noteMirroredRead(at: revision, confirmedAt: isSerializable ? nil : attempt.sentAt)
+    }
   }
 }
 

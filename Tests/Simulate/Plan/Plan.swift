@@ -3,6 +3,9 @@ import EtcdPlatform
 
 /// What a seed draws before its run begins.
 struct Plan {
+  /// Two equal mirrors with `--stale`, next to the members.
+  enum MirrorPair { case withCredentials, withoutCredentials }
+
   var memberCount: Int = chance.among(1, 3, 3, 3, 3, 3, 5)
   /// The last founder is a witness, and the operator may replace it.
   var hasWitness: Bool = chance.oneIn(4)
@@ -34,6 +37,8 @@ struct Plan {
   var chainsMirrors: Bool = chance.oneIn(6)
   /// Every proxy has a mirror of all keys, and no other feature.
   var mirrorsAll: Bool = false
+  /// Nil unless the first two proxies are such a pair.
+  var mirrorPair: MirrorPair?
   var keyClients: Int = 1 + chance.below(4)
   var pipeliningClients: Int = chance.among(0, 1, 2)
   var leaseClients: Int = chance.below(4)
@@ -58,6 +63,8 @@ struct Plan {
   /// The members' client URLs do not say `http`, so a new cluster requires TLS and authentication.
   var securesClients: Bool = false
 
+  /// The run has neither faults nor the usual clients, so the `CredentialDrill` of its ending comes at once.
+  var hasOnlyEnding: Bool = false
   /// Before the first fault, clients write more than the members or their links can handle.
   var beginsWithOverload: Bool = chance.oneIn(4)
   var faults: [Fault] = Plan.drawFaults()
@@ -70,7 +77,8 @@ struct Plan {
   init(_ arguments: Arguments, scene: Scene?) {
     proxyCount = arguments.proxies ?? proxyCount
     switch arguments.mode {
-    case .faults: break
+    case .faults: if proxyCount >= 2, !usesLeasing, chance.oneIn(4) { pairMirrors() }
+    case .outages: arrangeForOutages(proxyCount: max(arguments.proxies ?? 3, 2))
     case .scenes: scene?.arrange(&self)
     case .accidents: arrangeForAccidents(proxyCount: arguments.proxies ?? 1)
     case .restores: arrangeForRestores(proxyCount: arguments.proxies ?? 1)
@@ -138,6 +146,25 @@ struct Plan {
     hasZones = false
     memberOptions = Options()
     knobs = knobs.filter { $0.key == .walSegmentBytes }
+  }
+
+  private mutating func pairMirrors() {
+    mirrorPair = chance.oneIn(5) ? .withoutCredentials : .withCredentials
+    usesAuthentication = true
+    hasTenants = false
+    knobs[.watchResponseBytes] = nil
+    memberOptions.draw("max-open-requests-per-client", "40")
+  }
+
+  private mutating func arrangeForOutages(proxyCount: Int) {
+    let drawn = self
+    simplify()
+    self.proxyCount = proxyCount
+    hasOnlyEnding = true
+    knobs = drawn.knobs
+    memberOptions = drawn.memberOptions
+    memberOptions.keep(only: "bcrypt-cost", "auth-token", "auth-token-ttl", "max-concurrent-streams")
+    pairMirrors()
   }
 
   private mutating func arrangeForAccidents(proxyCount: Int) {

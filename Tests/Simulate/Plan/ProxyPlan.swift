@@ -87,6 +87,19 @@ struct ProxyPlan {
     return plan
   }
 
+  static func paired(_ pair: Plan.MirrorPair) -> ProxyPlan {
+    var plan = ProxyPlan()
+    plan.traits.servesKV = true
+    plan.options.drawReloadable()
+    plan.options.drawClientPort()
+    plan.options.draw("advertise-self", "true", odds: world.plan.chainsMirrors ? 1 : 2)
+    plan.drawMirror(coversAll: chance.oneIn(2))
+    plan.traits.cachesCredentials = pair == .withCredentials
+    plan.options["cache-credentials"] = pair == .withCredentials ? "true" : nil
+    plan.suitDrill()
+    return plan
+  }
+
   /// The flags by which a proxy finds the cluster.
   private mutating func drawSource() {
     options["refresh-interval"] = chance.among("2s", "5s")
@@ -227,13 +240,22 @@ struct ProxyPlan {
     guard cachesCredentials || chance.oneIn(2) else { return }
     if cachesCredentials { options["cache-credentials"] = "true" }
     traits.cachesCredentials = traits.cachesCredentials || cachesCredentials
-    let suitsDrill = cachesCredentials && !chance.oneIn(4)
-    if suitsDrill {
-      options["mirror-user"] = "root:root"
-      options["mirror-max-bytes"] = nil
+    if cachesCredentials, !chance.oneIn(4) {
+      suitDrill()
+    } else {
+      setStale(seconds: chance.among(5, 20, 3_600))
     }
-    let limit: Int64 = suitsDrill ? 3_600 : chance.among(5, 20, 3_600)
-    options["stale"] = "\(limit)s"
-    traits.staleLimit = max(traits.staleLimit ?? .zero, .seconds(limit))
+  }
+
+  /// Meets the conditions of the `CredentialDrill`.
+  private mutating func suitDrill() {
+    options["mirror-user"] = "root:root"
+    options["mirror-max-bytes"] = nil
+    setStale(seconds: 3_600)
+  }
+
+  private mutating func setStale(seconds: Int64) {
+    options["stale"] = "\(seconds)s"
+    traits.staleLimit = max(traits.staleLimit ?? .zero, .seconds(seconds))
   }
 }

@@ -20,6 +20,7 @@ extension Truth {
     expect(
       age <= limit + .seconds(1),
       "\(attempt) gets a reply that is \(staleSeconds) s old, which is above the limit")
+    checkHasOutage(attempt)
     return window(of: attempt, age: age)
   }
 
@@ -70,11 +71,11 @@ extension Truth {
     if header.staleSeconds > 0 { counts.add("stale reads") }
     if txn.onlyReads, !attempt.isRangeStream || header.staleSeconds == 0 || isFromMirror {
       attempt.endpoint.checkOrder(
-        of: header.revision, isFromMirror: isFromMirror, isStale: header.staleSeconds > 0, attempt)
+        of: header, isFromMirror: isFromMirror, isSerializable: txn.mayBeStale, attempt)
     }
     if !txn.onlyReads { attempt.endpoint.noteWrite(at: header.revision, attempt) }
     if header.staleSeconds > 0, txn.namesKeys {
-      checkSavedPermissions(of: attempt, staleSeconds: header.staleSeconds) { $0.permits(attempt.user, txn) }
+      checkAccess(of: attempt, atRevision: header.revision) { $0.permits(attempt.user, txn) }
     }
     guard !txn.mayBeStale, header.staleSeconds == 0, txn.namesKeys else { return }
     // A mirror caches permissions for less than a second.

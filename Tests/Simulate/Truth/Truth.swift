@@ -21,6 +21,8 @@ final class Truth {
   let leases: LeaseTruth = LeaseTruth()
   let locks: LockTruth = LockTruth()
   var minimumTTL: Int64 = 2
+  /// Each change of these users' passwords sets one that no client sends.
+  var usersWithOtherPassword: Set<String> = []
   /// The values of each v2 key in order, with nil for a deletion.
   private(set) var v2History: [String: [String?]] = [:]
   /// The index of the entry that made each revision.

@@ -10,9 +10,12 @@ final class WatchTruth {
   private(set) var next: Int64?
   private(set) var isCreated: Bool = false
   private var fragments: [KVEvent] = []
+  /// Outside an outage, an anonymous client can get events for a short time after authentication has been enabled.
+  private let isInOutage: Bool
 
-  init(_ request: WatchCreateRequest) {
+  init(_ request: WatchCreateRequest, isInOutage: Bool = false) {
     self.request = request
+    self.isInOutage = isInOutage
     next = request.startRevision > 0 ? request.startRevision : nil
   }
 
@@ -64,12 +67,9 @@ final class WatchTruth {
     )
     next = max(next ?? 0, revision + 1)
     counts.add("watch events", received.count)
-    guard let last = received.last?.kv?.modRevision, !attempt.user.isEmpty else { return }
+    guard let last = received.last?.kv?.modRevision, isInOutage || !attempt.user.isEmpty else { return }
     let range = KeyRange(request.key, request.rangeEnd)
-    var first = truth.index(ofRevision: last)
-    if attempt.hasOfflineToken {
-      first = truth.index(at: truth.steps[first].time - Truth.savedUserLifetime.withDrift)
-    }
+    let first = truth.index(ofRevision: last)
     expect(
       truth.explains(first...truth.index) {
         !$0.access.isEnabled || $0.access.permits(attempt.user, toRead: range) && !attempt.isUserDeleted(in: $0)

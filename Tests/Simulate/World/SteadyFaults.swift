@@ -19,7 +19,7 @@ struct SteadyFaults {
         $0.machine.drive.longestSync <= longestSync && $0.machine.drive.failure == nil && !$0.isDamaged
           && $0.machine.slowApplyTime == nil
       }
-      && !world.plan.usesLeasing
+      && !world.plan.usesLeasing && Neighbor.activeCount == 0
   }
 
   /// A member posts its messages to a peer that cannot connect to it, four per round trip. On a slow link they then queue for seconds.

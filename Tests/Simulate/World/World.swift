@@ -80,12 +80,7 @@ final class World {
     }
     for member in members { member.founders = members }
     for number in 0..<plan.proxyCount {
-      let drawn =
-        plan.usesDiscovery
-        ? ProxyPlan.discovering()
-        : ProxyPlan(
-          behind: proxies.last, mustLease: plan.usesLeasing && number < 2, mustMirror: plan.mirrorsAll)
-      proxies.append(ProxyHost("p\(number)", drawn))
+      proxies.append(ProxyHost("p\(number)", drawProxy(number)))
     }
     if hasAccidents { accidents = Accidents() }
     if plan.usesDiscovery { discovery = DiscoveryDrill() }
@@ -99,12 +94,20 @@ final class World {
     }
   }
 
+  private func drawProxy(_ number: Int) -> ProxyPlan {
+    if plan.usesDiscovery { return .discovering() }
+    if let pair = plan.mirrorPair, number < 2 { return .paired(pair) }
+    return ProxyPlan(
+      behind: proxies.last, mustLease: plan.usesLeasing && number < 2, mustMirror: plan.mirrorsAll)
+  }
+
   private func play(_ scene: Scene?, for span: TimeSpan) {
     var end = now + span
     if let accidents { return accidents.play(until: end) }
     if let restores { return restores.play(until: end) }
     if let joins { return joins.play(for: span) }
     if let discovery { return discovery.play(until: end) }
+    if plan.hasOnlyEnding { return Ending().run() }
     secrets?.bootstrap()
     startClients()
     operatorProcess.spawn(OutageMonitor().run)

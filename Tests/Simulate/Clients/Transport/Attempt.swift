@@ -8,8 +8,8 @@ final class Attempt: CustomStringConvertible {
   let timeout: TimeSpan?
   /// The last entry that was committed when the request was sent.
   let floor: Int = truth.index
-  /// The newest revision that this process of the endpoint had returned by then: in any read, in one from its mirror, and in a write.
-  let returned: (any: Int64, mirrored: Int64, written: Int64)
+  /// What this process of the endpoint had returned by then.
+  let returned: ReturnedRevisions
   var isAnsweredByMember: Bool = false
   var isRangeStream: Bool = false
   private let token: Token?
@@ -33,12 +33,15 @@ final class Attempt: CustomStringConvertible {
   func isTokenRevoked(in state: State) -> Bool {
     token.map { $0.isOffline || state.access.tokensRevokedAt($0.user) > $0.entries.upperBound } ?? true
   }
+  /// A mirror's token stands for a name and a password, so it also belongs to a new user who has the same ones.
   func isUserDeleted(in state: State) -> Bool {
-    token.map { state.access.deletedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? false
+    guard let token, !token.isOffline else { return false }
+    return state.access.deletedAt[user] ?? 0 > token.entries.upperBound
   }
-  /// A proxy that has issued a token during an outage ends its watches by rules of its own.
   func isPasswordChanged(in state: State) -> Bool {
-    token.map { !$0.isOffline && state.access.passwordChangedAt[$0.user] ?? 0 > $0.entries.upperBound } ?? false
+    guard let token else { return false }
+    if token.isOffline { return truth.isPasswordReplaced(of: user, in: state) }
+    return state.access.passwordChangedAt[user] ?? 0 > token.entries.upperBound
   }
 
   /// A member that has not seen the changes of users since a JWT was issued may be unable to tell that its password is the same.
@@ -56,7 +59,7 @@ final class Attempt: CustomStringConvertible {
 }
 
 struct Token {
-  let text: String
+  var text: String
   let user: String
   let requestedAt: Instant
   /// One of these has created it.

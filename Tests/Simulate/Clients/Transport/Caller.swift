@@ -201,26 +201,32 @@ final class Caller: ChannelOwner {
     if failure.cause != .status(14) || chance.oneIn(2) || endpoint.isRetired { failOver() }
   }
 
-  /// Every user's password is the user's name.
   @discardableResult
-  func authenticate(password: String? = nil, timeout: TimeSpan = .seconds(5)) -> Bool {
+  func authenticate(timeout: TimeSpan = .seconds(5)) -> Bool { logIn(timeout: timeout).value != nil }
+
+  /// Every user's password is the user's name.
+  func logIn(password: String? = nil, timeout: TimeSpan) -> Reply<Token> {
     token = nil
-    guard let user else { return false }
+    guard let user else { return .failure(Failure(.unsent)) }
     let (reply, attempt): (Reply<AuthenticateResponse>, _) = call(
       "Auth/Authenticate", AuthenticateRequest(name: user, password: password ?? user), timeout: timeout)
-    guard case .success(let response) = reply else { return false }
-    let staleSeconds = response.header?.staleSeconds ?? 0
-    if staleSeconds > 0, !world.hasManyHistories {
-      truth.checkOfflineLogin(of: user, staleSeconds: staleSeconds, attempt)
-      if password == nil, chance.oneIn(3) {
-        expect(!authenticate(password: "wrong", timeout: timeout), "\(endpoint.name) accepts a wrong password")
+    return reply.map { response in
+      let header = response.header ?? ResponseHeader()
+      if header.staleSeconds > 0, !world.hasManyHistories {
+        truth.checkOfflineLogin(of: user, header, attempt)
+        if password == nil, chance.oneIn(3) {
+          expect(
+            logIn(password: "wrong", timeout: timeout).value == nil, "\(endpoint.name) accepts a wrong password"
+          )
+        }
       }
+      let issued = Token(
+        text: response.token, user: user, requestedAt: attempt.sentAt, entries: attempt.floor...truth.index,
+        isOffline: header.staleSeconds > 0)
+      token = issued
+      counts.add("tokens")
+      return issued
     }
-    token = Token(
-      text: response.token, user: user, requestedAt: attempt.sentAt, entries: attempt.floor...truth.index,
-      isOffline: staleSeconds > 0)
-    counts.add("tokens")
-    return true
   }
 }
 
