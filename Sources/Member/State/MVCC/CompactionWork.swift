@@ -21,6 +21,8 @@ struct CompactionWork {
   var cursor: KeyIndex.CompactionCursor?
   /// The last compaction that this process ran to its end. A store from elsewhere may have rows that its compaction left behind.
   var cleanRevision: Int64?
+  /// Rows that only readers below this revision need may be gone: the compaction there has started.
+  var removedBelow: Int64 = -1
   private var waiting: [Int64] = []
   /// Rows to remove. Each slice has its own array: one large array would be copied as it grows, which takes
   /// milliseconds for a million rows.

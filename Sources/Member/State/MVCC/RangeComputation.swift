@@ -47,7 +47,7 @@ package final class RangeComputation: SlicedReply {
 
   private enum Stage {
     /// The count is that of the newest revision. Changes since the revision are taken out of it, from this row on.
-    case recounting(Revision)
+    case recounting(Revision, newest: Int64)
     /// Keys in order: counting and measuring from here on.
     case sizing(KeyRange)
     /// Another order: collecting what must be sorted, from here on.
@@ -86,13 +86,13 @@ package final class RangeComputation: SlicedReply {
     generation = store.generation
     revision = at ?? store.currentRevision
     pin = store.pin(revision)
-    plan = RangePlan(revision: isDeletion ? revision + 1 : store.currentRevision)
+    plan = RangePlan(revision: isDeletion ? revision + 1 : store.visibleRevision)
     let isPage = at == nil && request.isLastPage && !request.countOnly
-    let isRecounted: Bool = at != nil && !isDeletion && store.prefersRecount(request)
+    let isRecounted: Bool = at != nil && !isDeletion && store.prefersRecount(request, at: revision)
     isCounted = at == nil && (request.isPlain || request.countOnly) || isPage || isRecounted
     if isCounted { plan.count = store.index.countLive(range) }
     stage = request.isInKeyOrder || request.countOnly ? .sizing(range) : .collecting(range)
-    if isRecounted { stage = .recounting(Revision(main: revision + 1)) }
+    if isRecounted { stage = .recounting(Revision(main: revision + 1), newest: store.currentRevision) }
     store.counters.ranges += 1
     if isPage { collectLastPage() }
   }
@@ -111,7 +111,7 @@ package final class RangeComputation: SlicedReply {
   package func measure(rows: Int = Limits.Range.sliceRows, wait: DiskWait? = nil) throws(RPCStatus) -> Int? {
     try checkRevision()
     switch stage {
-    case .recounting(let next): recount(from: next, rows * 4, wait)
+    case .recounting(let next, let newest): recount(from: next, through: newest, rows * 4, wait)
     case .sizing(let rest):
       visit(rest, rows, wait) { byteCount += pairBytes($0) }
     case .collecting(let rest): collect(rest, keyBudget: rows * 8)  // a key costs a small part of a row
@@ -201,7 +201,7 @@ package final class RangeComputation: SlicedReply {
   }
 
   private func checkRevision() throws(RPCStatus) {
-    if generation != store.generation || revision < store.removedBelow { throw .compacted }
+    if generation != store.generation || revision < store.compaction.removedBelow { throw .compacted }
   }
 
   // MARK: Chunks of a stream
@@ -260,13 +260,13 @@ package final class RangeComputation: SlicedReply {
 
   private var limit: Int { request.countOnly ? 0 : request.pageLimit }
 
-  private func recount(from next: Revision, _ budget: Int, _ wait: DiskWait?) {
+  private func recount(from next: Revision, through newest: Int64, _ budget: Int, _ wait: DiskWait?) {
     var left: Int = budget
     stage = .sizing(range)
-    let missing: Revision? = store.scanRows(from: next, through: plan.revision, wait) {
+    let missing: Revision? = store.scanRows(from: next, through: newest, wait) {
       row, isTombstone, record in
       guard left > 0 else {
-        stage = .recounting(row)
+        stage = .recounting(row, newest: newest)
         return false
       }
       left -= 1
@@ -274,7 +274,7 @@ package final class RangeComputation: SlicedReply {
       if isTombstone || pair.version == 1, range.holds(pair.key.span) { plan.count += isTombstone ? 1 : -1 }
       return true
     }
-    if let missing { stage = .recounting(missing) }
+    if let missing { stage = .recounting(missing, newest: newest) }
   }
 
   /// Counts the next keys, and gives the rows of the reply among them to `row`.
@@ -478,10 +478,10 @@ extension RPCStatus {
 extension Store {
   /// True if the changes since a past revision tell the count of a page faster than its keys. Clients read the later pages of a
   /// list at the revision of the first one, while others write.
-  fileprivate func prefersRecount(_ request: RangeRequest) -> Bool {
+  fileprivate func prefersRecount(_ request: RangeRequest, at revision: Int64) -> Bool {
     guard !isDeleting, request.countOnly || request.isPlain && request.limit > 0 else { return false }
     // Reading a row costs as much as visiting some eight keys.
-    return currentRevision - request.revision < index.countLive(KeyRange(request.key, request.rangeEnd)) / 8
+    return currentRevision - revision < index.countLive(KeyRange(request.key, request.rangeEnd)) / 8
   }
 
   /// True if a `RangeComputation` should read the range: it would read more rows than fit into one slice.
@@ -490,7 +490,7 @@ extension Store {
     if request.sortTarget == .value, isCold { return true }
     if request.rangeEnd.isEmpty { return false }
     let range = KeyRange(request.key, request.rangeEnd)
-    let isNow = request.revision <= 0 || request.revision == currentRevision
+    let isNow = pastVisibleRevision == nil && (request.revision <= 0 || request.revision == currentRevision)
     if isNow, request.countOnly { return false }
     if isNow, request.limit > 0, request.limit <= sliceRows, request.isPlain || request.isLastPage {
       return false

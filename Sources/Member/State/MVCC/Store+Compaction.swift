@@ -55,7 +55,7 @@ extension Store {
     if let next = compaction.next {
       if !compaction.ignoresPins, isPinned(below: next) { return .waitingForReaders }
       compaction.ignoresPins = false
-      removedBelow = next
+      compaction.removedBelow = next
     }
     compaction.begin()
     guard let cursor = compaction.cursor else { return .idle }

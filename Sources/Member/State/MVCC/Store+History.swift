@@ -21,7 +21,7 @@ extension Store: ChangeHistory {
     return isInMemory(state.modified, reads.historyWait)
   }
 
-  package func hasRows(from revision: Int64) -> Bool { removedBelow <= revision }
+  package func hasRows(from revision: Int64) -> Bool { compaction.removedBelow <= revision }
 
   private func scan(from: Revision, through: Int64, _ wait: DiskWait?, _ visit: (StoredChange) -> Bool)
     -> Revision?

@@ -286,9 +286,11 @@ extension Store {
   func revisionToRead(_ revision: Int64) throws(RPCStatus) -> Int64? {
     let newest = readRevision
     if revision > newest { throw .futureRevision }
-    if revision <= 0 || revision == newest { return nil }
-    if revision < compactRevision { throw .compacted }
-    return revision
+    guard let past: Int64 = revision <= 0 || revision == newest ? pastVisibleRevision : revision else {
+      return nil
+    }
+    if past < compactRevision { throw .compacted }
+    return past
   }
 
   private func count(_ range: KeyRange, at: Int64?) -> Int {

@@ -146,10 +146,11 @@ extension Store {
     var left: Int = budget
     for compare in txn.compare where compare.costPerKey > 1 {
       let hasAll: Bool = hasRows(
-        in: KeyRange(compare.key, compare.rangeEnd), limit: left / compare.costPerKey, wait
+        in: KeyRange(compare.key, compare.rangeEnd), at: pastVisibleRevision, limit: left / compare.costPerKey,
+        wait
       ) {
         left -= compare.costPerKey
-        return compare.target == .value || $0.isLeased
+        return compare.target == .value || $0.isLeased || pastVisibleRevision != nil
       }
       isReady = isReady && hasAll
     }

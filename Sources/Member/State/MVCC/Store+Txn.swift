@@ -151,7 +151,7 @@ extension Store {
   /// As etcd 3.4: checkRequestRange.
   private func checkRange(_ request: RangeRequest) throws(RPCStatus) {
     if request.revision == 0 { return }
-    if request.revision > currentRevision { throw .futureRevision }
+    if request.revision > visibleRevision { throw .futureRevision }
     if request.revision < compactRevision { throw .compacted }
   }
 }
@@ -183,10 +183,11 @@ extension Store {
     let cost = compare.costPerKey
     var left = budget
     counters.ranges += 1
-    index.forEach(KeyRange(compare.key, compare.rangeEnd), at: nil) { found in
+    let past: Int64? = pastVisibleRevision
+    index.forEach(KeyRange(compare.key, compare.rangeEnd), at: past) { found in
       isEmpty = false
       left -= cost
-      holds = left >= 0 && self.holds(compare, found.state, isLeased: found.isLeased)
+      holds = left >= 0 && self.holds(compare, found.state, mayBeLeased: found.isLeased || past != nil)
       return holds
     }
     budget = left
@@ -195,14 +196,14 @@ extension Store {
     return Self.holds(compare.result, Self.order(0, compare.number))
   }
 
-  private func holds(_ compare: Compare, _ state: KeyState, isLeased: Bool) -> Bool {
+  private func holds(_ compare: Compare, _ state: KeyState, mayBeLeased: Bool) -> Bool {
     let order: Int
     switch compare.target {
     case .version: order = Self.order(state.version, compare.number)
     case .create: order = Self.order(state.created, compare.number)
     case .mod: order = Self.order(state.modified.main, compare.number)
     case .value: order = valueOrder(state.modified, compare.bytes)
-    case .lease: order = Self.order(isLeased ? lease(at: state.modified).rawValue : 0, compare.number)
+    case .lease: order = Self.order(mayBeLeased ? lease(at: state.modified).rawValue : 0, compare.number)
     case .unrecognized: order = 0
     }
     return Self.holds(compare.result, order)

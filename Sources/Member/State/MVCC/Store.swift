@@ -24,6 +24,8 @@ package final class Store {
   package internal(set) var compactRevision: Int64 = -1
   /// Revision of the copy with which a store begins that follows another one. 0 for any other store.
   package internal(set) var copiedRevision: Int64 = 0
+  /// Ranges and read-only transactions are answered as if no later revision existed. Only for a store that follows another one.
+  package var visibleLimit: Int64 = .max
   /// Number of times that the whole content was replaced. Work begun before is void.
   package private(set) var generation = 0
   package internal(set) var counters = StoreCounters()
@@ -33,8 +35,6 @@ package final class Store {
   var compaction = CompactionWork()
   /// Revisions that current readers still need.
   var pins = Slab<Int64>()
-  /// Rows that only readers below this revision need may be gone: the compaction there has started.
-  var removedBelow: Int64 = -1
 
   /// A read of more rows is answered in slices: see `RangeComputation`.
   package var sliceRows: Int = Limits.Range.sliceRows
@@ -78,8 +78,12 @@ package final class Store {
 
   /// Keys that exist now.
   package var keyCount: Int { index.liveCount }
+  /// The newest revision that reads see; see `visibleLimit`.
+  package var visibleRevision: Int64 { min(currentRevision, visibleLimit) }
+  /// The same if it is a past one, and otherwise nil.
+  var pastVisibleRevision: Int64? { visibleLimit < currentRevision ? visibleLimit : nil }
   /// Revision that reads in the current transaction see.
-  var readRevision: Int64 { txnChanges == 0 ? currentRevision : currentRevision + 1 }
+  var readRevision: Int64 { txnChanges == 0 ? visibleRevision : currentRevision + 1 }
 }
 
 // MARK: - Start

@@ -42,7 +42,7 @@ package final class TxnComputation: SlicedReply {
     let branch = store.chosenBranch(of: request)
     try store.checkRanges(of: request, branch)
     var header = header
-    header.revision = store.currentRevision
+    header.revision = store.visibleRevision
     self.header = header
     var ranges: [RangeComputation] = []
     root = try Self.node(request, branch, store, hiddenKeyBytes, &ranges)

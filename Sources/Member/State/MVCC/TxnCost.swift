@@ -69,7 +69,12 @@ extension Store {
 
   private func count(_ request: TxnRequest, into keys: inout ComparedKeys) {
     for compare in request.compare where !compare.rangeEnd.isEmpty {
-      let cost = index.countLive(KeyRange(compare.key, compare.rangeEnd)) * compare.costPerKey
+      let range = KeyRange(compare.key, compare.rangeEnd)
+      // At a past revision, deleted keys are visited too.
+      let visited: Int =
+        pastVisibleRevision == nil
+        ? index.countLive(range) : index.countRecords(range, until: Limits.Txn.comparedKeysAtWorst + 1)
+      let cost = visited * compare.costPerKey
       keys.all += cost
       keys.dearest = max(keys.dearest, cost)
     }
@@ -105,13 +110,14 @@ extension Store {
     let range = KeyRange(request.key, request.rangeEnd)
     if range.isSingle { return 1 }
     let wanted: Int = request.countOnly ? 1 : request.isPlain ? request.pageLimit : .max
-    guard request.revision >= max(1, compactRevision) else { return min(index.countLive(range), wanted) }
+    let revision: Int64 = request.revision > 0 ? request.revision : pastVisibleRevision ?? 0
+    guard revision >= max(1, compactRevision) else { return min(index.countLive(range), wanted) }
     // At a past revision all keys of the range are visited, deleted ones too. The current one may be past when the range is read.
     let keysPerRow: Int = Limits.Txn.visitedKeysPerRow
     let visits: Int = index.countRecords(range, until: (limit + 1) * keysPerRow) / keysPerRow
     if visits > limit { return visits }
     var rows: Int = 0
-    index.forEach(range, at: request.revision) { _ in
+    index.forEach(range, at: revision) { _ in
       rows += 1
       return rows < wanted && rows <= limit
     }
