@@ -30,9 +30,9 @@ package struct Permitted: Equatable {
 
 extension Mirror {
   /// The revision that clients see: the copy's, but during an outage none above `permitted`.
-  package var shownRevision: Int64 {
-    min(store.currentRevision, isClusterAway ? permitted?.revision ?? .max : .max)
-  }
+  package var shownRevision: Int64 { store.visibleRevision }
+  package var showsPast: Bool { shownRevision < store.currentRevision }
+  func limitStore() { store.visibleLimit = isClusterAway ? permitted?.revision ?? .max : .max }
 
   /// - Parameter served: the newest revision that the proxy's clients have seen.
   package func access(to range: RangeRequest, served: Int64 = 0, now: Instant) -> MirrorAccess {
@@ -71,10 +71,8 @@ extension Mirror {
     -> MirrorAccess
   {
     guard isReadable else { return .passOn }
-    if let revisions {
-      if revisions.lowerBound < store.compactRevision || revisions.upperBound > store.currentRevision {
-        return .passOn
-      }
+    if let revisions, revisions.lowerBound < store.compactRevision || revisions.upperBound > shownRevision {
+      return .passOn
     }
     let age = age(now: now)
     let isRecent: Bool = age <= options.maxStaleness
@@ -95,6 +93,7 @@ extension Mirror {
   package var isReadable: Bool {
     // Events of several ranges cannot be put together without progress replies.
     store.isCopy && !isContradicted && !lineage.mayBeMixed && state != .stopped
+      && shownRevision >= store.compactRevision
       && (trustsProgress || options.coverage.ranges.count == 1
         || progressReplies == .unknown && store.currentRevision == lineage.trustedRevision)
   }

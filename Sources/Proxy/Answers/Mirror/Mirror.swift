@@ -75,14 +75,14 @@ package final class Mirror {
   var upstream: UpstreamWatch?
   var reads = WaitingReads()
   /// Limits what is shown during an outage. Nil means no limit. Its revision may be above the copy's, and is 0 if nothing is confirmed.
-  package var permitted: Permitted?
+  package var permitted: Permitted? { didSet { limitStore() } }
   var upkeep = Upkeep()
   /// The time from which the present state was certainly the newest. Nil if that is not known.
   var freshSince: Instant?
   /// The store holds changes that do not belong together.
   var isContradicted = false
   /// The last confirmation failed: no member answers, or the cluster has no leader.
-  package internal(set) var isClusterAway = false
+  package internal(set) var isClusterAway: Bool = false { didSet { limitStore() } }
   /// The owner sets this when it learns more about the upstream.
   package var progressReplies: ProgressReplies = .reliable
   var trustsProgress: Bool { progressReplies == .reliable }
@@ -127,12 +127,17 @@ package final class Mirror {
   /// The header for replies of the mirror.
   package var header: ResponseHeader {
     var header = lastHeader
-    header.revision = store.currentRevision
+    header.revision = shownRevision
     return header
   }
 
-  /// The state is not older than this. `TimeSpan.always` if nobody knows.
-  package func age(now: Instant) -> TimeSpan { (assumed?.at ?? freshSince).map { now - $0 } ?? .always }
+  /// The shown state is not older than this. `TimeSpan.always` if nobody knows.
+  package func age(now: Instant) -> TimeSpan {
+    showsPast ? permitted?.freshSince.map { now - $0 } ?? .always : copyAge(now: now)
+  }
+
+  /// The same for the copy's newest revision.
+  package func copyAge(now: Instant) -> TimeSpan { (assumed?.at ?? freshSince).map { now - $0 } ?? .always }
 
   /// The cluster has recently confirmed that the copy is current.
   package func isFollowing(now: Instant) -> Bool {
@@ -167,7 +172,8 @@ package final class Mirror {
     store.backend.reapReads()
     let hasApplied: Bool = applyFetched(now: now)
     if hub.hasCatchingUp { hub.catchUp(from: store, into: &hub.output) }
-    let isCutting = upkeep.run(store, hub, historyTime: options.historyTime, now: now)
+    // An outage may show a past revision for hours.
+    let isCutting = upkeep.run(store, hub, historyTime: isClusterAway ? nil : options.historyTime, now: now)
     if let copy {
       upkeep.commit(copy.store.backend, now: now)
       copy.store.backend.endTurn()
@@ -219,7 +225,7 @@ package final class Mirror {
 
   private func stopIfTooLarge(now: Instant) {
     let used = (copy?.store ?? store).backend.sizeInUseBytes
-    guard state != .stopped, used > options.maxBytes else { return }
+    guard state != .stopped, !isClusterAway, used > options.maxBytes else { return }
     if copy == nil {
       // The history goes first. Its space is free a moment later.
       guard let dropped = upkeep.droppedAt, !store.isCompacting else {

@@ -18,14 +18,13 @@ struct Upkeep {
 
   mutating func began(at revision: Int64, now: Instant) { marks = [(now, revision)] }
 
-  /// Does a slice of the work. True if there is more to do at once.
-  mutating func run(_ store: Store, _ hub: WatchHub, historyTime: TimeSpan, now: Instant) -> Bool {
+  /// Does a slice of the work. True if there is more to do at once. Without a `historyTime`, the history is not cut.
+  mutating func run(_ store: Store, _ hub: WatchHub, historyTime: TimeSpan?, now: Instant) -> Bool {
     if reviewedAt.map({ now - $0 >= .seconds(1) }) ?? true {
       reviewedAt = now
       store.backend.reviewMemory()
     }
-    mark(store.currentRevision, now: now)
-    cut(store, hub, historyTime: historyTime, now: now)
+    if let historyTime { cut(store, hub, historyTime: historyTime, now: now) }
     let isCutting = removeRows(store, now: now)
     commit(store.backend, now: now)
     waitsForDiskSince = store.backend.hasRoomForRows ? nil : waitsForDiskSince ?? now
@@ -44,12 +43,10 @@ struct Upkeep {
     backend.seal()
   }
 
-  private mutating func mark(_ revision: Int64, now: Instant) {
-    guard let last = marks.last, now - last.time >= Limits.Mirror.historyStep else { return }
-    marks.append((now, revision))
-  }
-
   private mutating func cut(_ store: Store, _ hub: WatchHub, historyTime: TimeSpan, now: Instant) {
+    if let last = marks.last, now - last.time >= Limits.Mirror.historyStep {
+      marks.append((now, store.currentRevision))
+    }
     var target: Int64 = 0
     while marks.count > 1, now - marks[1].time >= historyTime { target = marks.removeFirst().revision }
     drop(below: target, store, hub)

@@ -93,7 +93,7 @@ struct Verification {
 
   /// Whether the cluster's reply to `request` is the copy's own.
   func matches(_ reply: RangeResponse, _ store: Store) -> Bool {
-    guard let own = try? store.range(request(store)) else { return false }
+    guard let own = store.wholeCopyRange(request(store)) else { return false }
     return reply.kvs == own.kvs && reply.count == own.count && reply.more == own.more
   }
 
@@ -107,7 +107,16 @@ struct Verification {
     let limit: Int64 = Limits.Mirror.pageKeys + 1
     let request = RangeRequest(
       key: ranges[0].key, rangeEnd: ranges[0].rangeEnd, limit: limit, revision: revision, keysOnly: true)
-    guard let found = try? store.range(request).kvs, found.count == limit else { return nil }
+    guard let found = store.wholeCopyRange(request)?.kvs, found.count == limit else { return nil }
     return found.last?.key
+  }
+}
+
+extension Store {
+  /// The copy is also verified during an outage, when clients may see only an earlier revision.
+  fileprivate func wholeCopyRange(_ request: RangeRequest) -> RangeResponse? {
+    let limit: Int64 = exchange(&visibleLimit, with: .max)
+    defer { visibleLimit = limit }
+    return try? range(request)
   }
 }

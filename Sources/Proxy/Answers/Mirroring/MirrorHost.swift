@@ -505,7 +505,7 @@ package final class MirrorHost {
   }
 
   /// When the cluster last confirmed the copy; nil if that is not known.
-  var confirmedAt: Instant? { mirror.age(now: now) == .always ? nil : now - mirror.age(now: now) }
+  var confirmedAt: Instant? { mirror.copyAge(now: now) == .always ? nil : now - mirror.copyAge(now: now) }
 
   /// The age, rounded up, for replies while the cluster cannot be reached; otherwise 0.
   var staleSeconds: UInt64 { mirror.isClusterAway ? ageSeconds + 1 : 0 }
@@ -545,7 +545,7 @@ package final class MirrorHost {
     defer { if mirror.store.isCopy { outage.storeChanges(in: mirror.store.backend) } }
     guard mirror.state == .following else { return }
     if let last = outage.storedAt, !isLast, loop.now - last < Limits.Mirror.ageInterval { return }
-    let age = mirror.age(now: loop.now)
+    let age = mirror.copyAge(now: loop.now)
     guard age < Limits.Mirror.ageInterval, !rights.remembers || rights.wasOpen || outage.logins != nil || isLast
     else { return }
     outage.storedAt = loop.now
