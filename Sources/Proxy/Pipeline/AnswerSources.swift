@@ -23,7 +23,7 @@ package final class AnswerSources {
   private var mirror: MirroredKV?
   private var leasing: LeasedKeys?
   private var cache: CachedReads?
-  private var watches: SharedWatches?
+  private(set) var watches: SharedWatches?
   private var renewals: SharedRenewals?
   private var authentication: AuthenticationMonitor?
 

@@ -36,6 +36,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   private let hub: SharedWatches
   /// Nil for an anonymous client. Any other is served here only during an outage.
   private let pass: OfflineLogins.Pass?
+  /// Set once a watch is created while the mirror shows a past revision. The client's permission is confirmed only up to this one.
+  private var permittedRevision: Int64?
   /// By the client's watch ID, and by the hub's.
   private var ids: [Int64: WatchTable.WatcherID] = [:]
   private var watches: [WatchTable.WatcherID: Watch] = [:]
@@ -55,10 +57,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   private var nextID: Int64 = 0
   private var paused: [WatchTable.WatcherID] = []
   private var isOver = false
-  /// Progress requests without a reply yet.
-  private var owedProgress: Int = 0
-  /// The revision of the last such reply. The next source of the watchers may be behind it.
-  private var reportedRevision: Int64 = 0
+  /// Progress requests without a reply yet, and the revision of the last reply. The next source of the watchers may be behind it.
+  private var progress: (owed: Int, reportedRevision: Int64) = (0, 0)
   private lazy var progressTimer: Timer = Timer(hub.link.loop) { [weak self] in self?.requestProgress() }
 
   init(_ call: ProxyCall, _ hub: SharedWatches, id: Int, pass: OfflineLogins.Pass?) {
@@ -114,8 +114,8 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     switch request.requestUnion {
     case .cancelRequest(let cancel)?: self.cancel(cancel.watchID)
     case .progressRequest?:
-      owedProgress = min(owedProgress + 1, Limits.GRPCProxy.owedProgressReplies)
-      if owedProgress == 1 { requestProgress() }
+      progress.owed = min(progress.owed + 1, Limits.GRPCProxy.owedProgressReplies)
+      if progress.owed == 1 { requestProgress() }
     case .createRequest?, nil: break
     }
     return true
@@ -129,7 +129,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     // Only a watch without events gets progress notifications, so the upstream has to apply the filters.
     if create.progressNotify { range.selection.formUnion(create.selection) }
     let isMirrored = hub.isMirrored(range, start: create.startRevision)
-    chosenRevision = isMirrored && create.startRevision == 0 ? hub.revisionOfNow : nil
+    chosenRevision = isMirrored && create.startRevision == 0 ? hub.revisionOfNow(range, start: 0) : nil
     if let chosenRevision { create.startRevision = chosenRevision + 1 }
     let isTaken = create.watchID != 0 && ids[create.watchID] != nil
     let isTooMany = watches.count >= Limits.GRPCProxy.watchesPerStream
@@ -194,7 +194,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   private func watchAllowed(_ create: WatchCreateRequest, _ range: WatchTable.Range) {
     guard let host = hub.mirrored?.host, create.startRevision <= host.mirror.header.revision,
       hub.isMirrored(range, start: create.startRevision)
-    else { return watch(create, range, now: hub.revisionOfNow) }
+    else { return watch(create, range, joinsNow: true) }
     checkedBytes = create.heldBytes
     host.confirm(create.startRevision) { [weak self] isThere in
       guard let self, !isOver else { return }
@@ -212,15 +212,25 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
     return nextID
   }
 
-  private func watch(_ create: WatchCreateRequest, _ range: WatchTable.Range, now: Int64 = 0) {
+  private func watch(_ create: WatchCreateRequest, _ range: WatchTable.Range, joinsNow: Bool = false) {
+    var create = create
+    let now: Int64 = hub.revisionOfNow(range, start: create.startRevision)
+    // An outage may have begun during the permission check.
+    if let chosen = chosenRevision, chosen > now {
+      chosenRevision = now
+      create.startRevision = now + 1
+    }
+    if let mirror = hub.mirrored?.mirror, mirror.showsPast, hub.isMirrored(range, start: create.startRevision) {
+      permittedRevision = permittedRevision ?? now
+    }
     let id = create.watchID == 0 ? nil : create.watchID
     let watch = Watch(
-      id: id, knownRevision: create.startRevision == hub.revisionOfNow + 1 ? hub.revisionOfNow : 0,
+      id: id, knownRevision: create.startRevision == now + 1 ? now : 0,
       chosenRevision: chosenRevision, selection: create.selection, wantsFragments: create.fragment,
       bytes: create.heldBytes)
     heldBytes += watch.bytes
     hub.watch(
-      self, range, start: create.startRevision, now: now, wantsProgress: create.progressNotify,
+      self, range, start: create.startRevision, now: joinsNow ? now : 0, wantsProgress: create.progressNotify,
       selection: watch.selection
     ) {
       watcher in
@@ -246,18 +256,21 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
 
   private func requestProgress() {
     // As etcd 3.5: a stream without watchers has no progress.
-    guard !watches.isEmpty else { return owedProgress = 0 }
-    let count: Int = owedProgress
+    guard !watches.isEmpty else {
+      progress.owed = 0
+      return
+    }
+    let count: Int = progress.owed
     let watchers: () -> [WatchTable.WatcherID] = { [weak self] in self.map { Array($0.watches.keys) } ?? [] }
     hub.requestProgress(of: watchers) { [weak self] header in
       guard let self else { return }
-      guard let header, header.revision >= reportedRevision else {
+      guard let header, header.revision >= progress.reportedRevision else {
         return progressTimer.once(after: Limits.GRPCProxy.streamRetryInterval)
       }
-      reportedRevision = header.revision
+      progress.reportedRevision = header.revision
       for _ in 0..<count { send(WatchResponse(header: header, watchID: -1)) }
-      owedProgress -= count
-      if owedProgress > 0 { progressTimer.once(after: .zero) }
+      progress.owed -= count
+      if progress.owed > 0 { progressTimer.once(after: .zero) }
     }
   }
 
@@ -279,17 +292,18 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   private static let needsMember: RPCStatus = RPCStatus(
     .unavailable, "etcdproxy: only a member can serve this user's watch")
 
-  /// Ends the stream of a user once the outage is over, and then returns false.
+  /// Ends a stream that was permitted only for the outage once that is over, and then returns false.
   @discardableResult
   func checkPass() -> Bool {
-    if pass?.isValid() == false { fail(Self.needsMember) }
+    let isPermitted: Bool = permittedRevision == nil || permittedRevision == hub.mirrored?.mirror.shownRevision
+    if !isPermitted || pass?.isValid() == false { fail(Self.needsMember) }
     return !isOver
   }
 
   /// The watches cannot go on in another history. After any other end, clients would resume them at their old revisions, as they do at a
   /// restored member, and miss events. A compaction is the one error after which they read the keys again.
   func historyChanged() {
-    reportedRevision = 0
+    progress.reportedRevision = 0
     // Watches that are not confirmed yet have shown nothing. Their client sends them again on a new stream.
     let hasUnconfirmed: Bool = !unconfirmed.isEmpty || checkedBytes != nil
     for watcher in watches.keys.sorted() where hub.table.wasCreated(watcher) {
@@ -393,7 +407,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
   }
 
   func watchProgressed(_ id: WatchTable.WatcherID, _ header: ResponseHeader) {
-    guard let watchID = watches[id]?.id, header.revision >= reportedRevision else { return }
+    guard let watchID = watches[id]?.id, header.revision >= progress.reportedRevision else { return }
     send(WatchResponse(header: header, watchID: watchID))
   }
 

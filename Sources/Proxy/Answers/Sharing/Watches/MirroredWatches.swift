@@ -10,6 +10,9 @@ import EtcdWatchers
 import EtcdWire
 
 /// Serves shared watches from the mirror instead of from a member's stream.
+///
+/// During an outage, nothing above `Mirror.shownRevision` is delivered. A watch that reaches a later event is *held*: it leaves the
+/// mirror's hub, and is created there again, where it stands, once the mirror shows more.
 final class MirroredWatches {
   private unowned let hub: SharedWatches
   let host: MirrorHost
@@ -21,6 +24,8 @@ final class MirroredWatches {
   private var stream: StreamID
   /// Their numbers are their watch IDs in the mirror.
   private var groups: [WatchTable.GroupID: WatchTable.Range] = [:]
+  /// The held groups, and the revision that they have reached.
+  private var held: (groups: Set<WatchTable.GroupID>, revision: Int64) = ([], 0)
   private var isDelivering = false
   /// Reviews in a row at which the mirror has not been following, although members could have served its watches.
   private var idleReviews: Int = 0
@@ -61,7 +66,7 @@ final class MirroredWatches {
     }
   }
 
-  private var mirror: Mirror { host.mirror }
+  var mirror: Mirror { host.mirror }
   func serves(_ group: WatchTable.GroupID) -> Bool { groups[group] != nil }
 
   func canServe(_ range: WatchTable.Range, start: Int64) -> Bool {
@@ -73,6 +78,14 @@ final class MirroredWatches {
   func create(_ group: WatchTable.GroupID, _ range: WatchTable.Range, start: Int64) {
     // Earlier events go first: the group is told of the newest revision.
     deliver()
+    guard addWatcher(group, range, start: start == 0 ? mirror.shownRevision + 1 : start) else { return }
+    groups[group] = range
+    hub.created(group, mirror.header)
+  }
+
+  /// Ends the group and returns false if the mirror's hub refuses it.
+  @discardableResult
+  private func addWatcher(_ group: WatchTable.GroupID, _ range: WatchTable.Range, start: Int64) -> Bool {
     var options: WatchOptions = .progressNotify
     if range.selection.contains(.previousPair) { options.insert(.previousPair) }
     if range.selection.contains(.noPuts) { options.insert(.noPuts) }
@@ -81,13 +94,15 @@ final class MirroredWatches {
       _ = try mirror.hub.create(
         on: stream, key: range.keys.key, rangeEnd: range.keys.rangeEnd, startRevision: start,
         options: options, requestedID: group)
-    } catch { return hub.ended(group, WatchResponse(header: mirror.header, cancelReason: error.reason)) }
-    groups[group] = range
-    hub.created(group, mirror.header)
+      return true
+    } catch {
+      hub.ended(group, WatchResponse(header: mirror.header, cancelReason: error.reason))
+      return false
+    }
   }
 
   func cancel(_ group: WatchTable.GroupID) {
-    guard groups.removeValue(forKey: group) != nil else { return }
+    guard groups.removeValue(forKey: group) != nil, held.groups.remove(group) == nil else { return }
     _ = mirror.hub.cancel(group, on: stream)
   }
 
@@ -124,19 +139,21 @@ final class MirroredWatches {
   /// Passes on the events that the mirror has gathered.
   func deliver() {
     // A watcher that is told of an event may create another one.
-    guard !mirror.hub.output.isEmpty, !isDelivering else { return }
+    guard !isDelivering else { return }
+    if !held.groups.isEmpty, mirror.shownRevision > held.revision { releaseHeld() }
+    guard !mirror.hub.output.isEmpty else { return }
     isDelivering = true
     defer { isDelivering = false }
     var output: WatchOutput = exchange(&mirror.hub.output, with: WatchOutput())
     for delivery in output.deliveries {
       mirror.hub.eventsSent(output.eventCount(of: delivery))
-      guard groups[delivery.watchID] != nil else { continue }
+      guard groups[delivery.watchID] != nil, !held.groups.contains(delivery.watchID) else { continue }
       let encoding = WatchEncoding(delivery, of: output, header: mirror.header) { change in
         // The record is empty if the mirror has dropped its keys since the change.
         mirror.store.previousRecord(of: change).flatMap { $0.isEmpty ? nil : $0 }
       }
       if let reply = encoding.decoded(), !reply.canceled {
-        hub.delivered(delivery.watchID, reply)
+        deliver(reply, to: delivery.watchID)
       } else {
         passOn(delivery.watchID)
       }
@@ -144,6 +161,28 @@ final class MirroredWatches {
     if mirror.hub.output.isEmpty {
       output.removeAll()
       mirror.hub.output = output
+    }
+  }
+
+  private func deliver(_ reply: WatchResponse, to group: WatchTable.GroupID) {
+    let shown: Int64 = mirror.shownRevision
+    guard mirror.showsPast, reply.header?.revision ?? 0 > shown else { return hub.delivered(group, reply) }
+    var visible: WatchResponse = reply
+    visible.header?.revision = shown
+    visible.events.removeAll { $0.kv?.modRevision ?? 0 > shown }
+    if visible.events.count < reply.events.count {
+      _ = mirror.hub.cancel(group, on: stream)
+      held.groups.insert(group)
+      held.revision = shown
+      // A reply without events would be a progress notification.
+      if visible.events.isEmpty { return hub.advance([group], to: shown) }
+    }
+    hub.delivered(group, visible)
+  }
+
+  private func releaseHeld() {
+    for group in exchange(&held.groups, with: []).sorted() {
+      if let range = groups[group] { addWatcher(group, range, start: hub.table.start(of: group)) }
     }
   }
 

@@ -3,6 +3,7 @@ import EtcdDownstream
 import EtcdEvent
 import EtcdForwarding
 import EtcdInternalClient
+import EtcdMVCC
 import EtcdMirror
 import EtcdMirroring
 import EtcdPolicy
@@ -26,9 +27,11 @@ package final class SharedWatches: AnswerSource {
   private(set) var mirrored: MirroredWatches?
   /// The newest header of a member, for replies of the proxy's own.
   private var memberHeader = ResponseHeader()
-  /// The newest header that is known.
+  /// The newest header that is known, or the mirror's while that serves through an outage.
   var header: ResponseHeader {
-    guard let mirrored, mirrored.header.revision > memberHeader.revision else { return memberHeader }
+    guard let mirrored, mirrored.header.revision > memberHeader.revision || mirrored.host.isServingStale else {
+      return memberHeader
+    }
     return mirrored.header
   }
   private(set) var coalescedEvents: UInt64 = 0
@@ -55,7 +58,7 @@ package final class SharedWatches: AnswerSource {
 
   /// Advances the positions, and moves watches to where they are best served.
   private func review() {
-    if mirrored?.host.outage.logins != nil { for client in clients.values { client.checkPass() } }
+    if mirrored != nil { for client in clients.values { client.checkPass() } }
     mirrored?.review()
     returnToMirror()
     for stream in streams.values {
@@ -113,8 +116,19 @@ package final class SharedWatches: AnswerSource {
   /// Call it at the end of each turn of the loop.
   package func endTurn() { mirrored?.deliver() }
 
-  /// A client that watches from now on must not get the events of writes that it knows already.
-  var revisionOfNow: Int64 { max(link.order.newest, header.revision) }
+  /// The highest revision that a client or a watch may have reached.
+  private var newestRevision: Int64 {
+    max(link.order.newest, memberHeader.revision, mirrored?.mirror.store.currentRevision ?? 0)
+  }
+
+  /// A client that watches from now on must not get the events of writes that it knows already. During an outage, however, it reads what
+  /// the mirror shows, and needs every event after that.
+  func revisionOfNow(_ range: WatchTable.Range, start: Int64) -> Int64 {
+    guard let mirror = mirrored?.mirror, mirror.isClusterAway, isMirrored(range, start: start) else {
+      return newestRevision
+    }
+    return mirror.shownRevision
+  }
 
   /// Checks that an anonymous client may watch these keys.
   func checkRight(to keys: KeyRange, _ done: @escaping (ReadRights.Verdict) -> Void) {
@@ -192,7 +206,7 @@ package final class SharedWatches: AnswerSource {
       return .change(pair, isDeletion: isDeletion)
     }
     // Every history has revision 1.
-    let revision: ResumeCheck.Fact? = revisionOfNow > 1 ? .revision(revisionOfNow) : nil
+    let revision: ResumeCheck.Fact? = newestRevision > 1 ? .revision(newestRevision) : nil
     return [revision, fact(last.put, isDeletion: false), fact(last.deletion, isDeletion: true)].compactMap {
       $0
     }
@@ -441,7 +455,11 @@ package final class SharedWatches: AnswerSource {
       case .close(let group):
         mirrored?.cancel(group)
         streamOfGroup.removeValue(forKey: group)?.cancel(group)
-      case .created(let id, let revision):
+      case .created(let id, var revision):
+        // The watcher may have joined a group that was further before the outage.
+        if let mirror = mirrored?.mirror, mirror.isClusterAway, isAtMirror(id) {
+          revision = min(revision, mirror.shownRevision)
+        }
         owners[id]?.watchCreated(id, revision > 0 ? header(at: revision) : header)
       case .refused(let id), .ended(let id):
         owners.removeValue(forKey: id)?.watchEnded(
