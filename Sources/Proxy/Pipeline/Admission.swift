@@ -24,8 +24,6 @@ final class Admission {
   private let hasTenants: Bool
   private let v2Path: Bytes = "/v2/".bytes
   private var refusedWrites: UInt64 = 0
-  /// Since when no member with a leader has been in reach; nil while one is.
-  private var leaderlessSince: Instant?
 
   init(
     _ members: UpstreamMembers, _ settings: PipelineSettings, _ status: StatusPages, _ health: ClusterHealth,
@@ -81,7 +79,7 @@ final class Admission {
     if route?.kind == .health {
       members.probed(with: exchange.headers)
       // A proxy, gateway or load balancer in front asks whether this one can serve.
-      if !members.table.reachesLeader, route?.method.name == "Check" {
+      if members.outage.isOn || !members.table.reachesLeader, route?.method.name == "Check" {
         let requiresLeader: Bool = exchange.headers.has("hasleader", "true")
         if health.servesDuringOutage, requiresLeader || settings.forwardsPages {
           return refuse { exchange.replyUnary(HealthCheckResponse(status: .serving).encoded()) }
@@ -219,14 +217,8 @@ final class Admission {
 
   // MARK: Streams that require a leader
 
-  /// Call it every second.
-  func checkLeader() { leaderlessSince = members.table.reachesLeader ? nil : leaderlessSince ?? members.now }
-
   /// A proxy that cannot reach any member also counts as having no leader.
-  var hasLostLeader: Bool {
-    guard let leaderlessSince else { return false }
-    return members.now - leaderlessSince >= Limits.HTTPProxy.leaderlessTime && !members.table.reachesLeader
-  }
+  var hasLostLeader: Bool { members.outage.hasLasted(Limits.HTTPProxy.leaderlessTime) }
 
   /// Members that are only busy count as leaderless, but still renew leases. As long as one responds, it decides about renewals itself.
   func lacksLeader(for route: CallRoute) -> Bool {

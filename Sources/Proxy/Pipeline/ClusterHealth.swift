@@ -1,7 +1,8 @@
 import EtcdBase
 import EtcdDownstream
 import EtcdForwarding
-import EtcdMirror
+import EtcdHTTP
+import EtcdInternalClient
 import EtcdMirroring
 import EtcdTenancy
 import EtcdUpstream
@@ -21,12 +22,20 @@ package struct ClusterHealth {
 
   package var servesDuringOutage: Bool { mirror?.answersDuringOutage == true }
 
-  /// A linearizable read. A refusal for lack of permissions shows a healthy cluster too. As etcd 3.4: proxy/grpcproxy/health.go.
+  private var outage: OutageMonitor { link.members.outage }
+  private var isServingStale: Bool { mirror?.isServingStale == true }
+
+  /// A linearizable read. A denial or a rate limit shows a healthy cluster too. As etcd 3.4: proxy/grpcproxy/health.go.
+  ///
+  /// It reads in an outage as well, because the endpoint may be a mirror, or have just recovered.
   package func checkCluster(_ done: @escaping (String?) -> Void) {
-    link.client.probe(RangeRequest(probing: "a".bytes), timeout: Limits.Page.healthTimeout) { failure in
-      guard let failure, !failure.isLackOfRights else { return done(nil) }
+    let read = RangeRequest(probing: "a".bytes)
+    let metadata: HeaderList = outage.isOn ? ["hasleader": "true"] : [:]
+    link.client.probe(read, metadata: metadata, timeout: Limits.Page.healthTimeout) { failure in
+      guard let failure, !failure.isLackOfRights, !failure.isRateLimit else { return done(nil) }
       if let problem = link.members.history.decision.problem { return done(problem) }
-      guard failure.code == .deadlineExceeded, !servesDuringOutage, !link.members.servesOnlyGRPC else {
+      guard failure.code == .deadlineExceeded, !outage.isOn, !servesDuringOutage, !link.members.servesOnlyGRPC
+      else {
         return done(failure.message)
       }
       // A member can tell whether reads are late only because its disk is slow. A learner would pass, but refuses clients' reads.
@@ -35,19 +44,19 @@ package struct ClusterHealth {
     }
   }
 
-  /// Passes during an outage too, as long as the mirror answers.
+  /// Passes during an outage too, as long as the mirror answers. A read that fails before the verdict waits for it.
   func checkReads(_ done: @escaping (String?) -> Void) {
-    if mirror?.isServingStale == true { return done(nil) }
+    if isServingStale { return done(nil) }
     checkCluster { problem in
-      guard problem != nil, servesDuringOutage, let mirror else { return done(problem) }
-      // The mirror may not have noticed the outage yet.
-      mirror.confirm(0) { done($0 ? nil : problem) }
+      // Beside a mirror, passing probes do not show that the cluster serves.
+      guard problem != nil, outage.isUndecided || mirror != nil else { return done(problem) }
+      outage.whenDecided { outage.isOn ? done(isServingStale ? nil : problem) : checkCluster(done) }
     }
   }
 
   /// Fails only on a member's own report: older Go releases and gRPC-only ports lack the endpoint.
   private func checkCorruption(_ done: @escaping (String?) -> Void) {
-    if mirror?.isServingStale == true || link.members.servesOnlyGRPC { return done(nil) }
+    if isServingStale || link.members.servesOnlyGRPC { return done(nil) }
     link.members.page("/readyz/data_corruption").start(timeout: Limits.Page.healthTimeout) { reply in
       let (line, label) = (String(utf8: reply.body).prefix { $0 != "\n" }, "[-]data_corruption failed: ")
       done(line.hasPrefix(label) ? String(line.dropFirst(label.count)) : nil)

@@ -15,8 +15,6 @@ final class MemberHostCheck {
     /// Nil if no member has ever answered for this host.
     var isAllowed: Bool?
     var checkedAt: Instant
-    /// No member answered the last check. Requests then do not wait for the next one.
-    var isOutage: Bool
   }
 
   private let members: UpstreamMembers
@@ -37,7 +35,7 @@ final class MemberHostCheck {
     let known = verdicts[host]
     let until = known.map { $0.checkedAt + Limits.HTTPProxy.hostVerdictTime } ?? members.now
     if members.now >= until { startCheck(of: host, exchange.authority) }
-    guard checks[host] != nil, members.now >= until, known?.isOutage != true else {
+    guard checks[host] != nil, members.now >= until, members.outage.severity != .total else {
       if known?.isAllowed == true { lastAllowed = (exchange.authority, until) }
       return admits(exchange, host, known?.isAllowed)
     }
@@ -70,7 +68,7 @@ final class MemberHostCheck {
       verdicts[oldest.key] = nil
     }
     let verdict: Bool? = isAllowed ?? verdicts[host]?.isAllowed
-    verdicts[host] = Verdict(isAllowed: verdict, checkedAt: members.now, isOutage: isAllowed == nil)
+    verdicts[host] = Verdict(isAllowed: verdict, checkedAt: members.now)
     for request in checks.removeValue(forKey: host) ?? [] { request.resume() }
   }
 

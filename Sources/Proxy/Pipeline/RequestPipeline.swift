@@ -61,6 +61,7 @@ package final class RequestPipeline: ExchangeHandler, Service {
     (handlesCalls, changesCalls) = (features.handlesCalls, features.changesCalls)
     (decodesAllJSON, normalizesPaths) = (settings.decodesAllJSON, settings.normalizesPaths)
     pages.metrics.add { [unowned self] in appendMetrics(to: &$0) }
+    if sources.mirrorHost != nil { sources.forwarder.beginAgain = { [unowned self] in beginAgain($0) } }
   }
 
   /// Applies readonly mode and the limits on messages.
@@ -94,6 +95,13 @@ package final class RequestPipeline: ExchangeHandler, Service {
     // Admission must see each health probe of another proxy.
     if exchange.isGRPC, head.route.kind != .health { exchange.headNote = head }
     begin(exchange, head)
+  }
+
+  /// For a request that has ended without a body.
+  private func beginAgain(_ exchange: Exchange) {
+    let held = HeldRequest(exchange, self)
+    held.requestEnded(exchange)
+    held.resume()
   }
 
   /// Nil unless the request calls a method that this release knows.
@@ -235,7 +243,6 @@ package final class RequestPipeline: ExchangeHandler, Service {
     decoder.endExpiredCalls(now: now)
     // Other proxies end a stream when they lose its member.
     guard handlesCalls else { return }
-    admission.checkLeader()
     if admission.hasLostLeader { decoder.endLeaderBoundCalls { admission.lacksLeader(for: routes[$0.id]) } }
   }
 

@@ -122,6 +122,7 @@ extension UpstreamSettings {
   private mutating func share(_ settings: ProxySettings) {
     let hasMirror: Bool = settings.features.mirror.isOn
     timings.failureWait = hasMirror ? Limits.Mirror.failureWait : Limits.GRPCProxy.failureWait
+    confirmsByReads = hasMirror
     if hasMirror { timings.idleInterval = Limits.Upstream.mirrorProbeInterval }
     connectWait = .forProxy
     keepalive = Keepalive(interval: Limits.Client.pingInterval, timeout: .seconds(20), onlyWithStreams: true)

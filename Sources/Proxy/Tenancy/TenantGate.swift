@@ -19,6 +19,8 @@ final class TenantGate: AnswerSource {
     (self.loop, self.usage, scheduler) = (loop, usage, Scheduler(loop))
   }
 
+  var admitsCalls: Bool { true }
+
   func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     // Admission lets only the calls that need no tenant pass without one.
     guard let user = call.head.tenantUser.map({ downcast($0, to: TenantUser.self) }) else { return false }

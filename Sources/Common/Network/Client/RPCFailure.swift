@@ -48,9 +48,12 @@ extension RPCStatus {
   /// The server cannot serve at present, but another member or proxy might.
   package var blamesServer: Bool {
     // A client that is above its limits must not evade them, and a new leader is no fault of this server.
-    if message.hasPrefix(Self.tooManyRequests.message) || self == .leaderChanged { return false }
+    if isRateLimit || self == .leaderChanged { return false }
     return code == .unavailable || message == Self.notSupportedForLearner.message
   }
+
+  /// The server is overloaded, or the client is above its limits. The code depends on the limit.
+  package var isRateLimit: Bool { message.hasPrefix(Self.tooManyRequests.message) }
 }
 
 /// Decides if a request may be repeated after a failure that leaves open if it was carried out.

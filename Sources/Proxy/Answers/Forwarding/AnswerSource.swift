@@ -11,10 +11,13 @@ package protocol AnswerSource: ProxyState {
   func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool
   /// Names the source in the span of a call that ends there. By default, the span says `proxy`, or `refusal` after an error.
   var traceName: String? { get }
+  /// The source comes first and accounts for calls, so it must not see one again that starts over.
+  var admitsCalls: Bool { get }
 }
 
 extension AnswerSource {
   package var traceName: String? { nil }
+  package var admitsCalls: Bool { false }
 }
 
 /// A part of a proxy that keeps something about the cluster, or requests of clients.

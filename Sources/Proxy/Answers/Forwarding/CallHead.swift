@@ -21,7 +21,8 @@ package final class CallHead {
   package private(set) var namespaceRefusal: RPCStatus?
   /// Only anonymous calls share answers. A member judges each of the others by its user's permissions.
   package let isAnonymous: Bool
-  /// The client wants this stream to end while there is no leader.
+  /// The client wants this stream to end while there is no leader. So does a proxy in front that reads to detect an outage: it would take
+  /// this proxy's denial for a member's.
   package let requiresLeader: Bool
   package let token: String?
   /// The user in the client's certificate, if the proxy forwards it. Nil for a call with a token, which takes precedence.
@@ -45,7 +46,9 @@ package final class CallHead {
     token = namesCaller ? metadata.token : nil
     user = forwardsIdentity && token == nil ? ForwardedUser.ofCall(exchange, route) : nil
     isAnonymous = !namesCaller && user == nil
-    requiresLeader = route.method.kind != .unary && metadata.has("hasleader", "true")
+    let isLeaderBound: Bool =
+      route.method.kind != .unary || route.kind == .range && metadata.contains(History.checkField)
+    requiresLeader = isLeaderBound && metadata.has("hasleader", "true")
   }
 
   package func assign(to user: AnyObject, _ rules: NamespaceRules, round: Int) {

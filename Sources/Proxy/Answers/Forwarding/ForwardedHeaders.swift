@@ -35,6 +35,7 @@ final class ForwardedHeaders {
       OmittedPrefix.request(byteCount: call.hiddenKeyBytes, in: &request.headers)
     }
     forwarded.trace?.span.inject(into: &request.headers, isGRPC: isGRPC)
+    if forwarded.demandsLeader { request.headers.add(isGRPC ? "hasleader" : "grpc-metadata-hasleader", "true") }
     exchange.forwardTimeout(to: &request.headers)
     if member.url.scheme.isSecure {
       let isTakenForUser = tls.hasCommonName && !connection.isListed

@@ -49,6 +49,8 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   private var reply: Reply
   private var reader: ReplyReader = ReplyReader(nil)
   private var retryTimer: Timer?
+  private let severityAtStart: OutageMonitor.Severity
+  private var hasAwaitedVerdict: Bool = false
 
   private struct Upload {
     var gauge: FrameGauge
@@ -96,6 +98,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     route = MemberRoute(
       forwarder.members, wait: isGRPC && kind != .health ? forwarder.connectWait : nil)
     startedAt = forwarder.members.now
+    severityAtStart = forwarder.outage.severity
     upload = Upload(gauge: FrameGauge(limit: forwarder.limits.grpcRequest))
     reply = Reply(gauge: FrameGauge(limit: forwarder.limits.reply))
   }
@@ -200,7 +203,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   func fail(_ status: RPCStatus, isUnsent: Bool = false) {
     // As the member's own answer to an HTTP client that is above its limits.
-    if isTranslated, status.code == .unavailable, status.message.hasPrefix(RPCStatus.tooManyRequests.message) {
+    if isTranslated, status.code == .unavailable, status.isRateLimit {
       exchange.replyFields.add("retry-after", "1")
     }
     end {
@@ -230,6 +233,12 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     isOver = true
     exchange.noteBufferedReply(0)
     tellClient()
+    leave()
+    context?.server.noteAnswered()
+    onEnd.take()?()
+  }
+
+  private func leave() {
     dropCall()
     route.end()
     (upload.resendable, retryTimer) = (nil, nil)
@@ -237,8 +246,6 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     assert(
       reply.owed.byteCount == 0 && reply.largeOn == nil && route.pool == nil, "a request has ended with a debt")
     forwarder.remove(self)
-    context?.server.noteAnswered()
-    onEnd.take()?()
   }
 
   // MARK: Choosing a member
@@ -294,6 +301,10 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   }
 
   func open(on connection: UpstreamConnection) -> Bool {
+    if severityAtStart == .total, connection.silentSince != nil, endsInOutage {
+      failInOutage(isUnsent: !route.mayHaveArrived)
+      return true
+    }
     call = openCopy(on: connection, self)
     guard let call else { return false }
     noteEndpoint(connection.pool)
@@ -307,7 +318,7 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
 
   func attemptFailed(_ reason: String) { forwarder.attemptFailed(self, reason) }
   func refused(_ refusal: MemberRoute.Refusal) {
-    if !isOver { forwarder.refuse(self, refusal, isUnsent: !route.mayHaveArrived) }
+    if !isOver, !awaitsVerdict() { forwarder.refuse(self, refusal, isUnsent: !route.mayHaveArrived) }
   }
 
   /// Has a member probed that has not replied in time. Call it every second.
@@ -360,6 +371,71 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
     // The other endpoints get the read at once. After a round through all of them there is a pause.
     let pause = route.attempts % memberCount == 0 ? Limits.Client.retryInterval : .zero
     retryTimer = Timer(forwarder.members.loop, after: pause) { [self] in route.send(self) }
+  }
+
+  // MARK: Outages
+
+  /// Call it when an outage begins, and every second while it lasts.
+  func followOutage() {
+    guard !isOver, !startsOver(), route.isStranded(since: startedAt), endsInOutage else { return }
+    if !reply.hasBegun, mitigation != nil, route.mayTryResponding { return move() }
+    failInOutage(isUnsent: route.connection == nil && !route.mayHaveArrived)
+  }
+
+  /// Streams and requests that wait for events outlast an outage, because their member may only be paused.
+  private var endsInOutage: Bool { !isStream && !exchange.waitsForEvents }
+
+  private func failInOutage(isUnsent: Bool) {
+    fail(503, "the cluster is unavailable: no member responds", isUnsent: isUnsent)
+  }
+
+  /// Whether a member without a leader should refuse the request at once, instead of waiting for one. Leaving that to the member means that
+  /// no request fails after a recovery that the proxy has not noticed yet.
+  var demandsLeader: Bool {
+    guard severityAtStart != .none else { return false }
+    return switch kind {
+    case .put, .deleteRange: true
+    case .txn: context != nil && !isKnownToRead
+    case .range: forwarder.outage.hasLasted(Limits.Outage.longestElection) && range?.serializable == false
+    default: false
+    }
+  }
+
+  /// The request only reads, and a mirror may be able to answer it during an outage.
+  private var canStartOver: Bool {
+    guard forwarder.beginAgain != nil, !isStream, !reply.hasBegun else { return false }
+    let isComplete: Bool = context != nil || head == nil && !upload.hasBody
+    return isComplete && mitigation != nil
+  }
+
+  /// Gives the request back to the proxy's own sources if an outage has begun or deepened since they passed it on. Returns false otherwise.
+  private func startsOver() -> Bool {
+    guard forwarder.outage.severity > severityAtStart, canStartOver, let frame = upload.resendable else {
+      return false
+    }
+    isOver = true
+    leave()
+    if let context {
+      frame.withSpan { context.startOver($0.extracting(5...)) }
+    } else {
+      forwarder.beginAgain?(exchange)
+    }
+    return true
+  }
+
+  /// A read at a mirror does not fail before the verdict: it then starts over, or is sent once more. Returns false if it has to fail now.
+  private func awaitsVerdict() -> Bool {
+    if startsOver() { return true }
+    guard !forwarder.outage.isOn, !hasAwaitedVerdict, canStartOver else { return false }
+    hasAwaitedVerdict = true
+    dropCall()
+    route.end()
+    forwarder.outage.whenDecided { [self] in
+      guard !isOver else { return }
+      route.forgetFailures()
+      route.send(self)
+    }
+    return true
   }
 
   // MARK: Late members
@@ -433,7 +509,11 @@ final class ForwardedRequest: RoutedRequest, CallHandler, PendingAnswer, Listed 
   }
 
   private func grpcReplyBegan(_ call: EtcdHTTP.Call) {
-    if call.didReceiveAll, route.mayTryAnother(after: call.grpcStatus.message), retriesElsewhere() { return }
+    if call.didReceiveAll {
+      let status = RPCStatus(call.grpcStatus)
+      if route.mayTryAnother(after: status.message), retriesElsewhere() { return }
+      if status.isOutage, !status.isRateLimit, awaitsVerdict() { return }
+    }
     if renewsLeases {
       // After a move, the client has a head already.
       if reply.hasBegun, call.didReceiveAll || call.status != 200 { return fail(RPCStatus(call.grpcStatus)) }

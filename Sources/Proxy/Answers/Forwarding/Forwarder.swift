@@ -12,6 +12,9 @@ import EtcdWire
 /// Sends requests to members: the decoded calls that no other source has answered, and all requests that pass as they come.
 package final class Forwarder: AnswerSource, ExchangeHandler {
   let members: UpstreamMembers
+  let outage: OutageMonitor
+  /// Takes a request without a body through the proxy's stages again. Nil unless the proxy has a mirror.
+  package var beginAgain: ((Exchange) -> Void)?
   let order: RevisionOrder
   package var limits: MessageLimits
   let headers: ForwardedHeaders
@@ -32,6 +35,7 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
 
   package init(_ link: ClusterLink, hasMetrics: Bool) {
     (members, order, limits) = (link.members, link.order, link.limits)
+    outage = members.outage
     connectWait = members.settings.connectWait
     headers = ForwardedHeaders(members.via, members.tls)
     metrics = hasMetrics ? ForwarderMetrics() : nil
@@ -112,7 +116,16 @@ package final class Forwarder: AnswerSource, ExchangeHandler {
   func remove(_ request: ForwardedRequest) { requests.remove(request) }
 
   /// To be called every second.
-  package func tick(at now: Instant) { for request in requests { request.tick(at: now) } }
+  package func tick(at now: Instant) {
+    for request in requests { request.tick(at: now) }
+    followOutage()
+  }
+
+  /// In an outage, lets the mirror answer the open reads, and ends the requests that wait at an unresponsive member.
+  package func followOutage() {
+    guard outage.isOn else { return }
+    for request in requests { request.followOutage() }
+  }
 
   package func drain(_ done: @escaping () -> Void) {
     for request in requests where request.exchange.waitsForEvents {

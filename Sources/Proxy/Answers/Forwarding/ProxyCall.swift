@@ -76,6 +76,12 @@ package final class ProxyCall: CallContext {
     } catch { server.fail(error) }
   }
 
+  /// Offers a unary call to its sources again, after the last one has given it back.
+  func startOver(_ message: ByteSpan) {
+    nextSource = head.route.sources.prefix(while: \.admitsCalls).count
+    passOn(message)
+  }
+
   /// The call's transaction, which is decoded once for all sources.
   package func txn(_ message: ByteSpan) throws(RPCStatus) -> TxnRequest {
     if let decodedTxn { return decodedTxn }

@@ -4,9 +4,13 @@ import EtcdSettings
 extension Limits {
   package enum Outage {
     /// An outage begins after this long without an answer. With the default timeouts, an election takes one to two seconds.
-    package static let time: TimeSpan = .seconds(3)
+    package static var time: TimeSpan { .seconds(3) }
     /// How often the verdict is reviewed while a question is unanswered.
-    static let reviewInterval: TimeSpan = .milliseconds(100)
+    static var reviewInterval: TimeSpan { .milliseconds(100) }
+    /// A longer gap between two reviews shows that the proxy itself was paused.
+    static var pauseTime: TimeSpan { .seconds(1) }
+    /// Until an outage has lasted this long, it may be a slow election, so linearizable reads still wait at a member that responds.
+    package static var longestElection: TimeSpan { .seconds(10) }
   }
 
   /// The HTTP proxy (`--proxy on` or `readonly`), and the forwarding that both proxies share.
@@ -108,7 +112,7 @@ extension Limits {
 extension Limits.GRPCProxy {
   /// A call waits this long for a connection.
   package static var connectWaitTime: TimeSpan { .seconds(5) }
-  /// The same while every endpoint has failed.
+  /// The same during an outage.
   static var outageWaitTime: TimeSpan { .seconds(1) }
   /// Proxies in front of this one that are named in these checks. A loop over further ones does not show.
   static var downstreamProxies: Int { 100 }

@@ -269,6 +269,19 @@ package final class MemberRoute: UpstreamWaiter, Listed {
     connection != nil && pool?.pace.streamsDismissedAt.map { $0 > before.time } == true
   }
 
+  /// The request's member does not respond, and nothing has arrived from it for `Limits.Upstream.silentTime`, counted from `start` at the
+  /// earliest. A member that only refuses new connections may still finish its open requests.
+  package func isStranded(since start: Instant) -> Bool {
+    guard let pool, let state = members.table[pool.id]?.state,
+      state == .silent || connection == nil && !state.responds
+    else { return false }
+    let heard: Instant = pool.connections.filter(\.isReady).reduce(start) { max($0, $1.lastReceived) }
+    return members.now - heard >= Limits.Upstream.silentTime
+  }
+
+  /// Another endpoint responds, though perhaps without a leader, and the request has not been to as many as there are.
+  package var mayTryResponding: Bool { members.table.hasResponding && restarts < members.pools.count }
+
   package var hasAlternative: Bool { pool.map { members.table.hasAlternative(to: $0.id) } ?? false }
 
   /// Returns false if no other member is suitable.

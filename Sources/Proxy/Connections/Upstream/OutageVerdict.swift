@@ -11,9 +11,13 @@ struct OutageVerdict {
   /// When the first question after the last answer was asked; nil if there was none.
   private(set) var askedAt: Instant?
   private var answeredAt: Instant?
+  private var reviewedAt: Instant = Instant(nanoseconds: 0)
 
-  mutating func asked(at time: Instant) {
-    askedAt = min(askedAt ?? time, max(time, answeredAt ?? time))
+  /// A question that was asked at `time` has failed, or is late.
+  mutating func asked(at time: Instant, now: Instant) {
+    guard askedAt == nil else { return }
+    askedAt = max(time, answeredAt ?? time)
+    reviewedAt = now
   }
 
   mutating func answered(at now: Instant) {
@@ -22,10 +26,14 @@ struct OutageVerdict {
     isOn = false
   }
 
+  /// Call it every `Limits.Outage.reviewInterval` while a question is open and the outage is not on.
+  ///
   /// - Parameter isUnreachable: the last attempt to connect to each endpoint has failed.
   mutating func review(isUnreachable: Bool, at now: Instant) {
-    guard let askedAt else { return }
+    guard !isOn, askedAt != nil else { return }
+    // The proxy itself was paused, so the answers may be waiting in its sockets.
+    if now - exchange(&reviewedAt, with: now) > Limits.Outage.pauseTime { askedAt = now }
     let since: Instant? = isUnreachable ? answeredAt : askedAt
-    if since.map({ now - $0 >= Limits.Outage.time }) ?? true { isOn = true }
+    isOn = since.map { now - $0 >= Limits.Outage.time } ?? true
   }
 }

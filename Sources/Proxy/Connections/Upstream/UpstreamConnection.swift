@@ -207,7 +207,7 @@ package final class UpstreamConnection: Listed, CallConnection {
   var unansweredSince: Instant? { isReady ? challenged.map { max($0.since, lastReceived) } : lastReceived }
 
   /// Nil unless the connection has failed a challenge. When a machine disappears or a firewall drops a flow, nothing closes it.
-  var silentSince: Instant? {
+  package var silentSince: Instant? {
     guard let since = challenged.map({ max($0.since, lastReceived) + silentTime }) else {
       return nil
     }

@@ -93,6 +93,7 @@ package final class UpstreamMembers {
   /// Closes every connection. Open requests fail.
   package func close() {
     waiting.close()
+    outage.close()
     history.close()
     lateness.close()
     dialer.review = { _ in }
@@ -137,6 +138,7 @@ package final class UpstreamMembers {
       if silentSince != nil { leave(pool) }
     }
     history.review()
+    if !pools.isEmpty, !table.records.contains(where: \.answers) { outage.unanswered() }
     onChange?(endpoints)
     if !pools.elementsEqual(former, by: ===), hasConnected { onConnected?() }
   }
@@ -167,6 +169,9 @@ package final class UpstreamMembers {
     guard let new = table[pool.id] else { return }
     scheduleProbes()
     log.changed(pool, from: old, to: new)
+    if old.answers, !new.answers {
+      outage.unanswered(since: new.state == .silent ? now - Limits.Upstream.silentTime : now)
+    }
     if !new.state.responds, new.state != old.state {
       askForProbe?(pool.endpoint)
       // Its member may have been replaced, and the others may be next.
@@ -277,7 +282,11 @@ package final class UpstreamMembers {
     let isNews: Bool = history.choice.report(answers: answers, at: pool.url)
     if let role = health.role { history.choice.report(isVoter: role == .voter, at: pool.url) }
     if isNews || health.state == .opaque || health.role ?? .voter != .voter { history.review() }
-    if health.state == .healthy { outage.answered() }
+    if table[pool.id]?.answers == true {
+      outage.probePassed(pool)
+    } else if !table.records.contains(where: \.answers) {
+      outage.unanswered()
+    }
     reportHealth()
   }
 

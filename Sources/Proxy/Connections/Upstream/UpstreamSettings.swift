@@ -10,6 +10,8 @@ package struct UpstreamSettings: Sendable {
   package var wording: ProxyWording.Style
   /// Voters are probed with `GET /health`, which also reports alarms, instead of gRPC's health check.
   package var probesPage: Bool = false
+  /// While an outage is suspected or on, only a linearizable read counts as an answer, and a probe does not. See `OutageMonitor`.
+  package var confirmsByReads: Bool = false
   /// Clients make their own TLS connections to the members. The proxy has to find out whether an endpoint uses TLS, and may lack a
   /// certificate for it.
   package var passesTLSThrough: Bool = false

@@ -42,7 +42,8 @@ final class WaitingRoutes {
   }
 
   private func refuseLate() {
-    let isOutage: Bool = !members.table.hasAvailable
+    if !members.hasConnected { members.outage.unanswered() }
+    let isOutage: Bool = members.outage.isOn
     let late: [MemberRoute] = routes.filter { route in
       guard let since = route.waitingSince, let wait = route.wait else { return false }
       return members.now - since >= (isOutage ? wait.duringOutage : wait.longest)

@@ -68,6 +68,8 @@ package struct EndpointTable {
 
     var servesAll: Bool { rank != nil && !isStandIn }
     package var isAvailable: Bool { servesAll && state.isAvailable }
+    /// It has a leader, as far as probes show. A learner or a witness refuses a probe before it looks for one.
+    var answers: Bool { role == .voter && isConnected && state.responds && state < .leaderless }
     fileprivate var isRecent: Bool { confirmedAt - since < Limits.Upstream.abandonTime * 2 }
     var isBusy: Bool { requestsSinceProbe >= Limits.Upstream.busyRequests }
 
