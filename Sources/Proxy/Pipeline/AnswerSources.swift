@@ -36,6 +36,7 @@ package final class AnswerSources {
     keyReads = settings.servesKeys && settings.servesJSON ? KeyReads(link) : nil
     tenants = features.hasTenants ? Tenants(try .read(features.tenantsFile), link) : nil
     link.members.history.onReset = { [unowned self] in dropState(.historyChanged) }
+    link.members.outage.onChange = { [unowned self] in verdictChanged() }
     guard features.handlesCalls else { return }
     if features.mirror.isOn, let directory = settings.mirrorDirectory {
       let host = try MirrorHost(features.mirror, directory: directory, link, within: namespace)
@@ -108,6 +109,12 @@ package final class AnswerSources {
     for part in all { part.dropState(reason) }
     // This runs last. Otherwise the mirror would move its watches to a member before they are canceled.
     if reason == .historyChanged { mirrorHost?.performEffects() }
+  }
+
+  /// The mirror goes first, because it gets the reads that the forwarder gives back.
+  private func verdictChanged() {
+    mirrorHost?.verdictChanged()
+    forwarder.followOutage()
   }
 
   private func memberConnected() {

@@ -6,7 +6,7 @@ import EtcdWire
 
 // The copy belongs to one history. After a restart, a lost watch or a new connection, the cluster may have another one. The mirror then
 // verifies the copy before it confirms a read or opens a watch. The reads of a `Verification` take the place of confirmations, so they share
-// their pacing, their timeout and the detection of outages.
+// their pacing and their timeout.
 
 /// What a mirror knows about the history of its copy.
 struct Lineage {
@@ -116,7 +116,6 @@ extension Mirror {
       confirm(now: now)
     } else if status == .compacted {
       // Nothing is left to compare with.
-      isClusterAway = false
       beginCopy(now: now)
     } else {
       return false

@@ -127,14 +127,17 @@ extension Mirror {
   // MARK: Confirmations
 
   /// Adds a read that needs a confirmation. `reader` hears when it may be answered.
-  package func wait(_ reader: any MirrorReader, revision: Int64, isSerializable: Bool = false, now: Instant) {
+  package func wait(_ reader: any MirrorReader, revision: Int64, now: Instant) {
     guard state != .stopped else { return reader.mirrorReplied(.passOn) }
-    reads.add(reader, revision: revision, isSerializable: isSerializable, now: now)
+    reads.add(reader, revision: revision, now: now)
     confirmIfDue(now: now)
   }
 
   /// Call `tick` at this time. Nil if no read waits for it.
   package var confirmationDue: Instant? { reads.confirmationDue }
+
+  /// When the confirmation that is under way was requested.
+  package var unansweredSince: Instant? { reads.unansweredSince }
 
   private var idleInterval: TimeSpan {
     let relaxed: TimeSpan = Limits.Mirror.relaxedConfirmationInterval
@@ -173,7 +176,6 @@ extension Mirror {
 
   func confirmed(_ reply: RangeResponse, by number: UInt64, contactSince: Instant?, now: Instant) {
     guard reads.number == number, let header = reply.header else { return }
-    isClusterAway = false
     if !isVerifying { refusedConfirmations.reset() } else { refusedConfirmations.endPause() }
     let isOther = lastHeader.clusterID != 0 && lastHeader.clusterID != header.clusterID
     let isReset = header.revision < reads.shownRevision
@@ -192,30 +194,19 @@ extension Mirror {
     guard reads.number == number else { return }
     refusedConfirmations.failed(at: now, isRefusal: status.needsOperator)
     if isVerifying, verificationFailed(status, now: now) { return }
-    if status == .compacted {
-      reads.failedAsCompacted()
-    } else {
-      // A refusal comes from a cluster that is there, and so does a reply that is too large for a proxy in between.
-      let isTooLarge: Bool =
-        status.code == .resourceExhausted && status.message.hasPrefix("grpc: received message")
-      isClusterAway =
-        !isTooLarge && ![.permissionDenied, .unauthenticated, .invalidArgument].contains(status.code)
-      failConfirmation(now: now)
-    }
+    status == .compacted ? reads.failedAsCompacted() : reads.failed()
   }
 
-  private func failConfirmation(now: Instant) {
-    let mayAnswer = isClusterAway && isReadable && options.allowsDuringOutage(age: age(now: now))
-    reads.failed(mayAnswer ? .old : .passOn)
+  /// The proxy's verdict has changed. Reads that wait for a confirmation need not wait any longer in an outage.
+  package func verdictChanged(isOutage: Bool, now: Instant) {
+    isClusterAway = isOutage
+    if isOutage { reads.passAllOn() }
+    settleReads(now: now)
   }
 
   /// Gives up a confirmation without a reply, and a watch stream that does not bring what was confirmed.
   func checkConfirmation(now: Instant) {
-    reads.passOnLate(now: now, servesOutage: options.allowsDuringOutage(age: age(now: now)))
-    if reads.number != nil, let since = reads.requestedAt, now - since > Limits.Mirror.confirmationTimeout {
-      isClusterAway = true
-      failConfirmation(now: now)
-    }
+    reads.passOnLate(now: now)
     // A paused stream is expected to be silent.
     if isWaitingForDisk { upstream?.heardAt = now }
     if isBehind, let upstream, now - upstream.heardAt > Limits.Mirror.silentWatchTime {
@@ -231,7 +222,7 @@ extension Mirror {
   func settleReads(now: Instant) {
     if reads.target != nil, state != .following {
       // No read waits. The next confirmation tells whether the cluster can still be reached.
-      reads.failed(.passOn)
+      reads.failed()
     } else if let target = reads.target, target <= store.currentRevision {
       stall.caughtUp()
       freshSince = reads.requestedAt
@@ -243,7 +234,7 @@ extension Mirror {
         stall.caughtUp()
         lineage.assumed = reads.requestedAt.map { (target, $0) }
       }
-      if !knowsProgress, !missesChanges { reads.failed(.passOn) }
+      if !knowsProgress, !missesChanges { reads.failed() }
     }
     var settled: [WaitingReads.Settled] = []
     swap(&settled, &reads.spareSettled)

@@ -81,7 +81,7 @@ package final class Mirror {
   var freshSince: Instant?
   /// The store holds changes that do not belong together.
   var isContradicted = false
-  /// The last confirmation failed: no member answers, or the cluster has no leader.
+  /// The proxy is in an outage. See `verdictChanged`.
   package internal(set) var isClusterAway: Bool = false { didSet { limitStore() } }
   /// The owner sets this when it learns more about the upstream.
   package var progressReplies: ProgressReplies = .reliable

@@ -14,8 +14,6 @@ package final class V2Mirror {
   package let tree = V2Store()
   /// The newest that members said. The index is that of `tree`.
   package private(set) var head = V2ReplyHead(clusterID: ClusterID(0), index: 0)
-  /// The last confirmation failed.
-  package private(set) var isClusterAway = false
 
   private struct Stream {
     let number: UInt64
@@ -74,12 +72,7 @@ package final class V2Mirror {
     closeSilentWatch(now: now)
     if stream == nil, now >= nextStream { openWatch() }
     loadIfNeeded(now: now)
-    reads.passOnLate(now: now, servesOutage: options.allowsDuringOutage(age: age(now: now)))
-    if let number = reads.number, let since = reads.requestedAt,
-      now - since > Limits.Mirror.confirmationTimeout
-    {
-      callFailed(.unreachable, number: number, now: now)
-    }
+    reads.passOnLate(now: now)
     confirmIfDue(now: now)
     settleReads(now: now)
   }
@@ -89,11 +82,13 @@ package final class V2Mirror {
   /// How a GET or HEAD of `/v2/keys` can be answered.
   ///
   /// - Parameter served: the highest index that the proxy's clients have seen.
-  package func access(to request: V2Request, served: UInt64 = 0, now: Instant) -> MirrorAccess {
+  package func access(to request: V2Request, served: UInt64 = 0, isOutage: Bool = false, now: Instant)
+    -> MirrorAccess
+  {
     let isWatch = request.wait && !request.quorum
     guard isLoaded, Self.holds(request.path), !isWatch || remembers(request.since) else { return .passOn }
     let age = age(now: now)
-    if isClusterAway {
+    if isOutage {
       let longest = max(request.quorum ? .zero : options.maxStaleness, options.outageStaleness)
       return longest > .zero && age <= longest ? .now(isOld: true) : .passOn
     }
@@ -119,8 +114,8 @@ package final class V2Mirror {
   }
 
   /// Adds a read that needs a confirmation. `reader` hears when it may be answered.
-  package func wait(_ reader: any MirrorReader, isSerializable: Bool = false, now: Instant) {
-    reads.add(reader, revision: 0, isSerializable: isSerializable, now: now)
+  package func wait(_ reader: any MirrorReader, now: Instant) {
+    reads.add(reader, revision: 0, now: now)
     confirmIfDue(now: now)
   }
 
@@ -130,7 +125,7 @@ package final class V2Mirror {
   private func confirmIfDue(now: Instant) {
     if let due = reads.hasGathered ? reads.due : idleDue, now < due { return }
     // An empty tree is not worth a log entry.
-    if reads.hasGathered || isClusterAway || tree.hasClientKeys { confirm(now: now) }
+    if reads.hasGathered || tree.hasClientKeys { confirm(now: now) }
   }
 
   /// Asks a member for the newest index, for all reads that wait.
@@ -141,14 +136,10 @@ package final class V2Mirror {
     effects.append(.confirm(number: number))
   }
 
-  private var idleDue: Instant? {
-    let interval = isClusterAway ? Limits.Mirror.idleConfirmationInterval : Limits.Mirror.idleTreeInterval
-    return reads.requestedAt.map { $0 + interval }
-  }
+  private var idleDue: Instant? { reads.requestedAt.map { $0 + Limits.Mirror.idleTreeInterval } }
 
   package func confirmed(_ new: V2ReplyHead, number: UInt64, now: Instant) {
     guard reads.number == number else { return }
-    isClusterAway = false
     guard isSameCluster(new), Int64(clamping: new.index) >= reads.shownRevision else {
       return discardState(now: now)
     }
@@ -160,13 +151,13 @@ package final class V2Mirror {
   private func settleReads(now: Instant) {
     if let target = reads.target, let since = reads.requestedAt {
       if isDoubted {
-        reads.failed(.passOn)
+        reads.failed()
       } else if isExact, Int64(clamping: tree.index) >= target {
         freshSince = since
         reads.reached()
       } else if !isExact || now - since > Limits.Mirror.eventWaitTime {
         missingIndex = UInt64(max(0, target))
-        reads.failed(.passOn)
+        reads.failed()
       }
     }
     var settled: [WaitingReads.Settled] = []
@@ -198,7 +189,6 @@ package final class V2Mirror {
     guard isSameCluster(new) else { return discardState(now: now) }
     stream?.isOpen = true
     note(new)
-    if isClusterAway { confirm(now: now) }
     if isDoubted { nextLoad = now }
     if new.index > lastEvent {
       // There may have been events since the last watch.
@@ -224,8 +214,7 @@ package final class V2Mirror {
     stream = nil
     (isDoubted, load) = (true, nil)
     nextStream = now + (failure == .refused ? Limits.Mirror.refusalPause : Limits.Mirror.treePause)
-    // Find out whether the members are gone before a client does.
-    if failure == .refused { forgetTree(now: now) } else { confirm(now: now) }
+    if failure == .refused { forgetTree(now: now) }
   }
 
   // MARK: Loading
@@ -254,7 +243,6 @@ package final class V2Mirror {
     let hasChanged: Bool = tree.index > before.index && before.content.map { $0 != tree.contentHash } == true
     owedEvent = (max(reply.node.newestFile, hasChanged ? before.index + 1 : 0), now)
     (isLoaded, isDoubted) = (true, false)
-    isClusterAway = false
     freshSince = load.since
   }
 
@@ -264,9 +252,7 @@ package final class V2Mirror {
       load = nil
       nextLoad = now + Limits.Mirror.treePause
     } else if reads.number == number {
-      isClusterAway = failure == .unreachable
-      let mayAnswer = isClusterAway && options.allowsDuringOutage(age: age(now: now))
-      reads.failed(mayAnswer ? .old : .passOn)
+      reads.failed()
     } else {
       return
     }

@@ -8,9 +8,7 @@ package protocol MirrorReader: AnyObject {
 package enum MirrorOutcome: Equatable, Sendable {
   /// Answer from the mirror: it shows everything that was acknowledged when the read came.
   case current
-  /// Answer from the mirror: the cluster cannot be reached. The reply must say that it may be old.
-  case old
-  /// Send the request to a member.
+  /// Send the request to a member, unless an outage has begun in which the mirror serves it.
   case passOn
 }
 
@@ -26,8 +24,6 @@ struct WaitingReads {
     /// The past revision that is read, or 0.
     let revision: Int64
     let since: Instant
-    /// It gets the old state in an outage, even without `--stale`.
-    let isSerializable: Bool
   }
 
   typealias Settled = (reader: any MirrorReader, outcome: MirrorOutcome)
@@ -51,10 +47,11 @@ struct WaitingReads {
   var hasGathered: Bool { !gathered.isEmpty }
   /// A confirmation is under way or not reached yet.
   var isBusy: Bool { number != nil || target != nil }
+  var unansweredSince: Instant? { number == nil ? nil : requestedAt }
   var confirmationDue: Instant? { hasGathered && !isBusy ? due : nil }
 
-  mutating func add(_ reader: any MirrorReader, revision: Int64, isSerializable: Bool = false, now: Instant) {
-    gathered.append(Waiting(reader: reader, revision: revision, since: now, isSerializable: isSerializable))
+  mutating func add(_ reader: any MirrorReader, revision: Int64, now: Instant) {
+    gathered.append(Waiting(reader: reader, revision: revision, since: now))
   }
 
   /// The gathered reads wait for this confirmation. Returns the oldest past revision that they read, or 0.
@@ -89,11 +86,9 @@ struct WaitingReads {
     settleRequested(.current)
   }
 
-  mutating func failed(_ outcome: MirrorOutcome) {
+  mutating func failed() {
     (number, target) = (nil, nil)
-    // Reads that arrive from now on get the old state at once, so earlier ones need not wait for another confirmation.
-    if outcome == .old { requested += exchange(&gathered, with: []) }
-    settleRequested(outcome)
+    settleRequested(.passOn)
   }
 
   /// The confirmation under way does not count. Its reads wait for the next one.
@@ -116,7 +111,7 @@ struct WaitingReads {
   }
 
   mutating func passAllOn() {
-    failed(.passOn)
+    failed()
     for read in gathered { settled.append((read.reader, .passOn)) }
     gathered.removeAll(keepingCapacity: true)
   }
@@ -126,15 +121,10 @@ struct WaitingReads {
     requestedAt.map { now - $0 > Limits.Mirror.readWaitTime } ?? false
   }
 
-  /// Passes on what has waited for too long.
-  ///
-  /// - Parameter servesOutage: reads get the old state if the confirmation fails. They then wait for its outcome, because a member that
-  ///   does not answer the confirmation would not answer them either.
-  mutating func passOnLate(now: Instant, servesOutage: Bool) {
-    let extra: TimeSpan = number != nil ? Limits.Mirror.confirmationTimeout : .zero
-    func isLate(_ read: Waiting) -> Bool {
-      now - read.since > Limits.Mirror.readWaitTime + (servesOutage || read.isSerializable ? extra : .zero)
-    }
+  /// Passes on what has waited for too long, and gives up a confirmation without a reply. If an outage begins, the reads come back.
+  mutating func passOnLate(now: Instant) {
+    if let since = unansweredSince, now - since > Limits.Mirror.confirmationTimeout { failed() }
+    func isLate(_ read: Waiting) -> Bool { now - read.since > Limits.Mirror.readWaitTime }
     guard requested.contains(where: isLate) || gathered.contains(where: isLate) else { return }
     for read in requested + gathered where isLate(read) { settled.append((read.reader, .passOn)) }
     requested.removeAll(where: isLate)

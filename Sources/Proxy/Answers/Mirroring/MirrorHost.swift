@@ -33,7 +33,7 @@ package final class MirrorHost {
   }
   package var onWatchEvent: (WatchEvent) -> Void = { _ in }
   /// The mirror's state at the previous tick. Watches move when it changes.
-  private var previous: (isClusterAway: Bool, isFollowing: Bool, isStalled: Bool) = (false, false, false)
+  private var previous: (isFollowing: Bool, isStalled: Bool) = (false, false)
   /// Lasting problems that the log has named: the watch stream broke and no other one is open, and why members refuse the mirror's reads.
   /// It has also named the contents of the present copy. `interruptedAt` is the watch's last failure, until its recovery is logged.
   private var logged: (isInterrupted: Bool, interruptedAt: Instant?, refusal: RPCStatus?, contents: Bool) = (
@@ -51,6 +51,7 @@ package final class MirrorHost {
   let judging: Client
   private let files: MirrorFiles
   private let members: MemberStates
+  let verdict: OutageMonitor
   let log: Log
   /// The watch stream, and its number in the mirror. `rpc` is nil while the mirror signs in.
   private var stream: (number: UInt64, rpc: RPC?, route: MemberRoute?)?
@@ -66,11 +67,11 @@ package final class MirrorHost {
   ) throws {
     let members = link.members
     (loop, judging, log) = (link.loop, link.client, link.log)
+    verdict = members.outage
     var own: ClientSettings = judging.settings
     if let both = settings.user.cut(at: ":") { (own.user, own.password) = both }
     own.receiveBytes = Limits.Client.receiveBytes
     self.members = MemberStates(members, own, lane: .mirror)
-    // The mirror must notice soon that the members are gone.
     own.connectWait = .init(longest: Limits.Mirror.connectWaitTime, duringOutage: .zero)
     client = Client(OwnCalls(members, own, lane: .mirror))
     do throws(DiskError) { files = try MirrorFiles(directory, log: log) } catch {
@@ -198,8 +199,10 @@ package final class MirrorHost {
     reportHistory()
     logRecovery()
     if !exchange(&logged.contents, with: hasCopy), hasCopy { log(.info, "the mirror has \(contents)") }
+    if let since = mirror.unansweredSince, now - since > Limits.Mirror.leaderReplyTime {
+      verdict.unanswered(since: since)
+    }
     mirror.tick(now: loop.now)
-    rights.isOutage = mirror.isClusterAway
     rights.tick(now: loop.now)
     sendProbes()
     outage.tick()
@@ -209,11 +212,6 @@ package final class MirrorHost {
       files.replaceUnused(with: mirror.store.backend)
     }
     performEffects()
-    // Members serve the watches that require a leader while the mirror does not know of one.
-    if mirror.isClusterAway, !previous.isClusterAway, mirror.options.outageStaleness == .zero {
-      onWatchEvent(.lostLeader)
-    }
-    previous.isClusterAway = mirror.isClusterAway
     let isStalled = mirror.isStalled(now: loop.now)
     if !exchange(&previous.isStalled, with: isStalled), isStalled {
       log(.warning, "the mirror's disk is slow or full; members serve its clients until it has caught up")
@@ -222,6 +220,14 @@ package final class MirrorHost {
     let isFollowing = isReceivingChanges
     if isFollowing { lastError = nil }
     if !exchange(&previous.isFollowing, with: isFollowing), isFollowing { onWatchEvent(.resumed) }
+  }
+
+  /// An outage has begun or ended.
+  package func verdictChanged() {
+    rights.isOutage = verdict.isOn
+    mirror.verdictChanged(isOutage: verdict.isOn, now: now)
+    // Members serve the watches that require a leader while the mirror does not know of one.
+    if verdict.isOn, mirror.options.outageStaleness == .zero { onWatchEvent(.lostLeader) }
   }
 
   /// Call it at the end of each turn of the loop.
@@ -238,7 +244,10 @@ package final class MirrorHost {
   /// Calls `done` with true if the mirror may show this past revision: the cluster has not compacted it, or cannot be reached.
   package func confirm(_ revision: Int64, _ done: @escaping (Bool) -> Void) {
     guard !mirror.isClusterAway else { return done(true) }
-    mirror.wait(ConfirmationCallback { done($0 != .passOn) }, revision: revision, now: loop.now)
+    let reader = ConfirmationCallback { [verdict] in
+      $0 == .current ? done(true) : verdict.whenDecided { done(verdict.isOn) }
+    }
+    mirror.wait(reader, revision: revision, now: loop.now)
     performEffects()
   }
 
@@ -293,30 +302,34 @@ package final class MirrorHost {
     members.readAtLeader(range) { [unownedSelf] result, contact in
       guard let host = unownedSelf.target, !host.isClosed else { return }
       guard let result else { return host.read(range, number, timeout: Limits.Mirror.confirmationTimeout) }
-      host.readEnded(number, result, contact)
+      host.readEnded(range, number, result, contact)
     }
   }
 
   private func read(_ range: RangeRequest, _ number: UInt64, timeout: TimeSpan) {
     client.call(EtcdRPC.rangeOnce, range, deadline: loop.now + timeout) { [unownedSelf] in
-      unownedSelf.target?.readEnded(number, $0)
+      unownedSelf.target?.readEnded(range, number, $0)
     }
   }
 
   private func readEnded(
-    _ number: UInt64, _ result: Result<RangeResponse, RPCFailure>, _ contact: Contact? = nil
+    _ range: RangeRequest, _ number: UInt64, _ result: Result<RangeResponse, RPCFailure>,
+    _ contact: Contact? = nil
   ) {
     if isClosed { return }
     switch result {
     case .success(let reply) where reply.header?.staleSeconds ?? 0 > 0:
       lastError = "its endpoint is a mirror that has lost the cluster"
+      verdict.unanswered()
       mirror.callFailed(.noLeader, number: number, now: loop.now)
     case .success(let reply):
       if logged.refusal.take() != nil { log(.info, "the mirror may read the keys again") }
+      if !range.serializable { verdict.answered() }
       mirror.receive(reply, for: number, contactSince: contact?.since, now: loop.now)
     case .failure(let failure):
       lastError = failure.status.message
       noteRefusal(failure)
+      verdict.unanswered()
       mirror.callFailed(failure.status, number: number, now: loop.now)
     }
     performEffects()
@@ -393,7 +406,10 @@ package final class MirrorHost {
       logged.isInterrupted = false
     }
     if reply.created, !reply.canceled { members.honorsWatchIDs = reply.watchID >= Self.firstWatchID }
-    if !reply.events.isEmpty { stream?.route?.connection?.expectEvents() }
+    if !reply.events.isEmpty {
+      stream?.route?.connection?.expectEvents()
+      verdict.answered()
+    }
     mirror.receive(reply, from: number, now: loop.now)
   }
 
@@ -448,12 +464,9 @@ package final class MirrorHost {
     if let verdict { decide(verdict) } else { sendProbes() }
   }
 
-  /// Calls `done` with true unless the cluster confirms the mirror. One member that fails a probe is no outage.
+  /// Calls `done` with true if the verdict is an outage. One member that fails a probe is no outage.
   func checkSilence(_ done: @escaping (Bool) -> Void) {
-    guard mirror.state != .stopped else { return done(false) }
-    guard !mirror.isClusterAway else { return done(true) }
-    mirror.wait(ConfirmationCallback { done($0 != .current) }, revision: 0, now: loop.now)
-    performEffects()
+    verdict.whenDecided { [verdict] in done(verdict.isOn) }
   }
 
   /// As `checkRight`, but always with a new probe.

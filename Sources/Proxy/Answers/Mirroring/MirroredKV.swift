@@ -142,8 +142,7 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
     case .passOn: passOn(call)
     case .now(let isOld): mirror.store.currentRevision < order.floor ? passOn(call) : reply(call, isOld: isOld)
     case .afterConfirmation(let revision):
-      mirror.wait(
-        call, revision: revision, isSerializable: call.server.query?.isSerializable == true, now: host.now)
+      mirror.wait(call, revision: revision, now: host.now)
       host.performEffects()
     }
   }
@@ -152,10 +151,9 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   fileprivate func finish(_ call: ProxyCall, _ outcome: MirrorOutcome) {
     switch outcome {
     case .passOn:
-      // The confirmation may have revealed an outage, in which a serializable read is still served.
+      // An outage may have begun meanwhile.
       call.server.query.map(access) == .now(isOld: true) ? read(call, .now(isOld: true)) : passOn(call)
     case .current: reply(call, isOld: false)
-    case .old: read(call, .now(isOld: true))
     }
   }
 

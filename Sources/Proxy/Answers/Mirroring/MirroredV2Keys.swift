@@ -93,25 +93,21 @@ package final class MirroredV2Keys: ProxyState, ExchangeHandler, V2KeyServer {
       v3Host.answered += 1
       done(true)
     }
-    let served: UInt64 = order.newestV2Index ?? 0
-    switch host.mirror.access(to: request, served: served, now: host.now) {
+    switch access(to: request) {
     case .passOn: passOn(call)
     case .now(let isOld): serve(isOld)
     case .afterConfirmation:
-      host.confirm(isSerializable: !request.quorum) { [self] outcome in
+      host.confirm { [self] outcome in
         if call.isOver { return }
-        switch outcome {
-        case .current: serve(false)
-        case .old: serve(true)
-        case .passOn:
-          // The members may have gone meanwhile.
-          if case .now(let isOld) = host.mirror.access(to: request, served: served, now: host.now) {
-            return serve(isOld)
-          }
-          passOn(call)
-        }
+        if outcome == .current { return serve(false) }
+        // An outage may have begun meanwhile.
+        if case .now(let isOld) = access(to: request) { serve(isOld) } else { passOn(call) }
       }
     }
+  }
+
+  private func access(to request: V2Request) -> MirrorAccess {
+    host.mirror.access(to: request, served: order.newestV2Index ?? 0, isOutage: host.isOutage, now: host.now)
   }
 
   package func execute(

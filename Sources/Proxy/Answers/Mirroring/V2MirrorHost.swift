@@ -40,6 +40,8 @@ final class V2MirrorHost {
 
   var now: Instant { members.now }
 
+  var isOutage: Bool { members.outage.isOn }
+
   func dropState() {
     mirror.discardState(now: now)
     performEffects()
@@ -51,8 +53,8 @@ final class V2MirrorHost {
   }
 
   /// Calls `done` when a read may be answered that needs the newest state.
-  func confirm(isSerializable: Bool, _ done: @escaping (MirrorOutcome) -> Void) {
-    mirror.wait(ConfirmationCallback(done), isSerializable: isSerializable, now: now)
+  func confirm(_ done: @escaping (MirrorOutcome) -> Void) {
+    mirror.wait(ConfirmationCallback(done), now: now)
     performEffects()
   }
 

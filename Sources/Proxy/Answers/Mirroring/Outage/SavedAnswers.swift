@@ -40,10 +40,7 @@ package final class SavedAnswers: AnswerSource {
   // MARK: Serving
 
   /// A member without a quorum still answers these questions itself.
-  private var isNeeded: Bool {
-    host.answersDuringOutage
-      && (!members.table.hasAvailable || host.mirror.isClusterAway && !members.table.hasResponding)
-  }
+  private var isNeeded: Bool { members.outage.severity == .total && host.answersDuringOutage }
 
   package func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     guard let saved = answers[call.server.method.name] else { return false }

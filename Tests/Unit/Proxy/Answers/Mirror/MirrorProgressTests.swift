@@ -47,13 +47,22 @@ import Testing
     #expect(!cluster.mirror.isFollowing(now: cluster.now))
   }
 
-  @Test(arguments: [(RPCStatus.noLeader, true), (.messageTooLarge(3_000, limit: 2_000), false)])
-  func `a reply that is too large is no outage`(status: RPCStatus, isOutage: Bool) {
-    let cluster = MirroredStore()
+  @Test(arguments: [RPCStatus.noLeader, RPCStatus(.unavailable, RPCStatus.tooManyRequests.message)])
+  func `failed confirmations alone let the mirror serve no stale read`(status: RPCStatus) {
+    let cluster = MirroredStore { $0.outageStaleness = .always }
     pass(1, in: cluster)
     cluster.refusal = status
     pass(6, in: cluster)
-    #expect(cluster.mirror.isClusterAway == isOutage)
+    let access = cluster.mirror.access(to: RangeRequest(key: "a".bytes), now: cluster.now)
+    #expect(access == .afterConfirmation(revision: 0))
+  }
+
+  @Test func `a read that waits for a confirmation is released when an outage begins`() {
+    let (cluster, reader) = (MirroredStore(), Reader())
+    pass(1, in: cluster)
+    cluster.mirror.wait(reader, revision: 0, now: cluster.now)
+    cluster.isAway = true
+    #expect(reader.outcome == .passOn)
   }
 
   @Test func `a serializable read waits for a revision that the proxy has already served`() {

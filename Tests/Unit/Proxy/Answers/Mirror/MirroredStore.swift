@@ -13,8 +13,8 @@ final class MirroredStore {
   let hub: WatchHub
   var mirror: Mirror
   var now = Instant(nanoseconds: 1_000_000_000)
-  /// Nobody answers.
-  var isAway = false
+  /// Nobody answers, and the proxy is in an outage.
+  var isAway = false { didSet { mirror.verdictChanged(isOutage: isAway, now: now) } }
   /// The reply to every read.
   var refusal: RPCStatus?
   /// The members do not reply to progress requests.

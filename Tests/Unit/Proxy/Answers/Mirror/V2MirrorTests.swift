@@ -307,12 +307,16 @@ private final class V2Cluster {
     var plain = V2Request(method: "GET", path: "/1/a")
     var quorum = plain
     quorum.quorum = true
-    #expect(cluster.mirror.access(to: plain, now: cluster.now) == .now(isOld: true))
-    #expect(cluster.mirror.access(to: quorum, now: cluster.now) == (isAllowed ? .now(isOld: true) : .passOn))
+    #expect(cluster.mirror.access(to: plain, isOutage: true, now: cluster.now) == .now(isOld: true))
+    #expect(
+      cluster.mirror.access(to: quorum, isOutage: true, now: cluster.now)
+        == (isAllowed ? .now(isOld: true) : .passOn))
     cluster.advance(.seconds(59))
-    #expect(cluster.mirror.access(to: plain, now: cluster.now) == (isAllowed ? .now(isOld: true) : .passOn))
+    #expect(
+      cluster.mirror.access(to: plain, isOutage: true, now: cluster.now)
+        == (isAllowed ? .now(isOld: true) : .passOn))
     cluster.advance(.seconds(2))
-    #expect(cluster.mirror.access(to: plain, now: cluster.now) == .passOn)
+    #expect(cluster.mirror.access(to: plain, isOutage: true, now: cluster.now) == .passOn)
     cluster.isAway = false
     cluster.advance(.seconds(1))
     plain.quorum = true
