@@ -80,5 +80,6 @@ extension ProxyFacts.Mirror {
     }
     if state != .following { lastError = host.lastError }
     unpreparedClients = Int64(host.unpreparedClients)
+    hasSetAsideCopy = host.setAsidePath != nil
   }
 }

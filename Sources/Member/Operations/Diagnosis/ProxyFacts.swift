@@ -51,6 +51,7 @@ package struct ProxyFacts: Sendable {
     package var lastError: String?
     /// The recently active clients that could not read if an outage began now. Only the proxy's log names them.
     package var unpreparedClients: Int64 = 0
+    package var hasSetAsideCopy: Bool = false
 
     package init() {}
   }
@@ -90,6 +91,7 @@ package struct ProxyFacts: Sendable {
     if lastReload?.succeeded == false {
       found.append(Finding(.warning, .settings, "rejected a file at its last reload; its log has the reason"))
     }
+    if mirror?.hasSetAsideCopy == true { found.append(Self.setAsideCopy) }
     return found
   }
 
@@ -104,6 +106,16 @@ package struct ProxyFacts: Sendable {
       Finding.Step(
         "for users with a password, start the proxy with --cache-credentials, and have each log in once through this proxy"
       ),
+    ]
+    return finding
+  }
+
+  private static var setAsideCopy: Finding {
+    var finding = Finding(.note, .history, "has set aside its mirror's copy of an earlier cluster")
+    finding.remedy = [
+      Finding.Step(
+        "the proxy's log names the file, set-aside.db. Restore it if the cluster has lost these keys, and otherwise delete it"
+      )
     ]
     return finding
   }
@@ -146,6 +158,7 @@ extension ProxyFacts.Mirror: JSONRecord {
     [
       JSONField("state", \.state), JSONField("ageSeconds", \.age), JSONField("lastError", \.lastError),
       JSONField("prefixes", \.prefixes), JSONField("unpreparedClients", \.unpreparedClients),
+      JSONField("hasSetAsideCopy", \.hasSetAsideCopy),
     ]
   }
 }

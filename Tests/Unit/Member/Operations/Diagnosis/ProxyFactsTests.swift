@@ -19,6 +19,14 @@ import Testing
     #expect(facts.diagnose().map(\.severity) == [.problem])
   }
 
+  @Test func `a copy that a mirror has set aside is a note`() {
+    var facts = ProxyFacts()
+    facts.endpoints = [endpoint("http://a:2379", .healthy)]
+    facts.mirror = ProxyFacts.Mirror()
+    facts.mirror?.hasSetAsideCopy = true
+    #expect(facts.diagnose().map(\.severity) == [.note])
+  }
+
   @Test func `a mirror is healthy only while all of its clients could read during an outage`() throws {
     var facts = ProxyFacts()
     facts.endpoints = [endpoint("http://a:2379", .healthy)]
