@@ -106,6 +106,38 @@ def reloads(score):
         score.check("a successful reload", page.shows("The proxy is healthy", "readonly", "succeeded"), page.text)
 
 
+def unprepared_clients(score):
+    member = Server(OURS, flags=["--bcrypt-cost=4"])
+    member.call("Auth/UserAdd", name="billing", password="secret")
+    member.call("Auth/RoleAdd", name="root")
+    member.call("Auth/UserGrantRole", user="billing", role="root")
+    member.call("Auth/UserAdd", name="root", password="secret")
+    member.call("Auth/UserGrantRole", user="root", role="root")
+    member.call("Auth/AuthEnable")
+
+    def used_mirror(*flags):
+        front = etcd_proxy(member.endpoint, "--mirror=all", "--mirror-user=root:secret", *flags)
+        assert until(lambda: "etcd_proxy_mirror_following 1" in fetch(f"http://{front.endpoint}/metrics")[1]), front.tail()
+        assert run([OURCTL, "--endpoints", front.endpoint, "--user=billing:secret", "get", "k"])[0] == 0
+        return front
+
+    def report(front):
+        return "".join(doctor(front, "--user=root:secret")[1:])
+
+    front = used_mirror("--stale=1h")
+    score.check("the doctor warns, with advice",
+                until(lambda: re.search(r"(?s)warning .* \d+ recently active clients? that could not read.*log.*--cache-credentials", report(front))), report(front))
+    with Browser("http://" + front.endpoint) as page:
+        page.open("#/proxy")
+        score.check("the console shows the count", page.shows("recently active client"), page.text)
+    score.check("only the log has the name", until(lambda: "billing" in front.text()) and "billing" not in str(state(front)), (state(front), front.tail()))
+    front = used_mirror("--stale=1h", "--namespace=a/")
+    score.check("an isolated namespace hides the count, but not the warning", until(lambda: "has recently active clients" in report(front)), report(front))
+    for name, flags in (("saved users", ["--stale=1h", "--cache-credentials"]), ("no --stale", [])):
+        front = used_mirror(*flags)
+        score.check(name + ": no warning", until(lambda: "mirror: following" in (said := report(front)) and "could not read" not in said), report(front))
+
+
 def confined(score):
     member = Server(OURS)
     chained = etcd_proxy(proxy(OURS, member.endpoint).endpoint, "--namespace=a/", "--enable-console=false")
@@ -118,4 +150,4 @@ def confined(score):
 
 if __name__ == "__main__":
     os.environ.update(PATIENT_ETCDCTL)
-    Score("console_proxy").run([outage, threads, reloads, confined])
+    Score("console_proxy").run([outage, threads, reloads, unprepared_clients, confined])

@@ -371,6 +371,22 @@ def unlisted_proxy():
     score.check(front.name + ": it is not ready", status == 503 and "--identity-proxies" in text, text)
 
 
+def saved_answers():
+    """In an outage, a mirror shows a tenant no more than the members did."""
+    site = Site(tenant("blue", max_bytes=5000), GREEN)
+    site.call("KV/Txn", success=[put(b"/blue/k", b"v"), put(b"/green/k", bytes(50_000))])
+    front, size = site.proxy("mirror=all", "stale=1h"), site.measure("/blue/")["bytes"]
+    assert site.is_known([front], "blue")
+    # No metric shows that the answers are saved. They are requested as soon as the mirror follows.
+    time.sleep(3)
+    site.kill()
+    for caller in (GRPC(front, "blue"), JSON(front, "blue")):
+        assert until(lambda: failure_of(caller.call, "Maintenance/Status") == OK), front.tail()
+        status = caller.call("Maintenance/Status")
+        score.equal("%s: Status" % caller, [status.leader, status.dbSize, status.dbSizeInUse, status.dbSizeQuota], [0, size, size, 5000])
+    score.equal("the saved v2 pages stay closed", [caller.page(path)[0] for path in ("/v2/members", "/v2/machines")], [403, 403])
+
+
 def restarts():
     site = Site(tenant("blue", max_bytes=5000, max_leases=1), GREEN)
     fronts = site.proxies()
@@ -538,4 +554,4 @@ def random_with_users():
 
 
 score.run([certificates, passwords, every_call, every_page, go_members, bad_files, reloads, over_quota, filling, leases_and_watches, restarts, write_rate,
-           rewritten_values, idle_neighbor, implicit_leases, unlisted_proxy, compaction, random_without_users, random_with_users])
+           saved_answers, rewritten_values, idle_neighbor, implicit_leases, unlisted_proxy, compaction, random_without_users, random_with_users])
