@@ -41,10 +41,8 @@ package final class AnswerSources {
     if features.mirror.isOn, let directory = settings.mirrorDirectory {
       let host = try MirrorHost(features.mirror, directory: directory, link, within: namespace)
       (mirrorHost, mirror) = (host, MirroredKV(host, link))
-      if let logins = host.outage.logins {
-        keyReads?.passwords.offline = logins
-        tenants?.localUser = logins.user(ofToken:)
-      }
+      keyReads?.passwords.offline = host.outage.logins
+      tenants?.localUser = host.outage.logins.user(ofToken:)
       // Mirrored prefixes and namespaces are those of v3.
       if features.mirror.mirrorsAll, settings.forwardsPages, features.namespace.isEmpty, tenants == nil {
         v2Mirror = MirroredV2Keys(host, link, next: forwarder)

@@ -50,6 +50,9 @@ package struct KeyIntervals: Equatable, Sendable {
 
   package var keyRanges: [KeyRange] { ranges.map { KeyRange($0.begin, $0.end ?? RangeEnd.open) } }
 
+  /// The length of the keys that bound the ranges.
+  package var byteCount: Int { ranges.reduce(0) { $0 + $1.begin.count + ($1.end?.count ?? 0) } }
+
   /// True if every key lies inside.
   package var holdsEverything: Bool { ranges.first.map { $0.begin == [0] && $0.end == nil } ?? false }
 

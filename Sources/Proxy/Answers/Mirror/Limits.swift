@@ -50,7 +50,7 @@ extension Limits.Mirror {
   /// Events that wait until all mirrored ranges have reached their revision: more than one revision can have.
   static var pendingBytes: Int { 256 * 1024 * 1024 }
   /// Rows are written to disk this often. A crash loses only what the cluster still has.
-  static var commitInterval: TimeSpan { .seconds(1) }
+  package static var commitInterval: TimeSpan { .seconds(1) }
   static var commitRows: Int { 10_000 }
   /// How long the mirror remembers past revisions, for watches and reads that begin there.
   static var historyTime: TimeSpan { .seconds(300) }
@@ -60,12 +60,10 @@ extension Limits.Mirror {
   static var historyDropTime: TimeSpan { .seconds(2) }
   /// A right that a member confirmed holds for this long. A right that is taken away loses its effect within a second.
   package static var rightTime: TimeSpan { .milliseconds(800) }
-  /// Rights that are remembered or requested. Reads that need a further one are passed on.
+  /// Rights that are cached or requested. Reads that need a further one are passed on.
   package static var rights: Int { Aging.room(8, of: 65_536) }
-  /// Bytes of the tokens and keys in each table of permissions. Reads that need more go to a member.
+  /// Bytes of the tokens and keys in that table. Reads that need more go to a member.
   package static var rightsBytes: Int { 32 * 1024 * 1024 }
-  /// After a denial, the client's remembered permissions are checked again at this rate: 100 per second for all clients together.
-  package static var rechecksPerTick: Int { 5 }
   /// Some changes of v2 keys have no event. If a confirmed index has not come after this time, it was such a change.
   package static var eventWaitTime: TimeSpan { .milliseconds(150) }
   /// The v2 tree is read anew at most this often, since it costs a member as much as reading each key.

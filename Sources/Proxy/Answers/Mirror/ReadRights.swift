@@ -6,7 +6,7 @@ package protocol RightsCaller: AnyObject {
   func rightsReplied(_ verdict: ReadRights.Verdict)
 }
 
-/// What clients may read through the mirror, as the cluster says.
+/// What clients may read through the mirror while the cluster serves.
 ///
 /// With authentication on, the mirror sends a member a probe with the client's own token or forwarded user: a linearizable range at a
 /// revision that will never be.
@@ -18,32 +18,35 @@ package final class ReadRights {
   package enum Verdict: Equatable, Sendable {
     case allowed
     case refused(RPCStatus)
-    /// No member has decided. One must answer the read itself.
+    /// No member has decided.
     case passOn
-    /// No member has decided, but one allowed the read earlier. That counts only if the whole cluster is silent.
-    case remembered
   }
 
-  /// A request for the owner to send, with this token as the client would. Then it calls `replied`.
-  package struct Probe {
-    package let number: UInt64
+  /// Who reads which keys. `token` and `user` are empty for an anonymous client.
+  package struct Read: Hashable {
     package let token: Bytes
     /// The name in the client's certificate; empty unless the proxy forwards it.
     package let user: Bytes
     package let certificateID: String?
-    package let range: RangeRequest
+    package let key: Bytes
+    package let rangeEnd: Bytes
+    /// All keys without a token. It is allowed only while authentication is off.
+    package static let open: Read = Read([0], [0])
+    var byteCount: Int { token.count + user.count + key.count + rangeEnd.count }
+
+    package init(
+      _ key: Bytes, _ rangeEnd: Bytes, token: Bytes = [], user: Bytes = [], certificateID: String? = nil
+    ) {
+      self.key = key
+      self.rangeEnd = rangeEnd
+      self.token = token
+      self.user = user
+      self.certificateID = certificateID
+    }
   }
 
-  struct Read: Hashable {
-    var token: Bytes
-    var user: Bytes = []
-    var certificateID: String?
-    var key: Bytes
-    var rangeEnd: Bytes
-    /// All keys without a token. It is allowed only while authentication is off.
-    static let open = Read(token: [], key: [0], rangeEnd: [0])
-    var byteCount: Int { token.count + user.count + key.count + rangeEnd.count }
-  }
+  /// The owner asks a member about the read, and then calls `replied` with the number.
+  package typealias Probe = (number: UInt64, read: Read)
 
   private struct Check {
     /// Nil until the reply.
@@ -67,39 +70,18 @@ package final class ReadRights {
   /// Requests for the owner. It empties the list.
   private var probes: [Probe] = []
 
-  /// Old replies are allowed while the cluster cannot be reached. What clients were allowed last then holds.
-  package var remembers = false
-  /// False for the clients whose permissions the proxy saves, and whose single reads it therefore does not remember.
-  package var remembersClients: (withToken: Bool, withCertificate: Bool) = (true, true)
-  /// The cluster cannot be reached. Ignored unless `remembers` is set.
-  package var isOutage = false
-  private var remembered: RememberedReads = .init()
-  /// False if no client could read during an outage, as after a restart with authentication enabled.
-  package var allowsAnyReadDuringOutage: Bool { !remembered.isEmpty }
-  private var openProbedAt: Instant?
-  /// Called when `wasOpen` has turned false, before any client hears a refusal.
-  package var onAuthenticationEnabled: () -> Void = {}
-  /// Authentication was off at the last check.
-  package var wasOpen: Bool {
-    get { remembered.contains(.open) }
-    set { newValue ? remembered.insert(.open) : remembered.noteDenial(of: .open) }
-  }
-
   /// Forgets everything that was allowed only because authentication was off. Call it on any evidence that it is on.
   package func noteAuthenticationEnabled() {
     let never: Instant = Instant(nanoseconds: .min)
-    guard wasOpen || openUntil != never else { return }
-    openUntil = never
-    remembered = RememberedReads()
+    guard exchange(&openUntil, with: never) != never else { return }
     for (read, check) in checks where check.verdict == .allowed { removeCheck(of: read) }
-    onAuthenticationEnabled()
   }
 
   /// The cluster has another history, with users and roles of its own. Reads that wait for a verdict go to a member.
   package func forgetAll() {
     let callers: [any RightsCaller] = checks.values.flatMap(\.callers)
     (checks, checkedBytes, probed, probes) = ([:], 0, [:], [])
-    (remembered, openUntil, openProbedAt) = (RememberedReads(), Instant(nanoseconds: .min), nil)
+    openUntil = Instant(nanoseconds: .min)
     for caller in callers { caller.rightsReplied(.passOn) }
   }
 
@@ -114,40 +96,16 @@ package final class ReadRights {
     return true
   }
 
-  /// The verdict if it is known. Otherwise nil, and `caller` hears it later. `token` and `user` are empty for an anonymous client.
-  package func check(
-    _ key: Bytes, _ rangeEnd: Bytes, token: Bytes, user: Bytes = [], certificateID: String? = nil, now: Instant,
-    _ caller: @autoclosure () -> any RightsCaller
-  ) -> Verdict? {
+  /// The verdict if it is known. Otherwise nil, and `caller` hears it later.
+  package func check(_ read: Read, now: Instant, _ caller: @autoclosure () -> (any RightsCaller)?) -> Verdict? {
     if allowEverything(now: now) { return .allowed }
-    let read = Read(token: token, user: user, certificateID: certificateID, key: key, rangeEnd: rangeEnd)
-    if isOutage, remembers { return isRemembered(read) ? .remembered : .passOn }
-    if let verdict = verdictOrProbe(read, now: now) { return verdict }
-    checks[read]?.callers.append(caller())
-    return nil
-  }
-
-  /// Checks a read that is being forwarded, so that its current verdict applies during the next outage. Nobody waits for the reply.
-  package func refresh(
-    _ key: Bytes, _ rangeEnd: Bytes, token: Bytes, user: Bytes, certificateID: String? = nil, now: Instant
-  ) {
-    let read = Read(token: token, user: user, certificateID: certificateID, key: key, rangeEnd: rangeEnd)
-    guard remembers, remembersClient(of: read), !allowEverything(now: now) else { return }
-    _ = verdictOrProbe(read, now: now)
-  }
-
-  private func remembersClient(of read: Read) -> Bool {
-    read.user.isEmpty ? remembersClients.withToken : remembersClients.withCertificate
-  }
-
-  /// Returns nil while a probe for this read is under way.
-  private func verdictOrProbe(_ read: Read, now: Instant) -> Verdict? {
     if checks[.open]?.isValid(now: now) != true { probe(.open, now: now) }
     if let check = checks[read], check.isValid(now: now) { return check.verdict }
     guard checks.count < Limits.Mirror.rights, checkedBytes + read.byteCount <= Limits.Mirror.rightsBytes else {
       return .passOn
     }
     probe(read, now: now)
+    if let caller = caller() { checks[read]?.callers.append(caller) }
     return nil
   }
 
@@ -161,45 +119,26 @@ package final class ReadRights {
     if let old = checks[read]?.number { probed[old] = nil } else { checkedBytes += read.byteCount }
     checks[read] = Check(probedAt: now, number: lastNumber, callers: callers)
     probed[lastNumber] = read
-    let range = RangeRequest(
-      key: read.key, rangeEnd: read.rangeEnd, limit: 1, revision: .max, countOnly: true)
-    probes.append(
-      Probe(
-        number: lastNumber, token: read.token, user: read.user, certificateID: read.certificateID, range: range)
-    )
+    probes.append((lastNumber, read))
   }
+
+  package func awaits(_ number: UInt64) -> Bool { probed[number] != nil }
 
   /// The reply to a probe. Nil for a success.
   package func replied(_ status: RPCStatus?, to number: UInt64, now: Instant) {
     guard let read = probed.removeValue(forKey: number), var check = checks[read] else { return }
-    let verdict = verdict(status, on: read, isLate: now - check.probedAt >= Limits.Mirror.rightTime)
+    if read == .open, case .refused = Self.verdict(status) { noteAuthenticationEnabled() }
+    // A late reply does not count: the right may be gone.
+    let verdict: Verdict = now - check.probedAt < Limits.Mirror.rightTime ? Self.verdict(status) : .passOn
     let callers: [any RightsCaller] = exchange(&check.callers, with: [])
     check.verdict = verdict
-    if verdict == .passOn || verdict == .remembered { removeCheck(of: read) } else { checks[read] = check }
+    if verdict == .passOn { removeCheck(of: read) } else { checks[read] = check }
     if read == .open, verdict == .allowed { openUntil = check.probedAt + Limits.Mirror.rightTime }
     for caller in callers { caller.rightsReplied(verdict) }
   }
 
   private func removeCheck(of read: Read) {
     if checks.removeValue(forKey: read) != nil { checkedBytes -= read.byteCount }
-  }
-
-  private func isRemembered(_ read: Read) -> Bool { wasOpen || remembered.contains(read) }
-
-  private func verdict(_ status: RPCStatus?, on read: Read, isLate: Bool) -> Verdict {
-    let verdict = Self.verdict(status)
-    switch verdict {
-    case .allowed: if remembers, remembersClient(of: read) || read == .open { remembered.insert(read) }
-    case .refused:
-      if read == .open { noteAuthenticationEnabled() }
-      remembered.noteDenial(of: read)
-    // No member accepts forwarded users any more, so a revocation would go unnoticed.
-    case .passOn where !read.user.isEmpty && status?.code == .failedPrecondition:
-      remembered.noteDenial(of: read)
-    case .passOn, .remembered: return remembers && isRemembered(read) ? .remembered : .passOn
-    }
-    // Too late to count: the right may be gone.
-    return isLate ? .passOn : verdict
   }
 
   /// What a member's reply to a read says about the reader's rights. Nil stands for a success.
@@ -211,17 +150,9 @@ package final class ReadRights {
 
   /// Checks again that authentication is off before the last verdict ends, and forgets old verdicts. Call it every 50 ms.
   package func tick(now: Instant) {
-    // An outage may begin before the first client reads.
-    if remembers, !isOutage, openProbedAt.map({ now - $0 >= Limits.Mirror.ageInterval }) ?? true {
-      openProbedAt = now
-      probe(.open, now: now)
-    }
     if isOpenUsed, openUntil - now < TimeSpan(nanoseconds: Limits.Mirror.rightTime.nanoseconds / 2) {
       isOpenUsed = false
       probe(.open, now: now)
-    }
-    if !isOutage {
-      for read in remembered.takeDue(limit: Limits.Mirror.rechecksPerTick) { probe(read, now: now) }
     }
     for (read, check) in checks where now - check.probedAt >= Limits.Mirror.rightTime {
       if check.verdict == nil, now - check.probedAt < Limits.Mirror.confirmationTimeout { continue }

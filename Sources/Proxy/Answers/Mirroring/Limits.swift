@@ -21,27 +21,39 @@ extension Limits.Mirror {
 }
 
 extension Limits {
-  /// The users that a mirror with `--cache-credentials` can authenticate during an outage.
-  enum SavedUsers {
-    /// Each review costs a member one linearizable read, however many users there are.
-    static var reviewInterval: TimeSpan { .seconds(5) }
-    /// Where members do not report their auth revision, each user is fetched this often. That writes a log entry for each role.
-    static var fetchInterval: TimeSpan { .seconds(15) }
-    /// A record that has not been confirmed for this long, while the cluster answered, is not used. It allows for two failed fetches.
+  /// The clients that a mirror can serve during an outage.
+  enum KnownClients {
+    /// The shortest pause between reviews, each of which costs a member one linearizable read, and what each fetch adds to it.
+    static var pause: TimeSpan { .milliseconds(100) }
+    static var pausePerFetch: TimeSpan { .milliseconds(5) }
+    /// The pause without `--stale`, and with Go members, which write a log entry for a review.
+    static var slowPause: TimeSpan { .seconds(1) }
+    /// The same while no mirrored key changes.
+    static var idleInterval: TimeSpan { .seconds(5) }
+    /// Where members do not report their auth revision, roles are read this often. That writes a log entry for each role.
+    static var exploreInterval: TimeSpan { .seconds(15) }
+    /// How long an unconfirmed client stays usable while keys change, and while none does. Twice the grace must be below the five
+    /// seconds that an outage may show less than the copy.
+    static var grace: TimeSpan { .seconds(2) }
     static var lifetime: TimeSpan { .seconds(60) }
     /// A member may have a queue of passwords to hash.
     static var callTime: TimeSpan { .seconds(10) }
-    /// Fetches in progress. A change of users makes all records due at once.
+    /// Fetches in progress.
     static var fetches: Int { 8 }
-    /// All records are rewritten with the copy's age, every ten seconds. The least recently used ones are dropped first.
-    static var count: Int { 1_000 }
+    /// For users and for tokens, so that a program that logs in for each call displaces no user. All are stored in one row.
+    static var users: Int { 1_000 }
+    static var tokens: Int { 4_000 }
     static var bytes: Int { 512 * 1024 }
-    /// So that one user cannot displace all others.
+    /// So that one client cannot displace all others.
     static var bytesEach: Int { 32 * 1024 }
     /// The default of `--bcrypt-cost`.
     static var hashCost: Int { Knob.savedPasswordCost.value ?? 10 }
-    /// An unused token expires as one of a member does by default.
-    static var tokenTime: TimeSpan { .seconds(300) }
+    /// The default of `--auth-token-ttl`. An unused token lapses after it, and its client no longer counts as active.
+    static var idleTime: TimeSpan { .seconds(300) }
+    /// Two mirrors may differ by this much in their clocks, and in when they have lost the cluster.
+    static var clockSkew: TimeSpan { .seconds(60) }
+    /// A client whose token was refused is back with a new one within this time.
+    static var loginTime: TimeSpan { .seconds(3) }
   }
 
   /// The version, status and members that a mirror reports during an outage.

@@ -16,7 +16,7 @@ package final class MemberStates {
   var onStatus: (Mirror.ProgressReplies) -> Void = { _ in }
   /// An upstream that ignores watch IDs implements the protocol of etcd 3.3, which has no progress requests either.
   var honorsWatchIDs: Bool = true { didSet { if honorsWatchIDs != oldValue { reportStatus() } } }
-  private let members: UpstreamMembers
+  let members: UpstreamMembers
   private let settings: ClientSettings
   private let lane: Lane
   /// Each calls one member. `ordersProgress` is nil until it has replied.

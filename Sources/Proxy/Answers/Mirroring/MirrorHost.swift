@@ -57,7 +57,7 @@ package final class MirrorHost {
   private var stream: (number: UInt64, rpc: RPC?, route: MemberRoute?)?
   private var ticker: Timer?
   private var confirmationTimer: Timer?
-  package let outage: OutageState = OutageState()
+  package private(set) lazy var outage: OutageState = OutageState(self, members.members)
   /// The cluster of a stored copy that was made under other flags, until the proxy has chosen its own.
   private var doubtedOrigin: ClusterIdentity?
 
@@ -95,21 +95,16 @@ package final class MirrorHost {
     if let kept, doubtedOrigin != nil, !mirror.store.isCopy { files.unused = kept }
     // Progress replies do not matter if each revision has an event.
     mirror.progressReplies = options.hasAllRevisions ? .reliable : .unknown
-    rights.remembers = max(options.outageStaleness, options.maxStaleness) > .zero
-    rights.wasOpen = rights.remembers && (kept ?? files.unused)?.get(.meta, Self.openMark) != nil
     // The record of a certificate user contains no secret, so it needs no consent.
-    let savesUsers: Bool =
-      settings.cachesCredentials || members.tls.certificate == .issued && options.outageStaleness > .zero
-    rights.remembersClients = (withToken: !settings.cachesCredentials, withCertificate: !savesUsers)
-    if savesUsers { outage.logins = OfflineLogins(self, members, savesPasswords: settings.cachesCredentials) }
-    if options.outageStaleness > .zero { outage.answers = SavedAnswers(self, members) }
-    guard mirror.store.isCopy else { return }
+    let isIssued: Bool = members.tls.certificate == .issued && options.outageStaleness > .zero
+    clients.saves = (settings.cachesCredentials, settings.cachesCredentials || isIssued)
     let backend: any Backend = mirror.store.backend
     if let row = backend.get(.meta, Self.confirmedAt), let confirmedAt { outage.stamp = (row, confirmedAt) }
     if let stamp = outage.stamp, backend.get(.meta, Self.trustedMark) == stamp.row {
       mirror.trustStoredCopy()
     }
-    outage.load(from: backend)
+    outage.load(mirror, isOpen: (kept ?? files.unused)?.get(.meta, Self.openMark) != nil, now: now)
+    guard mirror.store.isCopy else { return }
     log(.info, "the mirror continues at revision \(mirror.store.currentRevision)")
   }
 
@@ -127,8 +122,6 @@ package final class MirrorHost {
   }
 
   package func start() {
-    removeOutdatedOpenMark()
-    rights.onAuthenticationEnabled = { [unowned self] in removeOutdatedOpenMark() }
     files.watch(on: loop) { [unowned self] in endTurn() }
     ticker = Timer(loop, every: Limits.Mirror.tickInterval) { [unowned self] in tick() }
     confirmationTimer = Timer(loop) { [unowned self] in tick() }
@@ -172,23 +165,26 @@ package final class MirrorHost {
     files.discardUnused(setsAside: setsAside)
     reportHistory()
     rights.forgetAll()
-    outage.removeAll()
+    clients.removeAll()
+    outage.answers?.removeAll()
     members.forgetLeader()
     previous.isFollowing = false
   }
 
   package func close() {
+    clients.tick()
     storeAge(isLast: true)
     isClosed = true
     ticker = nil
     confirmationTimer = nil
     closeWatch()
     members.close()
-    outage.logins?.close()
+    outage.logins.close()
     files.close()
   }
 
   package var now: Instant { loop.now }
+  var clients: KnownClients { outage.clients }
 
   package var isReceivingChanges: Bool { mirror.isFollowing(now: now) && logged.refusal == nil }
 
@@ -205,10 +201,11 @@ package final class MirrorHost {
     mirror.tick(now: loop.now)
     rights.tick(now: loop.now)
     sendProbes()
-    outage.tick()
+    outage.review.tick()
+    outage.answers?.tick()
     storeAge()
     // The new copy needs its age and `openMark` to be served after a restart during an outage.
-    if mirror.state == .following, outage.storedAt != nil || !rights.wasOpen {
+    if mirror.state == .following, outage.storedAt != nil || !clients.isOpen {
       files.replaceUnused(with: mirror.store.backend)
     }
     performEffects()
@@ -224,7 +221,7 @@ package final class MirrorHost {
 
   /// An outage has begun or ended.
   package func verdictChanged() {
-    rights.isOutage = verdict.isOn
+    clients.tick()
     mirror.verdictChanged(isOutage: verdict.isOn, now: now)
     // Members serve the watches that require a leader while the mirror does not know of one.
     if verdict.isOn, mirror.options.outageStaleness == .zero { onWatchEvent(.lostLeader) }
@@ -325,6 +322,7 @@ package final class MirrorHost {
     case .success(let reply):
       if logged.refusal.take() != nil { log(.info, "the mirror may read the keys again") }
       if !range.serializable { verdict.answered() }
+      if provesOpenness { clients.noteOpen(at: reply.header?.revision ?? 0) }
       mirror.receive(reply, for: number, contactSince: contact?.since, now: loop.now)
     case .failure(let failure):
       lastError = failure.status.message
@@ -338,7 +336,7 @@ package final class MirrorHost {
   /// Clients notice nothing when the mirror lacks rights, so the log says it, once.
   private func noteRefusal(_ failure: RPCFailure) {
     guard failure.status.needsOperator else { return }
-    rights.noteAuthenticationEnabled()
+    noteAuthenticationEnabled()
     guard failure.status != logged.refusal else { return }
     logged.refusal = failure.status
     if failure.status == .proxyCertificateRevoked {
@@ -374,7 +372,7 @@ package final class MirrorHost {
   }
 
   private func sendWatch(_ requests: [WatchCreateRequest], _ number: UInt64) {
-    if !client.token.isEmpty { rights.noteAuthenticationEnabled() }
+    if !client.token.isEmpty { noteAuthenticationEnabled() }
     let rpc = client.open(
       EtcdRPC.watch, RPCOptions(requiresLeader: true),
       onMessage: { [unownedSelf] in unownedSelf.target?.received($0, number) },
@@ -400,7 +398,7 @@ package final class MirrorHost {
   private func received(_ message: ByteSpan, _ number: UInt64) {
     guard let reply = try? WatchResponse(decoding: message) else { return }
     if reply.canceled, reply.compactRevision == 0 {
-      if reply.cancelReason == RPCStatus.userEmpty.description { rights.noteAuthenticationEnabled() }
+      if reply.cancelReason == RPCStatus.userEmpty.description { noteAuthenticationEnabled() }
       noteInterruption("a member cancelled its watch: \(reply.cancelReason)")
     } else if reply.created {
       logged.isInterrupted = false
@@ -411,6 +409,10 @@ package final class MirrorHost {
       verdict.answered()
     }
     mirror.receive(reply, from: number, now: loop.now)
+    // Unlike Go's, our members send an anonymous watch nothing that follows the enabling of authentication.
+    if !reply.canceled, provesOpenness, stream?.route?.connection?.leadsToOwnMember == true {
+      clients.noteOpen(at: mirror.store.currentRevision)
+    }
   }
 
   private func watchEnded(_ number: UInt64, _ failure: RPCFailure?) {
@@ -441,38 +443,40 @@ package final class MirrorHost {
 
   /// Sends the questions that `rights` has.
   func sendProbes() {
-    for probe in rights.removeProbes() {
-      var metadata: HeaderList = probe.token.isEmpty ? [:] : ["token": String(utf8: probe.token)]
-      if !probe.user.isEmpty {
-        metadata.addClaim(ofUser: String(utf8: probe.user), certificateID: probe.certificateID)
-      }
-      judging.probe(probe.range, metadata: metadata, timeout: Limits.Mirror.rightTime) {
-        [unownedSelf] refusal in
-        guard let host = unownedSelf.target else { return }
-        host.rights.replied(refusal, to: probe.number, now: host.now)
+    for (number, read) in rights.removeProbes() {
+      let metadata = HeaderList(
+        token: String(utf8: read.token), user: read.user, certificateID: read.certificateID)
+      judging.probe(KeyRange(read.key, read.rangeEnd), metadata: metadata, timeout: Limits.Mirror.rightTime) {
+        [unownedSelf, stamp = clients.stamp] refusal in
+        guard let host = unownedSelf.target, host.rights.awaits(number) else { return }
+        host.clients.note(ReadRights.verdict(refusal), on: read, stamp)
+        host.rights.replied(refusal, to: number, now: host.now)
       }
     }
   }
 
-  /// Whether a client without a name may read these keys.
-  package func checkRight(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (ReadRights.Verdict) -> Void) {
-    func decide(_ verdict: ReadRights.Verdict) {
-      verdict == .remembered ? checkSilence { done($0 ? .allowed : .passOn) } : done(verdict)
+  /// Calls `done` with true if the mirror knows that a client without a name may read these keys.
+  package func checkRight(to keys: KeyRange, _ done: @escaping (Bool) -> Void) {
+    func decide(_ found: ReadRights.Verdict) {
+      guard found == .passOn else { return done(found == .allowed) }
+      verdict.whenDecided { [self] in done(verdict.isOn && clients[.anonymous]?.mayRead(keys) == true) }
     }
-    let verdict: ReadRights.Verdict? = rights.check(
-      key, rangeEnd, token: [], now: loop.now, RightsCallback(decide))
-    if let verdict { decide(verdict) } else { sendProbes() }
+    let read = ReadRights.Read(keys.key, keys.rangeEnd)
+    let known: ReadRights.Verdict? =
+      verdict.isOn ? .passOn : rights.check(read, now: now, RightsCallback(decide))
+    if let known { decide(known) } else { sendProbes() }
   }
 
-  /// Calls `done` with true if the verdict is an outage. One member that fails a probe is no outage.
-  func checkSilence(_ done: @escaping (Bool) -> Void) {
-    verdict.whenDecided { [verdict] in done(verdict.isOn) }
+  /// Forgets what was allowed only because authentication was off. Call it on any evidence that it is on.
+  func noteAuthenticationEnabled() {
+    rights.noteAuthenticationEnabled()
+    if clients.isOpen { clients.removeAll() }
   }
 
-  /// As `checkRight`, but always with a new probe.
-  func askAgain(_ key: Bytes, _ rangeEnd: Bytes, _ done: @escaping (ReadRights.Verdict) -> Void) {
-    let range = RangeRequest(key: key, rangeEnd: rangeEnd, revision: .max)
-    judging.probe(range, timeout: Limits.Mirror.rightTime) { done(ReadRights.verdict($0)) }
+  /// The mirror's own calls are as anonymous as a client's. A proxy on the way could have served them from a cached permission.
+  private var provesOpenness: Bool {
+    client.settings.user.isEmpty && members.certificate != .issued
+      && stream?.route?.connection?.leadsToProxy == false
   }
 
   // MARK: Age
@@ -509,7 +513,7 @@ package final class MirrorHost {
 
   package var answersDuringOutage: Bool {
     mirror.isReadable && mirror.options.allowsDuringOutage(age: mirror.age(now: loop.now))
-      && (rights.allowsAnyReadDuringOutage || outage.logins?.users.hasUsable == true)
+      && clients.hasUsable
   }
 
   /// The cluster cannot be reached, and `--stale` allows the copy to be served.
@@ -540,9 +544,9 @@ package final class MirrorHost {
   private static let openMark = "open".bytes
 
   /// A process that starts during an outage serves everybody if it finds the mark, so the mark must go as soon as it is wrong.
-  private func removeOutdatedOpenMark() {
+  func removeOpenMark() {
     let backend: any Backend = mirror.store.backend
-    guard !isClosed, !rights.wasOpen else { return }
+    guard !isClosed else { return }
     // The disk may be too full to remove only the mark.
     if files.unused?.get(.meta, Self.openMark) != nil { files.discardUnused() }
     guard backend.get(.meta, Self.openMark) != nil else { return }
@@ -555,12 +559,12 @@ package final class MirrorHost {
 
   /// Stores when the state was last the newest, so that a later process knows how old it is.
   private func storeAge(isLast: Bool = false) {
-    defer { if mirror.store.isCopy { outage.storeChanges(in: mirror.store.backend) } }
+    defer { outage.storeChanges(mirror, isLast: isLast, now: now) }
     guard mirror.state == .following else { return }
     if let last = outage.storedAt, !isLast, loop.now - last < Limits.Mirror.ageInterval { return }
     let age = mirror.copyAge(now: loop.now)
-    guard age < Limits.Mirror.ageInterval, !rights.remembers || rights.wasOpen || outage.logins != nil || isLast
-    else { return }
+    let isOfUse: Bool = clients.isOpen || clients.saves.certificates || isLast || outage.stamp == nil
+    guard age < Limits.Mirror.ageInterval, isOfUse else { return }
     outage.storedAt = loop.now
     let backend = mirror.store.backend
     let stamp: Bytes = String(loop.wallNanoseconds - age.nanoseconds).bytes
@@ -569,7 +573,7 @@ package final class MirrorHost {
       backend.put(.meta, Self.trustedMark, stamp)
     }
     outage.stamp = (stamp, loop.now - age)
-    if rights.wasOpen { backend.put(.meta, Self.openMark, [1]) }
+    if clients.isOpen { backend.put(.meta, Self.openMark, [1]) }
   }
 
   private static func age(of backend: (any DurableStore)?, _ loop: EventLoop) -> TimeSpan {

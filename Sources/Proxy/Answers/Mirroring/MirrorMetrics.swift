@@ -1,4 +1,5 @@
 import EtcdBackend
+import EtcdBase
 import EtcdDownstream
 import EtcdMVCC
 import EtcdMirror
@@ -7,7 +8,7 @@ import EtcdTelemetry
 
 extension MirrorHost {
   /// The clients that were active in the last five minutes, and could not read if an outage began now. Zero without `--stale`.
-  package var unpreparedClients: Int { 0 }
+  package var unpreparedClients: Int { mirror.options.outageStaleness > .zero ? clients.unpreparedCount : 0 }
 
   package func appendMetrics(to text: inout MetricsText) {
     let store = mirror.store
@@ -27,7 +28,7 @@ extension MirrorHost {
     text.gauge(
       "etcd_proxy_mirror_saved_users",
       "Number of users that the mirror could authenticate if an outage began now.",
-      outage.logins?.users.usableCount ?? 0)
+      clients.savedUserCount)
     text.gauge(
       "etcd_proxy_mirror_unprepared_clients",
       "Number of recently active clients that could not read if an outage began now.", unpreparedClients)

@@ -6,6 +6,7 @@ import EtcdMirror
 import EtcdPolicy
 import EtcdServices
 import EtcdStateMachine
+import EtcdUpstream
 import EtcdWire
 
 /// Answers reads from the mirror, with the code of a member.
@@ -40,10 +41,9 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
       return false
     }
     (call.server.query, call.answer) = (query, self)
-    if host.rights.allowEverything(now: host.now) {
+    if mirror.isClusterAway || host.rights.allowEverything(now: host.now) {
       read(call, access)
-    } else if let verdict = checkPermission(call, query) {
-      if verdict == .passOn { refreshPermission(call, query) }
+    } else if let verdict = host.rights.check(requiredRead(call, query), now: host.now, call) {
       continueRead(call, verdict)
     } else {
       host.sendProbes()
@@ -72,25 +72,19 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   // MARK: Permissions
 
   /// A transaction needs the permission to read its whole namespace. Most clients have that or none, and a member decides for the others.
-  private func requiredRange(_ call: ProxyCall, _ query: ReadQuery) -> (Bytes, Bytes) {
-    if case .range(let range) = query { (range.key, range.rangeEnd) } else { call.namespace.into([0], [0]) }
-  }
-
-  private func checkPermission(_ call: ProxyCall, _ query: ReadQuery) -> ReadRights.Verdict? {
-    let (key, end) = requiredRange(call, query)
-    return host.rights.check(
+  private func requiredRead(_ call: ProxyCall, _ query: ReadQuery) -> ReadRights.Read {
+    let (key, end) =
+      if case .range(let range) = query { (range.key, range.rangeEnd) } else { call.namespace.into([0], [0]) }
+    return ReadRights.Read(
       key, end, token: call.head.token?.bytes ?? [], user: call.head.user?.name.bytes ?? [],
-      certificateID: call.head.user?.certificateID, now: host.now, call)
+      certificateID: call.head.user?.certificateID)
   }
 
   /// A member serves this read, for example while the mirror reconnects, but the mirror may have to serve it during the next outage.
   private func refreshPermission(_ call: ProxyCall, _ query: ReadQuery) {
-    guard mirror.store.isCopy else { return }
-    let (key, end) = requiredRange(call, query)
-    if case .range = query, !mirror.options.coverage.contains(key, end) { return }
-    host.rights.refresh(
-      key, end, token: call.head.token?.bytes ?? [], user: call.head.user?.name.bytes ?? [],
-      certificateID: call.head.user?.certificateID, now: host.now)
+    guard mirror.state != .stopped, !mirror.isClusterAway else { return }
+    if case .range(let range) = query, !mirror.options.coverage.contains(range.key, range.rangeEnd) { return }
+    _ = host.rights.check(requiredRead(call, query), now: host.now, nil)
     host.sendProbes()
   }
 
@@ -98,33 +92,27 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   fileprivate func continueRead(_ call: ProxyCall, _ verdict: ReadRights.Verdict) {
     switch (verdict, call.server.query) {
     case (.allowed, let query?): read(call, access(to: query))
-    case (.remembered, let query?):
-      host.checkSilence { [weak self] isSilent in
+    case (.passOn, let query?):
+      host.verdict.whenDecided { [weak self] in
         guard let self, call.answer === self else { return }
-        if isSilent, case .now(let isOld) = access(to: query) {
-          read(call, .now(isOld: isOld))
-        } else {
-          passOn(call)
-        }
+        read(call, mirror.isClusterAway ? access(to: query) : .passOn)
       }
-    case (.passOn, let query?) where host.outage.logins != nil:
-      host.checkSilence { [weak self] _ in if let self, call.answer === self { readAsSavedUser(call, query) } }
     case (.refused, .range(let range)?) where call.head.isAnonymous:
       // A member can give a probe another status than a forwarded JSON call, and clients of a mirror rely on the former.
-      host.askAgain(range.key, range.rangeEnd) { [weak self] verdict in
+      host.judging.probe(KeyRange(range.key, range.rangeEnd), timeout: Limits.Mirror.rightTime) { [weak self] in
         guard let self, call.answer === self else { return }
-        if case .refused(let status) = verdict { call.server.fail(status) } else { passOn(call) }
+        if case .refused(let status) = ReadRights.verdict($0) { call.server.fail(status) } else { passOn(call) }
       }
     default: passOn(call)
     }
   }
 
-  private func readAsSavedUser(_ call: ProxyCall, _ query: ReadQuery) {
-    switch host.outage.logins?.readable(by: call.head) {
-    case .success(let keys)? where keys.covers(query): read(call, access(to: query))
-    case .success?: call.server.fail(.permissionDenied)
-    case .failure(let status)?: call.server.fail(status)
-    case nil: passOn(call)
+  private func readInOutage(_ call: ProxyCall) {
+    guard let query = call.server.query else { return }
+    switch host.outage.logins.decide(call, needsLeader: !query.isSerializable, covers: { $0.covers(query) }) {
+    case .allow: reply(call, isOld: true)
+    case .refuse(let status): call.server.fail(status)
+    case .forward: passOn(call)
     }
   }
 
@@ -140,7 +128,8 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   private func read(_ call: ProxyCall, _ access: MirrorAccess) {
     switch access {
     case .passOn: passOn(call)
-    case .now(let isOld): mirror.store.currentRevision < order.floor ? passOn(call) : reply(call, isOld: isOld)
+    case .now where mirror.shownRevision < order.floor: passOn(call)
+    case .now(let isOld): isOld ? readInOutage(call) : reply(call, isOld: false)
     case .afterConfirmation(let revision):
       mirror.wait(call, revision: revision, now: host.now)
       host.performEffects()
@@ -159,7 +148,7 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
 
   private func reply(_ call: ProxyCall, isOld: Bool) {
     if isOld { host.markOld(call.exchange) }
-    if order.isEnforced { order.saw(mirror.store.currentRevision) }
+    if order.isEnforced { order.saw(mirror.shownRevision) }
     do throws(RPCStatus) {
       switch call.server.query {
       case .range(let range)?: try kv.range(range, call.server)

@@ -7,6 +7,10 @@ extension UpstreamConnection {
   /// The member accepts the users that the proxy names, and does not take the proxy's certificate for a user.
   package var isListed: Bool { finding?.listing == .listed }
 
+  package var leadsToProxy: Bool { finding?.isProxy == true }
+  /// False for a Go member too.
+  package var leadsToOwnMember: Bool { finding?.member != nil }
+
   /// Why a connection that is not listed cannot carry the request of a certificate user.
   var identityRefusal: String {
     let reason: String =

@@ -21,7 +21,7 @@ final class PasswordTokens {
     let receivedAt: Instant
   }
 
-  /// Nil without `--cache-credentials`.
+  /// Nil without a mirror.
   var offline: OfflineLogins?
   private let link: ClusterLink
   /// The tables are indexed by a keyed hash, and hold no password.

@@ -1,3 +1,4 @@
+import EtcdBackend
 import EtcdBase
 import EtcdEvent
 import EtcdForwarding
@@ -9,16 +10,12 @@ import EtcdMirror
 import EtcdPlatform
 import EtcdPolicy
 import EtcdServices
-import EtcdStateMachine
 import EtcdTLS
 import EtcdUpstream
 import EtcdWire
 
-/// Authenticates the proxy's known users while the mirror serves through an outage. A proxy with an issued certificate does so for
-/// certificate users, and `--cache-credentials` for all.
-///
-/// At any other time it only observes. Its tokens are random, exist only in this process, and are dropped when the cluster is back. A member
-/// rejects them like any invalid token, after which clients log in again.
+/// Identifies callers while the mirror serves through an outage, and with `--cache-credentials` logs them in. At any other time it only
+/// observes.
 package final class OfflineLogins: AnswerSource, PendingAnswer {
   /// What a watch stream may see. It must end as soon as `isValid` returns false, before any new event.
   package struct Pass {
@@ -26,38 +23,41 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
     package let isValid: () -> Bool
   }
 
-  let users: SavedUsers
   private unowned let host: MirrorHost
   private let members: UpstreamMembers
   private let passwords: PasswordPool
   private let wakeWatch: WakeWatch
-  /// Nil unless it has issued a token in this outage.
-  private var tokens: SimpleTokens?
+  private var clients: KnownClients { host.clients }
+  /// The `OutageToken`s that have been verified in this outage, each with its public key.
+  private var verified: [Key: Bytes] = [:]
+  private var redirects: LoginRedirects = LoginRedirects()
 
-  init(_ host: MirrorHost, _ members: UpstreamMembers, savesPasswords: Bool) {
+  init(_ host: MirrorHost, _ members: UpstreamMembers) {
     let wake = Wake()
     let completions = Completions(wake)
     self.host = host
     self.members = members
     passwords = PasswordPool(keys: [], completions)
-    users = SavedUsers(host.unownedSelf, passwords, savesPasswords: savesPasswords)
     wakeWatch = wake.watch(on: host.loop, completions.deliver)
   }
 
   func close() { passwords.stop() }
 
-  func tick() {
-    if !host.mirror.isClusterAway { tokens = nil }
-    users.tick()
+  package func dropState(_ reason: StateLoss) {
+    if reason == .permissionsChanged { clients.needsReview = true }
   }
-
-  package func dropState(_ reason: StateLoss) { if reason == .permissionsChanged { users.reviewSoon() } }
 
   // MARK: Logins
 
   package func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
-    if let user = call.head.user, !host.rights.wasOpen { users.note(SavedUser.ID(user), password: nil) }
-    guard users.savesPasswords, call.kind == .other, call.server.method.name == "Authenticate" else {
+    if let user = call.head.user, !clients.isOpen { clients.used(Self.id(of: user), name: user.name) }
+    guard call.kind == .other, call.server.method.name == "Authenticate" else {
+      // Members refuse the token of a mirror that is cut off from them.
+      if !host.mirror.isClusterAway, call.head.token?.utf8.starts(with: OutageToken.prefix.utf8) == true,
+        redirects.isAlternating(call, now: host.now)
+      {
+        throw OutageRule.unknownCaller
+      }
       return false
     }
     let request: AuthenticateRequest = try message.decoded(AuthenticateRequest.self)
@@ -83,42 +83,73 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
   /// An endpoint has accepted a login.
   package func loggedIn(_ request: AuthenticateRequest, reply: Bytes) {
     // Another mirror may have answered from its own records.
-    guard users.savesPasswords, (try? AuthenticateResponse(decoding: reply))?.header?.staleSeconds == 0 else {
-      return
+    guard let reply = try? AuthenticateResponse(decoding: reply), let header = reply.header,
+      header.staleSeconds == 0
+    else { return }
+    host.noteAuthenticationEnabled()
+    clients.used(token: reply.token, name: request.name)
+    var user: KnownClient = clients.used(.password(user: Key(request.name)), name: request.name)
+    guard clients.saves.secrets else {
+      return clients.suspend(user, because: "it logs in with a password, which needs --cache-credentials")
     }
-    users.note(SavedUser.ID(name: Key(request.name), hasPassword: true), password: request.password)
+    guard user.password?.bytes != request.password.bytes else { return }
+    // The password may be a new one. The old hash stays with the old grant until it is replaced.
+    user = clients.add(KnownClient(replacing: user, at: host.now))
+    user.password = request.password
+    passwords.begin(.hash(password: request.password, cost: Limits.KnownClients.hashCost)) {
+      [weak self] outcome in
+      guard case .hashed(.success(let hash)) = outcome else { return user.password = nil }
+      self?.deriveKey(of: user, request.password, hash: hash, cluster: header.clusterID) {}
+    }
   }
 
-  /// `done` gets a token, an error, or nil if the cluster has to decide. It may be called at once.
+  /// - Parameter hash: of this password.
+  private func deriveKey(
+    of user: KnownClient, _ password: String, hash: Bytes, cluster: UInt64, _ done: @escaping () -> Void
+  ) {
+    let salt: Bytes = OutageToken.salt(user: user.name ?? "", cluster: cluster)
+    passwords.begin(.hash(password: password, cost: Limits.KnownClients.hashCost, salt: salt)) {
+      [weak self] outcome in
+      guard let self, !host.isClosed else { return }
+      defer { done() }
+      guard case .hashed(.success(let secret)) = outcome,
+        let key = SigningKey(seed: secret.withSpan { Digest256.of($0) })
+      else { return user.password = nil }
+      user.password = password
+      user.signingKey = key
+      user.verifier = (hash, key.publicKey)
+      clients.changed(user)
+      clients.needsReview = true
+    }
+  }
+
+  /// `done` gets a token, an error, or nil if an endpoint has to decide. It may be called at once.
   package func logIn(
     _ request: AuthenticateRequest, _ exchange: Exchange, isCancelled: @escaping () -> Bool = { false },
     _ done: @escaping (Result<String, RPCStatus>?) -> Void
   ) {
-    let id = SavedUser.ID(name: Key(request.name), hasPassword: true)
-    guard host.rights.wasOpen || users[id] != nil else { return done(nil) }
+    let id: KnownClient.ID = .password(user: Key(request.name))
+    guard clients.saves.secrets, clients.isOpen || clients[id] != nil else { return done(nil) }
     // An outage may just have begun. A forwarded login would time out, and some clients never try a second one.
-    host.checkSilence { [self] _ in
+    members.outage.whenDecided { [self] in
       guard host.isServingOutage else { return done(nil) }
-      guard !host.rights.wasOpen else { return done(.failure(.authNotEnabled)) }
-      check(request, of: id, exchange, isCancelled: isCancelled, done)
-    }
-  }
-
-  private func check(
-    _ request: AuthenticateRequest, of id: SavedUser.ID, _ exchange: Exchange,
-    isCancelled: @escaping () -> Bool,
-    _ done: @escaping (Result<String, RPCStatus>?) -> Void
-  ) {
-    guard let hash = users[id]?.hash else { return done(nil) }
-    let finish: (PasswordPool.Outcome) -> Void = { [self] outcome in
-      guard case .checked(let isGood) = outcome else { return done(.failure(.tooManyRequests)) }
-      // The cluster may have come back while the password was waiting.
-      guard host.isServingOutage, users[id]?.hash == hash else { return done(nil) }
-      done(isGood ? .success(issueToken(to: request.name)) : refuse(request.name))
-    }
-    if passwords.isVerified(request.password, hash) {
-      finish(.checked(isGood: true))
-    } else {
+      guard !clients.isOpen else { return done(.failure(.authNotEnabled)) }
+      guard let user = clients[id], let hash = user.verifier?.hash else { return done(nil) }
+      func issueToken() {
+        // The cluster may have come back while the password was waiting.
+        guard host.isServingOutage, clients[id] === user, user.verifier?.hash == hash else { return done(nil) }
+        let token: String? = user.signingKey.map {
+          OutageToken.text(user: request.name, issuedAt: host.loop.wallNanoseconds, $0)
+        }
+        done(token.map { .success($0) } ?? .failure(.tooManyRequests))
+      }
+      let finish: (PasswordPool.Outcome) -> Void = { [self] outcome in
+        guard case .checked(let isGood) = outcome else { return done(.failure(.tooManyRequests)) }
+        guard isGood else { return done(host.isServingOutage ? refuse(request.name) : nil) }
+        guard user.signingKey == nil, user.verifier?.hash == hash else { return issueToken() }
+        deriveKey(of: user, request.password, hash: hash, cluster: host.header.clusterID, issueToken)
+      }
+      guard !passwords.isVerified(request.password, hash) else { return finish(.checked(isGood: true)) }
       passwords.begin(
         .check(password: request.password, hash: hash), from: .client(of: exchange, user: request.name),
         isCancelled: isCancelled, finish)
@@ -130,46 +161,56 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
     return .failure(.authFailed)
   }
 
-  /// It has no dot, so no member waits for a Raft index in it.
-  private func issueToken(to user: String) -> String {
-    let token: String = "offline-" + secureRandomLetters(32)
-    if tokens == nil { tokens = SimpleTokens(ttl: Limits.SavedUsers.tokenTime) }
-    tokens?.assign(token, to: user, now: host.now)
-    return token
-  }
-
   // MARK: Callers
 
-  private var isActive: Bool { host.isServingOutage && !host.rights.wasOpen }
+  private static func id(of user: ForwardedUser) -> KnownClient.ID {
+    .certificate(user: Key(user.name), id: user.certificateID ?? "")
+  }
+
+  private func identify(token text: String?, _ user: ForwardedUser?) -> (OutageRule.Caller, KnownClient?) {
+    if clients.isOpen { return (.anonymous, clients[.anonymous]) }
+    if let user { return (.user, clients[Self.id(of: user)]) }
+    guard let text, !text.isEmpty else { return (.anonymous, clients[.anonymous]) }
+    guard let token = OutageToken(text) else { return (.token, clients[KnownClients.id(ofToken: text.bytes)]) }
+    guard let user = clients[.password(user: Key(token.user))] else { return (.user, nil) }
+    // A token from an earlier outage may have reached a member's log.
+    let age = TimeSpan(nanoseconds: host.loop.wallNanoseconds - max(0, token.issuedAt))
+    guard age - Limits.KnownClients.clockSkew <= host.mirror.age(now: host.now), let key = user.verifier?.key,
+      verified[Key(text)] == key || token.isSigned(by: key)
+    else { return (.token, nil) }
+    if verified.count >= Limits.KnownClients.tokens { verified = [:] }
+    verified[Key(text)] = key
+    return (.token, user)
+  }
 
   /// The user of a token, or the error that makes its client log in again. Nil if the cluster has to decide.
   package func user(ofToken token: String) -> Result<String, RPCStatus>? {
-    guard isActive, users.savesPasswords else { return nil }
-    return tokens?.user(of: token, now: host.now).map { .success($0) } ?? demandLogin(.invalidAuthToken)
+    guard host.isServingOutage, !clients.isOpen else { return nil }
+    if let name = identify(token: token, nil).1?.name { return .success(name) }
+    return clients.hasPassword && !members.table.reachesLeader ? .failure(.invalidAuthToken) : nil
   }
 
-  /// An endpoint that can serve, such as another mirror, may know the caller.
-  private func demandLogin<Value>(_ status: RPCStatus) -> Result<Value, RPCStatus>? {
-    users.hasUsable && !members.table.reachesLeader ? .failure(status) : nil
+  /// Applies `OutageRule` to a request that the mirror could answer during an outage.
+  ///
+  /// - Parameter needsLeader: false if a member without a quorum would answer it too.
+  func decide(_ call: ProxyCall, needsLeader: Bool, covers: (KeyIntervals) -> Bool) -> OutageRule.Decision {
+    let (caller, client) = identify(token: call.head.token, call.head.user)
+    let isOwnToken: Bool = call.head.token?.utf8.starts(with: OutageToken.prefix.utf8) == true
+    let rule = OutageRule(
+      caller, client?.grant?.permissions, canLogIn: self.clients.hasPassword,
+      canForward: members.table.reachesLeader || !needsLeader && !isOwnToken && members.table.hasResponding)
+    let decision: OutageRule.Decision = rule.decide(covers: covers)
+    let isAlternating: Bool =
+      decision == .refuse(.invalidAuthToken) && redirects.isAlternating(call, now: host.now)
+    return isAlternating ? .refuse(OutageRule.unknownCaller) : decision
   }
 
-  /// The keys that a caller may read. Nil if the cluster has to decide.
-  func readable(by head: CallHead) -> Result<KeyIntervals, RPCStatus>? {
-    guard isActive else { return nil }
-    if let user = head.user { return users[SavedUser.ID(user)].map { .success($0.readable) } }
-    guard let token = head.token, !token.isEmpty else { return demandLogin(.userEmpty) }
-    switch user(ofToken: token) {
-    case .success(let name)?:
-      return users[SavedUser.ID(name: Key(name), hasPassword: true)].map { .success($0.readable) }
-    case .failure(let status)?: return .failure(status)
-    case nil: return nil
-    }
-  }
-
-  /// Nil unless the mirror has to serve this caller's watches.
+  /// Nil unless the mirror has to serve this caller's watches. A client never retries a refused watch, so all its permissions must be known.
   package func pass(for head: CallHead) -> Pass? {
-    guard !head.requiresLeader, case .success(let keys)? = readable(by: head) else { return nil }
-    return Pass(readable: keys) { [host, revision = host.mirror.header.revision] in
+    guard host.isServingOutage, !clients.isOpen, !head.requiresLeader,
+      let permissions = identify(token: head.token, head.user).1?.grant?.permissions, permissions.isComplete
+    else { return nil }
+    return Pass(readable: permissions.readable) { [host, revision = host.mirror.header.revision] in
       host.isServingOutage && host.mirror.header.revision == revision
     }
   }

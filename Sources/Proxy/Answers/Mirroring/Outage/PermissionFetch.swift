@@ -7,110 +7,152 @@ import EtcdMirror
 import EtcdTelemetry
 import EtcdWire
 
-/// Reads a user's permissions in that user's own name, which needs no root. For a user with a password, success also proves that the
-/// password is still valid.
+/// Finds out in a client's own name what it may read, which needs no root. Success also proves that its credential is still valid.
+///
+/// Roles only suggest ranges, and each one is probed: a proxy with a namespace on the way gives the keys other names.
 final class PermissionFetch {
-  /// A token of the proxy's own, for the next fetch. Using a client's would keep that from expiring.
-  private(set) var token: String
-  private let client: Client
-  private let user: SavedUser.ID
-  private let password: String?
+  /// It reads the user's roles, instead of only checking the ranges that are known.
+  private(set) var explores: Bool = false
+  private let members: Client
+  private let client: KnownClient
   private let mirrored: [KeyRange]
-  private var ranges: [KeyRange] = []
-  private var done: ((Result<KeyIntervals, RPCStatus>) -> Void)?
+  /// The last one is probed first.
+  private var candidates: [KeyRange] = []
+  private var allowed: ReadPermissions = ReadPermissions([], isComplete: false)
+  /// The ranges of the user's roles; nil if they could not be read.
+  private var granted: [KeyRange]?
+  private var hasLoggedIn: Bool = false
+  private var done: ((Result<ReadPermissions, RPCStatus>) -> Void)?
 
-  /// - Parameter password: nil for a certificate user.
-  init(_ client: Client, user: SavedUser.ID, password: String?, token: String, mirrored: [KeyRange]) {
-    self.mirrored = mirrored.map { KeyRange($0.key.isEmpty ? [0] : $0.key, $0.rangeEnd) }
+  init(_ members: Client, _ client: KnownClient, mirrored: [KeyRange]) {
+    self.members = members
     self.client = client
-    self.user = user
-    self.password = password
-    self.token = token
+    self.mirrored = mirrored.map { KeyRange($0.key.isEmpty ? [0] : $0.key, $0.rangeEnd) }
   }
 
   /// Calls `done` once, after this method has returned.
-  func start(_ done: @escaping (Result<KeyIntervals, RPCStatus>) -> Void) {
+  func start(explores: Bool, _ done: @escaping (Result<ReadPermissions, RPCStatus>) -> Void) {
     self.done = done
-    guard let password else { return fetchRoles() }
-    guard !token.isEmpty else { return logIn(password) }
-    // A new password revokes every token, so a token that still works saves the member a hash.
-    client.probe(RangeRequest(probing: [0]), metadata: metadata, timeout: Limits.SavedUsers.callTime) {
-      [self] failure in
-      guard let failure, failure != .permissionDenied else { return fetchRoles() }
-      failure.isOutage ? finish(.failure(failure)) : logIn(password)
+    self.explores = explores
+    client.isPassword && client.token.isEmpty ? logIn() : begin()
+  }
+
+  /// The client has read another range meanwhile.
+  func include(_ range: KeyRange) { candidates.insert(range, at: 0) }
+
+  private func logIn() {
+    hasLoggedIn = true
+    client.token = ""
+    call("Authenticate", AuthenticateRequest(name: client.name ?? "", password: client.password ?? "")) {
+      [self] (result: Result<AuthenticateResponse, RPCStatus>) in
+      if let status = result.failure { return finish(.failure(status)) }
+      client.token = (try? result.get().token) ?? ""
+      begin()
     }
   }
 
-  private var metadata: HeaderList {
-    var fields: HeaderList = token.isEmpty ? [:] : ["token": token]
-    if password == nil { fields.addClaim(ofUser: user.text, certificateID: user.certificateID) }
-    return fields
-  }
-
-  private func logIn(_ password: String) {
-    token = ""
-    call("Authenticate", AuthenticateRequest(name: user.text, password: password)) {
-      [self] (reply: AuthenticateResponse) in
-      token = reply.token
-      fetchRoles()
+  private func begin() {
+    candidates = client.ranges + (explores || client.ranges.isEmpty ? mirrored : [])
+    allowed.readable = KeyIntervals()
+    granted = nil
+    guard explores, client.id != .anonymous else { return probeNext() }
+    guard client.name == nil else { return fetchRoles() }
+    call("AuthStatus", AuthStatusRequest(users: [""])) {
+      [self] (result: Result<AuthStatusResponse, RPCStatus>) in
+      if let name = try? result.get().caller, !name.isEmpty { client.name = name }
+      client.name == nil ? probeNext() : fetchRoles()
     }
   }
 
   private func fetchRoles() {
-    call("UserGet", AuthUserGetRequest(name: user.text)) { [self] (reply: AuthUserGetResponse) in
-      guard reply.roles.contains("root") else { return fetchPermissions(of: reply.roles[...]) }
-      finish(.success(KeyIntervals(merging: [KeyRange([0], RangeEnd.open)])))
+    call("UserGet", AuthUserGetRequest(name: client.name ?? "")) {
+      [self] (result: Result<AuthUserGetResponse, RPCStatus>) in
+      guard let roles = try? result.get().roles else { return probeNext() }
+      fetchPermissions(of: roles.filter { $0 != "root" }[...], found: [])
     }
   }
 
-  private func fetchPermissions(of roles: ArraySlice<String>) {
-    guard let role = roles.first else { return verify(KeyIntervals(merging: ranges).keyRanges[...]) }
-    call("RoleGet", AuthRoleGetRequest(role: role)) { [self] (reply: AuthRoleGetResponse) in
-      ranges += reply.perm.filter(\.allowsReading).map { KeyRange($0.key, $0.rangeEnd) }
-      fetchPermissions(of: roles.dropFirst())
+  private func fetchPermissions(of roles: ArraySlice<String>, found: [KeyRange]) {
+    guard let role = roles.first else {
+      granted = KeyIntervals(merging: found).keyRanges
+      candidates.insert(contentsOf: granted ?? [], at: max(0, candidates.count - mirrored.count))
+      return probeNext()
+    }
+    call("RoleGet", AuthRoleGetRequest(role: role)) { [self] (result: Result<AuthRoleGetResponse, RPCStatus>) in
+      guard let ranges = try? result.get().perm.filter(\.allowsReading) else { return probeNext() }
+      fetchPermissions(of: roles.dropFirst(), found: found + ranges.map { KeyRange($0.key, $0.rangeEnd) })
     }
   }
 
-  /// Roles name keys as the members store them. A proxy with a namespace on the way gives them other names, so each range must be
-  /// allowed as this proxy names it.
-  private func verify(_ granted: ArraySlice<KeyRange>) {
-    guard let range = granted.first else { return addAllowed(mirrored[...]) }
-    probe(range) { [self] in $0 ? verify(granted.dropFirst()) : finish(.failure(.permissionDenied)) }
-  }
-
-  /// Behind such a proxy, a wide permission can cover the mirrored keys without naming them.
-  private func addAllowed(_ candidates: ArraySlice<KeyRange>) {
-    guard let range = candidates.first else { return finish(.success(KeyIntervals(merging: ranges))) }
-    probe(range) { [self] isAllowed in
-      if isAllowed { ranges.append(range) }
-      addAllowed(candidates.dropFirst())
+  private func probeNext() {
+    func isAllowed(_ range: KeyRange) -> Bool {
+      allowed.readable.contains(key: range.key, rangeEnd: range.rangeEnd)
+    }
+    while candidates.last.map(isAllowed) == true { candidates.removeLast() }
+    guard let range = candidates.popLast() else {
+      let wasComplete: Bool = !explores && client.grant?.permissions.isComplete == true
+      allowed.isComplete =
+        wasComplete || mirrored.allSatisfy(isAllowed) || granted?.allSatisfy(isAllowed) == true
+      return finish(.success(allowed))
+    }
+    members.probe(range, metadata: metadata, timeout: Limits.KnownClients.callTime) { [self] failure in
+      guard let failure, failure != .futureRevision else {
+        allowed.readable = KeyIntervals(merging: allowed.readable.keyRanges + [range])
+        return probeNext()
+      }
+      // After the first denial, the user's roles show what is left.
+      if failure == .permissionDenied {
+        return client.ranges.isEmpty || exchange(&explores, with: true) ? probeNext() : begin()
+      }
+      // A token that still works saves the member a hash.
+      client.isPassword && !hasLoggedIn && !failure.isTransient ? logIn() : finish(.failure(failure))
     }
   }
 
-  private func probe(_ range: KeyRange, _ then: @escaping (_ isAllowed: Bool) -> Void) {
-    let request = RangeRequest(key: range.key, rangeEnd: range.rangeEnd, revision: .max)
-    client.probe(request, metadata: metadata, timeout: Limits.SavedUsers.callTime) { [self] failure in
-      if ReadRights.verdict(failure) == .allowed { return then(true) }
-      failure == .permissionDenied ? then(false) : finish(.failure(failure ?? .permissionDenied))
-    }
+  private var metadata: HeaderList {
+    guard case .certificate(let user, let id) = client.id else { return HeaderList(token: client.token) }
+    return HeaderList(token: "", user: user.bytes, certificateID: id.isEmpty ? nil : id)
   }
 
   private func call<Reply: WireMessage>(
-    _ method: String, _ request: some WireMessage, _ then: @escaping (Reply) -> Void
+    _ method: String, _ request: some WireMessage, _ then: @escaping (Result<Reply, RPCStatus>) -> Void
   ) {
-    client.callOnce(
-      "/etcdserverpb.Auth/" + method, request, metadata: metadata, timeout: Limits.SavedUsers.callTime
+    members.callOnce(
+      "/etcdserverpb.Auth/" + method, request, metadata: metadata, timeout: Limits.KnownClients.callTime
     ) {
       [self] result in
-      switch result.flatMap({ Client.decode($0).mapError(\.status) as Result<Reply, RPCStatus> }) {
-      case .success(let reply): then(reply)
-      // A proxy with a namespace shows no roles, so only the mirrored keys as a whole can be tried.
-      case .failure(let status) where status.code == .permissionDenied && !status.needsOperator:
-        verify(mirrored[...])
-      case .failure(let status): finish(.failure(status))
-      }
+      if let status = result.failure, status.isTransient { return finish(.failure(status)) }
+      then(result.flatMap { Client.decode($0).mapError(\.status) })
     }
   }
 
-  private func finish(_ result: Result<KeyIntervals, RPCStatus>) { done.take()?(result) }
+  private func finish(_ result: Result<ReadPermissions, RPCStatus>) { done.take()?(result) }
+}
+
+extension Client {
+  /// Asks whether the caller in the metadata may read these keys. See `ReadRights`.
+  func probe(
+    _ keys: KeyRange, metadata: HeaderList = [:], timeout: TimeSpan, _ done: @escaping (RPCStatus?) -> Void
+  ) {
+    let range = RangeRequest(key: keys.key, rangeEnd: keys.rangeEnd, limit: 1, revision: .max, countOnly: true)
+    probe(range, metadata: metadata, timeout: timeout, done)
+  }
+}
+
+extension HeaderList {
+  init(token: String, user: Bytes = [], certificateID: String? = nil) {
+    self = token.isEmpty ? [:] : ["token": token]
+    if !user.isEmpty { addClaim(ofUser: String(utf8: user), certificateID: certificateID) }
+  }
+}
+
+extension RPCStatus {
+  /// It says nothing about the caller's credential.
+  var isTransient: Bool {
+    ![.unauthenticated, .invalidArgument, .permissionDenied, .failedPrecondition, .unimplemented].contains(code)
+  }
+}
+
+extension Result {
+  var failure: Failure? { if case .failure(let error) = self { error } else { nil } }
 }

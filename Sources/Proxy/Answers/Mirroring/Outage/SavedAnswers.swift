@@ -47,9 +47,13 @@ package final class SavedAnswers: AnswerSource {
     let needsQuorum: Bool =
       call.kind == .memberList ? try message.decoded(MemberListRequest.self).linearizable : false
     // No member can check a token that this proxy has issued, or issue one without a quorum.
-    let needsUser: Bool = host.outage.logins != nil && !host.rights.wasOpen
-    guard isNeeded || (needsQuorum || needsUser) && host.isServingOutage, try admits(call.head) else {
-      return false
+    let needsUser: Bool = host.clients.saves.certificates && !host.clients.isOpen
+    guard isNeeded || (needsQuorum || needsUser) && host.isServingOutage else { return false }
+    // With authentication, members answer both calls only for a user.
+    switch host.outage.logins.decide(call, needsLeader: needsQuorum, covers: { _ in true }) {
+    case .allow: break
+    case .refuse(let status): throw status
+    case .forward: return false
     }
     if call.kind == .memberList, var list = try? MemberListResponse(decoding: saved.body) {
       list.header?.staleSeconds = mark(call.exchange, saved)
@@ -62,12 +66,6 @@ package final class SavedAnswers: AnswerSource {
       call.send(status.encoded())
     }
     return call.server.isFinished
-  }
-
-  /// With authentication, members answer both calls only for a user.
-  private func admits(_ head: CallHead) throws(RPCStatus) -> Bool {
-    if host.rights.wasOpen { return true }
-    return try host.outage.logins?.readable(by: head)?.get() != nil
   }
 
   package func hasPage(for exchange: Exchange) -> Bool {

@@ -170,7 +170,7 @@ final class DownstreamWatch: PendingAnswer, WatchOwner {
       switch verdict {
       case .allowed: watchAllowed(create, range)
       case .refused(let refusal): refuse(refusal.message)
-      case .passOn, .remembered:
+      case .passOn:
         checkAgain(create, range, failures: hub.link.members.table.reachesLeader ? failures + 1 : 0)
       }
       processQueue()

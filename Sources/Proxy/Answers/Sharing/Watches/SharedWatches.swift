@@ -92,7 +92,7 @@ package final class SharedWatches: AnswerSource {
 
   package func serve(_ call: ProxyCall, _ message: ByteSpan) -> Bool {
     let pass: OfflineLogins.Pass? =
-      call.head.isAnonymous ? nil : mirrored?.host.outage.logins?.pass(for: call.head)
+      call.head.isAnonymous ? nil : mirrored?.host.outage.logins.pass(for: call.head)
     guard call.head.isAnonymous || pass != nil else { return false }
     // In an outage a gRPC client waits, because it would not repeat a refused watch. An HTTP client expects a status.
     guard call.head.encoding == .grpc || link.members.hasConnected || mirrored?.host.answersDuringOutage == true
@@ -133,8 +133,8 @@ package final class SharedWatches: AnswerSource {
   /// Checks that an anonymous client may watch these keys.
   func checkRight(to keys: KeyRange, _ done: @escaping (ReadRights.Verdict) -> Void) {
     guard let mirrored else { return link.askPermission(toWatch: keys, done) }
-    mirrored.host.checkRight(keys.key, keys.rangeEnd) { [link] verdict in
-      if verdict == .allowed { done(verdict) } else { link.askPermission(toWatch: keys, done) }
+    mirrored.host.checkRight(to: keys) { [link] isAllowed in
+      if isAllowed { done(.allowed) } else { link.askPermission(toWatch: keys, done) }
     }
   }
 
