@@ -9,8 +9,6 @@ struct ReturnedRevisions {
   /// A revision that its mirror has returned, and that an outage need not show yet.
   private var recent: (revision: Int64, at: Instant)?
 
-  mutating func noteStaleRead(at revision: Int64) { outageFloor = max(outageFloor, revision) }
-
   /// - Parameter confirmedAt: the cluster has answered the mirror after this time. Nil if the read does not show that.
   mutating func noteMirroredRead(at revision: Int64, confirmedAt: Instant?) {
     if let earlier = recent, let confirmedAt, earlier.at + Truth.outageLag.withDrift < confirmedAt {

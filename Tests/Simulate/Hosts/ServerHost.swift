@@ -164,11 +164,7 @@ class ServerHost {
     let isStale = header.staleSeconds > 0
     let floor = isStale ? earlier.outageFloor : max(earlier.read, earlier.written)
     expect(revision >= floor, "\(attempt) reads revision \(revision) from the mirror after \(floor)")
-    if isStale {
-      returned.noteStaleRead(at: revision)
-    } else {
-      returned.noteMirroredRead(at: revision, confirmedAt: isSerializable ? nil : attempt.sentAt)
-    }
+    returned.noteMirroredRead(at: revision, confirmedAt: isStale || isSerializable ? nil : attempt.sentAt)
   }
 }
 

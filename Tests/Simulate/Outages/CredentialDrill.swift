@@ -35,6 +35,7 @@ final class CredentialDrill {
   private let administrator: Caller = Caller("the drill's administrator", user: "root") { $0 is MemberHost }
   private var tokens: [String: Token] = [:]
   private var isWriting: Bool = true
+  private var isWriterPaused: Bool = false
   /// When the last round of reads on the healthy cluster began.
   private var servedAt: Instant = now
 
@@ -63,9 +64,19 @@ final class CredentialDrill {
     let writer = world.operatorProcess.spawn(keepWriting)
     if loss == .anonymity { prepareAnonymousClient() } else { prepareUsers() }
     let neighbor = chance.oneIn(3) ? nil : Neighbor(of: mirrors[0].proxy)
-    if neighbor != nil { readWhileRefused(for: .seconds(4)) }
+    if neighbor != nil {
+      // Events would show the mirror that the cluster is there.
+      isWriterPaused = true
+      readWhileRefused(for: .seconds(5))
+      isWriterPaused = false
+    }
     let lostAt = endAccess()
-    if neighbor != nil { readWhileRefused(for: .seconds(6)) }
+    if neighbor != nil {
+      let revision = truth.state.revision
+      // A mirror caches permissions for less than a second.
+      sleep(.milliseconds(1_500))
+      readWhileRefused(for: .seconds(5), accessEndedBy: revision)
+    }
     neighbor?.stop()
     // The members release the neighbor's streams meanwhile.
     if neighbor != nil, !isAbrupt { sleep(.seconds(1)) }
@@ -152,7 +163,7 @@ final class CredentialDrill {
     let caller = Caller("the drill's writer", user: "root") { $0 is MemberHost }
     caller.use(administrator.endpoint)
     while isWriting {
-      write(with: caller)
+      if !isWriterPaused { write(with: caller) }
       caller.wait(atMost: chance.span(upTo: .milliseconds(120)))
     }
     caller.disconnect()
@@ -201,11 +212,14 @@ final class CredentialDrill {
   }
 
   /// The members refuse the first mirror. Its clients' reads may fail, but there is no outage.
-  private func readWhileRefused(for span: TimeSpan) {
+  private func readWhileRefused(for span: TimeSpan, accessEndedBy revision: Int64 = .max) {
     let mirror = mirrors[0]
     poll(atMost: span, every: .milliseconds(500)) {
       for user in [Self.running, Self.leaving] {
-        let reply = mirror.read(with: tokens[user], timeout: .seconds(2))
+        let reply = mirror.read(with: tokens[user], isSerializable: chance.oneIn(2), timeout: .seconds(2))
+        mirror.expect(
+          user != Self.leaving || reply.value?.header?.revision ?? 0 <= revision,
+          "serves a new value to a client that has lost its access")
         mirror.expect(reply.value?.header?.staleSeconds ?? 0 == 0, "takes a member's limit for an outage")
         if reply.failure?.message.contains("too many requests") == true { counts.add("reads above a limit") }
       }
@@ -241,11 +255,11 @@ final class CredentialDrill {
     for mirror in mirrors {
       world.noteDisturbance()
       for token in issued { expectRead(with: token, at: mirror) }
-      if let token = issued.first { tryAltered(token, at: mirror) }
+      for token in issued.prefix(2) { tryAltered(token, at: mirror) }
     }
     guard expectsReads else { return nil }
     let unknown = mirrors[mirrors.count - 1]
-    let refusal = unknown.logIn(as: Self.local).failure
+    let refusal = unknown.logIn(as: Self.local, timeout: .seconds(5)).failure
     unknown.expect(
       refusal?.cause == .status(14), "answers an unknown user with \(refusal?.description ?? "a token")")
     return issued.first
@@ -279,7 +293,7 @@ final class CredentialDrill {
     let shown = reply.value?.header?.revision ?? 0
     let due = truth.steps[truth.index(at: servedAt - Truth.outageLag.withDrift)].state.revision
     mirror.expect(shown >= due, "shows revision \(shown) in the outage, but has had \(due) for five seconds")
-    guard cachesCredentials, chance.oneIn(3) else { return }
+    guard chance.oneIn(3) else { return }
     mirror.expect(mirror.watch(from: shown + 1, with: token), "serves no watch of \(client) in the outage")
   }
 
@@ -296,7 +310,7 @@ final class CredentialDrill {
   private func tryAltered(_ token: Token, at mirror: MirrorClient) {
     var bytes = token.text.bytes
     // The last character of Base64 can have unused bits.
-    let place = bytes.count - 4 - chance.below(8)
+    let place = chance.below(bytes.count - 1)
     bytes[place] = bytes[place] == UInt8(ascii: "0") ? UInt8(ascii: "1") : UInt8(ascii: "0")
     var altered = token
     altered.text = String(utf8: bytes)

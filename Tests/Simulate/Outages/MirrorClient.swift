@@ -13,14 +13,17 @@ struct MirrorClient {
 
   var name: String { proxy.name }
 
-  func logIn(as user: String, password: String? = nil) -> Reply<Token> {
+  func logIn(as user: String, password: String? = nil, timeout: TimeSpan = .seconds(8)) -> Reply<Token> {
     caller.user = user
-    return caller.logIn(password: password, timeout: .seconds(8))
+    return caller.logIn(password: password, timeout: timeout)
   }
 
-  func read(key number: Int = 0, with token: Token?, timeout: TimeSpan = .seconds(8)) -> Reply<TxnResponse> {
+  func read(
+    key number: Int = 0, with token: Token?, isSerializable: Bool = false, timeout: TimeSpan = .seconds(8)
+  ) -> Reply<TxnResponse> {
     caller.token = token
-    return caller.run(TxnRequest(only: .requestRange(RangeRequest(key: Keys.key(number)))), timeout: timeout)
+    let range = RangeRequest(key: Keys.key(number), serializable: isSerializable)
+    return caller.run(TxnRequest(only: .requestRange(range)), timeout: timeout)
   }
 
   /// Watches key 0 for a second during an outage. Returns whether the watch was created.

@@ -7,8 +7,10 @@ import EtcdWire
 struct Outage {
   private enum Kind { case silence, refusal, lostQuorum }
 
-  /// A proxy declares an outage after three seconds.
+  /// A proxy declares an outage three seconds after its first unanswered question.
   private static let verdictTime: TimeSpan = .seconds(5)
+  /// A proxy without other requests may ask that question only with its next health probe.
+  private static let pageTime: TimeSpan = verdictTime + .seconds(2)
 
   private let kind: Kind
   private let reconnect: () -> Void
@@ -49,10 +51,10 @@ struct Outage {
     caller.use(proxy)
     let path = chance.among("/health", "/version")
     let starts = proxy.starts
-    let stream = caller.fetch("GET", path, timeout: verdictTime)
+    let stream = caller.fetch("GET", path, timeout: pageTime)
     caller.disconnect()
     expect(
       stream.failure?.cause != .gaveUp || proxy.starts != starts,
-      "\(proxy.name) does not answer \(path) within \(verdictTime.text) when an outage begins")
+      "\(proxy.name) does not answer \(path) within \(pageTime.text) when an outage begins")
   }
 }
