@@ -64,20 +64,34 @@ final class WatchReview {
     var kept: [WatchDelivery] = []
     var incomplete: Set<StreamID> = []
     for delivery in hub.output.deliveries {
-      if let call = calls[delivery.stream.index], let stream = refreshedState(of: call),
-        !stream.unchecked.isEmpty,
-        let found = check(delivery.watchID, stream, call)
-      {
-        revoked.append(found)
+      guard let call = calls[delivery.stream.index], let stream = refreshedState(of: call),
+        stream.access != .unrestricted
+      else {
+        kept.append(delivery)
+        continue
+      }
+      let found: Revoked? = stream.unchecked.isEmpty ? nil : check(delivery.watchID, stream, call)
+      if let found { revoked.append(found) }
+      if found != nil || precedesCancellation(delivery) {
         incomplete.insert(delivery.stream)
         hub.eventsSent(hub.output.eventCount(of: delivery))
-      } else if delivery.watchID != -1 || !incomplete.contains(delivery.stream) {
+      } else if !delivery.isStreamProgress || !incomplete.contains(delivery.stream) {
         // A progress reply for the whole stream would make its client resume after the events that were removed.
         kept.append(delivery)
       }
     }
     if kept.isEmpty { hub.output.removeAll() } else { hub.output.deliveries = kept }
     return revoked
+  }
+
+  /// True for a response whose watcher the hub has since canceled, for example because of a compaction. Its keys are no longer known, so it
+  /// cannot be checked. The cancellation follows, and tells the client that it has missed events.
+  private func precedesCancellation(_ delivery: WatchDelivery) -> Bool {
+    switch delivery.kind {
+    case .compacted, .tooLarge: false
+    case .events, .history, .progress:
+      !delivery.isStreamProgress && hub.keys(of: delivery.watchID, on: delivery.stream) == nil
+    }
   }
 
   /// The state of a call, with the present permissions of its user.
@@ -95,4 +109,8 @@ final class WatchReview {
     hub.keys(of: watchID, on: stream.id).flatMap { stream.access.refusal(toRead: $0) }
       .map { Revoked(call: call, watchID: watchID, reason: $0) }
   }
+}
+
+extension WatchDelivery {
+  fileprivate var isStreamProgress: Bool { kind == .progress && watchID == -1 }
 }

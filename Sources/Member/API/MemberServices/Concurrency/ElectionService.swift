@@ -177,6 +177,8 @@ private final class ObserveCall {
     }
     // A change may replace this watch by another, which receives the later changes itself.
     let current = watch
+    // Any Watch request delivers the waiting events, and may come before the review at the end of the turn.
+    failIfRevoked()
     for change in changes where watch == current {
       guard let pair = try? KeyValue(decoding: change.record) else { broken("a change without its record") }
       // As etcd 3.4: the first leader comes with the revision that created it, later values with that of the watch.

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdEvent
 import EtcdMemoryNetwork
 import EtcdStateMachine
+import EtcdWatchers
 import EtcdWire
 import Testing
 
@@ -113,6 +114,50 @@ import Testing
     _ = bench.client().request("POST", "/v3/watch", ["Authorization: root"], body: creation)
     let output = catchUp()
     #expect(output.contains("permission denied") && !output.contains("events"), "\(output)")
+  }
+
+  /// Deletes the user "user", and adds another one with the same name and role.
+  private func replaceUser() {
+    apply(.authUserDelete(AuthUserDeleteRequest(name: "user")))
+    apply(.authUserAdd(AuthUserAddRequest(name: "user")))
+    apply(.authUserGrantRole(AuthUserGrantRoleRequest(user: "user", role: "user")))
+  }
+
+  @Test(arguments: [false, true])
+  func `a deleted user gets no later event, even if its watcher ends in the same turn`(isCompacted: Bool) {
+    addUsers()
+    permitUser()
+    let creation = #"{"create_request":{"key":"YQ==","range_end":"Yg=="}}"#.bytes
+    _ = client.request("POST", "/v3/watch", ["Authorization: user"], body: creation)
+    replaceUser()
+    apply(.put(PutRequest(key: "a".bytes)))
+    if isCompacted {
+      // The watcher falls behind at a large revision, which is compacted before it catches up.
+      let hub = replica.stateMachine.hub
+      hub.slice.matches = 0
+      apply(
+        .txn(
+          TxnRequest(success: ["a1", "a2"].map { RequestOp(request: .requestPut(PutRequest(key: $0.bytes))) })))
+      apply(.put(PutRequest(key: "a".bytes)))
+      apply(.compaction(CompactionRequest(revision: 4)))
+      hub.catchUp(from: replica.stateMachine.store, into: &hub.output)
+    }
+    let output = catchUp()
+    #expect(output.contains(isCompacted ? "compact_revision" : "permission denied"), "\(output)")
+    #expect(!output.contains("events"), "\(output)")
+  }
+
+  @Test func `a new watch does not release the leaders that follow an observer's deletion`() {
+    addUsers()
+    permitUser()
+    _ = client.request("POST", "/v3/election/observe", ["Authorization: user"], body: #"{"name":"YQ=="}"#.bytes)
+    #expect(catchUp().isEmpty)
+    replaceUser()
+    apply(.put(PutRequest(key: "a/1".bytes)))
+    let creation = #"{"create_request":{"key":"YQ=="}}"#.bytes
+    _ = bench.client().request("POST", "/v3/watch", ["Authorization: root"], body: creation)
+    let output = catchUp()
+    #expect(output.contains("permission denied") && !output.contains(#""kv""#), "\(output)")
   }
 
   @Test func `no progress reply follows events that were withheld`() {
