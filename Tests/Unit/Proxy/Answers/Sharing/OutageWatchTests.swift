@@ -19,7 +19,7 @@ import Testing
   private let mirror: Mirror
   private var shown: Int64 = 0
   /// A watch that is older than the outage, and has received all three puts.
-  private let earlier: Stream
+  private lazy var earlier: Stream = Stream(client, start: 0)
 
   private final class Stream {
     private(set) var replies: [WatchResponse] = []
@@ -43,12 +43,13 @@ import Testing
   init() throws {
     member = try LeasingMember(setup.loop, "http://10.0.0.1:2379")
     setup.serve(flush: member.flush, close: member.close)
-    client = try setup.start([
-      "--endpoints", "10.0.0.1:2379", "--mirror", "all", "--stale", "always", "--data-dir", directory.path,
-    ])
+    client = try setup.start(
+      [
+        "--endpoints", "10.0.0.1:2379", "--mirror", "all", "--stale", "always", "--data-dir", directory.path,
+      ], as: ["proxy", "--threads=1"])
     mirror = try #require(setup.commands[0].pipeline.sources.mirrorHost?.mirror)
-    earlier = Stream(client, start: member.store.revision + 1)
-    try wait { mirror.isFollowing(now: setup.loop.now) && !earlier.replies.isEmpty }
+    try wait { mirror.isFollowing(now: setup.loop.now) }
+    try wait { !earlier.replies.isEmpty }
     for value in ["1", "2"] { member.put("k", value) }
     shown = member.store.revision
     try wait { earlier.values.count == 2 }
