@@ -189,15 +189,15 @@ import Testing
   }
 
   @Test func `no restore begins until a coordinator that has withdrawn has restarted`() throws {
-    let first = roll(empty(1), empty(2), empty(3))
+    let first = roll(empty(3), empty(2), empty(1))
     #expect(first.refusalToInstall(replacing: []) == nil)
     var check = TakeoverCheck(
-      empty(1), Takeover(first, ticket: 5, isRestore: true), first.fence, isForced: false, now: start)
+      empty(3), Takeover(first, ticket: 5, isRestore: true), first.fence, isForced: false, now: start)
     let later = start + Limits.Join.takeoverTime
-    _ = check.step(Survey(of: check.presence, seeing: [empty(2), empty(3)], now: later), now: later)
+    _ = check.step(Survey(of: check.presence, seeing: [empty(2), empty(1)], now: later), now: later)
     let reported = try #require(Presence(json: check.presence.json))
-    for next in [roll(check.presence, empty(2), empty(3)), roll(empty(2), reported, empty(3))] {
-      #expect(next.refusalToInstall(replacing: []) == "m1 is restarting after a canceled command")
+    for next in [roll(check.presence, empty(2), empty(1)), roll(empty(2), reported, empty(1))] {
+      #expect(next.refusalToInstall(replacing: []) == "m3 is restarting after a canceled command")
     }
   }
 
