@@ -51,7 +51,7 @@ package final class MirrorHost {
   let judging: Client
   private let files: MirrorFiles
   private let members: MemberStates
-  let verdict: OutageMonitor
+  var verdict: OutageMonitor { members.members.outage }
   let log: Log
   /// The watch stream, and its number in the mirror. `rpc` is nil while the mirror signs in.
   private var stream: (number: UInt64, rpc: RPC?, route: MemberRoute?)?
@@ -67,7 +67,6 @@ package final class MirrorHost {
   ) throws {
     let members = link.members
     (loop, judging, log) = (link.loop, link.client, link.log)
-    verdict = members.outage
     var own: ClientSettings = judging.settings
     if let both = settings.user.cut(at: ":") { (own.user, own.password) = both }
     own.receiveBytes = Limits.Client.receiveBytes

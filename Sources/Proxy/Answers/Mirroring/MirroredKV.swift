@@ -92,11 +92,7 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
   fileprivate func continueRead(_ call: ProxyCall, _ verdict: ReadRights.Verdict) {
     switch (verdict, call.server.query) {
     case (.allowed, let query?): read(call, access(to: query))
-    case (.passOn, let query?):
-      host.verdict.whenDecided { [weak self] in
-        guard let self, call.answer === self else { return }
-        read(call, mirror.isClusterAway ? access(to: query) : .passOn)
-      }
+    case (.passOn, let query?) where mirror.isClusterAway: read(call, access(to: query))
     case (.refused, .range(let range)?) where call.head.isAnonymous:
       // A member can give a probe another status than a forwarded JSON call, and clients of a mirror rely on the former.
       host.judging.probe(KeyRange(range.key, range.rangeEnd), timeout: Limits.Mirror.rightTime) { [weak self] in

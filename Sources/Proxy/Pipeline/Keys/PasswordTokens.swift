@@ -51,19 +51,23 @@ final class PasswordTokens {
     let finish: (Answer) -> Void = { [self] in loginEnded($0, id, client: client) }
     var metadata = HeaderList()
     ForwardedFields.addClients(exchange.headers, client, to: &metadata)
-    guard let offline else { return askMember(request, metadata, finish) }
-    offline.logIn(request, exchange) { [self] answer in
-      if let answer { finish(answer) } else { askMember(request, metadata, finish) }
+    guard let offline, offline.savesPasswords else { return askMember(request, metadata, finish) }
+    // An outage may just have begun, in which only the mirror can answer.
+    link.members.outage.whenDecided { [self] in
+      offline.logIn(request, exchange) { [self] answer in
+        if let answer { finish(answer) } else { askMember(request, metadata, finish) }
+      }
     }
   }
 
   private func askMember(
     _ request: AuthenticateRequest, _ metadata: HeaderList, _ finish: @escaping (Answer) -> Void
   ) {
+    let observer: ((Bytes) -> Void)? = offline?.observer(of: request)
     link.client.callOnce(
       "/etcdserverpb.Auth/Authenticate", request, metadata: metadata, timeout: Limits.KeyReads.loginTimeout
-    ) { [self] reply in
-      if case .success(let message) = reply { offline?.loggedIn(request, reply: message) }
+    ) { reply in
+      if case .success(let message) = reply { observer?(message) }
       finish(
         reply.flatMap {
           (try? AuthenticateResponse(decoding: $0)).map { .success($0.token) } ?? .failure(.authFailed)

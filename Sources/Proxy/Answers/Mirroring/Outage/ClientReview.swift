@@ -11,8 +11,6 @@ import EtcdWire
 /// One `AuthStatus` confirms all clients whose user has lost nothing. Each of the others needs a `PermissionFetch`, as all do where
 /// members refuse that call. A client that stays unconfirmed while the cluster answers is suspended, so that it does not hold the others back.
 final class ClientReview {
-  private typealias Bounds = Limits.KnownClients
-
   private let host: UnownedReference<MirrorHost>
   private let clients: KnownClients
   private var due: [KnownClient] = []
@@ -33,9 +31,9 @@ final class ClientReview {
       return
     }
     clients.needsReview = false
-    last = (host.now, Bounds.pause)
-    evict(clients.all.values.filter(\.isToken), beyond: Bounds.tokens)
-    evict(clients.all.values.filter { !$0.isToken && $0.id != .anonymous }, beyond: Bounds.users)
+    last = (host.now, Limits.KnownClients.pause)
+    evict(clients.all.values.filter(\.isToken), beyond: Limits.KnownClients.tokens)
+    evict(clients.all.values.filter { !$0.isToken && $0.id != .anonymous }, beyond: Limits.KnownClients.users)
     guard clients.all.count > 1 else { return schedule(Array(clients.all.values), host) }
     let stamp: KnownClient.Stamp = clients.stamp
     // Only these were valid before the question.
@@ -45,7 +43,8 @@ final class ClientReview {
       ? Set(asked.compactMap(\.name).map { Key($0) }).sorted().map { String(utf8: $0.bytes) } : []
     let request = AuthStatusRequest(users: [""] + names.prefix(Limits.Auth.usersPerStatus - 1))
     isAsking = true
-    host.client.call(EtcdRPC.authStatus, request, deadline: host.now + Bounds.callTime) { [weak self] result in
+    host.client.call(EtcdRPC.authStatus, request, deadline: host.now + Limits.KnownClients.grace) {
+      [weak self] result in
       self?.isAsking = false
       switch result {
       case .success(let status): self?.review(asked, status, of: request.users, stamp)
@@ -62,20 +61,22 @@ final class ClientReview {
     guard let last else { return true }
     let isUrgent: Bool = host.mirror.options.outageStaleness > .zero && (reportsRestrictions || clients.isOpen)
     let isBehind: Bool = host.mirror.permitted?.revision ?? 0 < host.mirror.store.currentRevision
-    let idle: TimeSpan = clients.isOpen ? Bounds.exploreInterval : Bounds.idleInterval
+    let idle: TimeSpan = clients.isOpen ? Limits.KnownClients.exploreInterval : Limits.KnownClients.idleInterval
     let interval: TimeSpan =
-      clients.needsReview ? .zero : !isBehind ? idle : isUrgent ? .zero : Bounds.slowPause
+      clients.needsReview ? .zero : !isBehind ? idle : isUrgent ? .zero : Limits.KnownClients.slowPause
     return host.now - last.time >= max(interval, last.pause)
   }
 
   /// Removes those that were active least recently.
   private func evict(_ group: [KnownClient], beyond count: Int) {
-    guard group.count > count || group.reduce(0, { $0 + $1.byteCount }) > Bounds.bytes else { return }
+    guard group.count > count || group.reduce(0, { $0 + $1.byteCount }) > Limits.KnownClients.bytes else {
+      return
+    }
     var bytes: Int = 0
     let sorted = group.sorted { ($0.activeAt ?? $0.seenAt, $0.id) > ($1.activeAt ?? $1.seenAt, $1.id) }
     for (place, client) in sorted.enumerated() {
       bytes += client.byteCount
-      guard place >= count || bytes > Bounds.bytes else { continue }
+      guard place >= count || bytes > Limits.KnownClients.bytes else { continue }
       client.activeAt = nil
       clients.suspend(client, because: "the proxy has too many clients")
       clients.remove(client)
@@ -97,11 +98,13 @@ final class ClientReview {
     reportsRestrictions = !restrictedAt.isEmpty
     for client in asked {
       let idle: TimeSpan = stamp.time - max(client.activeAt ?? client.seenAt, client.dueSince ?? client.seenAt)
-      if client.expiry ?? .max < host.loop.wallSeconds || !client.isUsable && idle > Bounds.idleTime {
+      if client.expiry ?? .max < host.loop.wallSeconds
+        || !client.isUsable && idle > Limits.KnownClients.idleTime
+      {
         client.activeAt = nil
         clients.remove(client)
       }
-      guard let (permissions, old) = client.grant, old.time <= stamp.time else { continue }
+      guard let (permissions, old) = client.grant, old.copy.revision <= stamp.copy.revision else { continue }
       let restricted: UInt64? = client.isCertificate ? nil : client.name.flatMap { restrictedAt[Key($0)] }
       if client.id != sample, client.id != .anonymous, let known = old.authRevision,
         let current = stamp.authRevision,
@@ -119,7 +122,9 @@ final class ClientReview {
     let since: Instant = client.dueSince ?? stamp.time
     let holdsBack: Bool = client.grant?.stamp.copy.revision != stamp.copy.revision
     client.dueSince = since
-    guard stamp.time - since > (holdsBack ? Bounds.grace : Bounds.lifetime) || isRestricted && !client.canFetch
+    guard
+      stamp.time - since > (holdsBack ? Limits.KnownClients.grace : Limits.KnownClients.lifetime)
+        || isRestricted && !client.canFetch
     else {
       return
     }
@@ -137,7 +142,7 @@ final class ClientReview {
     guard let explored = client.explored else { return true }
     if client.isToken || client.id == .anonymous && client.grant != nil { return false }
     if let revision = clients.authRevision, client.id != .anonymous { return explored.authRevision != revision }
-    return now - explored.time >= Bounds.exploreInterval
+    return now - explored.time >= Limits.KnownClients.exploreInterval
   }
 
   private func schedule(_ asked: [KnownClient], _ host: MirrorHost) {
@@ -146,12 +151,16 @@ final class ClientReview {
       return client.canFetch && (isUnconfirmed || explores(client, at: host.now))
     }
     due.sort { ($0.dueSince ?? host.now, $0.id) > ($1.dueSince ?? host.now, $1.id) }
-    last?.pause = min(Bounds.pause + Bounds.pausePerFetch * Int64(due.count), Bounds.grace)
+    last?.pause = min(
+      Limits.KnownClients.pause + Limits.KnownClients.pausePerFetch * Int64(due.count),
+      Limits.KnownClients.grace)
     fetchNext()
   }
 
   private func fetchNext() {
-    while fetchCount < Bounds.fetches, let host = host.target, !host.isClosed, let client = due.popLast() {
+    while fetchCount < Limits.KnownClients.fetches, let host = host.target, !host.isClosed,
+      let client = due.popLast()
+    {
       guard client.fetch == nil, clients.all[client.id] === client else { continue }
       let stamp: KnownClient.Stamp = clients.stamp
       let fetch = PermissionFetch(
@@ -181,7 +190,7 @@ final class ClientReview {
     case .failure: clients.remove(client)
     case .success(let found) where found.readable.byteCount == 0 && !client.isPassword && !client.isToken:
       clients.remove(client)
-    case .success(let found) where found.readable.byteCount > Bounds.bytesEach:
+    case .success(let found) where found.readable.byteCount > Limits.KnownClients.bytesEach:
       client.grant = nil
       clients.suspend(client, because: "it has too many permissions")
     case .success(let found) where client.isPassword && !found.isComplete:
@@ -192,7 +201,7 @@ final class ClientReview {
       // A new password revokes all tokens. So a token that was valid together with a password, and still is, confirms that too.
       guard client.isToken, found.isComplete, clients.saves.secrets, let name = client.name,
         let user = clients.all[.password(user: Key(name))],
-        client.seenAt <= user.grant?.stamp.time ?? user.seenAt
+        client.seenAt == user.seenAt || client.seenAt <= user.grant?.stamp.time ?? Instant(nanoseconds: .min)
       else { return }
       clients.confirm(user, found, stamp)
     }

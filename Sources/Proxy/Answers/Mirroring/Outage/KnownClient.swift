@@ -16,11 +16,13 @@ final class KnownClient {
 
   /// The state of the mirror before it asked a member. If the member then allows a read, every value up to this revision was written
   /// before the client's access ended.
-  struct Stamp {
+  struct Stamp: Comparable {
     var time: Instant
     var copy: Permitted
     /// The cluster's last known auth revision; nil if members do not report it.
     var authRevision: UInt64?
+
+    static func < (a: Stamp, b: Stamp) -> Bool { (a.time, a.copy.revision) < (b.time, b.copy.revision) }
   }
 
   let id: ID
@@ -76,14 +78,16 @@ final class KnownClient {
   }
 
   /// A token's user has another field than `name`, which release 0.6.0 would take for a certificate user.
-  var json: JSONValue {
+  func json(asOf time: Instant) -> JSONValue {
+    let validAt: Instant = isToken ? seenAt : grant?.stamp.time ?? seenAt
     func base64(_ bytes: Bytes?) -> JSONValue? { bytes.map { .string(Base64.encode($0)) } }
     let digest: Bytes? = if case .token(let digest) = id { digest.bytes } else { nil }
     let certificate: String? = if case .certificate(_, let id) = id, !id.isEmpty { id } else { nil }
     return JSONValue([
       isToken ? "user" : "name": name.map { .string($0) }, "certificateID": certificate.map { .string($0) },
       "hash": verifier.map { .string(String(utf8: $0.hash)) }, "key": base64(verifier?.key),
-      "digest": base64(digest), "expiry": expiry.map { .integer($0) }, "age": .integer(Int64(0)),
+      "digest": base64(digest), "expiry": expiry.map { .integer($0) },
+      "age": .integer((time - validAt).nanoseconds),
       "authRevision": grant?.stamp.authRevision.map { .integer($0) },
       "partial": grant?.permissions.isComplete == false ? .bool(true) : nil,
       "readable": .array(
@@ -93,11 +97,12 @@ final class KnownClient {
 
   convenience init?(_ json: JSONValue, _ stamp: Stamp) {
     let name: String? = (json["name"] ?? json["user"])?.string
+    let validAt: Instant = json["age"]?.instant(before: stamp.time) ?? stamp.time
     if let digest = json["digest"]?.base64Bytes {
-      self.init(.token(digest: Key(digest)), name: name, seenAt: stamp.time)
+      self.init(.token(digest: Key(digest)), name: name, seenAt: validAt)
     } else if let name {
       let certificate: ID = .certificate(user: Key(name), id: json["certificateID"]?.string ?? "")
-      self.init(json["hash"] == nil ? certificate : .password(user: Key(name)), name: name, seenAt: stamp.time)
+      self.init(json["hash"] == nil ? certificate : .password(user: Key(name)), name: name, seenAt: validAt)
     } else {
       return nil
     }
@@ -106,6 +111,7 @@ final class KnownClient {
       return ends.count == 2 ? KeyRange(ends[0], ends[1]) : nil
     }
     grant = (ReadPermissions(ranges, isComplete: json["partial"] == nil), stamp)
+    grant?.stamp.time = validAt
     grant?.stamp.authRevision = json["authRevision"]?.uint64
     verifier = json["hash"]?.string.map { ($0.bytes, json["key"]?.base64Bytes) }
     expiry = json["expiry"]?.int64

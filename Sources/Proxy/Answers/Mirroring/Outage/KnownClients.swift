@@ -61,25 +61,26 @@ final class KnownClients {
 
   /// The same for a token that a member has accepted. Invented ones must cost nothing.
   @discardableResult
-  func used(token: String, name: String?) -> KnownClient {
+  func used(token: String, name: String?, _ stamp: KnownClient.Stamp) -> KnownClient {
     let claims: WebToken? = WebToken(token)
     let client: KnownClient = used(Self.id(ofToken: token.bytes), name: name ?? claims?.subject.credential.user)
     client.expiry =
       claims?.expiry ?? host.loop.wallSeconds + Limits.KnownClients.idleTime.nanoseconds / 1_000_000_000
-    if exchange(&client.token, with: token).isEmpty { needsReview = true }
+    guard exchange(&client.token, with: token).isEmpty else { return client }
+    needsReview = true
+    // A new token starts with the permissions of its user, so that a login needs no fetch.
+    if client.grant == nil, let name = client.name?.utf8,
+      let known = all.values.first(where: { $0.name?.utf8.elementsEqual(name) == true && $0.isUsable }),
+      let grant = known.grant, grant.permissions.isComplete
+    {
+      client.explored = known.explored
+      confirm(client, grant.permissions, min(grant.stamp, stamp))
+    }
     return client
   }
 
-  /// Replaces any client with the same ID. A new token starts with the permissions of its user, so that a login needs no fetch.
+  /// Replaces any client with the same ID.
   func add(_ client: KnownClient) -> KnownClient {
-    if client.isToken, let name = client.name?.utf8,
-      let known = all.values.first(where: {
-        $0.name?.utf8.elementsEqual(name) == true && $0.isUsable && $0.grant?.permissions.isComplete == true
-      })
-    {
-      client.grant = known.grant
-      client.explored = known.explored
-    }
     all[client.id] = client
     changed(client)
     needsReview = true
@@ -102,18 +103,19 @@ final class KnownClients {
     guard verdict == .allowed || verdict == .refused(.permissionDenied), !isOpen else { return }
     let client: KnownClient =
       read.token.isEmpty
-      ? used(id, name: String(utf8: read.user)) : used(token: String(utf8: read.token), name: nil)
+      ? used(id, name: String(utf8: read.user)) : used(token: String(utf8: read.token), name: nil, stamp)
     let isTooLong: Bool =
       client.byteCount + read.key.count + read.rangeEnd.count > Limits.KnownClients.bytesEach
     guard verdict == .allowed, !client.mayRead(range), !isTooLong else { return }
-    let older: KnownClient.Stamp = client.grant.flatMap { $0.stamp.time < stamp.time ? $0.stamp : nil } ?? stamp
-    // It has been granted something new.
-    if client.grant?.permissions.isComplete == true {
+    // It may have been granted more than this.
+    if client.grant?.permissions.isComplete != false {
       client.explored = nil
       needsReview = true
     }
     client.fetch?.include(range)
-    client.grant = (ReadPermissions(client.ranges + [range], isComplete: false), older)
+    client.grant = (
+      ReadPermissions(client.ranges + [range], isComplete: false), min(client.grant?.stamp ?? stamp, stamp)
+    )
     changed(client)
   }
 
@@ -134,6 +136,13 @@ final class KnownClients {
     client.grant = (permissions, stamp)
     client.problem = nil
     client.dueSince = nil
+    // A late answer would hold all others back.
+    if host.now - stamp.time > Limits.KnownClients.grace,
+      stamp.copy.revision < host.mirror.permitted?.revision ?? 0
+    {
+      client.problem = "members are slow to confirm its permissions"
+      needsReview = true
+    }
     changed(client, isNews: isNews)
   }
 
@@ -198,8 +207,9 @@ final class KnownClients {
 
   // MARK: The disk
 
-  var json: JSONValue {
-    .array(all.values.filter { $0.isUsable && isSaved($0) }.sorted { $0.id < $1.id }.map(\.json))
+  func json(asOf time: Instant) -> JSONValue {
+    .array(
+      all.values.filter { $0.isUsable && isSaved($0) }.sorted { $0.id < $1.id }.map { $0.json(asOf: time) })
   }
 
   /// - Parameter copy: what was permitted to all stored clients.

@@ -41,6 +41,8 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
     wakeWatch = wake.watch(on: host.loop, completions.deliver)
   }
 
+  package var savesPasswords: Bool { clients.saves.secrets }
+
   func close() { passwords.stop() }
 
   package func dropState(_ reason: StateLoss) {
@@ -71,7 +73,7 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
         host.markOld(call.exchange)
         call.server.reply(AuthenticateResponse(header: host.header, token: token))
       case nil:
-        call.onReply = { [weak self] in self?.loggedIn(request, reply: $0) }
+        call.onReply = observer(of: request)
         original.withSpan(call.passOn)
       }
     }
@@ -80,14 +82,18 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
 
   package func ended(_ call: ProxyCall) {}
 
-  /// An endpoint has accepted a login.
-  package func loggedIn(_ request: AuthenticateRequest, reply: Bytes) {
+  /// Call it before the login is sent, and its result with the reply of an endpoint that has accepted it.
+  package func observer(of request: AuthenticateRequest) -> (Bytes) -> Void {
+    { [weak self, stamp = clients.stamp] in self?.loggedIn(request, reply: $0, stamp) }
+  }
+
+  private func loggedIn(_ request: AuthenticateRequest, reply: Bytes, _ stamp: KnownClient.Stamp) {
     // Another mirror may have answered from its own records.
     guard let reply = try? AuthenticateResponse(decoding: reply), let header = reply.header,
       header.staleSeconds == 0
     else { return }
     host.noteAuthenticationEnabled()
-    clients.used(token: reply.token, name: request.name)
+    clients.used(token: reply.token, name: request.name, stamp)
     var user: KnownClient = clients.used(.password(user: Key(request.name)), name: request.name)
     guard clients.saves.secrets else {
       return clients.suspend(user, because: "it logs in with a password, which needs --cache-credentials")
@@ -98,7 +104,7 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
     user.password = request.password
     passwords.begin(.hash(password: request.password, cost: Limits.KnownClients.hashCost)) {
       [weak self] outcome in
-      guard case .hashed(.success(let hash)) = outcome else { return user.password = nil }
+      guard case .hashed(.success(let hash)) = outcome else { return }
       self?.deriveKey(of: user, request.password, hash: hash, cluster: header.clusterID) {}
     }
   }
@@ -114,7 +120,7 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
       defer { done() }
       guard case .hashed(.success(let secret)) = outcome,
         let key = SigningKey(seed: secret.withSpan { Digest256.of($0) })
-      else { return user.password = nil }
+      else { return }
       user.password = password
       user.signingKey = key
       user.verifier = (hash, key.publicKey)
@@ -129,31 +135,27 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
     _ done: @escaping (Result<String, RPCStatus>?) -> Void
   ) {
     let id: KnownClient.ID = .password(user: Key(request.name))
-    guard clients.saves.secrets, clients.isOpen || clients[id] != nil else { return done(nil) }
-    // An outage may just have begun. A forwarded login would time out, and some clients never try a second one.
-    members.outage.whenDecided { [self] in
-      guard host.isServingOutage else { return done(nil) }
-      guard !clients.isOpen else { return done(.failure(.authNotEnabled)) }
-      guard let user = clients[id], let hash = user.verifier?.hash else { return done(nil) }
-      func issueToken() {
-        // The cluster may have come back while the password was waiting.
-        guard host.isServingOutage, clients[id] === user, user.verifier?.hash == hash else { return done(nil) }
-        let token: String? = user.signingKey.map {
-          OutageToken.text(user: request.name, issuedAt: host.loop.wallNanoseconds, $0)
-        }
-        done(token.map { .success($0) } ?? .failure(.tooManyRequests))
-      }
-      let finish: (PasswordPool.Outcome) -> Void = { [self] outcome in
-        guard case .checked(let isGood) = outcome else { return done(.failure(.tooManyRequests)) }
-        guard isGood else { return done(host.isServingOutage ? refuse(request.name) : nil) }
-        guard user.signingKey == nil, user.verifier?.hash == hash else { return issueToken() }
-        deriveKey(of: user, request.password, hash: hash, cluster: host.header.clusterID, issueToken)
-      }
-      guard !passwords.isVerified(request.password, hash) else { return finish(.checked(isGood: true)) }
-      passwords.begin(
-        .check(password: request.password, hash: hash), from: .client(of: exchange, user: request.name),
-        isCancelled: isCancelled, finish)
+    guard host.isServingOutage else { return done(nil) }
+    guard !clients.isOpen else { return done(.failure(.authNotEnabled)) }
+    guard let user = clients[id], let hash = user.verifier?.hash else {
+      return done(members.table.reachesLeader ? nil : .failure(OutageRule.unknownCaller))
     }
+    func issueToken() {
+      // The cluster may have come back while the password was waiting.
+      guard host.isServingOutage, clients[id] === user, user.verifier?.hash == hash, let key = user.signingKey
+      else { return done(nil) }
+      done(.success(OutageToken.text(user: request.name, issuedAt: host.loop.wallNanoseconds, key)))
+    }
+    let finish: (PasswordPool.Outcome) -> Void = { [self] outcome in
+      guard case .checked(let isGood) = outcome else { return done(.failure(.tooManyRequests)) }
+      guard isGood else { return done(host.isServingOutage ? refuse(request.name) : nil) }
+      guard user.signingKey == nil, user.verifier?.hash == hash else { return issueToken() }
+      deriveKey(of: user, request.password, hash: hash, cluster: host.header.clusterID, issueToken)
+    }
+    guard !passwords.isVerified(request.password, hash) else { return finish(.checked(isGood: true)) }
+    passwords.begin(
+      .check(password: request.password, hash: hash), from: .client(of: exchange, user: request.name),
+      isCancelled: isCancelled, finish)
   }
 
   private func refuse(_ user: String) -> Result<String, RPCStatus> {

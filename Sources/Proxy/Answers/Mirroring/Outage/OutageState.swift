@@ -44,7 +44,7 @@ package final class OutageState {
     }
     let isDue: Bool = isLast || written.map { now - $0.at >= Limits.Mirror.commitInterval } == true
     if written?.stamp != stamp.row || isChanged && isDue {
-      store(clients.json, at: Self.usersRow)
+      store(clients.json(asOf: stamp.time), at: Self.usersRow)
       store(answers?.json(asOf: stamp.time), at: Self.answersRow)
       written = (stamp.row, now, nil)
       isChanged = false

@@ -40,13 +40,13 @@ import Testing
     old.password = "secret"
     old.expiry = 9
     if old.isPassword { old.verifier = ("hash".bytes, "key".bytes) }
-    let text = String(utf8: old.json.serialized())
+    let text = String(utf8: old.json(asOf: stamp.time).serialized())
     let new = try client(text)
     #expect(new.id == id && new.name == "shop" && new.expiry == 9)
     #expect(new.grant?.permissions == old.grant?.permissions && new.verifier?.key == old.verifier?.key)
     #expect(!text.contains("secret"))
     // Release 0.6.0 would take a token with this field for a certificate.
-    #expect((old.json["name"] == nil) == old.isToken)
+    #expect((old.json(asOf: stamp.time)["name"] == nil) == old.isToken)
   }
 
   @Test func `an outage token verifies only with its own key, user and time`() throws {
