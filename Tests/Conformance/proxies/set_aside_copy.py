@@ -2,14 +2,13 @@
 
 usage: set_aside_copy.py [part ...]
 """
-import json
 import pathlib
 import re
 import shutil
 import subprocess
 
 from support.fronts import FrontProcess
-from support.lib import GO, OURCTL, OURS, Client, Score, Server, free_port, need, run, scratch, until
+from support.lib import GO, OURCTL, OURS, OURUTL, Client, Score, Server, free_port, need, run, scratch, until
 from support.mounts import may_mount, mounted
 from support.secured import SecuredCluster
 
@@ -48,7 +47,7 @@ class Mirror:
         def names():
             return sorted(re.sub(r"\d+", "N", path.name) for path in self.folder.iterdir())
         score.check("one store and one snapshot remain", until(lambda: names() == ["N.db", "N.db-lock", "set-aside.db"]), names())
-        score.equal("the snapshot's keys", json.loads(must(OURCTL, "snapshot", "status", str(self.snapshot), "-w", "json"))["totalKey"], keys)
+        score.equal("the snapshot's keys", len(pairs(restored(self.snapshot))), keys)
 
 
 def must(*command):
@@ -82,7 +81,7 @@ def restored(snapshot, binary=OURS):
     member = Server(binary, wait=False)
     member.kill()
     member.data, peer = scratch("data"), f"http://127.0.0.1:{member.peer}"
-    must(OURCTL, "snapshot", "restore", str(snapshot), "--data-dir", member.data, "--initial-cluster", "default=" + peer, "--initial-advertise-peer-urls", peer)
+    must(OURUTL, "snapshot", "restore", str(snapshot), "--data-dir", member.data, "--initial-cluster", "default=" + peer, "--initial-advertise-peer-urls", peer)
     return member.start()
 
 
@@ -204,7 +203,7 @@ def secured_cluster(score):
     mirror.expect_log(score, "has set aside its copy of 1 key at")
     mirror.expect_one_copy(score, 1)
 
-    confirmation = re.search(r"--confirm\b.*", cluster.ctl("cluster", "restore", str(mirror.snapshot))[1])
+    confirmation = re.search(r"--replace-history=\S+ --confirm", cluster.ctl("cluster", "restore", str(mirror.snapshot))[1])
     assert confirmation, cluster.ctl("cluster", "restore", str(mirror.snapshot))
     cluster.must("cluster", "restore", str(mirror.snapshot), *confirmation[0].split())
     score.check("cluster restore brings the keys back", until(lambda: "the last copy" in cluster.ctl("get", "/app/0")[1], PATIENCE_SECONDS), member.tail())
