@@ -5,7 +5,7 @@ usage: stale_connections.py [part ...]
 import signal
 
 from support.fronts import Watch, etcd_proxy, proxy
-from support.lib import OURS, Client, Score, Server, free_port, until
+from support.lib import OURS, Client, Score, Server, free_port, message, until
 from support.proxies import Proxy
 from support.relays import Relay
 
@@ -54,17 +54,16 @@ def dropped_flows():
 
 
 def paused_member():
-    """Silence alone closes nothing: the write that waits is answered when the member resumes."""
+    """Silence alone closes nothing: the stream that waits is answered when the member resumes."""
     member, firewall, endpoint = behind_firewall()
     client = Client(proxy(OURS, endpoint).endpoint)
-    client.call("KV/Put", key=b"k")
+    lease = client.call("Lease/LeaseGrant", TTL=600).ID
     member.process.send_signal(signal.SIGSTOP)
     before = firewall.count
-    kind, stub = client.stubs["KV/Put"]
-    write = stub.future(kind(key=b"k"), timeout=60)
+    renewals = client.stream("Lease/LeaseKeepAlive", iter([message("LeaseKeepAliveRequest")(ID=lease)]), timeout=60, metadata=[("token", "any")])
     score.check("the proxy tries new connections", until(lambda: firewall.count >= before + 2, 30))
     member.process.send_signal(signal.SIGCONT)
-    score.check("the write succeeds", write.exception() is None, write.exception())
+    score.equal("the renewal succeeds", next(renewals).TTL, 600)
 
 
 score.run([dropped_flows, paused_member])
