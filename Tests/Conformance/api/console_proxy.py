@@ -12,8 +12,9 @@ from support.alerts import firing
 from support.browser import Browser
 from support.clusters import PATIENT_ETCDCTL, STEADY, Cluster
 from support.fronts import FrontProcess, etcd_proxy, fetch, proxy, wait_connected
-from support.lib import OURCTL, OURS, Score, Server, free_port, run, scratch, until
+from support.lib import OURCTL, OURS, Client, Score, Server, free_port, run, scratch, until
 from support.proxies import Proxy
+from support.readonly_fronts import enable_users
 from support.tenant_pages import proxy_with_users
 
 ROWS, STATES = ".endpoints tbody tr", ".endpoints [data-label=State]"
@@ -108,22 +109,27 @@ def reloads(score):
 
 def unprepared_clients(score):
     member = Server(OURS, flags=["--bcrypt-cost=4"])
-    member.call("Auth/UserAdd", name="billing", password="secret")
-    member.call("Auth/RoleAdd", name="root")
-    member.call("Auth/UserGrantRole", user="billing", role="root")
-    member.call("Auth/UserAdd", name="root", password="secret")
-    member.call("Auth/UserGrantRole", user="root", role="root")
-    member.call("Auth/AuthEnable")
+    client = Client(member.endpoint)
+    client.call("Auth/UserAdd", name="billing", password="secret")
+    client.call("Auth/UserGrantRole", user="billing", role="root")
+    enable_users(client)
 
-    def used_mirror(*flags):
+    def mirror(*flags):
         front = etcd_proxy(member.endpoint, "--mirror=all", "--mirror-user=root:secret", *flags)
         assert until(lambda: "etcd_proxy_mirror_following 1" in fetch(f"http://{front.endpoint}/metrics")[1]), front.tail()
+        return front
+
+    def used_mirror(*flags):
+        front = mirror(*flags)
         assert run([OURCTL, "--endpoints", front.endpoint, "--user=billing:secret", "get", "k"])[0] == 0
         return front
 
     def report(front):
         return "".join(doctor(front, "--user=root:secret")[1:])
 
+    front = mirror("--stale=1h")
+    reports = [report(front) for _ in range(2)]
+    score.check("the doctor does not count itself", all("mirror: following" in each and "could not read" not in each for each in reports), reports)
     front = used_mirror("--stale=1h")
     score.check("the doctor warns, with advice",
                 until(lambda: re.search(r"(?s)warning .* \d+ recently active clients? that could not read.*log.*--cache-credentials", report(front))), report(front))

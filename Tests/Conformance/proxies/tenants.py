@@ -383,7 +383,8 @@ def saved_answers():
     for caller in (GRPC(front, "blue"), JSON(front, "blue")):
         assert until(lambda: failure_of(caller.call, "Maintenance/Status") == OK), front.tail()
         status = caller.call("Maintenance/Status")
-        score.equal("%s: Status" % caller, [status.leader, status.dbSize, status.dbSizeInUse, status.dbSizeQuota], [0, size, size, 5000])
+        score.equal("%s: Status" % caller, [status.leader, status.dbSize, status.dbSizeInUse], [0, size, size])
+    score.equal("its quota", json.loads(caller.page("/v3/maintenance/status", "POST", "{}")[1])["dbSizeQuota"], "5000")
     score.equal("the saved v2 pages stay closed", [caller.page(path)[0] for path in ("/v2/members", "/v2/machines")], [403, 403])
 
 

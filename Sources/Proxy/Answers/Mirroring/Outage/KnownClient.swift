@@ -41,6 +41,7 @@ final class KnownClient {
   // The rest is only in memory.
   /// The client's token, or for a password that of the proxy's own login. Empty if there is none.
   var token: String = ""
+  var isFromLogin: Bool = false
   var password: String?
   var signingKey: SigningKey?
   var activeAt: Instant?

@@ -104,6 +104,7 @@ final class KnownClients {
     let client: KnownClient =
       read.token.isEmpty
       ? used(id, name: String(utf8: read.user)) : used(token: String(utf8: read.token), name: nil, stamp)
+    noteRead(by: id)
     let isTooLong: Bool =
       client.byteCount + read.key.count + read.rangeEnd.count > Limits.KnownClients.bytesEach
     guard verdict == .allowed, !client.mayRead(range), !isTooLong else { return }
@@ -117,6 +118,13 @@ final class KnownClients {
       ReadPermissions(client.ranges + [range], isComplete: false), min(client.grant?.stamp ?? stamp, stamp)
     )
     changed(client)
+  }
+
+  /// A login that reads no keys, such as the doctor's, is no reason to warn.
+  func noteRead(by id: KnownClient.ID) {
+    guard !saves.secrets, all[id]?.isFromLogin == true, let name = all[id]?.name else { return }
+    let user: KnownClient = used(.password(user: Key(name)), name: name)
+    suspend(user, because: "it logs in with a password, which needs --cache-credentials")
   }
 
   /// Members have served the mirror itself without credentials up to this revision, so authentication was still off.

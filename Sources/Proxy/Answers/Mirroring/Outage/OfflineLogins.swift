@@ -53,6 +53,9 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
 
   package func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     if let user = call.head.user, !clients.isOpen { clients.used(Self.id(of: user), name: user.name) }
+    if call.kind == .watch, let token = call.head.token {
+      clients.noteRead(by: KnownClients.id(ofToken: token.bytes))
+    }
     guard call.kind == .other, call.server.method.name == "Authenticate" else {
       // Members refuse the token of a mirror that is cut off from them.
       if !host.mirror.isClusterAway, call.head.token?.utf8.starts(with: OutageToken.prefix.utf8) == true,
@@ -93,11 +96,9 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
       header.staleSeconds == 0
     else { return }
     host.noteAuthenticationEnabled()
-    clients.used(token: reply.token, name: request.name, stamp)
+    clients.used(token: reply.token, name: request.name, stamp).isFromLogin = true
+    guard clients.saves.secrets else { return }
     var user: KnownClient = clients.used(.password(user: Key(request.name)), name: request.name)
-    guard clients.saves.secrets else {
-      return clients.suspend(user, because: "it logs in with a password, which needs --cache-credentials")
-    }
     guard user.password?.bytes != request.password.bytes else { return }
     // The password may be a new one. The old hash stays with the old grant until it is replaced.
     user = clients.add(KnownClient(replacing: user, at: host.now))
