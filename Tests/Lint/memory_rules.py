@@ -17,7 +17,7 @@ POINTERS = re.compile(
 # Wrappers of C libraries that are single files of another module. They read the operator's files, the machine, or an object store.
 WRAPPERS = [
     "Common/Config/YAML.swift", "Common/Config/ThisHost.swift", "Common/Config/ConfigInput+Process.swift",
-    "Member/Operations/Backup/S3/XMLTreeBuilder.swift", "Member/Tools/CLI/Child.swift", "Member/Tools/CLI/SignalOrigin.swift"]
+    "Member/Operations/Backup/S3/XMLTreeBuilder.swift"]
 
 
 def core_folders(tree):

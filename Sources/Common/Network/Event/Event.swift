@@ -1,4 +1,4 @@
-// Event: the event loop, sockets, listeners, timers and the resolver. The only module that imports libevent.
+// Event: the event loop, sockets, listeners, timers, the resolver and child processes. The only module that imports libevent.
 //
 // An `EventLoop` belongs to one thread, and so do the sockets, listeners and timers made on it. Only `Wake` may be used from
 // another thread. Objects call their delegate or a stored closure, so an event allocates nothing.

@@ -15,6 +15,20 @@ extension Limits {
     static var failedAddresses: Int { 1_024 }
   }
 
+  /// Child processes.
+  package enum Child {
+    /// How often a child is checked where SIGCHLD cannot report its exit.
+    static var pollInterval: TimeSpan { .milliseconds(10) }
+    /// How often the processes that are being stopped are checked. Only direct children report their exit with a signal.
+    static var stopPollInterval: TimeSpan { .milliseconds(20) }
+    /// A process that remains for this long after SIGKILL belongs to another user, or hangs in the kernel.
+    static var killTime: TimeSpan { .seconds(5) }
+    /// The end of a command's output that is kept, which is enough for an error message.
+    package static var outputBytes: Int { 2_048 }
+    /// Output read before other events get their turn. It is the most that a pipe holds, so one read after the exit gets the rest.
+    static var pipeBytes: Int { 1 << 20 }
+  }
+
   /// Name look-ups.
   package enum Resolver {
     /// Aliases (CNAME) followed from a name to its records.

@@ -1,4 +1,5 @@
 import EtcdBase
+import Glibc
 
 /// Calls back after a time, once or repeatedly. Releasing the timer cancels it.
 package final class Timer {
@@ -48,7 +49,7 @@ package final class Timer {
   }
 }
 
-/// Calls back on the loop when the process receives a signal. Allow only one watch per signal and process.
+/// Calls back on the loop when the process receives a signal. All watches of a process must be on one loop.
 package final class SignalWatch {
   private var handle: EventHandle?
   private let arrived: () -> Void
@@ -59,5 +60,12 @@ package final class SignalWatch {
       loop, .signal(signal),
       { _, _, context in withTarget(context, SignalWatch.self) { $0.arrived() } }, self)
     handle?.add()
+  }
+
+  /// A signal that is ignored, as SIGHUP is under `nohup`, must not be watched. It then stays ignored for children too.
+  package static func isIgnored(_ signal: Int32) -> Bool {
+    var action = sigaction()
+    sigaction(signal, nil, &action)
+    return unsafeBitCast(action.__sigaction_handler.sa_handler, to: UInt.self) == 1
   }
 }

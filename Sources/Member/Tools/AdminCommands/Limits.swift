@@ -104,6 +104,10 @@ extension Limits {
     /// The backoff of a command that fails.
     static var firstCommandPause: TimeSpan { .seconds(1) }
     static var longestCommandPause: TimeSpan { .seconds(30) }
+    /// A command or check of `follow` that takes longer is killed, and counts as failed.
+    static var commandTime: TimeSpan { .seconds(60) }
+    /// How long the processes that a service leaves behind get to exit, as with `docker stop`.
+    static var serviceStopTime: TimeSpan { .seconds(10) }
     /// How long a running command gets to exit when `follow` is stopped.
     static var commandStopTime: TimeSpan { .seconds(5) }
     /// The most that Linux follows in one path.

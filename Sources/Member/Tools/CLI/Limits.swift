@@ -5,9 +5,7 @@ extension Limits {
   package enum Etcdctl {
     /// A command that waits without an end says so after this time.
     static var waitNoticeTime: TimeSpan { .seconds(3) }
-    /// How often a command that is being stopped is checked. Only its direct children report their exit with a signal.
-    static var exitPollInterval: TimeSpan { .milliseconds(20) }
-    /// A process that remains for this long after SIGKILL belongs to another user, or hangs in the kernel.
-    static var killTime: TimeSpan { .seconds(5) }
+    /// A daemon drops a line of its log after this time, which is far below any TTL.
+    static var logWaitTime: TimeSpan { .milliseconds(100) }
   }
 }

@@ -7,7 +7,7 @@ import Synchronization
 package enum Output {
   private static let kept = 64 * 1024
   private static let waiting = Mutex<Bytes>([])
-  /// Writes to a descriptor. Ignores errors: the reader has gone, and there is nowhere to report it. Only tests replace it.
+  /// Writes to a descriptor. Ignores errors: the reader has gone, and there is nowhere to report it. `Daemon` and tests replace it.
   package static var destination: (Bytes, Int32) -> Void {
     get { writer.withLock { $0 }.value }
     set {

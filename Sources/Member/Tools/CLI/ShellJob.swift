@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdEvent
 import EtcdPlatform
 
 /// Finds out whether an interactive shell started a process as a foreground job.

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdEvent
@@ -27,17 +28,22 @@ enum V2Watch {
     let command = isSeparated ? Array(words.dropFirst(2)) : Array(words.dropLast())
     guard !command.isEmpty else { throw .badArguments("key and command to exec required") }
     // Do not wait for the commands: several may run at a time.
-    signal(SIGCHLD, SIG_IGN)
+    Supervisor.actAsInit(on: run.loop)
     try watch(run, key, isRecursive: run.flags.bool("recursive")) { response throws(V2Failure) in
       guard !response.node.isDirectory else {
         Output.errorLine("Ignored dir \(response.node.key) change")
         return true
       }
-      let variables = [
-        "ETCD_WATCH_ACTION=\(response.action)", "ETCD_WATCH_MODIFIED_INDEX=\(response.node.modifiedIndex)",
-        "ETCD_WATCH_KEY=\(response.node.key)", "ETCD_WATCH_VALUE=\(response.node.value)",
+      let variables: [String: String] = [
+        "ETCD_WATCH_ACTION": "\(response.action)",
+        "ETCD_WATCH_MODIFIED_INDEX": "\(response.node.modifiedIndex)",
+        "ETCD_WATCH_KEY": "\(response.node.key)", "ETCD_WATCH_VALUE": "\(response.node.value)",
       ]
-      do throws(Failure) { try Child.launch(command, environment: variables) } catch {
+      do throws(Failure) {
+        _ = try Supervisor(
+          command: command, [.keepsDescriptors, .keepsCredentials], input: .shared(STDIN_FILENO),
+          variables: variables.mapValues { $0.bytes }, on: run.loop)
+      } catch {
         throw V2Failure(code: .badArguments, text: error.text)
       }
       return true

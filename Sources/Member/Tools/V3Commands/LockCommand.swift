@@ -2,9 +2,9 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdEvent
+import EtcdPlatform
 import EtcdV3Support
 import EtcdWire
-import Glibc
 
 // lock, elect. As etcd 3.4: etcdctl/ctlv3/command/{lock,elect}_command.go.
 
@@ -49,18 +49,22 @@ extension Command {
 
   /// Passes signals on to the command, and stops it if the lock is lost. Go's etcdctl does neither.
   private static func supervise(_ command: [Argument], _ waiter: Waiter, _ loop: EventLoop) throws(Failure) {
-    // A signal that is ignored, as under `nohup`, must stay so for the command.
-    for number in [SIGHUP, SIGQUIT] where signal(number, SIG_IGN) == nil { waiter.interruption.include(number) }
-    let child: ChildTree = try ChildTree(
-      command, on: loop,
-      environment: [("ETCD_LOCK_KEY", waiter.key), ("ETCD_LOCK_REV", "\(waiter.header.revision)".bytes)])
+    Daemon.prepare(loop)
+    waiter.interruption.includeHangupAndQuit()
+    let variables: [String: Bytes?] = [
+      "ETCD_LOCK_KEY": waiter.key, "ETCD_LOCK_REV": "\(waiter.header.revision)".bytes,
+    ]
+    // As in Go, a variable that this process has keeps its value.
+    let child = try Supervisor(
+      command: command, .foreground, variables: variables.filter { ProcessEnvironment[$0.key] == nil }, on: loop
+    )
     waiter.interruption.onSignal = child.forward
     waiter.hold { child.result != nil }
     let isLost: Bool = waiter.isLost
     let stopTime: TimeSpan = isLost ? Limits.Etcdctl.lostLockStopTime : Limits.Etcdctl.lockStopTime
     let deadline: Instant = min(waiter.session.deadline, loop.clock + stopTime)
     // If this process was paused, the command may have finished after the lock was lost.
-    if let result: Result<Void, Failure> = child.result, !isLost, loop.clock < deadline {
+    if let result: Result<Void, Failure> = child.resultAsInGo, !isLost, loop.clock < deadline {
       // A shell that a signal has ended leaves its children behind, and they must not outlive the lock.
       if waiter.interruption.isRaised, !child.stop(by: deadline) {
         throw Failure(.error, "the command has exited, but some of its processes could not be stopped")

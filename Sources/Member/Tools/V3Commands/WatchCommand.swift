@@ -6,6 +6,7 @@ import EtcdInternalClient
 import EtcdPlatform
 import EtcdV3Support
 import EtcdWire
+import Glibc
 
 // watch. As etcd 3.4: etcdctl/ctlv3/command/watch_command.go.
 
@@ -86,6 +87,8 @@ private final class Watcher {
   private let printer: Printer
   private let client: Client
   private var commands: [Int: [Argument]] = [:]
+  /// The client's loop rests while a command runs, so that events wait at the server instead of piling up here.
+  private lazy var commandLoop: EventLoop = EventLoop()
   private var updates: [(Int, WatchStream.Update)] = []
   private lazy var stream: WatchStream = WatchStream(client) { [unowned self] in updates.append(($0, $1)) }
 
@@ -130,16 +133,45 @@ private final class Watcher {
     guard !command.isEmpty else { return }
     for event in reply.events {
       let kv = event.kv ?? KeyValue()
-      let variables: [String] = [
-        "ETCD_WATCH_REVISION=\(reply.header?.revision ?? 0)",
-        "ETCD_WATCH_EVENT_TYPE=\(goQuoted(event.typeName))",
-        "ETCD_WATCH_KEY=\(goQuoted(kv.key))", "ETCD_WATCH_VALUE=\(goQuoted(kv.value))",
+      let variables: [String: String] = [
+        "ETCD_WATCH_REVISION": "\(reply.header?.revision ?? 0)",
+        "ETCD_WATCH_EVENT_TYPE": goQuoted(event.typeName),
+        "ETCD_WATCH_KEY": goQuoted(kv.key), "ETCD_WATCH_VALUE": goQuoted(kv.value),
       ]
-      do throws(Failure) { try Child.run(command, environment: variables) } catch {
+      do throws(Failure) { try run(command, variables.mapValues { $0.bytes }) } catch {
         Output.errorLine("command \(goQuoted(command.map(\.text))) error (\(error.text))")
         throw .reported
       }
     }
+  }
+
+  /// A signal that would end this process goes to the command, and takes effect once the command and its descendants are gone.
+  private func run(_ command: [Argument], _ variables: [String: Bytes?]) throws(Failure) {
+    Supervisor.actAsInit(on: commandLoop)
+    var child: Supervisor?
+    var stopSignal: Int32?
+    var watches: [SignalWatch] = [SIGHUP, SIGINT, SIGQUIT, SIGTERM].filter { !SignalWatch.isIgnored($0) }.map {
+      signal in
+      SignalWatch(commandLoop, signal) {
+        stopSignal = signal
+        child?.forward(signal)
+      }
+    }
+    defer {
+      commandLoop.turn(waits: false)
+      if stopSignal != nil { child?.stop(by: commandLoop.clock + Limits.Etcdctl.lockStopTime) }
+      watches.removeAll()
+      if let stopSignal {
+        raise(stopSignal)
+        // PID 1 is immune to its own signals.
+        exit(128 + stopSignal)
+      }
+      Supervisor.actAsInit(on: invocation.loop)
+    }
+    child = try Supervisor(
+      command: command, .foreground, input: .shared(STDIN_FILENO), variables: variables, on: commandLoop)
+    _ = child?.wait()
+    try child?.result?.get()
   }
 
   // MARK: Interactive mode

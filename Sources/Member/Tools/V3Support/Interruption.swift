@@ -16,8 +16,12 @@ package final class Interruption {
     include(SIGTERM)
   }
 
-  /// Catches another signal too.
-  package func include(_ signal: Int32) {
+  /// Also catches the other signals with which a terminal ends a command, unless they are ignored.
+  package func includeHangupAndQuit() {
+    for signal in [SIGHUP, SIGQUIT] where !SignalWatch.isIgnored(signal) { include(signal) }
+  }
+
+  private func include(_ signal: Int32) {
     watches.append(
       SignalWatch(loop, signal) { [unowned self] in
         isRaised = true

@@ -3,47 +3,99 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-int cshim_spawn_with(char *const *arguments, char *const *environment, const int *descriptors, int count, int has_own_group,
-                     int holds_signals, pid_t *child) {
-  posix_spawn_file_actions_t files;
-  posix_spawn_file_actions_init(&files);
-  int error = 0, copies[count];
-  for (int number = 0; number < count; number++) {
-    // A copy, because the original may have the number that another descriptor is to get.
-    copies[number] = fcntl(descriptors[number], F_DUPFD_CLOEXEC, count);
-    if (error) continue;
-    if (copies[number] >= 0) error = posix_spawn_file_actions_adddup2(&files, copies[number], number);
-    else if (errno == EBADF) error = posix_spawn_file_actions_addopen(&files, number, "/dev/null", O_RDWR, 0);
-    else error = errno;
+// See ChildTraits.swift.
+enum { OWN_SESSION = 1, DIES_WITH_PARENT = 2, KEEPS_DESCRIPTORS = 4, HOLDS_SIGNALS = 8, OWNS_ORPHANS = 32 };
+
+static void reset_signals(int traits) {
+  for (int number = 1; number < NSIG; number++) {
+    struct sigaction action;
+    if (sigaction(number, NULL, &action) != 0 || action.sa_handler == SIG_DFL) continue;
+    // nohup, and a shell for its background jobs, ignore these for all descendants.
+    if (action.sa_handler == SIG_IGN && (number == SIGHUP || number == SIGINT || number == SIGQUIT)) continue;
+    sigaction(number, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
   }
+  sigset_t held;
+  sigemptyset(&held);
+  if (traits & HOLDS_SIGNALS) {
+    sigaddset(&held, SIGHUP);
+    sigaddset(&held, SIGUSR2);
+  }
+  sigprocmask(SIG_SETMASK, &held, NULL);
+}
+
+// Runs between vfork and exec, so it may make only system calls. All of `copies`, and `errors`, are above `count`.
+__attribute__((noinline, noreturn)) static void become(char *const *arguments, char *const *environment, const int *copies, int count,
+                                                       int traits, pid_t parent, int errors) {
+  if (traits & OWN_SESSION) setsid();
+  if (traits & DIES_WITH_PARENT) {
+    cshim_die_with_parent();
+    if (getppid() != parent) _exit(1);
+  }
+  int is_ready = 1;
+  for (int number = 0; number < count && is_ready; number++) is_ready = dup2(copies[number], number) >= 0;
   // Not all descriptors are close-on-exec: those of libcurl, and ports that are kept for an upgrade.
-  if (!error) error = posix_spawn_file_actions_addclosefrom_np(&files, count);
-
-  posix_spawnattr_t settings;
-  posix_spawnattr_init(&settings);
-  sigset_t signals;
-  sigemptyset(&signals);
-  if (holds_signals) {
-    sigaddset(&signals, SIGHUP);
-    sigaddset(&signals, SIGUSR2);
+  if (is_ready && !(traits & KEEPS_DESCRIPTORS) && (is_ready = dup3(errors, count, O_CLOEXEC) >= 0)) {
+    errors = count;
+    closefrom(count + 1);
   }
-  posix_spawnattr_setsigmask(&settings, &signals);
-  sigfillset(&signals);
-  posix_spawnattr_setsigdefault(&settings, &signals);
-  posix_spawnattr_setflags(
-      &settings, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | (has_own_group ? POSIX_SPAWN_SETPGROUP : 0));
+  if (is_ready) {
+    reset_signals(traits);
+    // execvpe gives a file of an unknown format to the shell, which suits a script, but not a damaged copy of this program.
+    if (traits & HOLDS_SIGNALS && strchr(arguments[0], '/')) execve(arguments[0], arguments, environment);
+    else execvpe(arguments[0], arguments, environment);
+  }
+  const int error = errno;
+  _exit(write(errors, &error, sizeof error) < 0 ? 126 : 127);
+}
 
-  if (!error) error = posix_spawnp(child, arguments[0], &files, &settings, arguments, environment);
-  posix_spawnattr_destroy(&settings);
-  posix_spawn_file_actions_destroy(&files);
-  for (int number = 0; number < count; number++) {
+// The original may have the number that another descriptor is to get. One that is not open becomes /dev/null.
+static int copy_above(int count, int descriptor) {
+  int copy = fcntl(descriptor, F_DUPFD_CLOEXEC, count + 1);
+  if (copy >= 0 || errno != EBADF) return copy;
+  const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+  if (null < 0) return -1;
+  copy = fcntl(null, F_DUPFD_CLOEXEC, count + 1);
+  close(null);
+  return copy;
+}
+
+// posix_spawn cannot set the parent-death signal, and fork would copy the page tables of a large member.
+__attribute__((noinline)) static pid_t start(char *const *arguments, char *const *environment, const int *copies, int count, int traits) {
+  // No handler of this process may run in the child, which shares its memory.
+  sigset_t all, former;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &former);
+  const pid_t parent = getpid(), child = vfork();
+  if (child == 0) become(arguments, environment, copies, count, traits, parent, copies[count]);
+  pthread_sigmask(SIG_SETMASK, &former, NULL);
+  return child;
+}
+
+int cshim_spawn_with(char *const *arguments, char *const *environment, const int *descriptors, int count, int traits,
+                     int holds_signals, pid_t *child) {
+  if (holds_signals) traits |= HOLDS_SIGNALS;
+  int errors[2];
+  if (pipe2(errors, O_CLOEXEC) != 0) return errno;
+  if (traits & OWNS_ORPHANS) prctl(PR_SET_CHILD_SUBREAPER, 1);
+  int error = 0, copies[count + 1];
+  for (int number = 0; number <= count; number++) {
+    copies[number] = copy_above(count, number < count ? descriptors[number] : errors[1]);
+    if (copies[number] < 0) error = errno;
+  }
+  *child = error ? -1 : start(arguments, environment, copies, count, traits);
+  if (!error && *child < 0) error = errno;
+  for (int number = 0; number <= count; number++) {
     if (copies[number] >= 0) close(copies[number]);
   }
+  close(errors[1]);
+  while (read(errors[0], &error, sizeof error) < 0 && errno == EINTR) {}
+  close(errors[0]);
+  while (error && *child > 0 && waitpid(*child, NULL, 0) < 0 && errno == EINTR) {}
   return error;
 }
 
@@ -56,29 +108,6 @@ int cshim_spawn(char *const *arguments, int has_terminal, int shows_errors, pid_
   close(ends[1]);
   if (error) close(ends[0]);
   *output = ends[0];
-  return error;
-}
-
-// posix_spawn cannot set the parent-death signal.
-int cshim_spawn_tied(char *const *arguments, char *const *environment, pid_t *child) {
-  int errors[2];
-  if (pipe2(errors, O_CLOEXEC) != 0) return errno;
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
-  const pid_t parent = getpid();
-  *child = fork();
-  int error = *child < 0 ? errno : 0;
-  if (*child == 0) {
-    cshim_die_with_parent();
-    if (getppid() != parent) _exit(1);
-    close(STDIN_FILENO);
-    if (open("/dev/null", O_RDONLY) == STDIN_FILENO) execvpe(arguments[0], arguments, environment);
-    error = errno;
-    _exit(write(errors[1], &error, sizeof error) < 0 ? 126 : 127);
-  }
-  close(errors[1]);
-  while (read(errors[0], &error, sizeof error) < 0 && errno == EINTR) {}
-  close(errors[0]);
-  if (error && *child > 0) waitpid(*child, NULL, 0);
   return error;
 }
 

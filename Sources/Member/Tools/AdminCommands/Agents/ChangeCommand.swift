@@ -8,7 +8,7 @@ final class ChangeCommand {
   private let words: [Argument]
   private let file: FollowedFile
   private let session: AgentSession
-  private var running: RunningChild?
+  private var running: Supervisor?
   /// The file has changed since the last successful run began.
   private var isDue: Bool
   private var hasFailed: Bool = false
@@ -37,7 +37,12 @@ final class ChangeCommand {
     }
     guard hasWork else { return }
     isDue = false
-    do throws(Failure) { running = try RunningChild(words, on: session.loop) } catch { finish(.failure(error)) }
+    do throws(Failure) { try start() } catch { finish(.failure(error)) }
+  }
+
+  private func start() throws(Failure) {
+    running = try Supervisor(command: words, .task, on: session.loop)
+    running?.limit(to: Limits.Agent.commandTime)
   }
 
   private func finish(_ result: Result<Void, Failure>) {
@@ -58,7 +63,7 @@ final class ChangeCommand {
   /// For `--once`.
   func runOnce(until isStopped: () -> Bool) throws(Failure) {
     guard isDue else { return }
-    running = try RunningChild(words, on: session.loop)
+    try start()
     session.loop.turn { running?.result != nil || isStopped() }
     guard let result = running?.result else { throw Failure(.interrupted, "the command was interrupted") }
     do throws(Failure) { try result.get() } catch {
@@ -68,9 +73,8 @@ final class ChangeCommand {
   }
 
   /// A command that does not finish runs again after the next start.
-  func stop(with signal: Int32) {
-    guard let running else { return }
-    running.send(signal)
-    session.loop.pause(Limits.Agent.commandStopTime) { running.result != nil }
+  func stop() {
+    guard let running, running.poll() == nil else { return }
+    running.stop(by: session.loop.clock + Limits.Agent.commandStopTime)
   }
 }

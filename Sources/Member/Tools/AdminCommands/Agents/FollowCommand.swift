@@ -45,6 +45,7 @@ private final class Follower {
   private var revision: Int64 = 0
 
   init(_ invocation: Invocation) throws(Failure) {
+    Daemon.prepare(invocation.loop)
     let (key, path, words) = try invocation.argumentsAndCommand(
       "follow needs a key and a file, and then optionally -- and a command")
     let isPrefix: Bool = invocation.flags.bool("prefix")
@@ -63,7 +64,7 @@ private final class Follower {
   }
 
   func run(once: Bool) throws(Failure) {
-    defer { command?.stop(with: SIGTERM) }
+    defer { command?.stop() }
     guard !once else { return try runOnce() }
     while !interruption.isRaised {
       if exchange(&isOutdated, with: false) { try refresh() }

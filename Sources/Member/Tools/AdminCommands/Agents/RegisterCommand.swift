@@ -3,7 +3,6 @@ import EtcdCLI
 import EtcdConfig
 import EtcdEvent
 import EtcdInternalClient
-import Glibc
 
 // register: announces a service for as long as it runs. Go etcd has no such command.
 
@@ -25,18 +24,14 @@ extension Command {
   ) { invocation throws(Failure) in try Registrar(invocation).run() }
 }
 
-/// Decides when the key should exist, and supervises the service.
+/// Decides when the key should exist.
 private final class Registrar {
   private let session: AgentSession
   private let registration: Registration
   private let check: HealthCheck?
   private let name: String
   private let interval: TimeSpan
-  private let command: [Argument]
-  private var service: RunningChild?
-  private var signals: [SignalWatch] = []
-  /// The signal that has asked for the end.
-  private var stopSignal: Int32?
+  private let service: RegisteredService
 
   init(_ invocation: Invocation) throws(Failure) {
     let (key, value, command) = try invocation.argumentsAndCommand(
@@ -48,7 +43,7 @@ private final class Registrar {
     let timeout: TimeSpan = min(
       invocation.flags.duration("command-timeout"), max(.seconds(1), TimeSpan(nanoseconds: ttl.nanoseconds / 4))
     )
-    self.command = command
+    service = RegisteredService(command, on: invocation.loop)
     name = goQuoted(key.bytes)
     interval = min(TimeSpan(nanoseconds: ttl.nanoseconds / 3), Limits.Agent.longestRenewalInterval)
     check =
@@ -59,12 +54,11 @@ private final class Registrar {
       session, key: key.bytes, value: value.bytes, ttlSeconds: (ttl.nanoseconds - 1) / 1_000_000_000 + 1)
   }
 
-  private var isOver: Bool { stopSignal != nil || service?.result != nil }
+  private var isOver: Bool { service.isOver }
   private var isWanted: Bool { check?.problem == nil && !isOver }
 
   func run() throws(Failure) {
-    watchSignals()
-    if !command.isEmpty { service = try RunningChild(command, on: session.loop) }
+    try service.start()
     session.loop.turn { check?.hasResult != false || isOver }
     while !isOver {
       let wasWanted: Bool = isWanted
@@ -96,19 +90,9 @@ private final class Registrar {
       return interval
     } catch {
       // A service keeps running, whatever becomes of its registration.
-      if error.isLasting, !session.isReady, service == nil { throw Failure(.error, error.explained) }
+      if error.isLasting, !session.isReady, !service.hasCommand { throw Failure(.error, error.explained) }
       session.report(error)
       return error.isLasting ? interval : Limits.Agent.retryPause
-    }
-  }
-
-  private func watchSignals() {
-    let passed: [Int32] = command.isEmpty ? [] : [SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH]
-    for signal in [SIGTERM, SIGINT] + (command.isEmpty ? [SIGHUP] : passed) {
-      signals.append(
-        SignalWatch(session.loop, signal) { [unowned self] in
-          if passed.contains(signal) || stopSignal != nil { service?.send(signal) } else { stopSignal = signal }
-        })
     }
   }
 
@@ -124,10 +108,6 @@ private final class Registrar {
         "key", isRemoved ? "unregistered \(name)" : "cannot unregister \(name), which will expire after its TTL"
       )
     }
-    guard let service else { return }
-    if let stopSignal { service.send(stopSignal) }
-    session.loop.turn { service.result != nil }
-    // The service has printed its own errors.
-    if case .failure(let failure)? = service.result { throw Failure(failure.code, "") }
+    try service.finish()
   }
 }

@@ -10,13 +10,13 @@ enum SignalOrigin {
   /// One bit for each signal that a process has sent.
   private static let sentByProcess: Atomic<UInt64> = Atomic(0)
 
-  /// Does nothing unless a `SignalWatch` catches the signal.
+  /// Does nothing unless a `SignalWatch` catches the signal, or if it is observed already.
   static func observe(_ signal: Int32) {
     var action: sigaction = sigaction()
     sigaction(signal, nil, &action)
     let handler: UInt = unsafeBitCast(action.__sigaction_handler.sa_handler, to: UInt.self)
     // 0 and 1 stand for the default action and for ignoring the signal.
-    guard handler > 1 else { return }
+    guard handler > 1, action.sa_flags & SA_SIGINFO == 0 else { return }
     loopHandler.store(handler, ordering: .relaxed)
     action.sa_flags |= SA_SIGINFO
     action.__sigaction_handler.sa_sigaction = { signal, info, _ in
