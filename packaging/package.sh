@@ -109,6 +109,8 @@ archive() {
   for service in "$root"/lib/systemd/system/{etcd,etcd-proxy,etcd-grpc-proxy}.service; do
     cat packaging/archive/user.conf >> "$service"
   done
+  # This one names its user itself.
+  sed '/^\[Service\]/,$d' packaging/archive/user.conf >> "$root/lib/systemd/system/etcd-register@.service"
   if [ -n "$static" ]; then
     install -m 0755 "$static"/{etcd,etcdctl,etcdutl} "$root/bin"
     cp -r "$static"/{licenses,sbom.cdx.json} "$root/share/doc/etcd-swift"

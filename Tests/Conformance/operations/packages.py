@@ -78,6 +78,7 @@ def holds(machine, title, version):
 
 
 SERVICES = ["etcd", "etcd-proxy", "etcd-gateway", "etcd-grpc-proxy"]
+AGENTS = ["etcd-register@web", "etcd-follow@web"]
 # What a machine is: without caches, logs and the package manager's own lists.
 FILES = "find / -xdev \\( -path /var/cache -o -path /var/log -o -path /var/lib/dpkg -o -path /var/lib/apt -o -path /var/lib/systemd \\) -prune -o -print"
 
@@ -89,10 +90,11 @@ def part_services():
     apt(machine, "install ./etcd-swift_*.deb")
     score.equal("the files are those of the package", machine.run("dpkg --verify etcd-swift")[:2], (0, ""))
     score.equal("systemd has nothing to say about the services",
-                machine.run("systemd-analyze --man=no verify %s" % " ".join(name + ".service" for name in SERVICES)), (0, "", ""))
+                machine.run("systemd-analyze --man=no verify %s" % " ".join(name + ".service" for name in SERVICES + AGENTS)), (0, "", ""))
     score.equal("the member runs", machine.run("systemctl is-active etcd; systemctl is-enabled etcd")[1].split(), ["active", "enabled"])
     machine.must(FILL)
     holds(machine, "the member serves", VERSION)
+    agents(machine)
     fronts(machine)
     proxy_with_file(machine)
     customized_member(machine)
@@ -102,7 +104,20 @@ def part_services():
     score.check("there are release notes", machine.run("zcat /usr/share/doc/etcd-swift/changelog.Debian.gz")[1].startswith("etcd-swift ("))
     machine.must("apt-get purge -y --autoremove etcd-swift")
     left = [path for path in set(machine.must(FILES).split("\n")) - set(before) if "etcd" in path]
-    score.equal("a purge leaves nothing", (left, machine.run("getent passwd etcd")[1]), ([], ""))
+    score.equal("a purge leaves nothing", (left, machine.run("getent passwd etcd etcd-agent")[1]), ([], ""))
+
+
+def agents(machine):
+    """The template units. A service that has the name of the instance loses its key before it stops."""
+    machine.must("""mkdir -p /etc/etcd/register /etc/etcd/follow
+echo 'REGISTER_ARGS="/web/1 here --ttl 10m"' > /etc/etcd/register/web.env
+echo "FOLLOW_ARGS=\\"--prefix /web/ /run/web.json -- sh -c 'cp /run/web.json /run/loaded'\\"" > /etc/etcd/follow/web.env
+printf '[Service]\\nExecStart=sleep 600\\nExecStop=sh -c "etcdctl get /web/1 > /run/at-stop"\\n' > /run/systemd/system/web.service
+systemctl daemon-reload; systemctl start web """ + " ".join(AGENTS))
+    score.check("the agents list a service in a file", until(lambda: "here" in machine.run("cat /run/loaded")[1]), machine.must("journalctl -n 40"))
+    score.equal("register has a user of its own", machine.must("stat -c %U /proc/$(systemctl show -p MainPID --value etcd-register@web)"), "etcd-agent\n")
+    score.equal("the key goes before the service", machine.must("systemctl stop web; cat /run/at-stop"), "")
+    machine.must("systemctl stop etcd-follow@web; rm -r /etc/etcd/register /etc/etcd/follow; rmdir --ignore-fail-on-non-empty /etc/etcd")
 
 
 DROP_INS = "/usr/share/doc/etcd-swift/configs/systemd/"
