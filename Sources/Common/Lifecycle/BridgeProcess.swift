@@ -14,7 +14,7 @@ import Glibc
 /// The listening sockets are open at all times. The bridge runs the new binary with the new configuration, so it also proves that these
 /// work before the old program gives anything up.
 final class BridgeProcess {
-  let process: ChildProcess
+  let process: Supervisor
   /// The listening sockets of the new configuration, from the bridge's offer until the decision about it.
   private var sockets: [Int32] = []
   private var channel: BridgeChannel?
@@ -22,7 +22,10 @@ final class BridgeProcess {
   private(set) var isServing: Bool
 
   /// The bridge that the previous program of this process has started.
-  init(inherited id: pid_t, _ loop: EventLoop) { (process, isServing) = (ChildProcess(id, loop), true) }
+  init(inherited id: pid_t, _ loop: EventLoop) {
+    process = Supervisor(inherited: id, on: loop)
+    isServing = true
+  }
 
   /// - Parameter offered: called when the bridge could serve, with the reason if it does not reach the cluster.
   init(_ loop: EventLoop, offered: @escaping (_ problem: String?) -> Void, timedOut: @escaping () -> Void)

@@ -47,38 +47,35 @@ package enum InstalledProgram {
     variables: [String: String] = [:],
     _ loop: EventLoop
   )
-    throws(UpgradeRefusal) -> ChildProcess
+    throws(UpgradeRefusal) -> Supervisor
   {
     let (sockets, piped) = (ListeningSockets.all, PipedFiles.export(pinning: pinnedFiles))
     defer { _ = piped.map(close) }
     var (descriptors, named) = (standard + sockets, named)
     named[PipedFiles.variable] = piped
     // systemd accepts notifications only from the main process.
-    var environment = ProcessEnvironment.entries.filter { entry in
-      !["LISTEN_PID=", "LISTEN_FDS=", "NOTIFY_SOCKET="].contains(where: entry.hasPrefix)
-    }
-    environment += ["LISTEN_FDS=\(sockets.count)", "\(ListeningSockets.parentVariable)=\(getpid())"]
-    environment += variables.map { "\($0)=\($1)" }
+    var changes: [String: String?] = [
+      "NOTIFY_SOCKET": nil, "LISTEN_PID": nil, "LISTEN_FDS": "\(sockets.count)",
+    ]
+    changes[ListeningSockets.parentVariable] = "\(getpid())"
+    for (variable, value) in variables { changes[variable] = value }
     for (variable, descriptor) in named {
-      environment.append("\(variable)=\(descriptors.count)")
+      changes[variable] = "\(descriptors.count)"
       descriptors.append(descriptor)
     }
     let program: Bytes = path?.bytes ?? ProcessArguments.words.first ?? []
-    let lists = [[program] + arguments, environment.map(\.bytes)].map(execList)
-    defer { lists.forEach(freeExecList) }
-    // A supervisor may have left SIGCHLD ignored, which discards exit statuses.
-    signal(SIGCHLD, SIG_DFL)
-    var id: pid_t = 0
-    let error = cshim_spawn_with(lists[0], lists[1], descriptors, Int32(descriptors.count), 0, 1, &id)
-    guard error == 0 else { throw UpgradeRefusal("cannot run \(path ?? name): \(systemText(error))") }
-    return ChildProcess(id, loop)
+    do throws(SpawnError) {
+      return try Supervisor(
+        [program] + arguments, .ownProgram, streams: descriptors.map { .shared($0) },
+        variables: changes.mapValues { $0?.bytes }, on: loop)
+    } catch { throw UpgradeRefusal("cannot run \(path ?? name): \(systemText(error.code))") }
   }
 
   /// Starts the program as a child, and calls `done` with the last lines of its output when it has exited.
   package static func run(
     _ arguments: [Bytes], path: String? = nil, variables: [String: String] = [:], _ loop: EventLoop,
     _ done: @escaping (_ failure: String?, _ output: [Substring], _ errors: [Substring]) -> Void
-  ) throws -> ChildProcess {
+  ) throws -> Supervisor {
     let outputs = [cshim_memory_file("output"), cshim_memory_file("errors")]
     do {
       guard !outputs.contains(-1) else {
@@ -86,7 +83,8 @@ package enum InstalledProgram {
       }
       let child = try spawn(
         arguments, path: path, standard: [STDIN_FILENO] + outputs, variables: variables, loop)
-      child.onExit = { done($0, takeLines(outputs[0]), takeLines(outputs[1])) }
+      child.onExit = { [unowned child] in done(child.end?.failure, takeLines(outputs[0]), takeLines(outputs[1]))
+      }
       return child
     } catch {
       for output in outputs { close(output) }

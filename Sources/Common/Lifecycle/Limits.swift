@@ -5,7 +5,7 @@ extension Limits {
   package enum Upgrade {
     /// Time for the installed binary to check the configuration, and for a bridge process to start. Either may have to wait for DNS.
     static var startTimeout: TimeSpan { .seconds(30) }
-    /// How often a child process is polled. New connections may wait this long when a bridge process takes over.
+    /// How often the steps of an upgrade are polled. New connections may wait this long when a bridge process takes over.
     package static var pollInterval: TimeSpan { .milliseconds(10) }
     /// The output of a child process that is read. Its last lines explain a failure.
     static var outputBytes: Int { 64 * 1024 }

@@ -130,7 +130,9 @@ final class Upgrade {
 
   private func watch(_ started: BridgeProcess) {
     bridge = started
-    started.process.onExit = { [unowned self] in bridgeExited($0 ?? "exit status 0") }
+    started.process.onExit = { [unowned self, unowned process = started.process] in
+      bridgeExited(process.end?.failure ?? "exit status 0")
+    }
   }
 
   /// If the bridge cannot reach the cluster, either the new configuration is wrong or the cluster is down.

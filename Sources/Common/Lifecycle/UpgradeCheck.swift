@@ -13,7 +13,7 @@ final class UpgradeCheck {
 
   private let loop: EventLoop
   private var done: ((Outcome) -> Void)?
-  private var child: ChildProcess?
+  private var child: Supervisor?
   private var timer: Timer?
 
   /// Calls `done` once, after it has returned.

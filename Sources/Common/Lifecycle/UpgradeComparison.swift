@@ -84,23 +84,20 @@ package enum UpgradeComparison {
     defer { close(file) }
     let piped: Int32 = PipedFiles.export() ?? -1
     defer { close(piped) }
-    let environment: [String] = ProcessEnvironment.entries + ["\(PipedFiles.variable)=3"]
-    let lists: [ExecList] = [[program.bytes] + arguments, environment.map(\.bytes)].map(execList)
-    defer { lists.forEach(freeExecList) }
-    signal(SIGCHLD, SIG_DFL)
-    var id: pid_t = 0
-    let error: Int32 = cshim_spawn_with(lists[0], lists[1], [-1, file, -1, piped], 4, 0, 0, &id)
-    guard error == 0 else { throw UpgradeRefusal("cannot run \(program): \(systemText(error))") }
-    var status: Int32 = -1
-    while waitpid(id, &status, 0) < 0, errno == EINTR {}
-    if Self.rejections.contains(status) { return nil }
-    if let failure: String = failureText(waitStatus: status) {
+    let end: ChildEnd
+    do throws(SpawnError) {
+      end = try Supervisor(
+        [program.bytes] + arguments, .ownProgram, streams: [.null, .shared(file), .null, .shared(piped)],
+        variables: [PipedFiles.variable: "3".bytes], on: nil
+      ).wait()
+    } catch { throw UpgradeRefusal("cannot run \(program): \(systemText(error.code))") }
+    if Self.rejections.contains(end) { return nil }
+    if let failure: String = end.failure {
       throw UpgradeRefusal("\(program) failed with \(failure)")
     }
     lseek(file, 0, SEEK_SET)
     return String(utf8: BlockingIO.read(from: file, limit: Limits.Upgrade.outputBytes).bytes)
   }
 
-  /// The wait statuses for the exit codes 1 and 2.
-  private static let rejections: [Int32] = [1 << 8, 2 << 8]
+  private static let rejections: [ChildEnd] = [.exited(1), .exited(2)]
 }
