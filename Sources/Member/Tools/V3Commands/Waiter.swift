@@ -123,13 +123,21 @@ struct Waiter {
     try invocation.reply(EtcdRPC.range, RangeRequest(key: key), interruption)
   }
 
-  /// Deletes the key, unless another session has created it anew. Returns false if it was already gone.
+  /// Deletes the key, unless another session has created it anew. Returns false if it was already gone. It waits for the end of
+  /// an outage, unless a signal has arrived.
   @discardableResult
   func leave(deadline: Instant? = nil) throws(Failure) -> Bool {
     let query = TxnRequest(
       compare: [Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(revision))],
       success: [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: key)))])
-    return try invocation.call(EtcdRPC.txn, query, deadline: deadline).reply().succeeded
+    var result: Result<TxnResponse, RPCFailure>?
+    try invocation.client().call(EtcdRPC.txn, query, deadline: deadline) { result = $0 }
+    invocation.loop.turn { result != nil || interruption.isRaised }
+    invocation.loop.pause(Limits.Etcdctl.unlockTime) { result != nil }
+    guard let result else {
+      throw Failure(.error, "cannot delete \(goQuoted(key)), which will expire with its lease")
+    }
+    return try result.reply().succeeded
   }
 
   /// Deletes the key after a failure. Ignores errors, so that the first failure is reported, and does not wait for the end of an outage.
