@@ -1,4 +1,4 @@
-// Fetch: HTTP requests through libcurl, for discovery services and object stores.
+// Fetch: HTTP requests through libcurl, for discovery services, object stores and health checks.
 //
 // It may import Base and TLS, and is the only module that uses libcurl, which is loaded with the first request. It never uses the event
 // loop: a call blocks its thread until the reply is there.
@@ -26,6 +26,9 @@ package struct WebRequest: Sendable {
   package var followsRedirects = false
   /// A longer reply is an error, unless it is received in pieces.
   package var replyBytes: Int
+  /// A health check. It meets the server as a new run of curl would: with a new lookup, connection and TLS session, with HTTP/2 if the
+  /// server offers it, and trusting only `caCertificates` if they are given. The body beyond `replyBytes` is read and discarded.
+  package var isProbe: Bool = false
 
   package init(_ method: String, _ url: String, replyBytes: Int) {
     self.method = method

@@ -33,7 +33,7 @@ package final class WebClient {
     _ request: WebRequest, receive: ((ByteSpan) -> Bool)? = nil
   ) -> Result<WebReply, WebFailure> {
     ccurl_easy_reset(easy)  // keeps the connection
-    let received = ReceivedReply(limit: request.replyBytes, silence: request.silenceTimeout, sink: receive)
+    let received = ReceivedReply(to: request, sink: receive)
     var headers = ccurl_list_append(nil, "Expect:")
     for line in request.headers { headers = ccurl_list_append(headers, line) }
     defer { ccurl_list_free(headers) }
@@ -74,9 +74,27 @@ package final class WebClient {
     if hasFailed { changeAddress() }
     // Static programs have no GSS-API, which libcurl would offer to a SOCKS proxy. This is CURLAUTH_BASIC.
     set(CURLOPT_SOCKS5_AUTH, 1)
-    trust(adding: request.caCertificates)
+    if request.isProbe {
+      prepareProbe(trusting: request.caCertificates)
+    } else {
+      trust(adding: request.caCertificates)
+    }
     receive(received)
     if request.silenceTimeout != nil { watchProgress(received) }
+  }
+
+  private func prepareProbe(trusting certificates: Bytes?) {
+    set(CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_2TLS))
+    set(CURLOPT_DNS_CACHE_TIMEOUT, 0)
+    set(CURLOPT_FORBID_REUSE, 1)
+    set(CURLOPT_SSL_SESSIONID_CACHE, 0)
+    if let certificates {
+      for option in [CURLOPT_CAINFO, CURLOPT_CAPATH] { ccurl_set_text(easy, option, nil) }
+      return trust(certificates)
+    }
+    trust(adding: nil)
+    // Parsing the system's bundle takes tens of milliseconds. libcurl keeps the result only if there is no directory beside it.
+    if !system.files.isEmpty { ccurl_set_text(easy, CURLOPT_CAPATH, nil) }
   }
 
   /// libcurl passes over an address that does not connect, but would always return to one that connects and cannot serve.
@@ -167,7 +185,9 @@ package final class WebClient {
         .unreachable("\(request.method) \(request.url): no reply for \(GoDuration.text(silence))"))
     }
     guard result == CURLE_OK else {
-      return .failure(.unreachable("\(request.method) \(request.url): \(received.reason(result))"))
+      // A probe's URL may contain a password or a token.
+      let subject: String = request.isProbe ? "" : "\(request.method) \(request.url): "
+      return .failure(.unreachable(subject + received.reason(result)))
     }
     return .success(WebReply(status: ccurl_status(easy), headers: received.headers, body: received.body))
   }
@@ -181,15 +201,17 @@ private final class ReceivedReply {
   private(set) var isStopped = false
   private var isSuccess = false
   private let limit: Int
+  private let discardsExcess: Bool
   private let sink: ((ByteSpan) -> Bool)?
   private let silence: TimeSpan?
   /// The bytes transferred so far, and the monotonic second in which that number last changed.
   private var progress: (bytes: Int64, second: Int)?
   let failure: UnsafeMutablePointer<CChar>
 
-  init(limit: Int, silence: TimeSpan?, sink: ((ByteSpan) -> Bool)?) {
-    self.limit = limit
-    self.silence = silence
+  init(to request: WebRequest, sink: ((ByteSpan) -> Bool)?) {
+    limit = request.replyBytes
+    discardsExcess = request.isProbe
+    silence = request.silenceTimeout
     self.sink = sink
     failure = .allocate(capacity: Int(CURL_ERROR_SIZE))
     failure.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
@@ -209,11 +231,11 @@ private final class ReceivedReply {
       isStopped = !sink(piece.span)
       return isStopped ? 0 : count
     }
-    guard body.count + count <= limit else {
+    guard discardsExcess || body.count + count <= limit else {
       isTooLarge = true
       return 0
     }
-    body.append(contentsOf: piece)
+    body.append(contentsOf: piece.prefix(limit - body.count))
     return count
   }
 
