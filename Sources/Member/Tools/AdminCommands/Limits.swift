@@ -91,6 +91,19 @@ extension Limits {
     static var longestRenewalInterval: TimeSpan { .seconds(5) }
     /// The pause between two checks of a service.
     static var checkInterval: TimeSpan { .seconds(1) }
+    /// How much of a failed check's page or output is logged.
+    static var checkDetailBytes: Int { 300 }
+    /// Changes of a check's reason are logged at once up to this number, and then one in each interval.
+    static var checkLogBurst: Int { 6 }
+    static var checkLogInterval: TimeSpan { .seconds(60) }
+    /// How long the exit waits for an HTTPS check. One that takes longer is waiting for the network.
+    static var checkStopTime: TimeSpan { .milliseconds(500) }
+    /// A CA file with all public roots has a twentieth of this.
+    static var caFileBytes: Int { 4 * 1024 * 1024 }
+    /// The leases that `register` still recognizes as its own when a restore brings them back.
+    static var formerLeases: Int { 256 }
+    /// The longest pause between attempts to register during an outage, and between reads of a key that another process has taken over.
+    static var longestRetryPause: TimeSpan { .seconds(1) }
     /// How long an unreachable cluster may delay the stop of a service.
     static var removalTime: TimeSpan { .seconds(2) }
     /// Keys that change all the time cause at most ten reads and fsyncs per second.
