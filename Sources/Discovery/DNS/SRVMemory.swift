@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdEvent
 
 /// The last answer for each SRV name. A query has three results: records, none, or unknown. Unknown leaves the last answer in effect.
-package struct SRVMemory {
+package struct SRVMemory: Sendable {
   private var records: [SRVName: DNSResolver.Services] = [:]
   private var answered: Set<SRVName> = []
   private var everFound: Set<SRVName> = []

@@ -6,6 +6,7 @@ usage: srv_records.py [part ...]
 """
 import re
 from support.clusters import check_shared_write, listed_members
+from support.fronts import FrontProcess, etcd_proxy
 from support.secured import etcdctl, fetch, new_secret
 from support.zones import *
 from srv_proxy_cases import FRONT_PARTS
@@ -336,7 +337,37 @@ def part_search_list():
     names.kill()
 
 
-PARTS = {"etcdctl": part_etcdctl, "etcdctl_tls": part_etcdctl_tls, "http": part_http, "https": part_https, "outside": part_outside, "refused": part_refused, "mixed": part_mixed, "name": part_name, "six": part_six,
+def part_long_lived():
+    """`follow` starts before the name server, and `watch` after it. Both follow the records from one proxy to another."""
+    member, path = Server(OURS), scratch("followed")
+    first, second = etcd_proxy(member.endpoint), etcd_proxy(member.endpoint)
+
+    def records(front):
+        return ["local-ttl=3600", "host-record=front.long.test,127.0.0.1", *services("etcd-client", "long.test", ["front"], front.port)]
+
+    def start(*words):
+        return FrontProcess([OURCTL, "--discovery-srv", "long.test", *words], 0, wait=False)
+
+    def both_see(event, text):
+        Client(member.endpoint).call("KV/Put", key=b"k", value=text.encode())
+        score.check(event, until(lambda: text in watcher.text() and os.path.exists(path) and open(path).read() == text), watcher.tail() + follower.tail())
+
+    score.check("--once fails without DNS", "dns lookup errors" in run([OURCTL, "--discovery-srv", "long.test", "follow", "--once", "k", path])[2])
+    follower = start("--command-timeout=1s", "follow", "k", path)
+    score.check("follow names the reason", until(lambda: "dns lookup errors" in follower.text()), follower.tail())
+    names = Names(*records(first))
+    watcher = start("watch", "k", "--rev=1")
+    both_see("the records are found", "first")
+    names.set(*records(second))
+    first.kill()
+    both_see("a failure causes a lookup before the TTL has ended", "second")
+    names.kill()
+    second.kill()
+    etcd_proxy(member.endpoint, port=second.port)
+    both_see("the endpoints stay while DNS is down", "third")
+
+
+PARTS = {"long_lived": part_long_lived, "etcdctl": part_etcdctl, "etcdctl_tls": part_etcdctl_tls, "http": part_http, "https": part_https, "outside": part_outside, "refused": part_refused, "mixed": part_mixed, "name": part_name, "six": part_six,
          "unresolvable": part_unresolvable, "missing": part_missing, "search_list": part_search_list, "secret": part_secret}
 PARTS.update(FRONT_PARTS)
 

@@ -15,7 +15,7 @@ SPLIT = [
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "set_aside_copy", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",
     "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64", "lease_timing", "live_watches", "takeovers",
-    "ended_alarms", "proxy_settings", "distant_members", "outage_logins", "agents", "package_histories", "access_table", "shared_ca",
+    "ended_alarms", "proxy_settings", "distant_members", "outage_logins", "agents", "long_lived", "package_histories", "access_table", "shared_ca",
     "start_plans", "stage_changes", "peer_secret", "secret_rollout", "secure_bootstrap", "secured_guide", "etcdctl_secret", "issued_access",
     "issued_certificates", "issued_kubernetes", "issued_proxy", "issued_proxy_srv", "shared_name", "registrations"]
 

@@ -228,7 +228,7 @@ SINCE_35 = ["member list --hex -w json"]
 EXTRA_HELP = [
     r"--ttl=10\s+timeout for session",
     r"^\t(auth )?apply\b", r"^\t(tenant list|register|follow)\b",
-    r"--(certs-dir|(join|trusted)-secret-file)=", r"^\t(cert|cluster (peer-port|client-tls))\b",
+    r"--(certs-dir|(dest-)?password-file|(join|trusted)-secret-file)=", r"^\t(cert|cluster (peer-port|client-tls))\b",
     r"--(max-(request|recv)-bytes|auth-jwt-token|encryption-key-file|initial-memory-map-size)=", r"--(allow-unencrypted|salvage|stream|witness|yes)\[", r"^\s+--consistency=",
     r"--(count-only|(min|max)-(create|mod)-rev|progress-notify|range|bump-revision|mark-compacted|dest-user|dest-password|max-txn-ops|from|at|revision|s3-[a-z-]+)\b",
     r"--rev=0\s+Specify the kv revision to start to mirror", r"^\t(backup (list|verify)|cluster (init|resize|status|recover|restore|rejoin|set-aside)|member replace|doctor|undelete|events|space|downgrade|replace|(member )?can-stop)\b", r"^\t(auth )?status\s+Returns authentication status", r"^\tcompletion ",

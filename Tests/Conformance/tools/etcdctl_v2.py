@@ -146,7 +146,7 @@ def scripts(score, parts):
 def help_pages(score):
     def page(ctl, words):
         done = subprocess.run([ctl] + shlex.split(words), capture_output=True, text=True, env=V2, timeout=20)
-        shared = re.sub(r"(?m)^ +--(certs-dir|(join|trusted)-secret-file) value.*\n", "", done.stdout)
+        shared = re.sub(r"(?m)^ +--(certs-dir|password-file|(join|trusted)-secret-file) value.*\n", "", done.stdout)
         return done.returncode, re.sub(r"\d\.\d\.\d+", "V", shared), done.stderr
     for words in HELP:
         score.equal("help: etcdctl %s" % words, page(OURCTL, words), page(GOCTL, words))

@@ -18,7 +18,7 @@ package protocol ChannelOwner: AnyObject {
 /// connected.
 package final class Channel: CallConnection {
   /// Index among its owner's endpoints.
-  package let index: Int
+  package internal(set) var index: Int
   package let endpoint: ClientEndpoint
   private let loop: EventLoop
   private unowned let resolver: Resolver
@@ -37,6 +37,10 @@ package final class Channel: CallConnection {
 
   /// If set, it is dialed in place of the addresses of the endpoint's name.
   var pinnedAddress: SocketAddress?
+
+  /// For a long-lived `Balancer`: when calls last moved away from this channel.
+  var leftAt: Instant?
+  let silence: SilenceCheck = SilenceCheck()
 
   package private(set) var isReady = false
   /// The reason why the last attempt to connect failed; nil after a success.
@@ -74,6 +78,9 @@ package final class Channel: CallConnection {
 
   /// The server's address; nil until it is connected, and for a unix socket.
   var address: SocketAddress? { endpoint.isUnixSocket ? nil : connection?.address }
+
+  var lastReceived: Instant? { connection?.lastReceived }
+  var hasCalls: Bool { connection?.callCount ?? 0 > 0 }
 
   package func open(_ method: String, timeout: TimeSpan?, metadata: HeaderList, _ handler: any CallHandler)
     -> Call?
@@ -141,6 +148,13 @@ package final class Channel: CallConnection {
     guard isReady, let connection, connection.avoidAddress() else { return false }
     connection.drain()
     return true
+  }
+
+  /// Closes the connection when its open calls have ended.
+  func drain() {
+    if silence.isSilent(self) { connection?.avoidAddress() }
+    silence.cancel()
+    connection?.drain()
   }
 
   /// Ends without an event; open calls fail.

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdEvent
+import EtcdTLS
 import EtcdWire
 
 /// A method with one request and one reply, and its retry policy.
@@ -14,6 +15,14 @@ package struct Unary<Query: WireMessage, Reply: WireMessage>: Sendable {
   }
 
   init(_ path: String, _ policy: RetryPolicy = .once) { self.init(path, policy: { _ in policy }) }
+
+  private init(repeating method: EtcdWire.Method) {
+    self.method = method
+    policy = { _ in .repeatable }
+  }
+
+  /// For a caller whose request does no harm if it is executed twice, or long after the call has ended.
+  package var repeatable: Unary { Unary(repeating: method) }
 }
 
 extension Client {
@@ -37,10 +46,12 @@ extension Client {
   }
 
   /// Makes one attempt of a unary call. Calls `done` once, after this method has returned.
+  @discardableResult
   package func attempt(
     _ method: EtcdWire.Method, _ query: Bytes, _ options: RPCOptions,
     _ done: @escaping (Result<Bytes, RPCFailure>) -> Void
-  ) {
+  ) -> RPC {
+    if method == EtcdRPC.leaseKeepAlive { return renew(query, options, done) }
     var reply: Bytes?
     let rpc = open(method, options, onMessage: { reply = Bytes($0) }) { failure in
       if let failure { return done(.failure(failure)) }
@@ -51,6 +62,38 @@ extension Client {
     }
     rpc.send(query)
     rpc.finish()
+    return rpc
+  }
+
+  /// The stream stays open until the reply, because Go's gRPC proxy cancels a stream whose requests have ended.
+  private func renew(
+    _ query: Bytes, _ options: RPCOptions, _ done: @escaping (Result<Bytes, RPCFailure>) -> Void
+  ) -> RPC {
+    weak var stream: RPC?
+    let rpc = open(EtcdRPC.leaseKeepAlive, options) { reply in
+      let bytes = Bytes(reply)
+      withExtendedLifetime(stream) {
+        stream?.cancel()
+        done(.success(bytes))
+      }
+    } onEnd: {
+      done(.failure($0 ?? RPCFailure(.noLeader)))
+    }
+    stream = rpc
+    rpc.send(query)
+    return rpc
+  }
+
+  /// As `attempt`, for a request that is safe to repeat. A long-lived client does not wait for a slow endpoint.
+  func hedgedAttempt(
+    _ method: EtcdWire.Method, _ query: Bytes, _ options: RPCOptions,
+    _ done: @escaping (Result<Bytes, RPCFailure>) -> Void
+  ) {
+    if let longLivedBalancer {
+      HedgedCall(self, longLivedBalancer, method, query, options, done)
+    } else {
+      attempt(method, query, options, done)
+    }
   }
 
   package static func decode<Reply: WireMessage>(_ bytes: Bytes) -> Result<Reply, RPCFailure> {
@@ -68,24 +111,58 @@ extension Client {
 
   private func signIn(
     with unary: Unary<AuthenticateRequest, AuthenticateResponse>, deadline: Instant?, requiresLeader: Bool,
-    password: String? = nil, _ done: @escaping (RPCFailure?) -> Void
+    passwords: ArraySlice<String>? = nil, _ done: @escaping (RPCFailure?) -> Void
   ) {
     guard settings.canSignIn else { return loop.post { done(nil) } }
     token = ""
-    let query = AuthenticateRequest(name: settings.user, password: password ?? settings.password)
+    let passwords: ArraySlice<String> = passwords ?? passwordsToTry()[...]
+    let query = AuthenticateRequest(name: settings.user, password: passwords.first ?? "")
     call(unary, query, deadline: deadline, requiresLeader: requiresLeader) {
       [weak self] result in
       switch result {
       case .success(let reply):
         self?.token = reply.token
+        self?.acceptedPassword = query.password
         done(nil)
-      case .failure(let failure):
-        if failure.means(.authFailed), password == nil, let self, let marked = self.settings.markedPassword {
+      case .failure(var failure):
+        if failure.means(.authFailed), passwords.count > 1, let self {
           return self.signIn(
-            with: unary, deadline: deadline, requiresLeader: requiresLeader, password: marked, done)
+            with: unary, deadline: deadline, requiresLeader: requiresLeader, passwords: passwords.dropFirst(),
+            done)
+        }
+        if failure.means(.authFailed) {
+          do throws(PasswordFile.Fault) { _ = try self?.settings.passwordFile?.read() } catch {
+            failure.hint = error.description
+          }
         }
         done(failure.means(.authNotEnabled) ? nil : failure)
       }
+    }
+  }
+
+  /// The last accepted password follows that of the file, so that the file can be changed before the cluster is.
+  private func passwordsToTry() -> [String] {
+    var candidates: [String?] = [acceptedPassword, settings.password, settings.markedPassword]
+    if let secret = try? settings.passwordFile?.read() {
+      candidates = [secret.text, secret.markedText, acceptedPassword ?? settings.password]
+    } else if let acceptedPassword, settings.passwordFile != nil {
+      candidates = [acceptedPassword]
+    }
+    var seen: Set<String> = []
+    return candidates.compactMap { $0 }.filter { seen.insert($0).inserted }
+  }
+
+  /// True if a login was refused that may succeed once the password file has the new password.
+  fileprivate func awaitsNewPassword(after failure: RPCFailure) -> Bool {
+    longLivedBalancer != nil && settings.passwordFile != nil && failure.means(.authFailed)
+  }
+
+  fileprivate func after(_ pause: TimeSpan, _ work: @escaping () -> Void) {
+    var timer: Timer?
+    timer = Timer(loop, after: pause) {
+      // The timer and this closure hold each other until it fires.
+      _ = timer.take()
+      work()
     }
   }
 
@@ -94,7 +171,7 @@ extension Client {
   fileprivate func replaceUnansweredToken() {
     guard settings.canSignIn, !token.isEmpty, nextTokenReplacement.map({ now >= $0 }) ?? true else { return }
     nextTokenReplacement = now + Limits.Client.tokenReplacementTime
-    let query = AuthenticateRequest(name: settings.user, password: settings.password)
+    let query = AuthenticateRequest(name: settings.user, password: acceptedPassword ?? settings.password)
     attempt(EtcdRPC.authenticate.method, query.encoded(), RPCOptions(deadline: nextTokenReplacement)) {
       [self] in
       if let reply = try? AuthenticateResponse(decoding: $0.get()) { token = reply.token }
@@ -120,8 +197,10 @@ extension Client {
       failure?.means($0) == true
     }
     guard settings.canSignIn, !isWrongEndpoint else { return done(nil) }
-    signIn(with: EtcdRPC.authenticateOnce, deadline: nil, requiresLeader: false) { failure in
-      guard let failure, RetryPolicy.repeatable.allows(failure) else { return done(failure) }
+    signIn(with: EtcdRPC.authenticateOnce, deadline: nil, requiresLeader: false) { [weak self] failure in
+      guard let failure,
+        RetryPolicy.repeatable.allows(failure) || self?.awaitsNewPassword(after: failure) == true
+      else { return done(failure) }
       // The stream retries after UNAVAILABLE, with its own backoff.
       done(RPCFailure(RPCStatus(.unavailable, failure.status.message)))
     }
@@ -139,9 +218,14 @@ private struct RetryingCall {
 
   func start(attempt: Int) {
     let hadToken: Bool = !client.token.isEmpty
-    client.attempt(method, query, options) { result in
+    let ended: (Result<Bytes, RPCFailure>) -> Void = { result in
       guard case .failure(let failure) = result else { return done(result) }
       failed(failure, attempt: attempt, hadToken: hadToken)
+    }
+    if policy == .repeatable || method == EtcdRPC.authenticate.method {
+      client.hedgedAttempt(method, query, options, ended)
+    } else {
+      client.attempt(method, query, options, ended)
     }
   }
 
@@ -175,7 +259,11 @@ private struct RetryingCall {
 
   private func signIn(before attempt: Int) {
     client.signIn(deadline: options.deadline) { failure in
-      if let failure { done(.failure(failure)) } else { startLater(attempt: attempt) }
+      guard let failure else { return startLater(attempt: attempt) }
+      guard options.deadline == nil, client.awaitsNewPassword(after: failure) else {
+        return done(.failure(failure))
+      }
+      client.after(Limits.Client.loginRetryInterval) { signIn(before: attempt) }
     }
   }
 
@@ -183,11 +271,6 @@ private struct RetryingCall {
   private func startLater(attempt: Int) {
     let quorum = client.router.endpointCount / 2 + 1
     guard attempt % quorum == 0 else { return start(attempt: attempt) }
-    var timer: Timer?
-    timer = Timer(client.loop, after: client.retryWait()) {
-      // The timer and this closure hold each other until it fires.
-      _ = timer.take()
-      start(attempt: attempt)
-    }
+    client.after(client.retryWait()) { start(attempt: attempt) }
   }
 }

@@ -19,10 +19,15 @@ package final class Client {
   /// Nil unless the owner sets it, because its weak reference slows the connection.
   package var contact: Contact?
   var nextTokenReplacement: Instant?
+  /// The password of the last successful login.
+  var acceptedPassword: String?
+  /// Nil unless `ClientSettings.isLongLived` is set.
+  package let longLivedBalancer: Balancer?
 
   package init(_ router: any CallRouter, contact: Contact? = nil) {
     self.contact = contact
     self.router = router
+    longLivedBalancer = router.settings.isLongLived ? router as? Balancer : nil
     random = SeededRandom(seed: router.settings.seed)
   }
 

@@ -21,10 +21,12 @@ package struct ClientSettings {
   package var password = ""
   /// Tried if `password` is refused. See `Secret.markedBytes`.
   package var markedPassword: String?
+  /// Set by `usePassword(in:)`. `password` is then the content that the file had at the start.
+  package internal(set) var passwordFile: PasswordFile?
   /// Etcd's clients send nothing without a password, and a server knows them by their certificate or not at all.
   var canSignIn: Bool { !user.isEmpty && !password.isEmpty }
-  /// The longest wait between attempts to connect to an endpoint.
-  package var reconnectSeconds: Double = Limits.Client.backoffSeconds
+  /// For a command that runs until it is stopped. See `Balancer`.
+  package var isLongLived: Bool = false
   /// Limits how long calls wait for a connection; nil: until their own deadline.
   package var connectWait: ConnectWait?
   package struct ConnectWait: Sendable {

@@ -52,6 +52,14 @@ package struct EndpointRing: Sendable {
   /// When `takeDue` will return endpoints again; nil if only an event can cause that.
   package var nextDeadline: Instant? { places.compactMap(\.retryAt).min() }
 
+  package mutating func append() { places.append(Place()) }
+
+  /// Later endpoints move up by one.
+  package mutating func remove(_ index: Int) {
+    places.remove(at: index)
+    last = -1
+  }
+
   package mutating func connected(_ index: Int) { places[index] = Place(state: .ready) }
 
   /// A ready connection ended: reconnect at once.

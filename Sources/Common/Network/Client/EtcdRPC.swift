@@ -18,6 +18,9 @@ package enum EtcdRPC {
   }
   /// A second attempt could revoke a lease that was granted again under the same ID.
   package static let leaseRevoke = Unary<LeaseRevokeRequest, LeaseRevokeResponse>("Lease/LeaseRevoke")
+  /// One renewal on a stream of its own.
+  package static let leaseRenewal = Unary<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
+    "Lease/LeaseKeepAlive", .repeatable)
   package static let leaseTimeToLive = Unary<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>(
     "Lease/LeaseTimeToLive", .repeatable)
   package static let leaseLeases = Unary<LeaseLeasesRequest, LeaseLeasesResponse>(

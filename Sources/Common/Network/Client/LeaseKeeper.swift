@@ -3,7 +3,7 @@ import EtcdEvent
 import EtcdWire
 
 /// Keeps one lease alive. Renews it three times per TTL, over a stream that is reopened when it breaks. As etcd 3.4:
-/// clientv3/lease.go.
+/// clientv3/lease.go. A long-lived client sends each renewal on a stream of its own, so that a late one can go to another endpoint.
 package final class LeaseKeeper {
   private let client: Client
   private let id: Int64
@@ -15,6 +15,8 @@ package final class LeaseKeeper {
   /// When the latest renewal was sent. Its TTL counts from then, because the reply may have been delayed.
   package private(set) var sentAt: Instant
   private var isOver = false
+  /// The token was replaced since the last reply.
+  private var hasNewToken: Bool = false
 
   /// Calls `onEnd` when the lease has expired, or may have because no renewal was confirmed for the length of its TTL.
   ///
@@ -49,20 +51,31 @@ package final class LeaseKeeper {
   }
 
   private func open() {
+    guard client.longLivedBalancer == nil else { return renew() }
     stream = client.open(
       EtcdRPC.leaseKeepAlive, RPCOptions(requiresLeader: true),
-      onMessage: { [weak self] in self?.received($0) }, onEnd: { [weak self] in self?.ended($0) })
+      onMessage: { [weak self] in self?.received(try? LeaseKeepAliveResponse(decoding: $0)) },
+      onEnd: { [weak self] in self?.ended($0) })
     renew()
   }
 
   private func renew() {
     sentAt = client.now
-    stream?.send(LeaseKeepAliveRequest(id: id))
+    let request = LeaseKeepAliveRequest(id: id)
+    if let stream { return stream.send(request) }
+    client.hedgedAttempt(EtcdRPC.leaseKeepAlive, request.encoded(), RPCOptions(requiresLeader: true)) {
+      [weak self] result in
+      switch result {
+      case .success(let bytes): self?.received(try? LeaseKeepAliveResponse(decoding: bytes))
+      case .failure(let failure): self?.ended(failure)
+      }
+    }
   }
 
-  private func received(_ bytes: ByteSpan) {
-    guard !isOver, let reply = try? LeaseKeepAliveResponse(decoding: bytes) else { return }
+  private func received(_ reply: LeaseKeepAliveResponse?) {
+    guard !isOver, let reply else { return }
     if reply.ttl <= 0 { return finish() }
+    hasNewToken = false
     onReply(reply)
     let ttl = TimeSpan.seconds(reply.ttl)
     let age = client.now - sentAt
@@ -77,6 +90,11 @@ package final class LeaseKeeper {
     let isHopeless =
       failure.map { $0.isFinal && $0.status.code != .cancelled && !client.wantsToken($0) } ?? false
     if isHopeless { return finish() }
+    // Tokens expire regularly, and a short TTL leaves no time for a pause.
+    if let failure, client.wantsToken(failure), !exchange(&hasNewToken, with: true) {
+      renewalTimer = nil
+      return reopen(after: failure)
+    }
     renewalTimer = later(Limits.Client.streamRetryInterval) { $0.reopen(after: failure) }
   }
 

@@ -17,6 +17,23 @@ extension Limits.Client {
   static var endpointCheckTime: TimeSpan { .seconds(1) }
   /// How long the other addresses of a name may take for a handshake with the join secret, once one has turned out not to use it.
   static var fallbackTime: TimeSpan { .milliseconds(500) }
+  /// A long-lived client sends a late request to another endpoint after this time. The shortest lease has 1.3 s left at its renewal.
+  static var hedgeDelay: TimeSpan { .milliseconds(300) }
+  /// How often a long-lived client checks its connections.
+  static var tickInterval: TimeSpan { .milliseconds(500) }
+  /// The silence after which a connection with open calls is probed, and the same for an unused one.
+  static var probeInterval: TimeSpan { .seconds(2) }
+  static var idleProbeInterval: TimeSpan { .seconds(30) }
+  /// The ticks that the reply to a probe may take.
+  static var probeTicks: Int { 3 }
+  /// The longest wait of a long-lived client between attempts to connect, while a call needs a connection. Go's client waits up to two
+  /// minutes, but a service must be listed again within its TTL.
+  static var longLivedBackoffSeconds: Double { 0.5 }
+  /// The wait between attempts to connect while no call needs a connection.
+  static var idleConnectInterval: TimeSpan { .seconds(5) }
+  /// The wait after a refused login, while the password file may be about to change.
+  static var loginRetryInterval: TimeSpan { .seconds(1) }
+  static var passwordFileBytes: Int { 64 * 1024 }
   /// Largest page fetched from a member, such as its metrics.
   static var pageBytes: Int { 4 * 1024 * 1024 }
 }

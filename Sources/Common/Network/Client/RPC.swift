@@ -121,6 +121,7 @@ package final class RPC {
     let done: ((RPCFailure?) -> Void)? = onEnd.take()
     release()
     client.forget(self)
+    if let failure, let channel { client.longLivedBalancer?.callFailed(on: channel, failure) }
     done?(failure)
   }
 
@@ -157,6 +158,12 @@ extension RPC {
   package func reopen() {
     call.take()?.cancel()
     client.router.open(self)
+  }
+
+  /// Fails the call, so that its owner opens it again at another endpoint.
+  func interrupt() {
+    call.take()?.cancel()
+    end(RPCFailure(RPCStatus(.unavailable, "the endpoint has stopped responding")))
   }
 
   /// Ends the call as at its deadline. Tools search for this text.

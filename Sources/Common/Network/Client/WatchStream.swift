@@ -75,7 +75,10 @@ package final class WatchStream {
   private func create(_ number: Int) {
     guard let stream, let watching = watches[number] else { return }
     unconfirmed.append(number)
-    stream.send(WatchRequest(requestUnion: .createRequest(watching.request)))
+    var request: WatchCreateRequest = watching.request
+    // An idle watch could otherwise not move to another endpoint once its revision is compacted.
+    if client.longLivedBalancer != nil { request.progressNotify = true }
+    stream.send(WatchRequest(requestUnion: .createRequest(request)))
   }
 
   private func received(_ bytes: ByteSpan) {
@@ -124,6 +127,11 @@ package final class WatchStream {
       return end(number, reply.compactRevision != 0 || reply.cancelReason.isEmpty ? nil : reply.cancelReason)
     }
     if let last = reply.events.last?.kv { watches[number]?.request.startRevision = last.modRevision + 1 }
+    let isProgress: Bool = reply.events.isEmpty && reply.watchID != -1
+    if isProgress, client.longLivedBalancer != nil, let request = watches[number]?.request {
+      watches[number]?.request.startRevision = max(request.startRevision, (reply.header?.revision ?? 0) &+ 1)
+      guard request.progressNotify else { return }
+    }
     onUpdate(number, .reply(reply))
   }
 

@@ -83,8 +83,6 @@ extension Limits.Undelete {
 extension Limits {
   /// `etcdctl register` and `etcdctl follow`.
   enum Agent {
-    /// Go's client waits up to two minutes, but a service must be listed again within its TTL.
-    static var reconnectSeconds: Double { 0.5 }
     /// The pause after a call that failed at every endpoint.
     static var retryPause: TimeSpan { .milliseconds(250) }
     /// With a long TTL, a deleted key still returns after this time.

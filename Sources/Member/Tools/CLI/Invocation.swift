@@ -15,19 +15,20 @@ package final class Invocation {
   package let loop: EventLoop
   /// Writes a line to standard error for each failed attempt of a call, as etcd 3.4 does.
   package var logsFailedAttempts = true
-  /// The longest wait between attempts to connect; nil for that of Go's client.
-  package var reconnectSeconds: Double?
+  /// The command runs until it is stopped, so its clients are long-lived and follow DNS. Set it before the first connection.
+  package var isLongLived: Bool = false
   /// The command's requests contain a password. Set it before the first connection.
   package var sendsPassword: Bool = false
   private var madeChoice: TLSChoice?
   private var isEnvironmentRead = false
   private var made: Client?
   private var waitTimer: Timer?
-  /// The result of `endpoints`. DNS is asked once per run.
+  /// The result of `endpoints`. Only the main client of a long-lived command learns of later changes.
   private var discovered: [String]?
-  private typealias Credentials = (name: String, password: String, markedPassword: String?)
+  /// Nil without `--discovery-srv`.
+  private var records: DNSEndpoints?
   /// Kept, so that the password is asked for only once.
-  private var knownUser: Credentials?
+  private var typedPassword: [String: Secret] = [:]
 
   init(
     _ path: CommandPath, _ flags: FlagValues, _ arguments: [Argument], words: [Argument],
@@ -65,8 +66,8 @@ package final class Invocation {
     let overridden: [String] = (droppable + ["certs-dir"])
       .filter { isOurs && (dropsTLS && droppable.contains($0) || flags.isChanged($0)) }.map(
         Environment.variable)
-    if flags.isChanged("password"), !hasUser {
-      throw .badArguments("--password needs --user")
+    for name in ["password", "password-file"] where flags.isChanged(name) && !hasUser {
+      throw .badArguments("--\(name) needs --user")
     }
     let ofWatch: [String] =
       path.command.name == "watch" ? ["ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"] : []
@@ -114,7 +115,9 @@ package final class Invocation {
   package var longDeadline: Instant? { flags.isChanged("command-timeout") ? deadline : nil }
 
   /// The endpoints that the operator has named, or DNS. Throws if the TLS settings cannot apply to them.
-  package func endpoints() throws(Failure) -> [String] {
+  package func endpoints() throws(Failure) -> [String] { try endpoints(looksUpLater: false) }
+
+  private func endpoints(looksUpLater: Bool) throws(Failure) -> [String] {
     try readEnvironment()
     if let discovered { return discovered }
     for (flag, otherName) in [("cacert", "ca-file"), ("cert", "cert-file")] where flags.text(flag).isEmpty {
@@ -124,7 +127,9 @@ package final class Invocation {
         throw .badArguments(fault)
       }
     }
-    let found: [String] = try lookUpEndpoints()
+    records = try makeRecords()
+    var found: [String] = flags.list("endpoints").map { trimmed($0) }
+    if let records { found = looksUpLater ? [] : try records.find() }
     if try !tlsChoice().isIssued, let fault = TLSRequest.fault(of: tlsFlags(), at: found) {
       throw .badArguments(fault)
     }
@@ -132,26 +137,22 @@ package final class Invocation {
     return found
   }
 
-  private func lookUpEndpoints() throws(Failure) -> [String] {
+  private func makeRecords() throws(Failure) -> DNSEndpoints? {
     let domain = flags.text("discovery-srv")
-    guard !domain.isEmpty else { return flags.list("endpoints").map { trimmed($0) } }
+    guard !domain.isEmpty else { return nil }
     let asksForTLS: Bool = !tlsFlags().isEmpty || flags.bool("insecure-skip-tls-verify")
     let encryptsAll: Bool = try forbidsPlainText()
-    var found = try DNSEndpoints.find(
+    // etcd 3.4 uses the default endpoint then, which the user did not choose.
+    let unusable = Failure(
+      .error,
+      "no encrypted endpoint among the SRV records of \(domain); "
+        + (asksForTLS
+          ? "add _etcd-client-ssl records, or use --endpoints" : "use --insecure-discovery or --endpoints"))
+    return DNSEndpoints(
       domain: domain, serviceName: flags.text("discovery-srv-name"),
-      acceptsInsecure: flags.bool("insecure-discovery") && (encryptsAll || !asksForTLS))
-    if found.isEmpty {
-      // etcd 3.4 uses the default endpoint then, which the user did not choose.
-      guard flags.isChanged("endpoints") else {
-        throw Failure(
-          .error,
-          "no encrypted endpoint among the SRV records of \(domain); "
-            + (asksForTLS
-              ? "add _etcd-client-ssl records, or use --endpoints" : "use --insecure-discovery or --endpoints"))
-      }
-      found = flags.list("endpoints").map { trimmed($0) }
-    }
-    return found
+      acceptsInsecure: flags.bool("insecure-discovery") && (encryptsAll || !asksForTLS),
+      fallback: flags.isChanged("endpoints")
+        ? .success(flags.list("endpoints").map { trimmed($0) }) : .failure(unusable))
   }
 
   /// The flags that ask for TLS.
@@ -193,12 +194,28 @@ package final class Invocation {
   /// The client of this run, authenticated.
   package func client() throws(Failure) -> Client {
     if let made { return made }
-    let endpoints = try endpoints()
+    _ = try endpoints()
     // As etcd 3.4: reject an unknown output format before the first request.
     _ = try printer()
-    let client = try signedIn(unsignedClient(for: endpoints))
+    let client = try signedIn(unsignedClient())
     made = client
     reportWaiting(client)
+    return client
+  }
+
+  /// The client of this run before its login. Call it only once, and not beside `client()`.
+  ///
+  /// - Parameter looksUpLater: if true, a long-lived client starts without endpoints, and its calls wait for the SRV records.
+  package func unsignedClient(looksUpLater: Bool = false) throws(Failure) -> Client {
+    var settings: ClientSettings = try settings(for: endpoints(looksUpLater: looksUpLater))
+    guard !settings.endpoints.isEmpty || records != nil else {
+      throw Failure(.badConnection, ClientError.noEndpoints.description)
+    }
+    settings.isLongLived = isLongLived
+    // Later records may have another scheme.
+    if isLongLived, records != nil { settings.mixesSchemes = !settings.encryptsAll }
+    let client: Client = try unsignedClient(settings)
+    if let balancer = client.longLivedBalancer { records?.follow(for: balancer) }
     return client
   }
 
@@ -217,16 +234,17 @@ package final class Invocation {
   {
     var settings = try settings(for: endpoints)
     settings.connectWait = connectWait
+    return try unsignedClient(settings)
+  }
+
+  private func unsignedClient(_ settings: ClientSettings) throws(Failure) -> Client {
     // As etcd 3.7: a given token counts more than a user, and is never renewed.
     if case let token = flags.text("auth-jwt-token"), !token.isEmpty {
       let client: Client = try makeClient(settings)
       client.token = token
       return client
     }
-    let user: Credentials = knownUser ?? credentials(prompt: "Password: ")
-    knownUser = user
-    (settings.user, settings.password, settings.markedPassword) = user
-    return try makeClient(settings)
+    return try makeClient(addingUser(to: settings, prompt: "Password: "))
   }
 
   /// An authenticated client of a second cluster. Its flags for TLS and user begin with `flagPrefix`. The join secret and `--certs-dir`
@@ -234,12 +252,12 @@ package final class Invocation {
   package func client(at endpoint: String, flagPrefix: String, prompt: String) throws(Failure) -> Client {
     var settings: ClientSettings = try commonSettings(for: [endpoint])
     if let fault = TLSRequest.fault(of: tlsFlags(flagPrefix), at: [endpoint]) { throw .badArguments(fault) }
-    if !flags.text(flagPrefix + "password").isEmpty, flags.text(flagPrefix + "user").isEmpty {
-      throw .badArguments("--\(flagPrefix)password needs --\(flagPrefix)user")
+    for name in ["password", "password-file"].map({ flagPrefix + $0 }) where !flags.text(name).isEmpty {
+      if flags.text(flagPrefix + "user").isEmpty { throw .badArguments("--\(name) needs --\(flagPrefix)user") }
     }
     settings.tls = tls(files(flagPrefix), flagPrefix)
-    (settings.user, settings.password, settings.markedPassword) = credentials(flagPrefix, prompt: prompt)
-    return try signedIn(makeClient(settings))
+    settings.isLongLived = isLongLived
+    return try signedIn(makeClient(addingUser(to: settings, flagPrefix, prompt: prompt)))
   }
 
   private func signedIn(_ client: Client) throws(Failure) -> Client {
@@ -301,7 +319,6 @@ package final class Invocation {
     settings.keepaliveTimeout = flags.duration("keepalive-timeout")
     settings.sendBytes = try messageLimit("max-request-bytes", or: Limits.Client.sendBytes)
     settings.receiveBytes = try messageLimit("max-recv-bytes", or: Limits.Client.receiveBytes)
-    settings.reconnectSeconds = reconnectSeconds ?? settings.reconnectSeconds
     settings.seed = UInt64(bitPattern: loop.wallNanoseconds)
     return settings
   }
@@ -326,12 +343,29 @@ package final class Invocation {
   }
 
   /// Asks for the password if the flags have none.
-  private func credentials(_ prefix: String = "", prompt: String) -> Credentials {
-    let (user, password): (String, String) = (flags.text(prefix + "user"), flags.text(prefix + "password"))
-    if user.isEmpty { return ("", "", nil) }
-    if !password.isEmpty { return (user, password, nil) }
-    if let (name, password) = user.cut(at: ":") { return (name, password, nil) }
-    let secret: Secret = Terminal.passwordToSignIn(prompt)
-    return (user, secret.text, secret.markedText)
+  private func addingUser(to settings: ClientSettings, _ prefix: String = "", prompt: String) throws(Failure)
+    -> ClientSettings
+  {
+    var settings: ClientSettings = settings
+    settings.user = flags.text(prefix + "user")
+    guard !settings.user.isEmpty else { return settings }
+    settings.password = flags.text(prefix + "password")
+    if case let path = flags.text(prefix + "password-file"), !path.isEmpty {
+      guard settings.password.isEmpty, !settings.user.contains(":") else {
+        throw .badArguments(
+          "--\(prefix)password-file cannot be combined with a password in --\(prefix)user, --\(prefix)password or their variables"
+        )
+      }
+      try Failure.describing(code: .badArguments) { try settings.usePassword(in: PasswordFile(path: path)) }
+    }
+    guard settings.password.isEmpty else { return settings }
+    if let (name, password) = settings.user.cut(at: ":") {
+      (settings.user, settings.password) = (name, password)
+    } else {
+      let secret: Secret = typedPassword[prefix] ?? Terminal.passwordToSignIn(prompt)
+      typedPassword[prefix] = secret
+      (settings.password, settings.markedPassword) = (secret.text, secret.markedText)
+    }
+    return settings
   }
 }

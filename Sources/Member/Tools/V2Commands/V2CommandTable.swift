@@ -24,6 +24,7 @@ enum V2CommandTable {
       .text("key-file", "identify HTTPS client using this SSL key file"),
       .text("ca-file", "verify certificates of HTTPS-enabled servers using this CA bundle"),
       .text("username", "provide username[:password] and prompt if password is not supplied.", shorthand: "u"),
+      .text("password-file", "file with the password of --username"),
       .duration("timeout", "connection timeout per request", default: "2s"),
       .duration("total-timeout", "timeout for the command execution (except watch)", default: "5s"),
     ] + TLSChoice.flags + [V2Command.help, .bool("version", "print the version", shorthand: "v")]

@@ -2,6 +2,7 @@ import EtcdBase
 import EtcdCLI
 import EtcdConfig
 import EtcdEvent
+import EtcdInternalClient
 import EtcdPlatform
 import EtcdTLS
 import EtcdTransport
@@ -83,7 +84,7 @@ struct V2Invocation {
       V2Dialer(dialer, choice, encryptsAll: encryptsAll), endpoints, headerTimeout: global.duration("timeout"),
       totalTimeout: total)
     client.isDebugging = global.bool("debug")
-    client.credentials = credentials()
+    client.credentials = try credentials()
     return client
   }
 
@@ -108,9 +109,10 @@ struct V2Invocation {
     let acceptsInsecure = global.bool("insecure-discovery") || !setting("insecure-discovery").isEmpty
     let suffix = setting("discovery-srv-name")
     do throws(Failure) {
-      return try DNSEndpoints.find(
+      return try DNSEndpoints(
         domain: domain, serviceName: suffix,
-        acceptsInsecure: acceptsInsecure && (encryptsAll || tlsFlags.isEmpty))
+        acceptsInsecure: acceptsInsecure && (encryptsAll || tlsFlags.isEmpty)
+      ).find()
     } catch { throw .plain(error.text) }
   }
 
@@ -141,11 +143,19 @@ struct V2Invocation {
     do throws(TLSError) { return try TLSContext(.client, settings) } catch { throw .plain("\(error)") }
   }
 
-  private func credentials() -> [String] {
+  private func credentials() throws(V2Failure) -> [String] {
     let user = setting("username")
+    let file: String = setting("password-file")
+    if user.isEmpty, !global.text("password-file").isEmpty { throw .plain("--password-file needs --username") }
     if user.isEmpty { return [] }
-    if user.contains(":") { return [user] }
-    let password = Terminal.passwordToSignIn("Password: ")
+    if user.contains(":") {
+      guard file.isEmpty else { throw .plain("--password-file cannot be combined with another password") }
+      return [user]
+    }
+    let password: Secret
+    do throws(PasswordFile.Fault) {
+      password = file.isEmpty ? Terminal.passwordToSignIn("Password: ") : try PasswordFile(path: file).read()
+    } catch { throw .plain(error.description) }
     return [password.text, password.markedText].compactMap { $0 }.map { "\(user):\($0)" }
   }
 }

@@ -44,6 +44,7 @@ package enum CommandTable {
       .text(
         "password",
         "password for authentication (if this option is used, --user option shouldn't include password)"),
+      .text("password-file", "file with the password of --user; it is read again at each login"),
       .text(
         "auth-jwt-token",
         "JWT token used for authentication (if this option is used, --user and --password should not be set)"),

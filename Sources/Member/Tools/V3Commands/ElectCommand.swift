@@ -15,6 +15,7 @@ extension Command {
       throw .badArguments("elect takes one election name argument and an optional proposal argument")
     }
     let listens = invocation.flags.bool("listen")
+    invocation.isLongLived = true
     _ = try invocation.client()
     if words.count == 1 {
       guard listens else { throw .badArguments("no proposal argument but -l not set") }

@@ -68,6 +68,7 @@ private func list(_ invocation: Invocation) throws(Failure) {
 private func keepAlive(_ invocation: Invocation) throws(Failure) {
   let id = try leaseID(invocation.expectArguments(1, "lease keep-alive command needs lease ID as argument")[0])
   let printer = try invocation.printer()
+  invocation.isLongLived = !invocation.flags.bool("once")
   let client = try invocation.client()
   if invocation.flags.bool("once") {
     return try printer.keepAlive(

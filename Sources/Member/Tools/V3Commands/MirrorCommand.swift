@@ -29,6 +29,7 @@ extension Command {
         "dest-password",
         "Destination password for authentication (if this option is used, --dest-user option shouldn't include password)"
       ),
+      .text("dest-password-file", "file with the password of --dest-user; it is read again at each login"),
       .integer("rev", "Specify the kv revision to start to mirror"),
       .integer(
         "max-txn-ops", "Maximum number of operations permitted in a transaction during syncing updates",
@@ -42,6 +43,7 @@ extension Command {
     }
     guard flags.integer("max-txn-ops") > 0 else { throw .badArguments("--max-txn-ops must be positive") }
     guard flags.integer("rev") >= 0 else { throw .badArguments("--rev must not be negative") }
+    invocation.isLongLived = true
     let destination = try invocation.client(at: endpoint, flagPrefix: "dest-", prompt: "Destination Password: ")
     _ = try invocation.client()
     try Mirror(invocation, destination).run()

@@ -21,6 +21,7 @@ final class Session {
   private var keeper: LeaseKeeper?
 
   init(_ invocation: Invocation, ttl: Int64 = standardTTL) throws(Failure) {
+    invocation.isLongLived = true
     let client: Client = try invocation.client()
     let sentAt: Instant = invocation.loop.clock
     let query = LeaseGrantRequest(ttl: ttl > 0 ? ttl : Self.standardTTL)

@@ -131,7 +131,14 @@ struct Waiter {
       compare: [Compare(result: .equal, target: .create, key: key, targetUnion: .createRevision(revision))],
       success: [RequestOp(request: .requestDeleteRange(DeleteRangeRequest(key: key)))])
     var result: Result<TxnResponse, RPCFailure>?
-    try invocation.client().call(EtcdRPC.txn, query, deadline: deadline) { result = $0 }
+    let client: Client = try invocation.client()
+    let delete: () -> Void = { client.call(EtcdRPC.txn, query, deadline: deadline) { result = $0 } }
+    // The deletion is sent only once, so a read first finds an endpoint that responds.
+    if client.router.endpointCount > 1 {
+      client.call(EtcdRPC.range, RangeRequest(key: key), deadline: deadline) { _ in delete() }
+    } else {
+      delete()
+    }
     invocation.loop.turn { result != nil || interruption.isRaised }
     invocation.loop.pause(Limits.Etcdctl.unlockTime) { result != nil }
     guard let result else {

@@ -95,6 +95,7 @@ private final class Watcher {
   init(_ invocation: Invocation) throws(Failure) {
     self.invocation = invocation
     printer = try invocation.printer()
+    invocation.isLongLived = true
     client = try invocation.client()
   }
 

@@ -14,16 +14,20 @@ final class AgentSession {
   private(set) var isReady: Bool = false
   /// Ends the wait for a call.
   var isCutShort: () -> Bool = { false }
+  /// The endpoint that has sent the last reply. Calls and watches go there until it fails or is late.
+  private(set) var endpoint: String?
   private let timeout: TimeSpan
   private var needsLogin: Bool = true
   /// The last line that was logged about each subject.
   private var states: [String: String] = [:]
 
-  /// - Parameter timeout: for one attempt at one endpoint.
-  init(_ invocation: Invocation, timeout: TimeSpan) throws(Failure) {
+  /// - Parameters:
+  ///   - timeout: for one call, at all endpoints together.
+  ///   - waitsForDNS: if false, a failed lookup of SRV records is an error at once. Otherwise calls wait for the records.
+  init(_ invocation: Invocation, timeout: TimeSpan, waitsForDNS: Bool = true) throws(Failure) {
     invocation.logsFailedAttempts = false
-    invocation.reconnectSeconds = Limits.Agent.reconnectSeconds
-    client = try invocation.unsignedClient(for: invocation.endpoints())
+    invocation.isLongLived = true
+    client = try invocation.unsignedClient(looksUpLater: waitsForDNS)
     self.timeout = timeout
   }
 
@@ -31,54 +35,60 @@ final class AgentSession {
 
   // MARK: Calls
 
-  func call<Query, Reply>(_ unary: Unary<Query, Reply>, _ query: Query) throws(RPCFailure) -> Reply {
+  /// The request may be sent to several endpoints, so it must be safe to execute twice.
+  func call<Query, Reply>(_ unary: Unary<Query, Reply>, _ query: Query, requiresLeader: Bool = false)
+    throws(RPCFailure) -> Reply
+  {
     try logIn()
     let hadToken: Bool = !client.token.isEmpty
     // A login that fails in the middle of a call leaves the client without a token.
     defer { needsLogin = hadToken && client.token.isEmpty }
-    return try attempt { client.call(unary, query, deadline: $0, $1) }
+    let reply: Reply = try wait {
+      client.call(unary.repeatable, query, deadline: $0, requiresLeader: requiresLeader, $1)
+    }
+    endpoint = client.longLivedBalancer?.currentEndpoint
+    return reply
   }
 
-  /// Each renewal has a stream of its own, so that none stays with a member that has frozen.
   func renew(_ lease: Int64) throws(RPCFailure) -> LeaseKeepAliveResponse {
-    var streams: [RPC] = []
-    defer { for stream in streams { stream.cancel() } }
-    return try attempt { deadline, done in
-      // It stays open until the reply, because Go's gRPC proxy cancels a stream whose requests have ended.
-      streams.append(
-        client.open(
-          EtcdRPC.leaseKeepAlive, RPCOptions(deadline: deadline, requiresLeader: true),
-          onMessage: { done(Client.decode(Bytes($0))) }, onEnd: { done(.failure($0 ?? RPCFailure(.noLeader))) })
-      )
-      streams.last?.send(LeaseKeepAliveRequest(id: lease))
+    try call(EtcdRPC.leaseRenewal, LeaseKeepAliveRequest(id: lease), requiresLeader: true)
+  }
+
+  /// Returns a current reply if any endpoint has one, and otherwise the stale reply with the highest revision.
+  func read(_ request: RangeRequest) throws(RPCFailure) -> RangeResponse {
+    var best: RangeResponse = try call(EtcdRPC.range, request)
+    guard let balancer = client.longLivedBalancer else { return best }
+    var source: String? = endpoint
+    while best.header?.staleSeconds ?? 0 != 0, let endpoint, balancer.excluded.insert(endpoint).inserted,
+      balancer.hasCandidate, let reply = try? call(EtcdRPC.range, request)
+    {
+      let header: ResponseHeader = reply.header ?? ResponseHeader()
+      guard header.staleSeconds == 0 || header.revision > best.header?.revision ?? 0 else { continue }
+      best = reply
+      source = self.endpoint
     }
+    balancer.excluded = []
+    endpoint = source
+    if let source { balancer.stay(at: source) }
+    return best
   }
 
   private func logIn() throws(RPCFailure) {
     guard needsLogin else { return }
-    try attempt { deadline, done in
+    try wait { deadline, done in
       client.signIn(deadline: deadline) { done($0.map { .failure($0) } ?? .success(())) }
     }
     needsLogin = false
   }
 
-  /// Calls take turns among the endpoints, so this tries each once. All callers' requests are safe to repeat.
-  private func attempt<Reply>(_ start: (Instant, @escaping (Result<Reply, RPCFailure>) -> Void) -> Void)
+  private func wait<Reply>(_ start: (Instant, @escaping (Result<Reply, RPCFailure>) -> Void) -> Void)
     throws(RPCFailure) -> Reply
   {
-    var remaining: Int = client.router.endpointCount
-    while true {
-      var result: Result<Reply, RPCFailure>?
-      start(loop.clock + timeout) { result = result ?? $0 }
-      loop.turn { result != nil || isCutShort() }
-      remaining -= 1
-      switch result {
-      case nil: throw RPCFailure(RPCStatus(.cancelled, "context canceled"))
-      case .success(let reply)?: return reply
-      case .failure(let failure)?:
-        guard remaining > 0, failure.status.isOutage, failure.unusable.isEmpty else { throw failure }
-      }
-    }
+    var result: Result<Reply, RPCFailure>?
+    start(loop.clock + timeout) { result = $0 }
+    loop.turn { result != nil || isCutShort() }
+    guard let result else { throw RPCFailure(RPCStatus(.cancelled, "context canceled")) }
+    return try result.get()
   }
 
   // MARK: Reports

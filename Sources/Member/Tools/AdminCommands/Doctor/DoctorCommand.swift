@@ -71,7 +71,7 @@ extension EtcdctlCall {
     let used: [String] = try invocation.endpoints()
     let isInherited: Bool = ProcessEnvironment[Environment.variable("endpoints")] == used.joined(separator: ",")
     if flags.isChanged("endpoints") && !isInherited || !flags.text("discovery-srv").isEmpty { endpoints = used }
-    for name in ["cacert", "cert", "key"] + TLSChoice.flags.map(\.name)
+    for name in ["cacert", "cert", "key", "password-file"] + TLSChoice.flags.map(\.name)
     where flags.isChanged(name) && ProcessEnvironment[Environment.variable(name)] != flags.text(name) {
       self.flags.append("--\(name)=\(flags.text(name))")
     }
@@ -84,13 +84,14 @@ extension EtcdctlCall {
 
   /// Remedies need the root role, so the cluster would refuse them from a user who lacks it.
   mutating func runAsRoot() {
-    let (user, password): (String, String) = (Environment.variable("user"), Environment.variable("password"))
-    flags.removeAll { $0.hasPrefix("--user=") }
+    let user: String = Environment.variable("user")
+    flags.removeAll { $0.hasPrefix("--user=") || $0.hasPrefix("--password-file=") }
     if ProcessEnvironment[user]?.isEmpty == false {
       variables.append(user + "=root")
     } else {
       flags.append("--user=root")
     }
-    if ProcessEnvironment[password]?.isEmpty == false { variables.append(password + "=") }
+    for name in ["password", "password-file"].map(Environment.variable)
+    where ProcessEnvironment[name]?.isEmpty == false { variables.append(name + "=") }
   }
 }

@@ -14,7 +14,7 @@ func restoreCluster(_ invocation: Invocation) throws(Failure) {
   let input = try file.map(SnapshotInput.init)
   if order.options["skip-hash-check"] != "true" { try input?.check() }
   if file == "-", case let user = invocation.flags.text("user"), !user.isEmpty, !user.contains(":"),
-    invocation.flags.text("password").isEmpty
+    invocation.flags.text("password").isEmpty, invocation.flags.text("password-file").isEmpty
   {
     throw .badArguments(
       "the standard input has the snapshot, so the password cannot be read from it. Set ETCDCTL_PASSWORD")
