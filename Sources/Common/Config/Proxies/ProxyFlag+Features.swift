@@ -56,6 +56,9 @@ extension ProxyFlag {
       "mirror-user", .text(\.proxyFeatures.mirror.user), "",
       "NAME:PASSWORD of a user with read permission for the mirrored keys, if authentication is enabled."),
     Row(
+      "mirror-password-file", .text(\.proxyFeatures.mirror.passwordFile), "",
+      "File with the password of --mirror-user, which is then only a name. It is read again at each login."),
+    Row(
       "stale", .text(\.proxyFeatures.mirror.stale), "never",
       "Maximum age of the data that the mirror serves while the cluster is unreachable: 'never' (serve none), 'always' (no limit) or a duration such as '10m'."
     ),

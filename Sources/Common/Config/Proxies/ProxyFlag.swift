@@ -110,7 +110,8 @@ enum ProxyFlag {
 
   private static let features: [Row] =
     shared(
-      "mirror-user", "cache-credentials", "mirror-max-bytes", "max-staleness", "namespace",
+      "mirror-user", "mirror-password-file", "cache-credentials", "mirror-max-bytes", "max-staleness",
+      "namespace",
       "namespace-isolation", "tenants-file",
       "forward-identity", "serializable-ordering", "leasing-prefix", "advertise-self", "share") + [
       Row(

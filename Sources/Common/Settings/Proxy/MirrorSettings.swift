@@ -10,8 +10,9 @@ package struct MirrorSettings: Sendable, Equatable {
   package var stale = ""
   /// How old a reply to a serializable read may be.
   package var maxStaleness = TimeSpan.zero
-  /// `NAME:PASSWORD`, if the cluster has authentication enabled.
+  /// `NAME:PASSWORD`, or `NAME` with a password file, if the cluster has authentication enabled.
   package var user = ""
+  package var passwordFile: String = ""
   /// The proxy authenticates its known users during an outage.
   package var cachesCredentials: Bool = false
 
@@ -72,8 +73,11 @@ package struct MirrorSettings: Sendable, Equatable {
     if cachesCredentials, !isOn || outageStaleness == .zero {
       return "--cache-credentials requires --mirror and --stale"
     }
-    if !user.isEmpty, !user.contains(":") {
-      return "--mirror-user must be NAME:PASSWORD"
+    if !passwordFile.isEmpty, user.isEmpty || user.contains(":") {
+      return "--mirror-password-file needs --mirror-user with a name and no password"
+    }
+    if passwordFile.isEmpty, !user.isEmpty, !user.contains(":") {
+      return "--mirror-user must be NAME:PASSWORD, or NAME with --mirror-password-file"
     }
     return faultOfPrefixes
   }

@@ -69,6 +69,10 @@ package final class MirrorHost {
     (loop, judging, log) = (link.loop, link.client, link.log)
     var own: ClientSettings = judging.settings
     if let both = settings.user.cut(at: ":") { (own.user, own.password) = both }
+    if !settings.passwordFile.isEmpty {
+      own.user = settings.user
+      try own.usePassword(in: PasswordFile(path: settings.passwordFile))
+    }
     own.receiveBytes = Limits.Client.receiveBytes
     self.members = MemberStates(members, own, lane: .mirror)
     own.connectWait = .init(longest: Limits.Mirror.connectWaitTime, duringOutage: .zero)
