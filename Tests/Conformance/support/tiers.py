@@ -33,8 +33,8 @@ PROXIES = [
     *each("readonly", "inspected_bodies websockets"), *each("mirror", "outage rights encodings"), *each("mirror_users", "keeps_following granted_permission"),
     *each("namespaces", "isolation foreign_keys defaults restart_without_the_flag"), "leasing others",
     *each("pipeline", "admission ordering sharing killed_member replaced_cluster"),
-    *each("tenants", "certificates over_quota idle_neighbor"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
-    *each("proxy_operation", "probes reload_mode earlier_release changed_defaults"), "member_roles promotion",
+    *each("tenants", "certificates over_quota idle_neighbor saved_answers"), "forwarded_identity verdicts", "member_flags certificate_without_a_name",
+    *each("proxy_operation", "probes reload_mode earlier_release changed_defaults"), *each("member_roles", "promotion only_a_learner"),
     *each("proxy_saved_state", "shared_directory failed_write"),
     *each("set_aside_copy", "copy_keys_back one_copy changed_flags no_credentials secured_cluster full_disk"),
     *each("proxy_command", "follows_with_users behind_a_proxy"), *each("key_reads", "values tenants"),
@@ -82,6 +82,7 @@ FAULTS = [
     "crashes 10", "recovery killed", "recovery paused", "stale_connections paused_member",
     # Partitions and silent connections.
     "broken_links ours", "live_watches cut_off_follower", "stale_connections dropped_flows", "srv_records unresolvable",
+    "srv_records proxy_drops_target", "console_proxy unprepared_clients",
     # Messages that arrive late or twice, and outages.
     "retried_calls", "stale_members",
     *each("lease_timing", "checkpoint checkpoint_then_gate_off lost_quorum short_outage paused_member refusing_leader beside_go beside_earlier_release"),
