@@ -3,79 +3,17 @@
 usage: outage_logins.py [part ...]
 """
 import json
-import os
 import pathlib
-import socket
-import struct
 import time
 
 from support import certified, originals
 from support.clusters import Cluster
 from support.fronts import ENV, FrontProcess, Watch, fetch
-from support.lib import GO, GOCTL, OURCTL, OURS, Client, Score, Server, free_port, message, run, scratch, until, value
+from support.lib import GO, GOCTL, OURCTL, OURS, Client, Score, Server, free_port, run, scratch, until
+from support.outages import (CACHING, DENIED, INVALID_TOKEN, NO_TOKEN, USERS, WRONG_PASSWORD, CoreDNS, log_in, metric, mirror, read, restarted,
+                             secured_member, set_up, token)
 
 score = Score("outage_logins")
-WRONG_PASSWORD, NO_TOKEN, DENIED, INVALID_TOKEN = (("error", code) for code in (3, 3, 7, 16))
-KEYS = {b"/app/a": b"1", b"/app/b": b"2", b"/secret": b"3", b"/skydns/test/web": b'{"host":"10.0.0.7"}'}
-USERS = ("app", "revoked", "changed", "deleted", "absent")
-CACHING = ("--cache-credentials",)
-
-
-def set_up(client):
-    """Each user can read /app/ and /skydns/, and can only write /secret."""
-    for key, content in KEYS.items():
-        client.call("KV/Put", key=key, value=content)
-    for role in ("root", "reader", "mirror"):
-        client.call("Auth/RoleAdd", name=role)
-    for role, kind, key, end in [("reader", 0, b"/app/", b"/app0"), ("reader", 0, b"/skydns/", b"/skydns0"), ("reader", 1, b"/secret", b""),
-                                 ("mirror", 0, b"\0", b"\0")]:
-        client.call("Auth/RoleGrantPermission", name=role, perm=message("Permission")(permType=kind, key=key, range_end=end))
-    for name in ("root", "mirror", *USERS):
-        client.call("Auth/UserAdd", name=name, password="pw")
-        client.call("Auth/UserGrantRole", user=name, role="reader" if name in USERS else name)
-    client.call("Auth/AuthEnable")
-
-
-def secured_member(binary=OURS):
-    member = Server(binary, flags=["--bcrypt-cost", "4"])
-    set_up(Client(member.endpoint))
-    return member
-
-
-def mirror(endpoint, *flags, prefixes="all"):
-    port, metrics = free_port(), free_port()
-    front = FrontProcess([OURS, "proxy", "--endpoints", endpoint, "--listen-addr", f"127.0.0.1:{port}", "--data-dir", scratch("proxy"), "--mirror", prefixes,
-                          "--stale", "1h", "--mirror-user", "mirror:pw", "--metrics-addr", f"http://127.0.0.1:{metrics}", *flags], port)
-    front.metrics = metrics
-    assert until(lambda: metric(front, "following") == 1), front.tail()
-    return front
-
-
-def metric(front, name):
-    return value(fetch(f"http://127.0.0.1:{front.metrics}/metrics")[1], "etcd_proxy_mirror_" + name)
-
-
-def restarted(front):
-    front.process.terminate()
-    front.process.wait(60)
-    again = FrontProcess(front.process.args, front.port)
-    again.metrics = front.metrics
-    return again
-
-
-def log_in(server, name, password="pw"):
-    return Client(server.endpoint).attempt("Auth/Authenticate", name=name, password=password, timeout=8)
-
-
-def token(server, name):
-    reply = until(lambda: (found := log_in(server, name))[0] == "ok" and found[1])
-    assert reply, server.tail()
-    return (("token", reply.token),)
-
-
-def read(server, key, metadata):
-    reply = Client(server.endpoint).attempt("KV/Range", key=key, metadata=metadata, timeout=8)
-    return reply[1].kvs[0].value if reply[0] == "ok" else reply[:2]
 
 
 def saves(front, count):
@@ -227,21 +165,6 @@ def several_prefixes():
     score.check("the copy is served after a restart", until(lambda: read(front, b"/b/k", None) == b"1", 10), front.tail())
 
 
-class CoreDNS(FrontProcess):
-    def __init__(self, front):
-        port, settings, pair = free_port(), scratch("Corefile"), certified.pair("")
-        pathlib.Path(settings).write_text(
-            f"test:{port} {{\n bind 127.0.0.1\n etcd {{\n endpoint https://{front.endpoint}\n credentials app pw\n tls {pair} {pair} {certified.CA}\n }}\n}}\n")
-        super().__init__([os.path.join(originals.from_conda_forge("coredns", ["coredns"], ["coredns"]), "coredns"), "-conf", settings], port)
-
-    def address(self):
-        """Of web.test."""
-        with socket.socket(type=socket.SOCK_DGRAM) as udp:
-            udp.settimeout(20)
-            udp.sendto(struct.pack(">6H", 1, 0x100, 1, 0, 0, 0) + b"\3web\4test\0\0\1\0\1", ("127.0.0.1", self.port))
-            return socket.inet_ntoa(udp.recv(512)[-4:])
-
-
 def real_clients():
     """With TLS, users and three members, all of which are down while the proxy and its clients start."""
     members = certified.start_members(*[[OURS, "--identity-proxies", certified.EDGE]] * 3)
@@ -264,7 +187,7 @@ def real_clients():
         score.equal(f"{program} reads", run([program, *go, "get", "/app/b"], env=ENV)[:2], (0, "/app/b\n2\n"))
     # The watches of Go's etcdctl require a leader.
     watch = FrontProcess([OURCTL, *go, "watch", "/app/b", "--rev=1"], 0, wait=False)
-    dns = CoreDNS(front)
+    dns = CoreDNS([front])
     score.equal("CoreDNS resolves a name", dns.address(), "10.0.0.7")
     members = [FrontProcess(each.process.args, each.port) for each in members]
     root = certified.User(certified.ready(members[0]), "root")
