@@ -163,6 +163,7 @@ proxies:
       # If empty, all keys are mirrored.
       prefixes: []
       # For how long the mirror serves reads during an outage: never, always, or a duration.
+      # To let users log in during one, add --cache-credentials to extraFlags.
       stale: never
       # A Secret with the password of the mirror's user, under the key `password` and without a line break. Generated if empty.
       existingSecret: ""
