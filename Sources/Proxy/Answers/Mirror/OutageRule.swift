@@ -45,10 +45,8 @@ package struct OutageRule {
     self.canForward = canForward
   }
 
-  /// Clients retry this error at their next endpoint.
-  package static let unknownCaller: RPCStatus = RPCStatus(
-    .unavailable,
-    "etcdproxy: the cluster is unavailable, and this mirror has not saved the caller's permissions")
+  /// Clients retry this error at their next endpoint. Go's client retries a login or a transaction only after this text (clientv3/retry.go).
+  package static let unknownCaller: RPCStatus = RPCStatus(.unavailable, "there is no connection available")
 
   /// - Parameter covers: whether the request reads only these keys.
   package func decide(covers: (KeyIntervals) -> Bool) -> Decision {
