@@ -54,6 +54,8 @@ extension Limits {
     static var clockSkew: TimeSpan { .seconds(60) }
     /// A client whose token was refused is back with a new one within this time.
     static var loginTime: TimeSpan { .seconds(3) }
+    /// A client that alternates logs in once in this time. If its other endpoint has failed, Go's client retries for 2.5 seconds.
+    static var redirectTime: TimeSpan { .seconds(1) }
   }
 
   /// The version, status and members that a mirror reports during an outage.

@@ -7,16 +7,21 @@ import EtcdHTTP
 /// Go's client takes its endpoints in turn. With two of them, each login goes to the same one and each retry to the other, without end.
 /// After `UNAVAILABLE` instead, it sends the request to the endpoint that has issued the token.
 struct LoginRedirects {
-  private var refusedTokens: Set<Key> = []
+  /// For each token that was refused, the time until which its client is sent to another endpoint.
+  private var redirectedUntil: [Key: Instant] = [:]
   private var refusedAt: [ObjectIdentifier: Instant] = [:]
 
-  /// Call it for each token that is refused. True, once for each token, if its connection has just been refused another one.
+  /// Call it for each token that is refused. True for `redirectTime` if its connection had just been refused another one.
   mutating func isAlternating(_ call: ProxyCall, now: Instant) -> Bool {
+    typealias Bounds = Limits.KnownClients
     guard call.head.encoding == .grpc, let token = call.head.token, let connection = call.exchange.connection
     else { return false }
-    if max(refusedTokens.count, refusedAt.count) >= Limits.KnownClients.tokens { self = LoginRedirects() }
-    let isNew: Bool = refusedTokens.insert(Key(Bytes(token.utf8.prefix(256)))).inserted
+    if max(redirectedUntil.count, refusedAt.count) >= Bounds.tokens { self = LoginRedirects() }
+    let key = Key(Bytes(token.utf8.prefix(256)))
     let last: Instant? = refusedAt.updateValue(now, forKey: ObjectIdentifier(connection))
-    return isNew && last.map { now - $0 < Limits.KnownClients.loginTime } == true
+    let followsRefusal: Bool = last.map { now - $0 < Bounds.loginTime } == true
+    let end: Instant = redirectedUntil[key] ?? (followsRefusal ? now + Bounds.redirectTime : now)
+    redirectedUntil[key] = end
+    return now < end
   }
 }
