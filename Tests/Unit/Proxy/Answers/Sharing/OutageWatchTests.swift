@@ -68,46 +68,32 @@ import Testing
 
   private func endOutage() { member.refusal = { _, _ in nil } }
 
-  @Test(arguments: [nil, -1, 0, 1] as [Int64?])
-  func `a new watch shows nothing above the shown revision, and misses nothing when it resumes`(offset: Int64?)
-    throws
-  {
-    let stream = Stream(client, start: offset.map { shown + $0 } ?? 0)
-    try wait { !stream.replies.isEmpty }
-    stream.send(.progressRequest(WatchProgressRequest()))
-    try wait { stream.replies.last?.watchID == -1 }
-    #expect(stream.replies.allSatisfy { $0.header?.revision == shown })
-    #expect(stream.values == Array(["1", "2"].suffix(Int(1 - (offset ?? 1)))))
-    // Its client's permission has to be checked before it gets more.
+  @Test func `a new watch shows nothing above the shown revision, and misses nothing when it resumes`() throws {
+    // The last one joins the earlier watch, and is too far ahead for a progress reply.
+    let streams: [Stream] = [0, shown - 1, shown, shown + 1, shown + 2].map { Stream(client, start: $0) }
+    try wait { streams.allSatisfy { !$0.replies.isEmpty } }
+    for stream in streams { stream.send(.progressRequest(WatchProgressRequest())) }
+    try wait { streams.dropLast().allSatisfy { $0.replies.last?.watchID == -1 } }
+    // The clients' permissions have to be checked before they get more.
     endOutage()
-    try wait { stream.failure != nil }
-    #expect(stream.failure?.status.code == .unavailable && !stream.values.contains("3"))
+    try wait { streams.allSatisfy { $0.failure?.status.code == .unavailable } }
+    #expect(streams.map(\.values) == [[], ["1", "2"], ["2"], [], []])
+    #expect(Set(streams.flatMap(\.replies).map(\.header?.revision)) == [shown])
     let resumed = Stream(client, start: shown + 1)
     try wait { resumed.values == ["3"] }
   }
 
-  @Test func `a watch that joins an earlier one is confirmed at the shown revision`() throws {
-    let stream = Stream(client, start: shown + 2)
-    try wait { !stream.replies.isEmpty }
-    #expect(stream.replies.map(\.header?.revision) == [shown])
-  }
-
-  @Test func `an earlier watch continues after the outage`() throws {
-    endOutage()
-    try wait { !mirror.isClusterAway }
-    member.put("k", "4")
-    try wait { earlier.values == ["1", "2", "3", "4"] }
-  }
-
-  /// Sharing also serves the proxy's own watchers, and resumes those of a client that has been slow.
-  @Test func `a held watch gets its events when the outage is over`() throws {
+  /// The proxy's own watcher stands for any that lags without having to end, such as that of a slow client.
+  @Test func `other watches continue without a gap when the outage is over`() throws {
     let owner = Owner()
     let watches = try #require(setup.commands[0].pipeline.sources.watches)
     watches.watch(owner, keys: KeyRange("k".bytes, []), start: shown) { _ in }
     try wait { !owner.revisions.isEmpty }
     #expect(owner.revisions == [shown])
     endOutage()
-    try wait { owner.revisions == [shown, shown + 1] }
+    try wait { !mirror.isClusterAway }
+    member.put("k", "4")
+    try wait { owner.revisions == [shown, shown + 1, shown + 2] && earlier.values == ["1", "2", "3", "4"] }
   }
 
   private final class Owner: WatchOwner {
