@@ -23,6 +23,7 @@ SLOW = [
 API = [
     "json_gateway", "concurrency", *each("auth", "permissions signed life certificates exchange plain v2_users"), "v2_cluster mixed",
     *each("tokens", "dead mixed bootstrap proxy bad name flags"), *each("srv_records", "https http missing gateway grpcproxy_tls proxy_start proxy_keeps_tls"),
+    "srv_records proxy_drops_target", "console_proxy unprepared_clients",
     "kubernetes_calls calls", "range_streams members", "watch_history",
     *each("revoked_access", "simple_tokens signed_tokens restored_tokens certificate_users elections v2"),
     "console keys hostile off deleted certificate", "client_ports", *each("trust_files", "damaged revocations busy_connections"), "http_transport frames",
@@ -82,7 +83,6 @@ FAULTS = [
     "crashes 10", "recovery killed", "recovery paused", "stale_connections paused_member",
     # Partitions and silent connections.
     "broken_links ours", "live_watches cut_off_follower", "stale_connections dropped_flows", "srv_records unresolvable",
-    "srv_records proxy_drops_target", "console_proxy unprepared_clients",
     # Messages that arrive late or twice, and outages.
     "retried_calls", "stale_members",
     *each("lease_timing", "checkpoint checkpoint_then_gate_off lost_quorum short_outage paused_member refusing_leader beside_go beside_earlier_release"),
