@@ -45,6 +45,7 @@ PROXIES = [
     "freed_memory", "outage_logins behind_a_namespace",
     *each("outage_logins", "restart_in_an_outage changed_users lost_quorum without_the_setting tenant first_questions several_prefixes"),
     *each("proxy_settings", "agreement origins_and_tags what_it_reports refusals_and_warnings removed_settings first_requests"),
+    *each("outage_verdict", "silent_member killed_member slow_election election rate_limit"),
     "member_metrics client_port", "unsent_writes", "proxy_history restores", *each("upstream_matrix", "frozen cut_off_proxy")]
 
 CLUSTERS = [
