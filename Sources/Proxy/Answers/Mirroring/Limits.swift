@@ -38,6 +38,8 @@ extension Limits {
     static var lifetime: TimeSpan { .seconds(60) }
     /// A member may have a queue of passwords to hash.
     static var callTime: TimeSpan { .seconds(10) }
+    /// Prefixes that are tried for a token whose user is not known.
+    static var guesses: Int { 32 }
     /// Fetches in progress.
     static var fetches: Int { 8 }
     /// For users and for tokens, so that a program that logs in for each call displaces no user. All are stored in one row.

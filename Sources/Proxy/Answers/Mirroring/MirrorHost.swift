@@ -458,6 +458,13 @@ package final class MirrorHost {
     }
   }
 
+  /// A member serves this read, but the mirror may have to serve its client during the next outage.
+  func refreshPermission(_ read: ReadRights.Read) {
+    guard !isOutOfSpace, !verdict.isOn else { return }
+    _ = rights.check(read, now: now, nil)
+    sendProbes()
+  }
+
   /// Calls `done` with true if the mirror knows that a client without a name may read these keys.
   package func checkRight(to keys: KeyRange, _ done: @escaping (Bool) -> Void) {
     func decide(_ found: ReadRights.Verdict) {

@@ -36,7 +36,7 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
     if case .txn(let txn) = query, !txn.isReadOnly { return false }
     let access = access(to: query)
     if access == .passOn {
-      refreshPermission(call, query)
+      if isCovered(query) { host.refreshPermission(requiredRead(call, query)) }
       keepOrder(call, query)
       return false
     }
@@ -80,12 +80,12 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
       certificateID: call.head.user?.certificateID)
   }
 
-  /// A member serves this read, for example while the mirror reconnects, but the mirror may have to serve it during the next outage.
-  private func refreshPermission(_ call: ProxyCall, _ query: ReadQuery) {
-    guard mirror.state != .stopped, !mirror.isClusterAway else { return }
-    if case .range(let range) = query, !mirror.options.coverage.contains(range.key, range.rangeEnd) { return }
-    _ = host.rights.check(requiredRead(call, query), now: host.now, nil)
-    host.sendProbes()
+  private func isCovered(_ query: ReadQuery) -> Bool {
+    if case .range(let range) = query {
+      mirror.options.coverage.contains(range.key, range.rangeEnd)
+    } else {
+      true
+    }
   }
 
   /// Only a member refuses a read: the client may have been granted the permission since the verdict.
@@ -160,8 +160,9 @@ package final class MirroredKV: AnswerSource, PendingAnswer {
 
   /// A lagging member must not answer with older data than the mirror may.
   private func keepOrder(_ call: ProxyCall, _ query: ReadQuery) {
-    guard query.isSerializable, !mirror.isClusterAway, mirror.state != .stopped else { return }
-    if case .range(let range) = query, !mirror.options.coverage.contains(range.key, range.rangeEnd) { return }
+    guard query.isSerializable, !mirror.isClusterAway, mirror.state != .stopped, isCovered(query) else {
+      return
+    }
     call.lowestRevision = order.newest
   }
 

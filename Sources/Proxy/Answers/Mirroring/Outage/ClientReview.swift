@@ -19,6 +19,8 @@ final class ClientReview {
   private var last: (time: Instant, pause: TimeSpan)?
   /// False for Go members, which write each `AuthStatus` to their log, with any names in it.
   private var reportsRestrictions: Bool = true
+  /// Go etcd 3.4 lacks that call. 3.5 answers only root, and writes a denial to its log too.
+  private var refusedAt: Instant?
 
   init(_ host: UnownedReference<MirrorHost>, _ clients: KnownClients) {
     self.host = host
@@ -38,22 +40,24 @@ final class ClientReview {
     let stamp: KnownClient.Stamp = clients.stamp
     // Only these were valid before the question.
     let asked: [KnownClient] = Array(clients.all.values)
+    let users: Set<Key> = reportsRestrictions ? Set(asked.compactMap(\.name).map { Key($0) }) : []
     let names: [String] =
-      reportsRestrictions
-      ? Set(asked.compactMap(\.name).map { Key($0) }).sorted().map { String(utf8: $0.bytes) } : []
-    let request = AuthStatusRequest(users: [""] + names.prefix(Limits.Auth.usersPerStatus - 1))
-    isAsking = true
-    host.client.call(EtcdRPC.authStatus, request, deadline: host.now + Limits.KnownClients.grace) {
-      [weak self] result in
+      [""] + users.sorted().prefix(Limits.Auth.usersPerStatus - 1).map { String(utf8: $0.bytes) }
+    let answered: (AuthStatusResponse?, RPCStatus?) -> Void = { [weak self] status, failure in
       self?.isAsking = false
-      switch result {
-      case .success(let status): self?.review(asked, status, of: request.users, stamp)
-      // Go etcd 3.4 lacks the call, and 3.5 answers only root.
-      case .failure(let failure):
-        if !failure.status.isOutage, failure.status.code != .resourceExhausted {
-          self?.review(asked, nil, of: [], stamp)
-        }
+      if failure?.isOutage != true, failure?.code != .resourceExhausted {
+        self?.review(asked, status, of: names, stamp)
       }
+    }
+    isAsking = true
+    if let refusedAt, host.now - refusedAt < Limits.KnownClients.lifetime {
+      // This shows only that the cluster answers.
+      return host.judging.probe(KeyRange([0], []), timeout: Limits.KnownClients.grace) { answered(nil, $0) }
+    }
+    let deadline: Instant = host.now + Limits.KnownClients.grace
+    host.client.call(EtcdRPC.authStatus, AuthStatusRequest(users: names), deadline: deadline) { [weak self] in
+      if $0.failure?.status == .permissionDenied { self?.refusedAt = stamp.time }
+      answered(try? $0.get(), $0.failure?.status)
     }
   }
 
@@ -67,19 +71,20 @@ final class ClientReview {
     return host.now - last.time >= max(interval, last.pause)
   }
 
-  /// Removes those that were active least recently.
+  /// Keeps the most recent clients of every user first, so that one user's logins displace nobody else.
   private func evict(_ group: [KnownClient], beyond count: Int) {
     guard group.count > count || group.reduce(0, { $0 + $1.byteCount }) > Limits.KnownClients.bytes else {
       return
     }
+    let recent = group.sorted { ($0.activeAt ?? $0.seenAt, $0.id) > ($1.activeAt ?? $1.seenAt, $1.id) }
+    let ranked = Dictionary(grouping: recent.indices) { recent[$0].name }.values.flatMap { $0.enumerated() }
     var bytes: Int = 0
-    let sorted = group.sorted { ($0.activeAt ?? $0.seenAt, $0.id) > ($1.activeAt ?? $1.seenAt, $1.id) }
-    for (place, client) in sorted.enumerated() {
-      bytes += client.byteCount
+    for (place, (rank, index)) in ranked.sorted(by: { ($0.0, $0.1) < ($1.0, $1.1) }).enumerated() {
+      bytes += recent[index].byteCount
       guard place >= count || bytes > Limits.KnownClients.bytes else { continue }
-      client.activeAt = nil
-      clients.suspend(client, because: "the proxy has too many clients")
-      clients.remove(client)
+      recent[index].grant = nil
+      if rank == 0 { clients.suspend(recent[index], because: "the proxy has too many clients") }
+      if rank > 0 || place >= count { clients.remove(recent[index], isForGood: true) }
     }
   }
 
@@ -101,8 +106,7 @@ final class ClientReview {
       if client.expiry ?? .max < host.loop.wallSeconds
         || !client.isUsable && idle > Limits.KnownClients.idleTime
       {
-        client.activeAt = nil
-        clients.remove(client)
+        clients.remove(client, isForGood: true)
       }
       guard let (permissions, old) = client.grant, old.copy.revision <= stamp.copy.revision else { continue }
       let restricted: UInt64? = client.isCertificate ? nil : client.name.flatMap { restrictedAt[Key($0)] }
@@ -137,12 +141,15 @@ final class ClientReview {
 
   // MARK: Fetches
 
-  /// Whether to look for new permissions too. A token's own reads show those.
+  /// Whether to look for new permissions too.
   private func explores(_ client: KnownClient, at now: Instant) -> Bool {
     guard let explored = client.explored else { return true }
-    if client.isToken || client.id == .anonymous && client.grant != nil { return false }
-    if let revision = clients.authRevision, client.id != .anonymous { return explored.authRevision != revision }
-    return now - explored.time >= Limits.KnownClients.exploreInterval
+    if let revision = clients.authRevision, client.name != nil { return explored.authRevision != revision }
+    // Most tokens are used only once, and an anonymous client that may read needs no more.
+    let isSettled: Bool =
+      client.isToken
+      ? client.activeAt ?? explored.time <= explored.time : client.id == .anonymous && client.grant != nil
+    return !isSettled && now - explored.time >= Limits.KnownClients.exploreInterval
   }
 
   private func schedule(_ asked: [KnownClient], _ host: MirrorHost) {
@@ -200,10 +207,13 @@ final class ClientReview {
       clients.confirm(client, found, stamp)
       // A new password revokes all tokens. So a token that was valid together with a password, and still is, confirms that too.
       guard client.isToken, found.isComplete, clients.saves.secrets, let name = client.name,
-        let user = clients.all[.password(user: Key(name))],
-        client.seenAt == user.seenAt || client.seenAt <= user.grant?.stamp.time ?? Instant(nanoseconds: .min)
+        let user = clients.all[.password(user: Key(name))]
       else { return }
-      clients.confirm(user, found, stamp)
+      // A hash that is there already may be that of an earlier password than the login's.
+      let isOfLogin: Bool = user.verifier == nil && user.password != nil && client.seenAt == user.seenAt
+      if isOfLogin || user.grant.map({ client.seenAt <= $0.stamp.time }) == true {
+        clients.confirm(user, found, stamp)
+      }
     }
   }
 }

@@ -104,7 +104,11 @@ final class KnownClients {
     let client: KnownClient =
       read.token.isEmpty
       ? used(id, name: String(utf8: read.user)) : used(token: String(utf8: read.token), name: nil, stamp)
-    noteRead(by: id)
+    // A login that reads no keys, such as the doctor's, is no reason to warn.
+    if client.isFromLogin, !saves.secrets, let name = client.name {
+      let user: KnownClient = used(.password(user: Key(name)), name: name)
+      suspend(user, because: "it logs in with a password, which needs --cache-credentials")
+    }
     let isTooLong: Bool =
       client.byteCount + read.key.count + read.rangeEnd.count > Limits.KnownClients.bytesEach
     guard verdict == .allowed, !client.mayRead(range), !isTooLong else { return }
@@ -118,13 +122,6 @@ final class KnownClients {
       ReadPermissions(client.ranges + [range], isComplete: false), min(client.grant?.stamp ?? stamp, stamp)
     )
     changed(client)
-  }
-
-  /// A login that reads no keys, such as the doctor's, is no reason to warn.
-  func noteRead(by id: KnownClient.ID) {
-    guard !saves.secrets, all[id]?.isFromLogin == true, let name = all[id]?.name else { return }
-    let user: KnownClient = used(.password(user: Key(name)), name: name)
-    suspend(user, because: "it logs in with a password, which needs --cache-credentials")
   }
 
   /// Members have served the mirror itself without credentials up to this revision, so authentication was still off.
@@ -164,11 +161,11 @@ final class KnownClients {
   }
 
   /// The credential has been denied, has expired or is evicted.
-  func remove(_ client: KnownClient) {
+  func remove(_ client: KnownClient, isForGood: Bool = false) {
     client.grant = nil
     client.problem = nil
     // These would be added again with each call.
-    if client.id != .anonymous, !client.isCertificate || client.activeAt == nil { all[client.id] = nil }
+    if client.id != .anonymous, !client.isCertificate || isForGood { all[client.id] = nil }
     changed(client)
   }
 

@@ -54,7 +54,9 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
   package func serve(_ call: ProxyCall, _ message: ByteSpan) throws(RPCStatus) -> Bool {
     if let user = call.head.user, !clients.isOpen { clients.used(Self.id(of: user), name: user.name) }
     if call.kind == .watch, let token = call.head.token {
-      clients.noteRead(by: KnownClients.id(ofToken: token.bytes))
+      // The probe makes a client known that only watches.
+      let keys: KeyRange = host.mirror.options.coverage.ranges[0]
+      host.refreshPermission(ReadRights.Read(keys.key, keys.rangeEnd, token: token.bytes))
     }
     guard call.kind == .other, call.server.method.name == "Authenticate" else {
       // Members refuse the token of a mirror that is cut off from them.
@@ -103,10 +105,8 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
     // The password may be a new one. The old hash stays with the old grant until it is replaced.
     user = clients.add(KnownClient(replacing: user, at: host.now))
     user.password = request.password
-    passwords.begin(.hash(password: request.password, cost: Limits.KnownClients.hashCost)) {
-      [weak self] outcome in
-      guard case .hashed(.success(let hash)) = outcome else { return }
-      self?.deriveKey(of: user, request.password, hash: hash, cluster: header.clusterID) {}
+    hash(request.password, of: user, salt: secureRandomBytes(16)) { [self] hash in
+      if let hash { deriveKey(of: user, request.password, hash: hash, cluster: header.clusterID) {} }
     }
   }
 
@@ -114,19 +114,29 @@ package final class OfflineLogins: AnswerSource, PendingAnswer {
   private func deriveKey(
     of user: KnownClient, _ password: String, hash: Bytes, cluster: UInt64, _ done: @escaping () -> Void
   ) {
-    let salt: Bytes = OutageToken.salt(user: user.name ?? "", cluster: cluster)
-    passwords.begin(.hash(password: password, cost: Limits.KnownClients.hashCost, salt: salt)) {
-      [weak self] outcome in
-      guard let self, !host.isClosed else { return }
+    self.hash(password, of: user, salt: OutageToken.salt(user: user.name ?? "", cluster: cluster)) {
+      [self] secret in
       defer { done() }
-      guard case .hashed(.success(let secret)) = outcome,
-        let key = SigningKey(seed: secret.withSpan { Digest256.of($0) })
-      else { return }
+      guard let key = secret?.withSpan({ SigningKey(seed: Digest256.of($0)) }) else { return }
       user.password = password
       user.signingKey = key
       user.verifier = (hash, key.publicKey)
       clients.changed(user)
       clients.needsReview = true
+    }
+  }
+
+  /// After a failure, the user's next login tries again.
+  private func hash(_ password: String, of user: KnownClient, salt: Bytes, _ done: @escaping (Bytes?) -> Void) {
+    // Members ignore what follows the first 72 bytes of a login's password.
+    let significant: String = String(validating: password.utf8.prefix(72), as: UTF8.self) ?? password
+    passwords.begin(.hash(password: significant, cost: Limits.KnownClients.hashCost, salt: salt)) {
+      [weak self] in
+      guard let self, !host.isClosed else { return }
+      if case .hashed(.success(let hash)) = $0 { return done(hash) }
+      user.password = nil
+      if user.verifier == nil { clients.suspend(user, because: "its password cannot be hashed") }
+      done(nil)
     }
   }
 

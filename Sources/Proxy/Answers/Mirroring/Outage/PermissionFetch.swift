@@ -60,8 +60,18 @@ final class PermissionFetch {
     call("AuthStatus", AuthStatusRequest(users: [""])) {
       [self] (result: Result<AuthStatusResponse, RPCStatus>) in
       if let name = try? result.get().caller, !name.isEmpty { client.name = name }
-      client.name == nil ? probeNext() : fetchRoles()
+      client.name == nil ? guessPrefixes() : fetchRoles()
     }
+  }
+
+  /// Go members do not tell whose a simple token is. One directory saves a probe for each of its keys in every review.
+  private func guessPrefixes() {
+    let prefixes: [Key] = client.ranges.flatMap { range in
+      range.key.indices.filter { range.key[$0] == 0x2F }.prefix(3).map { Key(Bytes(range.key[...$0])) }
+    }
+    let guesses = Set(prefixes).sorted().prefix(Limits.KnownClients.guesses)
+    candidates += guesses.reversed().map { KeyRange($0.bytes, RangeEnd.ofPrefix($0.bytes)) }
+    probeNext()
   }
 
   private func fetchRoles() {
