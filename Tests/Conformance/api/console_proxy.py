@@ -132,7 +132,8 @@ def unprepared_clients(score):
     score.check("the doctor does not count itself", all("mirror: following" in each and "could not read" not in each for each in reports), reports)
     front = used_mirror("--stale=1h")
     score.check("the doctor warns, with advice",
-                until(lambda: re.search(r"(?s)warning .* \d+ recently active clients? that could not read.*log.*--cache-credentials", report(front))), report(front))
+                until(lambda: re.search(r"(?s)warning .* 1 recently active client that could not read.*log.*--cache-credentials", report(front))),
+                report(front))
     with Browser("http://" + front.endpoint) as page:
         page.open("#/proxy")
         score.check("the console shows the count", page.shows("recently active client"), page.text)
