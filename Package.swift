@@ -62,7 +62,9 @@ let member: [Target] = [
   module("Member/Operations/Diagnosis", uses: "Base"),
   module("Member/Operations/CertificateExpiry", uses: "Telemetry", "Diagnosis"),
   module("Member/Operations/Recovery", uses: "StateMachine"),
-  module("Member/Operations/Backup", uses: "Fetch", "WAL", "Backend", "V2Tree", "Times", "Diagnosis", "CExpat"),
+  module(
+    "Member/Operations/Backup", uses: "Event", "Fetch", "WAL", "Backend", "V2Tree", "Times", "Diagnosis",
+    "CExpat"),
   module("Member/Operations/Join", uses: "Diagnosis"),
   module("Member/Operations/StartPlan", uses: "Config", "Recovery", "Join"),
   module("Member/Operations/JoinSecret", uses: "Config", "TLS"),

@@ -99,16 +99,4 @@ int cshim_spawn_with(char *const *arguments, char *const *environment, const int
   return error;
 }
 
-int cshim_spawn(char *const *arguments, int has_terminal, int shows_errors, pid_t *child, int *output) {
-  int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return errno;
-  fcntl(ends[0], F_SETFL, O_NONBLOCK);
-  int standard[] = {has_terminal ? 0 : -1, ends[1], shows_errors ? 2 : -1};
-  int error = cshim_spawn_with(arguments, environ, standard, 3, !has_terminal, 0, child);
-  close(ends[1]);
-  if (error) close(ends[0]);
-  *output = ends[0];
-  return error;
-}
-
 void cshim_die_with_parent(void) { prctl(PR_SET_PDEATHSIG, SIGKILL); }

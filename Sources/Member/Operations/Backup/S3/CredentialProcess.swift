@@ -1,5 +1,5 @@
-import CEtcdShim
 import EtcdBase
+import EtcdEvent
 import EtcdPlatform
 import Glibc
 
@@ -50,43 +50,34 @@ struct CredentialProcess {
     if stop?.isRaised == true { throw .stopped }
     // On a terminal, the program may ask for a password or a code.
     let hasTerminal: Bool = stop == nil && isatty(0) == 1
-    let words = execList(arguments.map(\.bytes))
-    defer { freeExecList(words) }
-    var (child, output): (pid_t, Int32) = (0, -1)
-    let code: Int32 = cshim_spawn(words, hasTerminal ? 1 : 0, stop == nil ? 1 : 0, &child, &output)
-    guard code == 0 else { throw failure("cannot be started: \(systemText(code))") }
-    defer { close(output) }
-    let (printed, status): (Bytes, Int32)
-    do throws(BackupError) { (printed, status) = try wait(for: child, output, stop, time) } catch {
-      // The whole group: a script may wait for programs of its own. Process 1 inherits those, and must collect them.
-      let group: pid_t = hasTerminal ? child : -child
-      if kill(group, SIGKILL) == 0 { while waitpid(group, nil, 0) > 0 || errno == EINTR {} }
+    let child: Supervisor
+    do throws(SpawnError) {
+      child = try Supervisor(
+        arguments.map(\.bytes), hasTerminal ? .diesWithParent : .task,
+        streams: [
+          hasTerminal ? .shared(STDIN_FILENO) : .null, .captured, stop == nil ? .shared(STDERR_FILENO) : .null,
+        ],
+        outputLimit: Limits.Backup.credentialsBytes + 1, on: nil)
+    } catch { throw failure("cannot be started: \(systemText(error.code))") }
+    do throws(BackupError) { try wait(for: child, stop, time) } catch {
+      child.stop(by: System.now)
       throw error
     }
-    if let end = failureText(waitStatus: status) {
+    if let end = child.end?.failure {
       throw failure("ended with \(end)" + (stop == nil ? "" : " (run it as the member's user to see why)"))
     }
-    return try keys(in: printed)
+    return try keys(in: child.output)
   }
 
-  /// Waits for the end of the process, not of its output: it may leave an agent behind that keeps the pipe open.
-  private func wait(
-    for child: pid_t, _ output: Int32, _ stop: AtomicFlag?, _ time: TimeSpan
-  ) throws(BackupError) -> (printed: Bytes, status: Int32) {
-    let end: Int64 = System.now.nanoseconds + time.nanoseconds
-    var printed: Bytes = []
-    var status: Int32 = 0
+  private func wait(for child: Supervisor, _ stop: AtomicFlag?, _ time: TimeSpan) throws(BackupError) {
+    let deadline: Instant = System.now + time
     while true {
-      // Fails if SIGCHLD is ignored. Then the output alone decides.
-      let hasEnded: Bool = waitpid(child, &status, WNOHANG) != 0
-      printed += BlockingIO.read(from: output, limit: Limits.Backup.credentialsBytes + 1).bytes
-      if printed.count > Limits.Backup.credentialsBytes {
+      let hasEnded: Bool = child.poll() != nil
+      if child.output.count > Limits.Backup.credentialsBytes {
         throw failure("printed more than \(Limits.Backup.credentialsBytes) bytes")
       }
-      if hasEnded { return (printed, status) }
-      if System.now.nanoseconds >= end {
-        throw failure("did not end within \(Int(time.seconds)) s, and was killed")
-      }
+      if hasEnded { return }
+      if System.now >= deadline { throw failure("did not end within \(Int(time.seconds)) s, and was killed") }
       try pause(Limits.Backup.stopCheckTime, stop: stop)
     }
   }
