@@ -57,7 +57,7 @@ final class Registration {
   }
 
   private func read() throws(RPCFailure) -> KeyValue? {
-    let reply: RangeResponse = try session.call(EtcdRPC.range, RangeRequest(key: key))
+    let reply: RangeResponse = try session.read(RangeRequest(key: key))
     guard reply.header?.staleSeconds ?? 0 == 0 else { throw RPCFailure(.noLeader) }
     return reply.kvs.first
   }
