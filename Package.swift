@@ -16,6 +16,7 @@ let common: [Target] = [
   system("Common/Core/System/CZlib", apt: "zlib1g-dev"),
   system("Common/Core/System/CExpat", apt: "libexpat1-dev"),
   system("Common/Core/System/CResolver", apt: "libc6-dev"),
+  system("Common/Core/System/CXattr", apt: "libc6-dev"),
   module("Common/Core/Runtime"),
   module("Common/Core/Buffers", uses: "Runtime", "CShim"),
   module("Common/Core/Base", uses: "Buffers"),
@@ -95,7 +96,9 @@ let member: [Target] = [
   module("Member/Tools/OfflineCommands", uses: "Recovery", "Backup", "CLI"),
   module("Member/Tools/V2Commands", uses: "OfflineCommands"),
   module("Member/Tools/V3Support", uses: "StateMachine", "CLI"),
-  module("Member/Tools/AdminCommands", uses: "Join", "JoinSecret", "OfflineCommands", "Process", "V3Support"),
+  module(
+    "Member/Tools/AdminCommands", uses: "Join", "JoinSecret", "OfflineCommands", "Process", "V3Support",
+    "CXattr"),
   module("Member/Tools/V3Commands", uses: "AdminCommands"),
 ]
 

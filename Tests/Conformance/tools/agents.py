@@ -152,7 +152,7 @@ def prefix_file():
     for start in range(0, 2500, 100):
         Client(member.endpoint).call("KV/Txn", success=[{"request_put": {"key": b"/p/%d" % (start + number)}} for number in range(100)])
     score.equal("it has all pages", (run(once)[0], len(json.loads(path.read_text())["kvs"])), (0, 2502))
-    score.equal("no other file is left", os.listdir(path.parent), [path.name])
+    score.equal("no other file is left", sorted(os.listdir(path.parent)), [f".{path.name}.state", path.name])
 
 
 def go_member():

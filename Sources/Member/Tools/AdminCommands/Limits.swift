@@ -121,6 +121,19 @@ extension Limits {
     static var serviceStopTime: TimeSpan { .seconds(10) }
     /// How long a running command gets to exit when `follow` is stopped.
     static var commandStopTime: TimeSpan { .seconds(5) }
+    /// The pause after each run of the command. A burst causes fewer than ten reloads per second, and a program that was only
+    /// signaled can read the file before the next trial replaces it.
+    static var reloadPause: TimeSpan { .milliseconds(100) }
+    /// While a check fails even with the last good file, it runs at most this often.
+    static var probePause: TimeSpan { .seconds(10) }
+    /// How long a list that the cluster has lost is held back. It spans several of the longest renewal intervals.
+    static var registrationTime: TimeSpan { .seconds(20) }
+    /// A mirror states an upper bound of its age, which counts from its last confirmation and not from its last event.
+    static var ageToleranceSeconds: Int64 { 10 }
+    /// The most that Linux allows for the value of an extended attribute, and for the list of their names.
+    static var attributeBytes: Int { 65_536 }
+    /// Whoever can write a key must not be able to fill the log with its name.
+    static var loggedKeyBytes: Int { 256 }
     /// The most that Linux follows in one path.
     static var symbolicLinks: Int { 40 }
   }

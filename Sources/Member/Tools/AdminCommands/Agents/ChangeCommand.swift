@@ -14,7 +14,10 @@ final class ChangeCommand {
   private var hasFailed: Bool = false
   private var backoff: Backoff = Backoff(
     from: Limits.Agent.firstCommandPause, upTo: Limits.Agent.longestCommandPause)
+  /// Before a retry. New content ends it.
   private var pause: Timer?
+  /// After every run.
+  private var rest: Timer?
 
   init(_ words: [Argument], _ file: FollowedFile, _ session: AgentSession) {
     self.words = words
@@ -23,7 +26,9 @@ final class ChangeCommand {
     isDue = file.isCommandPending
   }
 
-  var hasWork: Bool { running.map { $0.result != nil } ?? (isDue && pause == nil) }
+  var hasWork: Bool { running.map { $0.result != nil } ?? (isDue && pause == nil && rest == nil) }
+  /// The program may be reading the file.
+  var isBusy: Bool { running != nil || rest != nil }
 
   func fileChanged() {
     isDue = true
@@ -33,6 +38,7 @@ final class ChangeCommand {
   func step() {
     if let result = running?.result {
       running = nil
+      rest = Timer(session.loop, after: Limits.Agent.reloadPause) { [unowned self] in rest = nil }
       finish(result)
     }
     guard hasWork else { return }

@@ -15,78 +15,121 @@ extension Command {
     short: "Keeps a file equal to the value of a key",
     long: """
       Writes the value to the file, and replaces the file atomically after each change. An existing file keeps its
-      mode and owner, and is not rewritten if its content is right. It stays as it is during an outage, and if the
-      key is deleted.
+      permissions and labels, and is not rewritten if its content is right. It stays as it is during an outage, and
+      if the key is deleted. A stale answer of a mirror never replaces a newer file.
 
       The command runs after each change of the file, never twice at once, and is retried until it succeeds.
       """,
     flags: [
       .bool("prefix", "write all keys with this prefix as JSON, in the format of a proxy's /kv/"),
+      .text("line", "with --prefix, write this line for each key instead, with {key} and {value} replaced"),
+      .text(
+        "check", "shell command that must succeed with the new file, or else the last good file is put back"),
       .bool("once", "update the file, run the command if it has changed, and exit; fail if the key is missing"),
     ], isOurs: true
-  ) { invocation throws(Failure) in try Follower(invocation).run(once: invocation.flags.bool("once")) }
+  ) { invocation throws(Failure) in try Follower(invocation).run() }
 }
 
 /// Every version of the file comes from a fresh read, and the watch only says when to read again. A failover, a compaction and a restore
 /// therefore all take the same path.
 private final class Follower {
   private let session: AgentSession
-  private let file: FollowedFile
-  private let command: ChangeCommand?
-  private let keys: (start: Bytes, end: Bytes)
-  private let name: String
+  private let keys: FollowedKeys
+  private let publisher: Publisher
+  private let isOnce: Bool
   private let interruption: Interruption
   private var watch: RPC?
+  /// The endpoint and the header of the last read.
+  private var source: (endpoint: String?, header: ResponseHeader) = (nil, ResponseHeader())
   private var isOutdated: Bool = true
+  /// The watch has reported a change since the last read began.
+  private var hasEvents: Bool = false
   private lazy var timer: Timer = Timer(session.loop) { [unowned self] in isOutdated = true }
+  /// Limits the rate of reads in a burst.
+  private var readPause: Timer?
   /// After failed reads and watches.
   private var backoff: Backoff = Backoff(from: Limits.Agent.retryPause, upTo: Limits.Agent.longestReadPause)
-  /// The revision of the last read.
-  private var revision: Int64 = 0
 
   init(_ invocation: Invocation) throws(Failure) {
     Daemon.prepare(invocation.loop)
     let (key, path, words) = try invocation.argumentsAndCommand(
       "follow needs a key and a file, and then optionally -- and a command")
-    let isPrefix: Bool = invocation.flags.bool("prefix")
-    guard isPrefix || !key.bytes.isEmpty else { throw .badArguments("the key is empty") }
+    let flags: FlagValues = invocation.flags
+    guard flags.bool("prefix") || !key.bytes.isEmpty else { throw .badArguments("the key is empty") }
     guard !path.bytes.isEmpty, path.text.bytes == path.bytes else {
       throw .badArguments("the name of the file is empty or not UTF-8")
     }
-    keys = isPrefix ? RangeEnd.range(ofPrefix: key.bytes) : (key.bytes, [])
-    name = goQuoted(key.bytes)
-    file = FollowedFile(path: path.text)
+    let line: Argument? = try invocation.onlyValue(of: "line")
+    let check: Argument? = try invocation.onlyValue(of: "check")
+    for (name, value) in [("line", line), ("check", check)] where value.map({ trimmed($0.text) }) == "" {
+      throw .badArguments("--\(name) is empty")
+    }
+    guard flags.bool("prefix") || line == nil else { throw .badArguments("--line needs --prefix") }
+    let file = FollowedFile(path: path.text)
     _ = try file.existing()
-    session = try AgentSession(invocation, timeout: invocation.flags.duration("command-timeout"))
-    command = words.isEmpty ? nil : ChangeCommand(words, file, session)
+    // This must not wait for the cluster, because the program may be unable to start until then.
+    if file.isOnTrial {
+      try file.rollBack()
+      Output.errorLine("undid a change of \(file.path) whose check had not finished")
+    }
+    isOnce = flags.bool("once")
+    session = try AgentSession(invocation, timeout: flags.duration("command-timeout"), waitsForDNS: !isOnce)
+    let template: LineTemplate? = line.map { LineTemplate($0.bytes) }
+    keys = FollowedKeys(key.bytes, isPrefix: flags.bool("prefix"), template: template, session)
+    publisher = Publisher(
+      keys, file, session, check: check.map { [session] in FileCheck($0, file, session) },
+      command: words.isEmpty ? nil : ChangeCommand(words, file, session))
     interruption = Interruption(invocation.loop)
     session.isCutShort = { [interruption] in interruption.isRaised }
   }
 
-  func run(once: Bool) throws(Failure) {
-    defer { command?.stop() }
-    guard !once else { return try runOnce() }
+  private var mayRead: Bool { (isOutdated || hasEvents) && readPause == nil && !publisher.isBusy }
+  /// A pending command must not run before the file is current, or with content that has not passed its check.
+  private var mayRunCommand: Bool {
+    session.isReady && publisher.command?.hasWork == true && !publisher.file.isOnTrial
+  }
+
+  func run() throws(Failure) {
+    defer { publisher.command?.stop() }
+    guard !isOnce else { return try runOnce() }
     while !interruption.isRaised {
-      if exchange(&isOutdated, with: false) { try refresh() }
-      // A pending command must not run before the file is current.
-      if session.isReady { command?.step() }
-      session.loop.pause(Limits.Agent.shortestReadPause) { interruption.isRaised }
-      session.loop.turn { isOutdated || interruption.isRaised || session.isReady && command?.hasWork == true }
+      if mayRead {
+        isOutdated = false
+        let isChange: Bool = exchange(&hasEvents, with: false)
+        try refresh()
+        if isChange {
+          readPause = Timer(session.loop, after: Limits.Agent.shortestReadPause) { [unowned self] in
+            readPause = nil
+          }
+        }
+      }
+      if mayRunCommand { publisher.command?.step() }
+      session.loop.turn { mayRead || mayRunCommand || interruption.isRaised }
     }
   }
 
   private func runOnce() throws(Failure) {
-    let reply: RangeResponse
-    do throws(RPCFailure) { reply = try read() } catch { throw Failure(.error, error.explained) }
-    guard try save(reply) else { throw Failure(.error, "the key \(name) does not exist") }
-    try command?.runOnce { interruption.isRaised }
+    while true {
+      let reply: RangeResponse
+      do throws(RPCFailure) { reply = try keys.read() } catch { throw Failure(.error, error.explained) }
+      switch try publisher.publish(reply, hasNews: { true }) {
+      case .missing: throw Failure(.error, "the key \(keys.name) does not exist")
+      case .rejected(let failure): throw failure
+      case .held where reply.header?.staleSeconds ?? 0 == 0:
+        session.loop.pause(Limits.Agent.retryPause, unless: session.isCutShort)
+      case .held, .older, .current:
+        try publisher.command?.runOnce(until: session.isCutShort)
+        return
+      }
+    }
   }
 
   private func refresh() throws(Failure) {
     let reply: RangeResponse
-    do throws(RPCFailure) { reply = try read() } catch {
+    do throws(RPCFailure) { reply = try keys.read() } catch {
       if error.isLasting, !session.isReady { throw Failure(.error, error.explained) }
       session.report(error)
+      publisher.hold.noteOutage()
       return readAgainLater()
     }
     let header: ResponseHeader = reply.header ?? ResponseHeader()
@@ -94,25 +137,38 @@ private final class Follower {
       session.reportContact()
     } else {
       session.report("cluster", "the cluster is unavailable, and a mirror serves its last state")
-      // Another endpoint may have served a later one.
-      guard header.revision >= revision else { return readAgainLater() }
     }
     // A watch of a cluster that has since been restored would wait for a distant revision.
-    if header.revision < exchange(&revision, with: header.revision) { watch.take()?.cancel() }
+    let isRestored: Bool =
+      header.revision < source.header.revision || header.clusterID != source.header.clusterID
+    if isRestored || session.endpoint != source.endpoint { watch.take()?.cancel() }
+    source = (session.endpoint, header)
+    if header.staleSeconds > 0 {
+      readAgainLater()
+    } else {
+      timer.once(after: Limits.Agent.rereadInterval)
+      if watch == nil { openWatch() }
+    }
     do throws(Failure) {
-      if try !save(reply) {
-        session.report("file", "the key \(name) does not exist, so \(file.path) stays as it is")
-      }
-      if try file.existing() != nil { session.reportReady() }
+      report(try publisher.publish(reply, hasNews: { hasEvents }))
+      if try publisher.file.existing() != nil { session.reportReady() }
     } catch {
       guard session.isReady else { throw error }
       session.report("file", error.text)
-      return readAgainLater()
+      timer.once(after: Limits.Agent.longestReadPause)
     }
-    // Another endpoint may have the change that the watch has reported.
-    guard header.staleSeconds == 0 else { return readAgainLater() }
-    timer.once(after: Limits.Agent.rereadInterval)
-    if watch == nil { openWatch() }
+  }
+
+  private func report(_ outcome: Publisher.Outcome) {
+    switch outcome {
+    case .missing:
+      session.report("file", "the key \(keys.name) does not exist, so \(publisher.file.path) stays as it is")
+    case .rejected(let failure): session.report("file", failure.text)
+    case .held(let end):
+      let remaining: TimeSpan = max(Limits.Agent.retryPause, end - session.loop.clock)
+      if watch != nil { timer.once(after: remaining) }
+    case .older, .current: break
+    }
   }
 
   private func readAgainLater() {
@@ -120,46 +176,20 @@ private final class Follower {
     timer.once(after: backoff.next())
   }
 
-  /// All pages show one revision.
-  private func read() throws(RPCFailure) -> RangeResponse {
-    var request = RangeRequest(
-      key: keys.start, rangeEnd: keys.end, limit: keys.end.isEmpty ? 0 : Limits.Agent.pageKeys)
-    var whole: RangeResponse = try session.call(EtcdRPC.range, request)
-    request.revision = whole.header?.revision ?? 0
-    while whole.more, let last = whole.kvs.last {
-      request.key = last.key + [0]
-      let page: RangeResponse = try session.call(EtcdRPC.range, request)
-      whole.kvs += page.kvs
-      whole.more = page.more && !page.kvs.isEmpty
-    }
-    return whole
-  }
-
-  /// Returns false if the key does not exist. An empty prefix is an empty list.
-  private func save(_ reply: RangeResponse) throws(Failure) -> Bool {
-    guard let content = keys.end.isEmpty ? reply.kvs.first?.value : reply.kvs.listText() else { return false }
-    let revision: Int64 = reply.header?.revision ?? 0
-    if try file.update(content, needsCommand: command != nil) {
-      session.report("file", state: "current", isNews: true, "wrote \(file.path) at revision \(revision)")
-      command?.fileChanged()
-    } else {
-      session.report("file", state: "current", "\(file.path) is current")
-    }
-    return true
-  }
-
   private func openWatch() {
     watch = session.client.open(
       EtcdRPC.watch, RPCOptions(requiresLeader: true),
       onMessage: { [weak self] in self?.received(try? WatchResponse(decoding: $0)) },
       onEnd: { [weak self] _ in self?.readAgainLater() })
-    let create = WatchCreateRequest(key: keys.start, rangeEnd: keys.end, startRevision: revision + 1)
+    let create = WatchCreateRequest(
+      key: keys.start, rangeEnd: keys.end, startRevision: source.header.revision + 1)
     watch?.send(WatchRequest(requestUnion: .createRequest(create)))
   }
 
   private func received(_ reply: WatchResponse?) {
     guard let reply, !reply.canceled else { return readAgainLater() }
     backoff.reset()
-    if !reply.events.isEmpty { isOutdated = true }
+    if !reply.events.isEmpty { hasEvents = true }
+    if reply.events.contains(where: { $0.type == .delete }) { publisher.hold.sawDeletion = true }
   }
 }

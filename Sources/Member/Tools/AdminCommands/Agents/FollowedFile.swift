@@ -26,10 +26,7 @@ struct FollowedFile {
     "\(parentPath(of: target))/.\(lastPart(of: target)).\(suffix)"
   }
 
-  /// Exists from before a change until the command has succeeded, so that a crash in between does not lose the command.
-  private var pendingMark: String { companion("pending") }
-  var isCommandPending: Bool { access(pendingMark, F_OK) == 0 }
-  func commandSucceeded() { unlink(pendingMark) }
+  // MARK: Content
 
   /// Nil if there is no file yet.
   func existing() throws(Failure) -> stat? {
@@ -43,38 +40,134 @@ struct FollowedFile {
     return status
   }
 
-  /// Returns false if the file has this content already.
-  func update(_ content: Bytes, needsCommand: Bool) throws(Failure) -> Bool {
-    let old: stat? = try existing()
-    if let old, old.st_size == content.count, (try? localDisk.value.contents(of: path)) == content {
-      return false
+  /// In nanoseconds since 1970. Nil if there is no file yet.
+  func modificationTime() throws(Failure) -> Int64? {
+    try existing().map { Int64($0.st_mtim.tv_sec) &* 1_000_000_000 &+ Int64($0.st_mtim.tv_nsec) }
+  }
+
+  func has(_ content: Bytes) throws(Failure) -> Bool {
+    try existing()?.st_size == content.count && (try? localDisk.value.contents(of: path)) == content
+  }
+
+  func replace(with content: Bytes, needsCommand: Bool) throws(Failure) {
+    try put(content, at: target, like: permissions()) { () throws(Failure) in
+      if needsCommand { try mark(pendingMark) }
     }
-    let target = target
-    let temporary = companion("\(getpid()).new")
+    syncDirectory()
+  }
+
+  // MARK: The command
+
+  /// Exists from before a change until the command has succeeded, so that a crash in between does not lose the command.
+  private var pendingMark: String { companion("pending") }
+  var isCommandPending: Bool { exists(pendingMark) }
+  func commandSucceeded() { unlink(pendingMark) }
+
+  // MARK: Trials
+
+  /// One of these exists while the file has content that has not passed its check: the last good file, or a mark that there was none.
+  private var lastGood: String { companion("good") }
+  private var absenceMark: String { companion("absent") }
+  var isOnTrial: Bool { exists(lastGood) || exists(absenceMark) }
+
+  /// `keep` or `rollBack` must follow, if necessary in the next process.
+  func replaceOnTrial(with content: Bytes) throws(Failure) {
+    let old: FilePermissions? = try permissions()
+    do throws(Failure) {
+      try put(content, at: target, like: old) { () throws(Failure) in
+        if let old { try saveLastGood(old) } else { try mark(absenceMark) }
+        syncDirectory()
+      }
+    } catch {
+      try? rollBack()
+      throw error
+    }
+  }
+
+  /// A link needs no space, so the way back is open on a full disk too. Some file systems have no links.
+  private func saveLastGood(_ permissions: FilePermissions) throws(Failure) {
+    guard link(target, lastGood) != 0 else { return }
+    let content: Bytes
+    do throws(DiskError) { content = try localDisk.value.contents(of: path) } catch {
+      throw failure(error.code)
+    }
+    try put(content, at: lastGood, like: permissions)
+  }
+
+  func keep(needsCommand: Bool) throws(Failure) {
+    if needsCommand { try mark(pendingMark) }
+    try remove(lastGood)
+    try remove(absenceMark)
+    syncDirectory()
+  }
+
+  /// Does nothing unless the file is on trial.
+  func rollBack() throws(Failure) {
+    guard isOnTrial else { return }
+    _ = try existing()
+    if exists(lastGood) {
+      guard rename(lastGood, target) == 0 else { throw failure(errno) }
+    } else {
+      try remove(target)
+    }
+    syncDirectory()
+    // A rename leaves both names if they are links to one file, as after a crash just before the trial.
+    try keep(needsCommand: false)
+  }
+
+  // MARK: State
+
+  /// Nil if it is missing or damaged.
+  var savedState: FollowedState? {
+    (try? JSONValue(parsing: localDisk.value.contents(of: companion("state")))).flatMap { FollowedState($0) }
+  }
+
+  func save(_ state: FollowedState) throws(Failure) {
+    try put(state.json.serialized() + "\n".bytes, at: companion("state"), like: nil)
+  }
+
+  // MARK: System calls
+
+  private func permissions() throws(Failure) -> FilePermissions? {
+    guard let status = try existing() else { return nil }
+    do throws(Failure) { return try FilePermissions(of: path, status) } catch { throw failure(error.text) }
+  }
+
+  /// Unlike `Disk.writeAtomically`, this is safe in a directory of another user, who could plant a link under the temporary name.
+  private func put(
+    _ content: Bytes, at destination: String, like old: FilePermissions?,
+    beforeRename: () throws(Failure) -> Void = {}
+  ) throws(Failure) {
+    let temporary: String = companion("\(getpid()).\(destination == lastGood ? "old" : "new")")
     unlink(temporary)
     defer { unlink(temporary) }
     try write(content, to: temporary, like: old)
-    if needsCommand, !isCommandPending { try write([], to: pendingMark, like: nil) }
-    guard rename(temporary, target) == 0 else { throw failure(errno) }
-    // The command must run now. If a power failure undoes the rename, the next start writes the file again.
-    try? localDisk.value.syncDirectory(parentPath(of: target))
-    return true
+    try beforeRename()
+    guard rename(temporary, destination) == 0 else { throw failure(errno) }
   }
 
-  private func write(_ content: Bytes, to path: String, like old: stat?) throws(Failure) {
-    // A replacement is private until it has the owner and the mode of the old file. A first file gets its mode from the umask.
+  private func write(_ content: Bytes, to path: String, like old: FilePermissions?) throws(Failure) {
+    // A replacement is private until it has the permissions of the old file. A first file gets its mode from the umask.
     let descriptor: Int32 = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, old == nil ? 0o666 : 0o600)
     guard descriptor >= 0 else { throw failure(errno) }
     defer { close(descriptor) }
+    do throws(Failure) { try old?.applyLabels(to: descriptor) } catch { throw failure(error.text) }
     if let code = BlockingIO.write(content, to: descriptor) { throw failure(code) }
-    if let old, fchown(descriptor, old.st_uid, old.st_gid) != 0 || fchmod(descriptor, old.st_mode & 0o7777) != 0
-    {
-      throw Failure(.error, "cannot keep the owner and mode of \(self.path): \(systemText(errno))")
-    }
+    do throws(Failure) { try old?.applyAccess(to: descriptor) } catch { throw failure(error.text) }
     guard fsync(descriptor) == 0 else { throw failure(errno) }
   }
 
-  private func failure(_ code: Int32) -> Failure {
-    Failure(.error, "cannot write \(path): \(systemText(code))")
+  private func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+
+  private func mark(_ path: String) throws(Failure) { if !exists(path) { try write([], to: path, like: nil) } }
+
+  private func remove(_ path: String) throws(Failure) {
+    guard unlink(path) == 0 || errno == ENOENT else { throw failure(errno) }
   }
+
+  /// A failure must not stop the command from running. If a power failure undoes a rename, the next start writes the file again.
+  private func syncDirectory() { try? localDisk.value.syncDirectory(parentPath(of: target)) }
+
+  private func failure(_ code: Int32) -> Failure { failure(systemText(code)) }
+  private func failure(_ reason: String) -> Failure { Failure(.error, "cannot write \(path): \(reason)") }
 }
