@@ -17,7 +17,7 @@ SPLIT = [
     "namespace_replies", "lost_writes", "recovery_plan", "platforms", "arm64", "lease_timing", "live_watches", "takeovers",
     "ended_alarms", "proxy_settings", "distant_members", "outage_logins", "agents", "long_lived", "package_histories", "access_table", "shared_ca",
     "start_plans", "stage_changes", "peer_secret", "secret_rollout", "secure_bootstrap", "secured_guide", "etcdctl_secret", "issued_access",
-    "issued_certificates", "issued_kubernetes", "issued_proxy", "issued_proxy_srv", "shared_name", "followed_files", "registrations"]
+    "issued_certificates", "issued_kubernetes", "issued_proxy", "issued_proxy_srv", "shared_name", "supervisor", "followed_files", "registrations"]
 
 # Each of these is one scenario, because its cases are short or share their servers.
 WHOLE = [
