@@ -73,9 +73,9 @@ package final class OutageMonitor {
 
   /// A member with a leader has answered, or has sent newer data.
   package func answered() {
-    let (wasOn, wasAsked) = (isOn, verdict.askedAt != nil)
+    let before: OutageVerdict = verdict
     verdict.answered(at: members.now)
-    if wasAsked { decided(isChange: wasOn) }
+    if before.askedAt != nil { decided(isChange: before.isOn) }
   }
 
   /// A voter with a leader has answered a probe.

@@ -58,7 +58,8 @@ import Testing
   }
 
   @Test func `a read that waits for a confirmation is released when an outage begins`() {
-    let (cluster, reader) = (MirroredStore(), Reader())
+    let cluster = MirroredStore()
+    let reader = Reader()
     pass(1, in: cluster)
     cluster.mirror.wait(reader, revision: 0, now: cluster.now)
     cluster.isAway = true
