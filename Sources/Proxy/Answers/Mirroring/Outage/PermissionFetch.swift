@@ -114,8 +114,9 @@ final class PermissionFetch {
       if failure == .permissionDenied {
         return client.ranges.isEmpty || exchange(&explores, with: true) ? probeNext() : begin()
       }
-      // A token that still works saves the member a hash.
-      client.isPassword && !hasLoggedIn && !failure.isTransient ? logIn() : finish(.failure(failure))
+      guard client.isPassword, !failure.isTransient else { return finish(.failure(failure)) }
+      // Only a login judges a password. Go etcd ends all JWTs at each change of a user, so even a new token can fail.
+      hasLoggedIn ? finish(.failure(.timeout)) : logIn()
     }
   }
 
