@@ -25,6 +25,8 @@ score = Score("mirror_pairs")
 READS = 8
 # How far the state that an outage serves may be behind the copy, in seconds.
 LAG = 5
+# A mirror accepts a token that was issued so many seconds before it lost the cluster.
+CLOCK_SKEW = 60
 PATIENCE = ("--dial-timeout=20s", "--command-timeout=20s")
 CLOCK = b"/app/clock"
 
@@ -158,7 +160,12 @@ def outage_tokens():
     score.equal("a member refuses it", read(member, b"/app/a", issued), INVALID_TOKEN)
     assert until(lambda: read(second, b"/app/a", token(second, "app")) == b"new" and metric(second, "following")), second.tail()
     score.equal("so does the mirror once the cluster is back", read(second, b"/app/a", issued), INVALID_TOKEN)
-    time.sleep(LAG)
+    return member, second, issued
+
+
+def later_outage():
+    member, second, issued = outage_tokens()
+    time.sleep(CLOCK_SKEW + LAG)
     member.kill()
     score.equal("in a later outage, a new login works", read(second, b"/app/a", token(second, "app")), b"new")
     score.equal("but not the old token", read(second, b"/app/a", issued), INVALID_TOKEN)
@@ -193,9 +200,10 @@ def one_cut_off():
         return sum(map(float, re.findall(r'^grpc_server_started_total\{.*"Authenticate".* (\S+)$', member.get("/metrics"), re.M)))
     for title, dns in (("a running", running), ("a restarted", CoreDNS(fronts, scheme="http"))):
         gets_every_read(f"{title} CoreDNS", dns.address, "10.0.0.7")
-        before = logins()
+        before, began = logins(), time.monotonic()
         gets_every_read(f"later, {title} CoreDNS", dns.address, "10.0.0.7")
-        score.check("and no longer logs in for its reads", logins() - before <= 1, logins() - before)
+        count = logins() - before
+        score.check("and logs in about once a second, not for each read", count <= 2 + time.monotonic() - began, count)
     for order in (fronts, fronts[::-1]):
         etcdctl_gets_every_read("", endpoints(order), "--user=app:pw")
     relay.close()
@@ -346,6 +354,8 @@ def refused_certificates():
     def refuses(*names):
         for name in names:
             assert until(lambda name=name: not any(reads(name))), name
+        # An idle mirror confirms its clients every five seconds.
+        time.sleep(LAG + 2)
         member.kill()
         # The first request waits until the proxies have detected the outage.
         for name in names * 2:
@@ -391,4 +401,4 @@ score.run({
     "ended_at_34": lambda: ended_access(GO, False), "ended_jwt_at_34": lambda: ended_access(GO, True),
     "ended_at_35": lambda: ended_access(originals.programs("3.5")[0], False), "ended_jwt_at_35": lambda: ended_access(originals.programs("3.5")[0], True),
     "ended_while_down": lambda: ended_while_down(OURS), "ended_while_down_at_34": lambda: ended_while_down(GO),
-    **{part.__name__: part for part in (outage_tokens, known_to_one, one_cut_off, refused_certificates, secrets_on_disk)}})
+    **{part.__name__: part for part in (outage_tokens, later_outage, known_to_one, one_cut_off, refused_certificates, secrets_on_disk)}})

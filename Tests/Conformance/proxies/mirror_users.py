@@ -157,6 +157,8 @@ def health_without_permissions():
     arguments = (member, scratch("proxy"), "--mirror-user", "mirror:pw")
     front = mirror(*arguments)
     score.check("the mirror serves root", serves_from_its_copy(front, metadata=sign_in(direct)))
+    # The permission may be from before the copy was loaded. No metric shows the review that confirms it for the copy.
+    time.sleep(2)
     member.kill()
     score.equal("it is healthy during an outage", fetch("http://%s/health" % front.endpoint)[0], 200)
     front.process.terminate()

@@ -9,11 +9,13 @@ import time
 from support import certified, originals
 from support.clusters import Cluster
 from support.fronts import ENV, FrontProcess, Watch, fetch
-from support.lib import GO, GOCTL, OURCTL, OURS, Client, Score, Server, free_port, run, scratch, until
-from support.outages import (CACHING, DENIED, INVALID_TOKEN, NO_TOKEN, USERS, WRONG_PASSWORD, CoreDNS, log_in, metric, mirror, read, restarted,
-                             secured_member, set_up, token)
+from support.lib import GO, GOCTL, OURCTL, OURS, Client, Score, Server, free_port, message, run, scratch, until
+from support.outages import (CACHING, DENIED, INVALID_TOKEN, NO_TOKEN, UNAVAILABLE, USERS, WRONG_PASSWORD, CoreDNS, log_in, metric, mirror, read,
+                             restarted, secured_member, set_up, token)
 
 score = Score("outage_logins")
+# An idle mirror confirms its clients every five seconds, and no metric shows that it has.
+REVIEW_SECONDS = 7
 
 
 def saves(front, count):
@@ -23,7 +25,7 @@ def saves(front, count):
 def restart_in_an_outage():
     member = secured_member()
     front = mirror(member.endpoint, *CACHING)
-    before = token(front, "app")
+    before, unseen = token(front, "app"), token(member, "app")
     token(front, "root")
     saves(front, 2)
     member.kill()
@@ -35,8 +37,10 @@ def restart_in_an_outage():
     score.equal("both branches of a transaction count", Client(front.endpoint).attempt(
         "KV/Txn", metadata=offline, success=[{"request_range": {"key": b"/app/a"}}], failure=[{"request_range": {"key": b"/secret"}}])[:2], DENIED)
     score.equal("a wrong password is refused", log_in(front, "app", "guess")[:2], WRONG_PASSWORD)
-    score.equal("a user who has never logged in here cannot", log_in(front, "absent")[0], "error")
-    score.equal("a member's token makes its client log in again", read(front, b"/app/a", before), INVALID_TOKEN)
+    score.equal("a user who has never logged in here cannot", log_in(front, "absent")[:2], UNAVAILABLE)
+    score.equal("a token from before the outage still works", read(front, b"/app/a", before), b"1")
+    score.equal("with its user's permissions", read(front, b"/secret", before), DENIED)
+    score.equal("a token that the proxy has never seen makes its client log in again", read(front, b"/app/a", unseen), INVALID_TOKEN)
     score.equal("anonymous reads are refused", read(front, b"/app/a", None), NO_TOKEN)
     score.equal("the proxy is healthy", fetch(f"http://{front.endpoint}/health")[0], 200)
     watch = Watch(front.endpoint, offline)
@@ -165,6 +169,92 @@ def several_prefixes():
     score.check("the copy is served after a restart", until(lambda: read(front, b"/b/k", None) == b"1", 10), front.tail())
 
 
+def long_password():
+    """The new password is longer than bcrypt allows. A login with it must not confirm the hash of the old one."""
+    member = secured_member()
+    front, direct, root = mirror(member.endpoint, *CACHING), Client(member.endpoint), token(member, "root")
+    token(front, "app")
+    saves(front, 1)
+    direct.call("Auth/UserChangePassword", name="app", password="x" * 72, metadata=root)
+    fresh = token(front, "app", "x" * 80)
+    direct.call("KV/Put", key=b"/app/a", value=b"later", metadata=root)
+    time.sleep(REVIEW_SECONDS)
+    member.kill()
+    score.equal("the token of the new password reads", read(front, b"/app/a", fresh), b"later")
+    score.equal("the old password logs nobody in", log_in(front, "app")[0], "error")
+
+
+def later_grant():
+    member = secured_member()
+    front = mirror(member.endpoint, *CACHING)
+    before = token(front, "app")
+    assert read(front, b"/app/a", before) == b"1"
+    saves(front, 1)
+    Client(member.endpoint).call("Auth/RoleGrantPermission", name="reader", perm=message("Permission")(permType=2, key=b"/secret"),
+                                 metadata=token(member, "root"))
+    time.sleep(REVIEW_SECONDS)
+    after = token(front, "app")
+    member.kill()
+    for title, each in (("from before the grant", before), ("from after it", after), ("of the outage", token(front, "app"))):
+        score.equal(f"a token {title} has the new permission", read(front, b"/secret", each), b"3")
+
+
+def many_logins():
+    """Together, the permissions of one user's tokens exceed what the mirror keeps for all tokens."""
+    member = secured_member()
+    direct, root = Client(member.endpoint), token(member, "root")
+    direct.call("Auth/RoleAdd", name="wide", metadata=root)
+    for team in range(100):
+        prefix = b"/services/production/eu-west-1/team-%d/config" % team
+        direct.call("Auth/RoleGrantPermission", name="wide", perm=message("Permission")(key=prefix + b"/", range_end=prefix + b"0"), metadata=root)
+    direct.call("Auth/UserGrantRole", user="changed", role="wide", metadata=root)
+    front, quiet = mirror(member.endpoint, *CACHING), token(member, "app")
+    assert read(front, b"/app/a", quiet) == b"1"
+    token(front, "changed")
+    saves(front, 1)
+    for _ in range(150):
+        last = token(front, "changed")
+    time.sleep(REVIEW_SECONDS)
+    member.kill()
+    score.equal("another user's token is not evicted", read(front, b"/app/a", quiet), b"1")
+    score.equal("nor is the newest one", read(front, b"/app/a", last), b"1")
+
+
+def changes_end_jwts():
+    """At a Go member, each change of a role ends all JWTs, including the one with which the proxy is checking a password."""
+    secret = pathlib.Path(scratch("secret"))
+    secret.write_text("secret")
+    member = secured_member(originals.programs("3.5")[0], f"--auth-token=jwt,priv-key={secret},sign-method=HS256")
+    front, direct = mirror(member.endpoint, *CACHING), Client(member.endpoint)
+    token(front, "app")
+    saves(front, 1)
+    for number in range(200):
+        direct.call("Auth/RoleAdd", name=f"unrelated-{number}", metadata=token(member, "root"))
+        direct.call("KV/Put", key=b"/app/a", value=b"new", metadata=token(member, "root"))
+    time.sleep(REVIEW_SECONDS)
+    member.kill()
+    score.equal("the user is still saved", read(front, b"/app/a", token(front, "app")), b"new")
+
+
+def only_watches():
+    """The client has logged in at a member, and never reads through the proxy."""
+    member = secured_member()
+    front, elsewhere = mirror(member.endpoint, *CACHING), token(member, "app")
+    # The mirror has no history from before it loaded the keys.
+    revision = Client(member.endpoint).call("KV/Put", key=b"/app/a", value=b"new", metadata=token(member, "root")).header.revision
+
+    def replayed():
+        watch = Watch(front.endpoint, elsewhere)
+        watch.create(b"/app/a", start_revision=revision)
+        return [event[3] for event in watch.events(1, 20)]
+    assert replayed() == [b"new"]
+    time.sleep(REVIEW_SECONDS)
+    member.kill()
+    # Before the outage begins, a new stream fails with UNAVAILABLE. This waits for it, and shows no credential to the proxy.
+    fetch(f"http://{front.endpoint}/health")
+    score.equal("it opens a watch during the outage", replayed(), [b"new"])
+
+
 def real_clients():
     """With TLS, users and three members, all of which are down while the proxy and its clients start."""
     members = certified.start_members(*[[OURS, "--identity-proxies", certified.EDGE]] * 3)
@@ -199,4 +289,4 @@ def real_clients():
 
 
 score.run([restart_in_an_outage, changed_users, go_member, lost_quorum, without_the_setting, tenant, first_questions, behind_a_namespace,
-           several_prefixes, real_clients])
+           several_prefixes, long_password, later_grant, many_logins, changes_end_jwts, only_watches, real_clients])

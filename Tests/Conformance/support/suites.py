@@ -10,7 +10,7 @@ SPLIT = [
     "membership", "backups", "v2_cluster", "tokens", "guides", "mirror", "http_proxy", "etcdctl", "auth", "kubernetes_calls", "packages",
     "proxy_command", "grpc_upstream", "http_transport", "recovery", "witness", "witness_tools", "leader_priority", "self_repair", "events", "undelete",
     "trust_files", "revoked_access", "readonly", "member_roles", "stale_connections", "upstream_matrix", "outage_verdict",
-    "namespaces", "mirror_users", "member_metrics", "backup_checks",
+    "namespaces", "mirror_users", "mirror_pairs", "member_metrics", "backup_checks",
     "backup_histories", "histories", "proxy_history", "checksums", "random_damage", "night", "join", "large_stores", "release_files",
     "pipeline", "member_flags", "proxy_operation", "proxy_saved_state", "set_aside_copy", "phases", "transfers", "aged_stores", "restore_times",
     "recovery_commands", "join_neighbors", "tenants", "forwarded_identity", "lasting_refusals", "key_reads", "tenant_history",

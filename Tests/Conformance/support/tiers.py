@@ -42,7 +42,7 @@ PROXIES = [
     *each("tenant_history", "no_more_than_needed only_for_writes"),
     *each("namespace_replies", "relative_keys empty_key"),
     *each("live_watches", "oversized as_at_a_member read_your_writes behind_go_proxy compacted_at_go_member mirror_without_access wrong_password"),
-    "freed_memory", "outage_logins behind_a_namespace",
+    "freed_memory", "outage_logins behind_a_namespace", *each("mirror_pairs", "restarts outage_tokens known_to_one secrets_on_disk"),
     *each("outage_logins", "restart_in_an_outage changed_users lost_quorum without_the_setting tenant first_questions several_prefixes"),
     *each("proxy_settings", "agreement origins_and_tags what_it_reports refusals_and_warnings removed_settings first_requests"),
     *each("outage_verdict", "silent_member killed_member slow_election election rate_limit"),
