@@ -28,9 +28,10 @@ EXEMPT = {
         "Common/Config/ConfigInput+Process.swift", "Member/Storage/Disk/Disk.swift"],
     "libraries that the simulator does not run": [
         "Member/Storage/LMDB/", "Common/Network/Fetch/", "Common/Network/TLS/CiphertextPipe.swift", "Discovery/DNS/DNSResolver.swift"],
-    "the real process: its log, its crashes, and what it passes to the next program": [
+    "the real process: its log, its crashes, its children, and what it passes to the next program": [
         "Common/Observability/Process/LogRelay.swift", "Common/Core/Runtime/Invariant.swift", "Common/Core/Base/Aging.swift",
-        "Common/Core/Platform/PipedFiles.swift", "Common/Network/Event/ListeningSockets.swift", "Common/Lifecycle/"],
+        "Common/Core/Platform/PipedFiles.swift", "Common/Network/Event/ListeningSockets.swift", "Common/Lifecycle/",
+        "Common/Network/Event/Children/"],
 }
 
 
