@@ -144,12 +144,12 @@ final class ClientReview {
   /// Whether to look for new permissions too.
   private func explores(_ client: KnownClient, at now: Instant) -> Bool {
     guard let explored = client.explored else { return true }
+    let isOld: Bool = now - explored.time >= Limits.KnownClients.exploreInterval
+    // Most tokens are used only once.
+    let isInUse: Bool = client.activeAt ?? explored.time > explored.time
+    if client.grant == nil, isOld, isInUse || client.id == .anonymous { return true }
     if let revision = clients.authRevision, client.name != nil { return explored.authRevision != revision }
-    // Most tokens are used only once, and an anonymous client that may read needs no more.
-    let isSettled: Bool =
-      client.isToken
-      ? client.activeAt ?? explored.time <= explored.time : client.id == .anonymous && client.grant != nil
-    return !isSettled && now - explored.time >= Limits.KnownClients.exploreInterval
+    return isOld && (client.isToken ? isInUse : client.id != .anonymous)
   }
 
   private func schedule(_ asked: [KnownClient], _ host: MirrorHost) {

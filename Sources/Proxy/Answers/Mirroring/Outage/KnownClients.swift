@@ -135,6 +135,10 @@ final class KnownClients {
   // MARK: Changes
 
   func confirm(_ client: KnownClient, _ permissions: ReadPermissions, _ stamp: KnownClient.Stamp) {
+    // The same keys may have been confirmed again since this question.
+    let same: KnownClient.Stamp? =
+      client.grant?.permissions.readable == permissions.readable ? client.grant?.stamp : nil
+    let stamp: KnownClient.Stamp = max(same ?? stamp, stamp)
     let isNews: Bool =
       !client.isUsable || client.grant?.permissions != permissions
       || client.grant?.stamp.authRevision != stamp.authRevision

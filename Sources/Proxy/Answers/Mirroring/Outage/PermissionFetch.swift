@@ -160,7 +160,9 @@ extension HeaderList {
 extension RPCStatus {
   /// It says nothing about the caller's credential.
   var isTransient: Bool {
-    ![.unauthenticated, .invalidArgument, .permissionDenied, .failedPrecondition, .unimplemented].contains(code)
+    self == .proxyCertificateRevoked
+      || ![.unauthenticated, .invalidArgument, .permissionDenied, .failedPrecondition, .unimplemented].contains(
+        code)
   }
 }
 
