@@ -15,7 +15,7 @@ import time
 from support import certified, pki
 from support.clusters import Cluster
 from support.fronts import FrontProcess
-from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, free_port, run, scratch, until
+from support.lib import OURCTL, OURS, OURUTL, Client, Score, Server, free_port, resident, run, scratch, until
 
 score = Score("registrations")
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
@@ -106,7 +106,7 @@ def pages():
 
 
 def private_ca():
-    member, tls, other = Server(OURS), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), pki.root()
+    member, tls, other = Server(OURS), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), pki.root("/CN=another CA")
     tls.load_cert_chain(certified.pair("service"))
     url, trusted = f"https://localhost:{Service(tls=tls).port}/", file_with(other.pem)
     logs("an unknown CA is named", register(member.endpoint, "a", "--check", url), "--check-cacert")
@@ -236,7 +236,8 @@ def no_growth():
     flapping.once = [OK, failing(500), b"garbage", None] * 100
     checks = [[plain.url], [f"https://localhost:{secure.port}/", f"--check-cacert={certified.CA}"], [flapping.url], [f"tcp://localhost:{Service().port}"],
               [f"tcp://127.0.0.1:{free_port()}"], ["date; false"], ["sleep 100"]]
-    registrars = [register(member.endpoint, f"k{number}", "--ttl=2s", "--check", *words) for number, words in enumerate(checks)]
+    registrars = [register(member.endpoint, f"k{number}", "--ttl=2s", "--check", *words, env={"SSL_CERT_DIR": "/etc/ssl/certs"})
+                  for number, words in enumerate(checks)]
 
     def usage(registrar):
         """The least of several samples leaves out a check that is running."""
@@ -244,14 +245,14 @@ def no_growth():
         for _ in range(25):
             samples.append([len(os.listdir(f"/proc/{registrar.process.pid}/{folder}")) for folder in ("fd", "task")])
             time.sleep(0.1)
-        return min(samples), registrar.resident()
+        return min(samples), resident(registrar.process.pid, "RssAnon")
     plain.await_requests(15)
     before = [usage(each) for each in registrars]
     plain.await_requests(60)
     for words, registrar, (counts, memory) in zip(checks, registrars, before):
         later_counts, later_memory = usage(registrar)
         score.equal(f"descriptors and threads with {words[0]}", later_counts, counts)
-        score.memory(f"memory with {words[0]}", later_memory < memory * 1.02, (memory, later_memory))
+        score.memory(f"memory with {words[0]}", later_memory < memory + 0.25, (memory, later_memory))
     score.check("changing output does not flood the log", len(registrars[5].text().splitlines()) < 12, registrars[5].tail())
 
 

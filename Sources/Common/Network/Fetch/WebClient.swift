@@ -92,9 +92,9 @@ package final class WebClient {
       for option in [CURLOPT_CAINFO, CURLOPT_CAPATH] { ccurl_set_text(easy, option, nil) }
       return trust(certificates)
     }
-    trust(adding: nil)
     // Parsing the system's bundle takes tens of milliseconds. libcurl keeps the result only if there is no directory beside it.
-    if !system.files.isEmpty { ccurl_set_text(easy, CURLOPT_CAPATH, nil) }
+    ccurl_set_text(easy, CURLOPT_CAINFO, system.files.first)
+    ccurl_set_text(easy, CURLOPT_CAPATH, system.files.count == 1 ? nil : system.directories)
   }
 
   /// libcurl passes over an address that does not connect, but would always return to one that connects and cannot serve.

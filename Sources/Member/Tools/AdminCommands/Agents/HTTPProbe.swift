@@ -66,8 +66,8 @@ final class HTTPProbe: Probe {
       client = used
       return failure(of: reply)
     case .failure(.unreachable(let reason)):
-      // The next client reads the system's certificates again.
-      client = nil
+      // A new client reads the system's certificates again.
+      client = reason.contains("certificate") ? nil : used
       let needsCA: Bool = caFile == nil && reason.contains("SSL certificate") && !reason.contains("expired")
       return CheckFailure(
         withoutDuration(reason) + (needsCA ? " (to trust a private CA, use --check-cacert)" : ""))
