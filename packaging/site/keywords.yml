@@ -5,7 +5,7 @@ docs/install.md: install installation download package deb apt debian ubuntu tar
 docs/concepts.md: glossary meaning revision mvcc lease ttl raft leader election learner linearizable serializable transaction
 docs/guarantees.md: consistency durability lose loss linearizable stale ordering fencing lock expiry partition split brain safe
 docs/limitations.md: production ready maturity unsupported known issues license windows macos
-docs/service-discovery.md: register service discovery registration follow configuration file confd consul
+docs/service-discovery.md: register service discovery registration follow configuration file confd consul consul-template nginx upstream tini health check
 docs/swift-client.md: swift client library sdk code application session lock election
 docs/json-api.md: curl http rest json websocket base64 grpc gateway
 docs/deploy.md: deploy set up setup create three 3 node cluster production
