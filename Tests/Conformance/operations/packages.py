@@ -50,7 +50,8 @@ def package():
     for old in glob.glob(base() + HOME + "/*.deb"):
         os.remove(old)
     made_package = shutil.copy(made("*.deb"), BASE + HOME)
-    for packages in (["%s/%s" % (HOME, os.path.basename(made_package))], ["etcd-server", "etcd-client"], ["podman", "crun", "dbus"]):
+    for packages in (["%s/%s" % (HOME, os.path.basename(made_package))], ["etcd-server", "etcd-client"], ["podman", "crun", "dbus"],
+                     ["nginx", "python3-minimal"]):
         download(*packages)
     open(os.path.join(DIST, "done"), "w").close()
 
@@ -296,11 +297,11 @@ printf '%s\n' ETCD_PROXY=on ETCD_LISTEN_CLIENT_URLS=https://0.0.0.0:23791 \
 class Operator(Workstation):
     """A workstation with new machines. Most methods are orders that the guides give in `<!-- test:`, to check the result of a step."""
 
-    def __init__(self, count=3, others=()):
+    def __init__(self, count=3, others=(), image=None):
         network()
         groups()
         with concurrent.futures.ThreadPoolExecutor(count) as pool:
-            super().__init__(score, list(pool.map(Machine, [*range(1, count + 1), *others])))
+            super().__init__(score, list(pool.map(functools.partial(Machine, image=image), [*range(1, count + 1), *others])))
         # Pairs of a pattern and its replacement, for a reader whose cluster differs from the example.
         self.edits = []
 

@@ -125,17 +125,18 @@ PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 class Machine:
-    """Number `n` has the name `mN` and the address 10.77.0.N."""
+    """Number `n` has the name `mN` and the address 10.77.0.N. It starts with the files of `image`, if that is given."""
 
-    def __init__(self, number):
+    def __init__(self, number, image=None):
         self.name, self.address = "m%d" % number, NETWORK + str(number)
         self.place, self.log = scratch(self.name), scratch("console")
         self.root = self.place + "/root"
         self.home = self.root + HOME
         for folder in ("changes", "work", "root"):
             os.makedirs("%s/%s" % (self.place, folder))
+        lower = image + ":" + BASE if image else BASE
         # Volatile: nothing is synced, which would take most of the time of an installation.
-        command(["mount", "-t", "overlay", "-o", "volatile,lowerdir=%s,upperdir=%s/changes,workdir=%s/work" % (BASE, self.place, self.place), "overlay", self.root])
+        command(["mount", "-t", "overlay", "-o", "volatile,lowerdir=%s,upperdir=%s/changes,workdir=%s/work" % (lower, self.place, self.place), "overlay", self.root])
         with open(self.root + "/etc/hostname", "w") as f:
             f.write(self.name + "\n")
         with open(self.root + "/etc/hosts", "w") as f:
@@ -171,6 +172,12 @@ class Machine:
         """Replaces the machine's address."""
         self.must("ip addr del %s/24 dev eth0 && ip addr add %s/24 dev eth0" % (self.address, address))
         self.address = address
+
+    def image(self):
+        """Ends the machine, and returns its files for new ones, which is much faster than the same installation on each."""
+        self.kill()
+        command(["umount", self.root])
+        return self.place + "/changes"
 
     def kill(self):
         """As a power cut."""

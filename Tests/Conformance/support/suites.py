@@ -70,6 +70,8 @@ HEAVY = [
     "helm_pods lifecycle",
     "bad_clients", "chaos --seeds 14-15 --jobs 2", "crowded_ports", "workload_costs heap instructions memory", "memory_formulas", "witness costs",
     "witness costs_relied_on", "large_ranges", "slow_readers", "failing_disks copy_memory", "range_streams cost"]
+# This one has nine machines, and registrations with the default TTL.
+HEAVY += ["nginx_upstream"]
 # Their leases of five seconds would expire on an overloaded machine.
 HEAVY += ["reloads_under_load plain tcp", "reloads_under_load shared mirror"]
 # These have leases of three seconds, and the default election timeout.
@@ -130,7 +132,7 @@ UNSANITIZED = ["etcdutl", "etcdctl_v2", "etcdctl", "guides", "runner", "referenc
 # These run the static programs, which have no sanitizer.
 UNSANITIZED += ["platforms", "arm64"]
 # The package needs all three programs.
-UNSANITIZED += ["package_histories"]
+UNSANITIZED += ["package_histories", "nginx_upstream"]
 # The demo needs `etcdctl` beside `etcd`. `tokens` and `srv_records` cover the same discovery.
 UNSANITIZED += ["main_path"]
 # These delete the running program, without whose symbols no suppression matches. `self_repair` and `join` cover the same restarts.
