@@ -84,6 +84,7 @@ package final class WatchStream {
   private func received(_ bytes: ByteSpan) {
     guard let reply = try? WatchResponse(decoding: bytes) else { return }
     if reply.created { return created(reply) }
+    if wantsToken(reply) { return reopenWithNewToken() }
     // A reply to a progress request belongs to no watch: report it to all.
     for (number, watching) in watches where reply.watchID == -1 || watching.serverID == reply.watchID {
       advance(number, reply)
@@ -106,11 +107,11 @@ package final class WatchStream {
     }
   }
 
-  /// True if a watch was refused because its token has expired or is too old. The reason is a gRPC error as Go prints it.
+  /// True if a watch was refused or canceled because its token has expired, is too old or was revoked.
   private func wantsToken(_ reply: WatchResponse) -> Bool {
     guard reply.canceled, refusals < Limits.Client.attempts else { return false }
-    return [RPCStatus.invalidAuthToken, .authOldRevision].contains {
-      $0.description == reply.cancelReason && client.wantsToken(RPCFailure($0))
+    return [RPCStatus.invalidAuthToken, .authOldRevision, .userEmpty].contains {
+      reply.cancelReason.hasSuffix($0.message) && client.wantsToken(RPCFailure($0))
     }
   }
 
@@ -142,7 +143,10 @@ package final class WatchStream {
 
   private func broke(_ failure: RPCFailure?) {
     stream = nil
-    if let failure, failure.isFinal {
+    // A member ends the streams of a user whose password was changed.
+    if let failure, client.wantsToken(failure), refusals < Limits.Client.attempts {
+      refusals += 1
+    } else if let failure, failure.isFinal {
       for number in watches.keys.sorted() { end(number, failure.description) }
       return
     }
