@@ -60,7 +60,7 @@ CLUSTERS = [
     "phases no_quorum", "large_stores cold_restart"]
 
 TOOLS = [
-    "lost_locks", "current_snapshots", "undelete advice",
+    *each("long_lived", "frozen_members rotated_password"), "lost_locks", "current_snapshots", "undelete advice",
     "etcdctl live", *each("etcdctl_v2", "live_on_ours failover"),
     "member_replace dead", *each("doctor", "alerts proxies coverage"), "events deletions", "undelete rules",
     "auth_apply ours", *each("backups", "moments bucket"), "backup_checks encrypted", "tracing member_spans proxy_spans", "flag_values", "guides readme",

@@ -113,9 +113,11 @@ def rotated_password():
         return {"metadata": [("token", client.call("Auth/Authenticate", name="root", password="one").token)]}
 
     def restart():
+        nonlocal client
+        client.close()
         member.kill()
         member.start()
-        client.call("Auth/AuthStatus", wait=True)
+        client = Client(member.endpoint)
 
     def all_see(event, text):
         client.call("KV/Put", key=b"k", value=text.encode(), **root())
