@@ -367,7 +367,8 @@ def part_long_lived():
     both_see("the endpoints stay while DNS is down", "third")
 
 
-PARTS = {"long_lived": part_long_lived, "etcdctl": part_etcdctl, "etcdctl_tls": part_etcdctl_tls, "http": part_http, "https": part_https, "outside": part_outside, "refused": part_refused, "mixed": part_mixed, "name": part_name, "six": part_six,
+PARTS = {"long_lived": part_long_lived,
+         "etcdctl": part_etcdctl, "etcdctl_tls": part_etcdctl_tls, "http": part_http, "https": part_https, "outside": part_outside, "refused": part_refused, "mixed": part_mixed, "name": part_name, "six": part_six,
          "unresolvable": part_unresolvable, "missing": part_missing, "search_list": part_search_list, "secret": part_secret}
 PARTS.update(FRONT_PARTS)
 

@@ -11,6 +11,8 @@ import EtcdWire
 /// - Calls stay with one endpoint until one of them fails or is late there. A write therefore goes where a read has just succeeded, and a
 ///   token is used where it was issued.
 /// - Its endpoints can be replaced, and it may start without any.
+///
+/// Many properties: the connections, the waiting calls and the choice of an endpoint change together at each event.
 package final class Balancer: CallRouter {
   package let loop: EventLoop
   package let settings: ClientSettings

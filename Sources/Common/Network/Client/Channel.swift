@@ -16,6 +16,8 @@ package protocol ChannelOwner: AnyObject {
 ///
 /// With HTTP/2 it is ready once the server has sent its settings, as in grpc-go. With HTTP/1.1 it is ready as soon as it is
 /// connected.
+///
+/// Many properties: half of them are the fixed settings that each new attempt needs.
 package final class Channel: CallConnection {
   /// Index among its owner's endpoints.
   package internal(set) var index: Int

@@ -360,11 +360,13 @@ package final class Invocation {
     }
     guard settings.password.isEmpty else { return settings }
     if let (name, password) = settings.user.cut(at: ":") {
-      (settings.user, settings.password) = (name, password)
+      settings.user = name
+      settings.password = password
     } else {
       let secret: Secret = typedPassword[prefix] ?? Terminal.passwordToSignIn(prompt)
       typedPassword[prefix] = secret
-      (settings.password, settings.markedPassword) = (secret.text, secret.markedText)
+      settings.password = secret.text
+      settings.markedPassword = secret.markedText
     }
     return settings
   }

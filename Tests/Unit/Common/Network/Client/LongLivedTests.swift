@@ -70,7 +70,8 @@ import Testing
   }
 
   @Test func `an endpoint is used until one that replaces it is connected`() throws {
-    let (old, new) = (try server(revision: 1), try server(revision: 2))
+    let old: LocalServer = try server(revision: 1)
+    let new: LocalServer = try server(revision: 2)
     let client: Client = try client([])
     let balancer: Balancer = try #require(client.longLivedBalancer)
     balancer.use([old.endpoint])
