@@ -65,7 +65,7 @@ TOOLS = [
     "member_replace dead", *each("doctor", "alerts proxies coverage"), "events deletions", "undelete rules",
     "auth_apply ours", *each("backups", "moments bucket"), "backup_checks encrypted", "tracing member_spans proxy_spans", "flag_values", "guides readme",
     "deployments local_cluster", "config_examples coverage readonly_proxy", "helm_chart package templates tenants", "release_stages", "scratch_cleanup",
-    *each("registrations", "pages private_ca reasons other_kinds"),
+    *each("registrations", "pages reasons other_kinds"),
     *each("supervisor", "signals keyboard wrappers orphans inheritance lost_log unlock_in_outage"),
     *each("followed_files", "stale_answers check_and_roll_back lines empty_cluster permissions"),
     *each("agents", "checked_service takeover supervised_service followed_file prefix_file outages secured_proxy"), "guides service_discovery"]
