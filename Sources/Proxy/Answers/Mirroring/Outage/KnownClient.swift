@@ -37,6 +37,7 @@ final class KnownClient {
   var verifier: (hash: Bytes, key: Bytes?)?
   /// When a token lapses, in seconds since 1970.
   var expiry: Int64?
+  var activeAt: Instant?
 
   // The rest is only in memory.
   /// The client's token, or for a password that of the proxy's own login. Empty if there is none.
@@ -44,7 +45,6 @@ final class KnownClient {
   var isFromLogin: Bool = false
   var password: String?
   var signingKey: SigningKey?
-  var activeAt: Instant?
   /// The first review that has not confirmed the grant.
   var dueSince: Instant?
   /// The last fetch that also looked for new permissions.
@@ -90,6 +90,7 @@ final class KnownClient {
       "digest": base64(digest), "expiry": expiry.map { .integer($0) },
       "age": .integer((time - validAt).nanoseconds),
       "authRevision": grant?.stamp.authRevision.map { .integer($0) },
+      "idle": isToken ? nil : activeAt.map { .integer((time - $0).nanoseconds) },
       "partial": grant?.permissions.isComplete == false ? .bool(true) : nil,
       "readable": .array(
         ranges.map { JSONValue(strings: [Base64.encode($0.key), Base64.encode($0.rangeEnd)]) }),
@@ -116,5 +117,6 @@ final class KnownClient {
     grant?.stamp.authRevision = json["authRevision"]?.uint64
     verifier = json["hash"]?.string.map { ($0.bytes, json["key"]?.base64Bytes) }
     expiry = json["expiry"]?.int64
+    activeAt = json["idle"]?.instant(before: stamp.time)
   }
 }

@@ -39,11 +39,13 @@ import Testing
     old.token = "secret"
     old.password = "secret"
     old.expiry = 9
+    old.activeAt = Instant(nanoseconds: 60)
     if old.isPassword { old.verifier = ("hash".bytes, "key".bytes) }
     let text = String(utf8: old.json(asOf: stamp.time).serialized())
     let new = try client(text)
     #expect(new.id == id && new.name == "shop" && new.expiry == 9)
     #expect(new.grant?.permissions == old.grant?.permissions && new.verifier?.key == old.verifier?.key)
+    #expect(new.activeAt == (old.isToken ? nil : old.activeAt))
     #expect(!text.contains("secret"))
     // Release 0.6.0 would take a token with this field for a certificate.
     #expect((old.json(asOf: stamp.time)["name"] == nil) == old.isToken)
