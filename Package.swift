@@ -96,10 +96,9 @@ let member: [Target] = [
   module("Member/Tools/OfflineCommands", uses: "Recovery", "Backup", "CLI"),
   module("Member/Tools/V2Commands", uses: "OfflineCommands"),
   module("Member/Tools/V3Support", uses: "StateMachine", "CLI"),
-  module(
-    "Member/Tools/AdminCommands", uses: "Join", "JoinSecret", "OfflineCommands", "Process", "V3Support",
-    "CXattr"),
-  module("Member/Tools/V3Commands", uses: "AdminCommands"),
+  module("Member/Tools/AdminCommands", uses: "Join", "JoinSecret", "OfflineCommands", "Process", "V3Support"),
+  module("Member/Tools/Agents", uses: "Process", "V3Support", "CXattr"),
+  module("Member/Tools/V3Commands", uses: "AdminCommands", "Agents"),
 ]
 
 let proxy: [Target] = [

@@ -1,4 +1,5 @@
 import EtcdAdminCommands
+import EtcdAgents
 import EtcdCLI
 import EtcdConfig
 import EtcdOfflineCommands

@@ -3,7 +3,7 @@ import EtcdConfig
 import EtcdEvent
 import Testing
 
-@testable import EtcdAdminCommands
+@testable import EtcdAgents
 @testable import EtcdCLI
 
 struct HealthCheckTests {
@@ -21,7 +21,7 @@ struct HealthCheckTests {
     return found
   }
 
-  @Test func theValueSelectsTheKindOfCheck() throws {
+  @Test func `the value selects the kind of check`() throws {
     let expected: [String: CheckOptions.Target] = [
       "HTTP://u:p@[::1]:80?a=b@c": .http(url: "http://u:p@[::1]:80?a=b@c", isSecure: false),
       "https://[::1]/é": .http(url: "https://[::1]/é", isSecure: true),
@@ -43,7 +43,7 @@ struct HealthCheckTests {
     "tcp://a:1/health",
     "tcp://u:secret@a:1",
   ])
-  func anInvalidCheckIsRefused(value: String) {
+  func `an invalid check is refused`(value: String) {
     let failure: Failure? = #expect(throws: Failure.self) { try options(["--check", value]) }
     #expect(failure?.text.contains("secret") == false)
   }
@@ -54,11 +54,11 @@ struct HealthCheckTests {
     ["--check=tcp://a:1", "--check-cacert=ca.pem"], ["--check=https://a/", "--check-cacert="],
     ["--check=https://a/", "--check-cacert=/dev/null"],
   ])
-  func aFlagWithoutEffectIsRefused(words: [String]) {
+  func `a flag without effect is refused`(words: [String]) {
     #expect(throws: Failure.self) { try options(words) }
   }
 
-  @Test func onlyConsecutiveFailuresCount() {
+  @Test func `only consecutive failures count`() {
     let slow = CheckFailure("slow")
     #expect(
       news([nil, slow, nil, slow, nil, slow, slow, slow, nil]) == [
@@ -68,7 +68,7 @@ struct HealthCheckTests {
     #expect(news([slow, nil], failures: 5) == [0: .fails(slow), 1: .passesAgain])
   }
 
-  @Test func aNewReasonIsLoggedAlthoughItsTimestampChanges() {
+  @Test func `a new reason is logged although its timestamp changes`() {
     let results: [CheckFailure] = (0..<30).map {
       CheckFailure(
         $0 < 20 ? "status 503" : "status 500", detail: "\($0): " + ($0 < 10 ? "starting" : "disk full"))
@@ -77,12 +77,12 @@ struct HealthCheckTests {
   }
 
   @Test(arguments: [1, 2, 3])
-  func reasonsThatKeepChangingDoNotFloodTheLog(repeats: Int) {
+  func `reasons that keep changing do not flood the log`(repeats: Int) {
     let lines: Int = news((0..<3600).map { CheckFailure("status 503", detail: "\($0 / repeats)") }).count
     #expect((50...120).contains(lines))
   }
 
-  @Test func theDurationIsNoPartOfAReason() {
+  @Test func `the duration is no part of a reason`() {
     #expect(
       HTTPProbe.withoutDuration("Failed to connect to a port 1 after 12 ms: no")
         == "Failed to connect to a port 1: no")

@@ -2,7 +2,7 @@ import EtcdBase
 import EtcdWire
 import Testing
 
-@testable import EtcdAdminCommands
+@testable import EtcdAgents
 
 struct FollowTests {
   private let second: Int64 = 1_000_000_000

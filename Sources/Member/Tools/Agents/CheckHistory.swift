@@ -67,7 +67,8 @@ struct CheckHistory {
   private mutating func isWorthLogging(_ failure: CheckFailure, at now: Instant) -> Bool {
     guard let logged, let previous else { return true }
     guard failure != logged.failure else { return false }
-    let (burst, interval) = (Limits.Agent.checkLogBurst, Limits.Agent.checkLogInterval)
+    let burst: Int = Limits.Agent.checkLogBurst
+    let interval: TimeSpan = Limits.Agent.checkLogInterval
     changes.removeAll { (now - $0).nanoseconds >= interval.nanoseconds * Int64(burst) }
     if now - logged.time >= interval { return true }
     let hasSettled: Bool = zip(failure.aspects, zip(previous.aspects, logged.failure.aspects)).contains {
