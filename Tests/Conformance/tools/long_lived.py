@@ -88,6 +88,32 @@ class ClosedRelay(Relay):
         super().__init__(*self.ports)
 
 
+class SlowRelay(ClosedRelay):
+    delay = 0
+
+    def swallows(self, piece, connection, is_reply):
+        time.sleep(self.delay * is_reply)
+        return False
+
+
+def slow_endpoints():
+    """Each endpoint in turn delays its replies by more than a renewal may take."""
+    member = Server(OURS)
+    relays, client = [SlowRelay(member) for _ in range(3)], Client(member.endpoint)
+    for relay in relays:
+        relay.open()
+    commands = Commands(",".join(relay.endpoint for relay in relays), 3)
+    assert until(lambda: len(held(client)) == 2), commands.tails()
+    before = held(client)
+    for number, relay in enumerate(relays):
+        relay.delay = 2.5
+        time.sleep(4)
+        client.call("KV/Put", key=b"k", value=b"value%d" % number)
+        score.check("a change arrives", commands.see(f"value{number}"), commands.tails())
+        relay.delay = 0
+    score.equal("no key was lost", held(client), before)
+
+
 def stale_endpoint():
     """`register` starts at a mirror that is cut off, and must not stay there."""
     member = Server(OURS)
@@ -153,4 +179,4 @@ def rotated_password():
                 (0, "k\nfourth\n", ""))
 
 
-score.run([frozen_members, frozen_go_members, stale_endpoint, rotated_password])
+score.run([frozen_members, frozen_go_members, slow_endpoints, stale_endpoint, rotated_password])
