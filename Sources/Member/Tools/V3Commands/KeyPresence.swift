@@ -35,7 +35,7 @@ final class KeyPresence {
   private func read() {
     client.call(EtcdRPC.range, RangeRequest(key: key), deadline: nil) { [weak self] result in
       guard let self else { return }
-      guard case .success(let reply) = result else {
+      guard case .success(let reply) = result, reply.header?.staleSeconds ?? 0 == 0 else {
         return retryTimer.once(after: Limits.Etcdctl.keyCheckInterval)
       }
       if reply.kvs.first?.createRevision == createRevision {

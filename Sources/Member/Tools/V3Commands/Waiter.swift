@@ -106,7 +106,7 @@ struct Waiter {
     let query = RangeRequest(
       key: prefix, rangeEnd: RangeEnd.ofPrefix(prefix), limit: 1, sortOrder: .descend, sortTarget: .create,
       keysOnly: true, maxCreateRevision: revision - 1)
-    let reply = try invocation.reply(EtcdRPC.range, query, interruption)
+    let reply = try read(query)
     guard let found = reply.kvs.first else { return nil }
     return (found.key, reply.header?.revision ?? 0)
   }
@@ -120,7 +120,26 @@ struct Waiter {
   }
 
   func pair() throws(Failure) -> RangeResponse {
-    try invocation.reply(EtcdRPC.range, RangeRequest(key: key), interruption)
+    try read(RangeRequest(key: key))
+  }
+
+  /// A mirror's stale answer may lack the key of the holder, so this waits for a current one.
+  private func read(_ query: RangeRequest) throws(Failure) -> RangeResponse {
+    let balancer: Balancer? = try invocation.client().longLivedBalancer
+    defer { balancer?.excluded = [] }
+    while true {
+      let reply = try invocation.reply(EtcdRPC.range, query, interruption)
+      guard reply.header?.staleSeconds ?? 0 > 0 else { return reply }
+      if let balancer, let mirror = balancer.currentEndpoint, balancer.excluded.insert(mirror).inserted,
+        balancer.hasCandidate
+      {
+        continue
+      }
+      balancer?.excluded = []
+      invocation.loop.pause(Limits.Etcdctl.keyCheckInterval) { interruption.isRaised }
+      if interruption.isRaised { throw Interruption.failure }
+      if session.isExpired { throw Failure(.error, "the lease has expired, and no endpoint has current data") }
+    }
   }
 
   /// Deletes the key, unless another session has created it anew. Returns false if it was already gone. It waits for the end of
