@@ -18,6 +18,8 @@ package final class WatchStream {
     var request: WatchCreateRequest
     /// The server's ID for the watch on the current stream.
     var serverID: Int64?
+    /// 0 until a server has named it.
+    var cluster: UInt64 = 0
   }
 
   private let client: Client
@@ -98,6 +100,14 @@ package final class WatchStream {
     let number = unconfirmed.removeFirst()
     if reply.watchID == -1 || reply.canceled && !reply.cancelReason.isEmpty {
       return end(number, reply.cancelReason)
+    }
+    // DNS may lead to another cluster by now, in which the watch's revision means nothing.
+    if client.longLivedBalancer != nil, let cluster = reply.header?.clusterID, cluster != 0 {
+      guard [0, cluster].contains(watches[number]?.cluster) else {
+        stream?.send(WatchRequest(requestUnion: .cancelRequest(WatchCancelRequest(watchID: reply.watchID))))
+        return end(number, "the endpoint now belongs to another cluster")
+      }
+      watches[number]?.cluster = cluster
     }
     refusals = 0
     watches[number]?.serverID = reply.watchID
