@@ -119,7 +119,10 @@ struct FollowedFile {
 
   /// Nil if it is missing or damaged.
   var savedState: FollowedState? {
-    (try? JSONValue(parsing: localDisk.value.contents(of: companion("state")))).flatMap { FollowedState($0) }
+    guard exists(companion("state")) else { return nil }
+    return (try? JSONValue(parsing: localDisk.value.contents(of: companion("state")))).flatMap {
+      FollowedState($0)
+    }
   }
 
   func save(_ state: FollowedState) throws(Failure) {
@@ -157,9 +160,18 @@ struct FollowedFile {
     guard fsync(descriptor) == 0 else { throw failure(errno) }
   }
 
-  private func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+  /// Another user can create files in a directory such as `/tmp`, and must not be able to pass them off as ours.
+  private func exists(_ companion: String) -> Bool {
+    var status = stat()
+    guard lstat(companion, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return false }
+    return status.st_uid == geteuid() || status.st_uid == (try? existing())?.st_uid
+  }
 
-  private func mark(_ path: String) throws(Failure) { if !exists(path) { try write([], to: path, like: nil) } }
+  private func mark(_ path: String) throws(Failure) {
+    guard !exists(path) else { return }
+    try remove(path)
+    try write([], to: path, like: nil)
+  }
 
   private func remove(_ path: String) throws(Failure) {
     guard unlink(path) == 0 || errno == ENOENT else { throw failure(errno) }
