@@ -27,7 +27,7 @@ while (info := signal.sigtimedwait(signals, 120)) and info.si_signo != signal.SI
 """
 # A wrapper with a child in the background, one in another session, and one that it waits for.
 WRAPPER = "sleep 120 & echo $! > background; setsid sleep 120 & echo $! > detached; sh -c 'echo $$ > waited; exec sleep 120'; true"
-CREDENTIALS = {"ETCDCTL_PASSWORD": "", "ETCDCTL_USER": "", "ETCDCTL_PASSWORD_FILE": "", "ETCD_DISCOVERY_PASSWORD": "secret"}
+CREDENTIALS = {"ETCDCTL_PASSWORD": "", "ETCDCTL_USER": "", "ETCDCTL_PASSWORD_FILE": ""}
 
 
 def member():
@@ -201,12 +201,13 @@ def inheritance():
         for number in (signal.SIGCHLD, signal.SIGPIPE):
             signal.signal(number, signal.SIG_IGN)
     script = b'echo "$0" > argument; echo $$ > child; exec sleep 120'
-    for name, tool in each_with("sh", "-c", script, b"\xff\xfe", variables={**CREDENTIALS, "RAW": os.fsdecode(b"\xff")}, prepare=careless):
+    for name, tool in each_with("sh", "-c", script, b"\xff\xfe", variables={**CREDENTIALS, "ETCD_PASSWORD": "own", "RAW": os.fsdecode(b"\xff")}, prepare=careless):
         child = pathlib.Path("/proc", str(tool.pids("child")[0]))
         assert until(lambda child=child: (child / "comm").read_text() == "sleep\n" and state(child.name) == "S")
         variables = dict(entry.split(b"=", 1) for entry in (child / "environ").read_bytes().split(b"\0") if entry)
         masks = [int(line.split()[1], 16) & 0x7FFFFFFF for line in (child / "status").read_text().splitlines() if line.startswith(("SigBlk", "SigIgn"))]
         score.equal(f"{name} passes bytes on", (tool.read("argument"), variables[b"RAW"]), (b"\xff\xfe\n", b"\xff"))
+        score.equal("a variable that the tool does not read is the child's own", variables.get(b"ETCD_PASSWORD"), b"own")
         score.equal("no signal is blocked or ignored", masks, [0, 0])
         score.equal("there is no other descriptor", sorted(os.listdir(child / "fd")), ["0", "1", "2"])
         score.equal("credentials", [each for each in CREDENTIALS if each.encode() in variables], list(CREDENTIALS) if name in ("lock", "watch") else [])

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdEvent
 import EtcdPlatform
 import EtcdTLS
 
@@ -14,6 +15,7 @@ package struct PasswordFile {
 
   package func read() throws(Fault) -> Secret {
     let (content, failure) = PipedFiles.read(path, limit: Limits.Client.passwordFileBytes)
+    Supervisor.withholdDescriptor(named: path)
     if let failure { throw Fault(description: "cannot read the password file: \(failure)") }
     let password = Secret(content)
     guard !password.bytes.isEmpty else { throw Fault(description: "the password file \(path) is empty") }

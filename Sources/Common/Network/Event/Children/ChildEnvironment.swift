@@ -9,13 +9,11 @@ struct ChildEnvironment {
     "_KEY_FILE", "_CERT",
     "_CERT_FILE", "_CERTS_DIR",
   ]
-  /// These name a key of the store.
-  private static let exceptions: Set<String> = ["ETCD_LOCK_KEY", "ETCD_WATCH_KEY", "ETCDCTL_WATCH_KEY"]
 
   let added: [Bytes]
   let entries: [Bytes]
 
-  init(_ changes: [String: Bytes?], keepsCredentials: Bool) {
+  init(_ changes: [String: Bytes?], _ traits: ChildTraits) {
     added = changes.compactMap { name, value in value.map { "\(name)=".bytes + $0 } }
     let inherited: [Bytes] = (0...).prefix { environ[$0] != nil }.compactMap { place in
       environ[place].map { Bytes(UnsafeRawBufferPointer(start: $0, count: strlen($0))) }
@@ -23,12 +21,17 @@ struct ChildEnvironment {
     entries =
       inherited.filter { entry in
         let name = String(utf8: entry.prefix { $0 != UInt8(ascii: "=") })
-        return !changes.keys.contains(name) && (keepsCredentials || !Self.isCredential(name))
+        return !changes.keys.contains(name) && !Self.isWithheld(name, traits)
       } + added
   }
 
-  static func isCredential(_ name: String) -> Bool {
-    let isOurs: Bool = ["ETCD_", "ETCDCTL_", "ETCDUTL_"].contains(where: name.hasPrefix)
-    return isOurs && credentialEndings.contains(where: name.hasSuffix) && !exceptions.contains(name)
+  private static func isWithheld(_ name: String, _ traits: ChildTraits) -> Bool {
+    guard !traits.contains(.keepsCredentials) else { return false }
+    // Of a server's variables, the tools read only the secrets. The others may be the child's own.
+    let isOurs: Bool =
+      name.hasPrefix("ETCD_")
+      ? traits.contains(.ofServer) || name.hasSuffix("_SECRET_FILE")
+      : ["ETCDCTL_", "ETCDUTL_"].contains(where: name.hasPrefix)
+    return isOurs && credentialEndings.contains(where: name.hasSuffix) && !name.hasSuffix("_WATCH_KEY")
   }
 }

@@ -18,6 +18,8 @@ package struct ChildTraits: OptionSet, Sendable {
   package static let ownsOrphans = ChildTraits(rawValue: 1 << 5)
   /// Its process group is killed when it exits. Needs `ownSession`.
   package static let leavesNothing = ChildTraits(rawValue: 1 << 6)
+  /// This process may be a member or a proxy, so the credentials in `ETCD_` variables are ours too.
+  package static let ofServer = ChildTraits(rawValue: 1 << 7)
 
   /// The command of `lock` or `watch`. It keeps the terminal and, as in Go, the whole environment.
   package static let foreground: ChildTraits = [

@@ -61,7 +61,7 @@ package final class Supervisor {
       case .captured: ends[1]
       }
     }
-    let environment = ChildEnvironment(variables, keepsCredentials: traits.contains(.keepsCredentials))
+    let environment = ChildEnvironment(variables, traits)
     let lists: [ExecList] = [command, environment.entries].map(execList)
     defer { lists.forEach(freeExecList) }
     let ownsOrphans: Bool = traits.contains(.ownsOrphans)
@@ -115,6 +115,14 @@ package final class Supervisor {
 
   /// Makes this process reap orphans on this loop. It gets them as PID 1, and once it has started a child that `ownsOrphans`.
   package static func actAsInit(on loop: EventLoop) { Reaper.becomeInit(on: loop) }
+
+  /// Keeps children from inheriting a credential that this process was given as a descriptor, as with `/dev/fd/3`.
+  package static func withholdDescriptor(named path: String) {
+    guard let folder = ["/dev/fd/", "/proc/self/fd/"].first(where: path.hasPrefix),
+      let descriptor = Int32(path.dropFirst(folder.count)), descriptor > STDERR_FILENO
+    else { return }
+    _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+  }
 
   // MARK: Signals
 

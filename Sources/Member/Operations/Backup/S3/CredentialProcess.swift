@@ -53,7 +53,7 @@ struct CredentialProcess {
     let child: Supervisor
     do throws(SpawnError) {
       child = try Supervisor(
-        arguments.map(\.bytes), hasTerminal ? .diesWithParent : .task,
+        arguments.map(\.bytes), [.ofServer, hasTerminal ? .diesWithParent : .task],
         streams: [
           hasTerminal ? .shared(STDIN_FILENO) : .null, .captured, stop == nil ? .shared(STDERR_FILENO) : .null,
         ],
