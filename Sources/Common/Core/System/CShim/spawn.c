@@ -76,9 +76,7 @@ __attribute__((noinline)) static pid_t start(char *const *arguments, char *const
   return child;
 }
 
-int cshim_spawn_with(char *const *arguments, char *const *environment, const int *descriptors, int count, int traits,
-                     int holds_signals, pid_t *child) {
-  if (holds_signals) traits |= HOLDS_SIGNALS;
+int cshim_spawn(char *const *arguments, char *const *environment, const int *descriptors, int count, int traits, pid_t *child) {
   int errors[2];
   if (pipe2(errors, O_CLOEXEC) != 0) return errno;
   if (traits & OWNS_ORPHANS) prctl(PR_SET_CHILD_SUBREAPER, 1);

@@ -69,7 +69,7 @@ package final class Supervisor {
       !ownsOrphans ? .none : Reaper.adoptsOthers ? .marked(environment.added) : .all
     var id: pid_t = 0
     let code: Int32 = Reaper.track(&id) {
-      cshim_spawn_with(lists[0], lists[1], descriptors, Int32(descriptors.count), traits.rawValue, 0, &$0)
+      cshim_spawn(lists[0], lists[1], descriptors, Int32(descriptors.count), traits.rawValue, &$0)
     }
     guard code == 0 else {
       if ends[0] >= 0 { close(ends[0]) }

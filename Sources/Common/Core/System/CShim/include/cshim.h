@@ -109,16 +109,9 @@ void cshim_name_process(const char *name);
 /// An anonymous file in memory, close-on-exec; -1 on failure.
 int cshim_memory_file(const char *name);
 
-/// Starts a program of the PATH without this process's descriptors and signal settings. `output` reads its standard output and does
-/// not block. It gets a process group of its own and no input, unless it `has_terminal`. Returns 0, or the number of the error.
-int cshim_spawn(char *const *arguments, int has_terminal, int shows_errors, pid_t *child, int *output);
-/// The general form. The child gets `descriptors[i]` as its number i, and /dev/null in place of -1. With `holds_signals`, it starts with
-/// SIGHUP and SIGUSR2 blocked.
-int cshim_spawn_with(char *const *arguments, char *const *environment, const int *descriptors, int count, int has_own_group,
-                     int holds_signals, pid_t *child);
-/// Starts a program of the PATH without input. The kernel kills it if the calling thread exits, and this process adopts the orphans among
-/// its descendants. Returns 0, or the number of the error.
-int cshim_spawn_tied(char *const *arguments, char *const *environment, pid_t *child);
+/// Starts a program of the PATH. It gets `descriptors[i]` as its number i, and /dev/null in place of -1. `traits` is the raw value of
+/// Swift's `ChildTraits`. Returns 0, or the number of the error.
+int cshim_spawn(char *const *arguments, char *const *environment, const int *descriptors, int count, int traits, pid_t *child);
 /// Makes the kernel kill this process when its parent exits. An exec of the parent does not count.
 void cshim_die_with_parent(void);
 
