@@ -54,21 +54,22 @@ extension FollowedState {
   init?(_ json: JSONValue) {
     guard let range: UInt32 = json["range"]?.integer(), let cluster = json["cluster_id"]?.uint64,
       let revision = json["revision"]?.int64, let horizon = json["horizon"]?.int64,
-      let count: Int = json["keys"]?.integer(), let leased: Int = json["leased_keys"]?.integer(),
+      let count: Int = json["keys"]?.integer(), let leased = json["leased_keys"]?.array,
       let checksum: UInt32 = json["checksum"]?.integer()
     else { return nil }
     self.range = range
     self.cluster = cluster
     self.revision = revision
     self.horizon = horizon
-    list = ListSummary(count: count, leased: leased, checksum: checksum)
+    list = ListSummary(count: count, leased: Set(leased.compactMap { $0.integer() }), checksum: checksum)
     fileTime = json["file_time"]?.int64
   }
 
   var json: JSONValue {
     JSONValue([
       "range": .integer(range), "cluster_id": .integer(cluster), "revision": .integer(revision),
-      "horizon": .integer(horizon), "keys": .integer(list.count), "leased_keys": .integer(list.leased),
+      "horizon": .integer(horizon), "keys": .integer(list.count),
+      "leased_keys": .array(list.leased.sorted().map { .integer($0) }),
       "checksum": .integer(list.checksum), "file_time": fileTime.map { .integer($0) },
     ])
   }
@@ -77,13 +78,14 @@ extension FollowedState {
 /// The entries that a file lists.
 struct ListSummary: Equatable {
   let count: Int
-  let leased: Int
+  /// A checksum of the name of each key that has a lease.
+  let leased: Set<UInt32>
   /// Of the keys and their revisions.
   let checksum: UInt32
 
   /// Only keys with a lease come back by themselves, so the loss of other keys counts only if nothing is left.
   func lacksServices(of earlier: ListSummary) -> Bool {
-    leased < earlier.leased || (count == 0 && earlier.count > 0)
+    !leased.isSuperset(of: earlier.leased) || (count == 0 && earlier.count > 0)
   }
 }
 
@@ -91,7 +93,8 @@ extension ListSummary {
   init(_ entries: [KeyValue]) {
     var sum = CRC32C()
     for entry in entries { sum.update(entry.key + " \(entry.modRevision) \(entry.lease)\n".bytes) }
-    self.init(count: entries.count, leased: entries.count { $0.lease != 0 }, checksum: sum.value)
+    let leased: [UInt32] = entries.filter { $0.lease != 0 }.map { CRC32C.of($0.key) }
+    self.init(count: entries.count, leased: Set(leased), checksum: sum.value)
   }
 }
 

@@ -21,6 +21,8 @@ struct LineTemplate {
     }
   }
 
+  var hasPlaceholder: Bool { parts.contains(.key) || parts.contains(.value) }
+
   /// Why the entry must be left out. Whoever can write a key must not be able to add a directive to the file.
   func objection(to entry: KeyValue) -> String? {
     let rule: String = "has characters other than letters, digits and \(Self.punctuation)"

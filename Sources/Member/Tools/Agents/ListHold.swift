@@ -30,9 +30,7 @@ struct ListHold {
     }
     guard let last, list.lacksServices(of: last.list) else { return false }
     if let end, !hadOutage { return now < end }
-    // Leases also expire if the services were cut off from the cluster together with this process.
-    let isEmptyAfterOutage: Bool = list.count == 0 && hadOutage
-    let isLoss: Bool = end != nil || isEmptyAfterOutage || last.isOtherHistory(header)
+    let isLoss: Bool = end != nil || last.isOtherHistory(header)
     guard isLoss || !(sawDeletion || isInHistory(last)) else { return false }
     end = now + Limits.Agent.registrationTime
     return true

@@ -20,7 +20,7 @@ struct FollowTests {
   }
 
   private func list(leased: Int, plain: Int = 0) -> ListSummary {
-    ListSummary(count: leased + plain, leased: leased, checksum: 0)
+    ListSummary(count: leased + plain, leased: Set(0..<UInt32(leased)), checksum: 0)
   }
 
   private func state(_ revision: Int64, at now: Int64, after previous: FollowedState? = nil) -> FollowedState {
@@ -103,12 +103,24 @@ struct FollowTests {
     #expect(holds(&hold, list(leased: 0), header(60), isInHistory: false))
   }
 
-  @Test func `an empty list is held after an outage`() {
+  @Test func `an outage holds a list only if the cluster has lost it`() {
     var hold = ListHold()
     hold.noteOutage()
-    #expect(!holds(&hold, list(leased: 1), header(60)))
+    #expect(!holds(&hold, list(leased: 0), header(60)))
     hold.noteOutage()
-    #expect(holds(&hold, list(leased: 0), header(60)))
+    #expect(holds(&hold, list(leased: 0), header(60), isInHistory: false))
+  }
+
+  @Test func `a new service does not stand in for a missing one`() {
+    let earlier = ListSummary([entry("a", "1"), entry("b", "2")])
+    #expect(ListSummary([entry("a", "1"), entry("c", "3")]).lacksServices(of: earlier))
+    #expect(
+      !ListSummary([entry("a", "4", lease: 2), entry("b", "2"), entry("c", "3")]).lacksServices(of: earlier))
+  }
+
+  @Test func `a line needs a placeholder`() {
+    #expect(!LineTemplate("server {Value} {{ key }};".bytes).hasPlaceholder)
+    #expect(LineTemplate("{key}".bytes).hasPlaceholder && LineTemplate("{value}".bytes).hasPlaceholder)
   }
 
   @Test func `keys without a lease are not waited for`() {
