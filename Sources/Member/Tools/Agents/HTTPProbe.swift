@@ -18,6 +18,8 @@ final class HTTPProbe: Probe {
 
   init(_ url: String, isSecure: Bool, caFile: String?, on loop: EventLoop, timeLimit: TimeSpan) {
     self.isSecure = isSecure
+    // The first client loads and starts libcurl, which must not count against the first check's time limit.
+    _ = try? WebClient(proxy: "")
     var request = WebRequest("GET", url, replyBytes: Limits.Agent.checkDetailBytes)
     request.isProbe = true
     // `HealthCheck` enforces the limit. This one frees the thread before the next attempt.
