@@ -16,18 +16,21 @@ final class AgentSession {
   var isCutShort: () -> Bool = { false }
   /// The endpoint that has sent the last reply. Calls and watches go there until it fails or is late.
   private(set) var endpoint: String?
+  private let subject: String
   private let timeout: TimeSpan
   private var needsLogin: Bool = true
   /// The last line that was logged about each subject.
   private var states: [String: String] = [:]
 
   /// - Parameters:
+  ///   - subject: names the key or the prefix in errors.
   ///   - timeout: for one call, at all endpoints together.
   ///   - waitsForDNS: if false, a failed lookup of SRV records is an error at once. Otherwise calls wait for the records.
-  init(_ invocation: Invocation, timeout: TimeSpan, waitsForDNS: Bool = true) throws(Failure) {
+  init(_ invocation: Invocation, subject: String, timeout: TimeSpan, waitsForDNS: Bool = true) throws(Failure) {
     invocation.logsFailedAttempts = false
     invocation.isLongLived = true
     client = try invocation.unsignedClient(looksUpLater: waitsForDNS)
+    self.subject = subject
     self.timeout = timeout
   }
 
@@ -99,13 +102,17 @@ final class AgentSession {
     Output.errorLine(line)
   }
 
+  func explain(_ failure: RPCFailure) -> String {
+    failure.description + (failure.status.code == .permissionDenied ? " for \(subject)" : "") + failure.causes
+  }
+
   /// An outage is one state, however its error changes.
   func report(_ failure: RPCFailure) {
     guard !isCutShort() else { return }
     if failure.status.isOutage {
       report("cluster", state: "outage", "the cluster is unavailable: \(failure.explained)")
     } else {
-      report("cluster", "the cluster refuses a request: \(failure.explained)")
+      report("cluster", "the cluster refuses a request: \(explain(failure))")
     }
   }
 

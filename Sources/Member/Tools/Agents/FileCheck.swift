@@ -46,6 +46,13 @@ final class FileCheck {
     return reason
   }
 
+  /// For content that was there already, which may never have been checked.
+  func verify() throws(Failure) {
+    guard case .failure(let failure) = run(unless: { false }) else { return }
+    throw Failure(
+      failure.code, "the check has failed, and \(file.path) had this content already: \(failure.text)")
+  }
+
   /// The keys have other content now. If they return to the rejected one, somebody wants it to be tried again.
   func forgetRejection() { rejection = nil }
 

@@ -36,6 +36,7 @@ private final class Follower {
   private let session: AgentSession
   private let keys: FollowedKeys
   private let publisher: Publisher
+  private let lock: FollowLock
   private let isOnce: Bool
   private let interruption: Interruption
   private var watch: RPC?
@@ -65,16 +66,18 @@ private final class Follower {
       throw .badArguments("--\(name) is empty")
     }
     guard flags.bool("prefix") || line == nil else { throw .badArguments("--line needs --prefix") }
+    let template: LineTemplate? = line.map { LineTemplate($0.bytes) }
+    guard template?.hasPlaceholder != false else { throw .badArguments("--line must contain {key} or {value}") }
     let file = FollowedFile(path: path.text)
     _ = try file.existing()
-    // This must not wait for the cluster, because the program may be unable to start until then.
-    if file.isOnTrial {
-      try file.rollBack()
-      Output.errorLine("undid a change of \(file.path) whose check had not finished")
-    }
     isOnce = flags.bool("once")
-    session = try AgentSession(invocation, timeout: flags.duration("command-timeout"), waitsForDNS: !isOnce)
-    let template: LineTemplate? = line.map { LineTemplate($0.bytes) }
+    lock = FollowLock(file, on: invocation.loop)
+    guard isOnce || !lock.isRefused else { throw lock.refusal }
+    // This must not wait for the cluster, because the program may be unable to start until then.
+    if !lock.isRefused, let line = try file.endAbandonedTrial() { Output.errorLine(line) }
+    let subject: String = "the \(flags.bool("prefix") ? "prefix" : "key") \(goQuoted(key.bytes))"
+    session = try AgentSession(
+      invocation, subject: subject, timeout: flags.duration("command-timeout"), waitsForDNS: !isOnce)
     keys = FollowedKeys(key.bytes, isPrefix: flags.bool("prefix"), template: template, session)
     publisher = Publisher(
       keys, file, session, check: check.map { [session] in FileCheck($0, file, session) },
@@ -90,6 +93,8 @@ private final class Follower {
   }
 
   func run() throws(Failure) {
+    defer { lock.release() }
+    guard !lock.isRefused else { return try awaitOtherFollower() }
     defer { publisher.command?.stop() }
     guard !isOnce else { return try runOnce() }
     while !interruption.isRaised {
@@ -108,16 +113,39 @@ private final class Follower {
     }
   }
 
+  private var missingKey: Failure { Failure(.error, "the key \(keys.name) does not exist") }
+
+  private func readOnce() throws(Failure) -> RangeResponse {
+    do throws(RPCFailure) { return try keys.read() } catch { throw Failure(.error, session.explain(error)) }
+  }
+
+  /// `--once` beside a running `follow`, as in a service's `ExecStartPre`. It writes nothing, and succeeds if the file is current.
+  private func awaitOtherFollower() throws(Failure) {
+    let file: FollowedFile = publisher.file
+    let start: Instant = session.loop.clock
+    while true {
+      guard let content = keys.content(of: keys.entries(of: try readOnce())) else { throw missingKey }
+      if try file.has(content), !file.isOnTrial { break }
+      let patience: TimeSpan = file.isOnTrial ? Limits.Agent.commandTime : Limits.Agent.lockTime
+      guard session.loop.clock < start + patience else { throw lock.refusal }
+      session.loop.pause(Limits.Agent.retryPause, unless: session.isCutShort)
+    }
+    try publisher.check?.verify()
+    Output.errorLine("\(file.path) is current, and another follow keeps it so")
+  }
+
   private func runOnce() throws(Failure) {
     while true {
-      let reply: RangeResponse
-      do throws(RPCFailure) { reply = try keys.read() } catch { throw Failure(.error, error.explained) }
+      let reply: RangeResponse = try readOnce()
       switch try publisher.publish(reply, hasNews: { true }) {
-      case .missing: throw Failure(.error, "the key \(keys.name) does not exist")
+      case .missing: throw missingKey
       case .rejected(let failure): throw failure
       case .held where reply.header?.staleSeconds ?? 0 == 0:
         session.loop.pause(Limits.Agent.retryPause, unless: session.isCutShort)
-      case .held, .older, .current:
+      case .current:
+        try publisher.check?.verify()
+        fallthrough
+      case .held, .older, .written:
         try publisher.command?.runOnce(until: session.isCutShort)
         return
       }
@@ -127,7 +155,7 @@ private final class Follower {
   private func refresh() throws(Failure) {
     let reply: RangeResponse
     do throws(RPCFailure) { reply = try keys.read() } catch {
-      if error.isLasting, !session.isReady { throw Failure(.error, error.explained) }
+      if error.isLasting, !session.isReady { throw Failure(.error, session.explain(error)) }
       session.report(error)
       publisher.hold.noteOutage()
       return readAgainLater()
@@ -167,7 +195,7 @@ private final class Follower {
     case .held(let end):
       let remaining: TimeSpan = max(Limits.Agent.retryPause, end - session.loop.clock)
       if watch != nil { timer.once(after: remaining) }
-    case .older, .current: break
+    case .older, .current, .written: break
     }
   }
 

@@ -26,6 +26,8 @@ struct FollowedFile {
     "\(parentPath(of: target))/.\(lastPart(of: target)).\(suffix)"
   }
 
+  var lockPath: String { companion("lock") }
+
   // MARK: Content
 
   /// Nil if there is no file yet.
@@ -69,12 +71,18 @@ struct FollowedFile {
   private var lastGood: String { companion("good") }
   private var absenceMark: String { companion("absent") }
   var isOnTrial: Bool { exists(lastGood) || exists(absenceMark) }
+  /// Has the fingerprint of the content on trial. It is private, because that content may be a secret.
+  private var trialMark: String { companion("trial") }
 
-  /// `keep` or `rollBack` must follow, if necessary in the next process.
+  private func fingerprint(of content: Bytes) -> Bytes { "\(content.count) \(CRC32C.of(content))\n".bytes }
+
+  /// `keep` or `rollBack` must follow, or else `endAbandonedTrial` in the next process.
   func replaceOnTrial(with content: Bytes) throws(Failure) {
     let old: FilePermissions? = try permissions()
     do throws(Failure) {
       try put(content, at: target, like: old) { () throws(Failure) in
+        try remove(trialMark)
+        try write(fingerprint(of: content), to: trialMark, like: nil, isPrivate: true)
         if let old { try saveLastGood(old) } else { try mark(absenceMark) }
         syncDirectory()
       }
@@ -87,18 +95,24 @@ struct FollowedFile {
   /// A link needs no space, so the way back is open on a full disk too. Some file systems have no links.
   private func saveLastGood(_ permissions: FilePermissions) throws(Failure) {
     guard link(target, lastGood) != 0 else { return }
-    let content: Bytes
-    do throws(DiskError) { content = try localDisk.value.contents(of: path) } catch {
-      throw failure(error.code)
-    }
-    try put(content, at: lastGood, like: permissions)
+    try put(read(path), at: lastGood, like: permissions)
   }
 
   func keep(needsCommand: Bool) throws(Failure) {
     if needsCommand { try mark(pendingMark) }
-    try remove(lastGood)
-    try remove(absenceMark)
+    for mark in [lastGood, absenceMark, trialMark] where exists(mark) { try remove(mark) }
     syncDirectory()
+  }
+
+  /// Rolls back, unless somebody has repaired the file since. Returns a line for the log, or nil if there was no trial.
+  func endAbandonedTrial() throws(Failure) -> String? {
+    guard isOnTrial else { return nil }
+    if try existing() != nil, exists(trialMark), try read(trialMark) == fingerprint(of: read(path)) {
+      try rollBack()
+      return "undid a change of \(path) whose check had not finished"
+    }
+    try keep(needsCommand: false)
+    return "a check had not finished, but \(path) has other content now, which is kept"
   }
 
   /// Does nothing unless the file is on trial.
@@ -149,9 +163,16 @@ struct FollowedFile {
     guard rename(temporary, destination) == 0 else { throw failure(errno) }
   }
 
-  private func write(_ content: Bytes, to path: String, like old: FilePermissions?) throws(Failure) {
+  private func read(_ path: String) throws(Failure) -> Bytes {
+    do throws(DiskError) { return try localDisk.value.contents(of: path) } catch { throw failure(error.code) }
+  }
+
+  private func write(_ content: Bytes, to path: String, like old: FilePermissions?, isPrivate: Bool = false)
+    throws(Failure)
+  {
     // A replacement is private until it has the permissions of the old file. A first file gets its mode from the umask.
-    let descriptor: Int32 = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, old == nil ? 0o666 : 0o600)
+    let descriptor: Int32 = open(
+      path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, old == nil && !isPrivate ? 0o666 : 0o600)
     guard descriptor >= 0 else { throw failure(errno) }
     defer { close(descriptor) }
     do throws(Failure) { try old?.applyLabels(to: descriptor) } catch { throw failure(error.text) }
@@ -161,10 +182,14 @@ struct FollowedFile {
   }
 
   /// Another user can create files in a directory such as `/tmp`, and must not be able to pass them off as ours.
+  func trusts(_ companion: stat) -> Bool {
+    companion.st_mode & S_IFMT == S_IFREG
+      && (companion.st_uid == geteuid() || companion.st_uid == (try? existing())?.st_uid)
+  }
+
   private func exists(_ companion: String) -> Bool {
     var status = stat()
-    guard lstat(companion, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return false }
-    return status.st_uid == geteuid() || status.st_uid == (try? existing())?.st_uid
+    return lstat(companion, &status) == 0 && trusts(status)
   }
 
   private func mark(_ path: String) throws(Failure) {

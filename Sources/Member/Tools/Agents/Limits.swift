@@ -46,6 +46,8 @@ extension Limits {
     static var reloadPause: TimeSpan { .milliseconds(100) }
     /// While a check fails even with the last good file, it runs at most this often.
     static var probePause: TimeSpan { .seconds(10) }
+    /// How long `follow` waits for another one to leave its file, and `--once` then waits for that one to update it.
+    static var lockTime: TimeSpan { .seconds(2) }
     /// How long a list that the cluster has lost is held back. It spans several of the longest renewal intervals.
     static var registrationTime: TimeSpan { .seconds(20) }
     /// A mirror states an upper bound of its age, which counts from its last confirmation and not from its last event.

@@ -6,8 +6,9 @@ import EtcdWire
 /// Decides whether an answer may replace the file of `follow`, and installs it.
 final class Publisher {
   enum Outcome {
-    /// The file has the answer's content.
+    /// The file had the answer's content already.
     case current
+    case written
     /// The answer is stale, and may be older than the file.
     case older
     /// The list lacks services that may register again until this time.
@@ -19,10 +20,10 @@ final class Publisher {
 
   let file: FollowedFile
   let command: ChangeCommand?
+  let check: FileCheck?
   var hold: ListHold = ListHold()
   private let keys: FollowedKeys
   private let session: AgentSession
-  private let check: FileCheck?
   private var state: FollowedState?
   private var savedState: FollowedState?
 
@@ -45,7 +46,7 @@ final class Publisher {
   /// - Parameter hasNews: cuts short a check of the last good file.
   func publish(_ reply: RangeResponse, hasNews: () -> Bool) throws(Failure) -> Outcome {
     // An earlier attempt may have failed.
-    try file.rollBack()
+    if let line = try file.endAbandonedTrial() { Output.errorLine(line) }
     let header: ResponseHeader = reply.header ?? ResponseHeader()
     let entries: [KeyValue] = keys.entries(of: reply)
     let list = ListSummary(entries)
@@ -96,7 +97,7 @@ final class Publisher {
     }
     session.report("file", state: "current", isNews: true, "wrote \(file.path) at revision \(revision)")
     command?.fileChanged()
-    return .current
+    return .written
   }
 
   /// The state is saved after the file. After a crash or a failure in between, the file's time protects it from older answers.

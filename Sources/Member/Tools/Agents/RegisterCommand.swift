@@ -40,6 +40,8 @@ private final class Registrar {
   private let service: RegisteredService
   /// Grows while steps fail, so that a fleet does not overload a cluster that is recovering.
   private var retryPause: TimeSpan = Limits.Agent.retryPause
+  /// The revision of the write that the log has last reported. Nil while the key is meant to be away.
+  private var reportedWrite: Int64?
 
   init(_ invocation: Invocation) throws(Failure) {
     let (key, value, command) = try invocation.argumentsAndCommand(
@@ -58,7 +60,7 @@ private final class Registrar {
     service = RegisteredService(command, on: invocation.loop)
     name = goQuoted(key.bytes)
     interval = min(TimeSpan(nanoseconds: ttl.nanoseconds / 3), Limits.Agent.longestRenewalInterval)
-    session = try AgentSession(invocation, timeout: timeout)
+    session = try AgentSession(invocation, subject: "the key \(name)", timeout: timeout)
     check = options.map { [session, name] options in
       HealthCheck(options, on: invocation.loop, timeLimit: timeout) {
         Self.log($0, about: name, failures: options.failures, in: session)
@@ -94,7 +96,9 @@ private final class Registrar {
       return period
     } catch {
       // A service keeps running, whatever becomes of its registration.
-      if error.isLasting, !session.isReady, !service.hasCommand { throw Failure(.error, error.explained) }
+      if error.isLasting, !session.isReady, !service.hasCommand {
+        throw Failure(.error, session.explain(error))
+      }
       session.report(error)
       defer { retryPause = min(retryPause + retryPause, Limits.Agent.longestRetryPause) }
       return error.isLasting ? interval : min(retryPause, interval)
@@ -108,16 +112,21 @@ private final class Registrar {
     guard isWanted, let state else { return Limits.Agent.retryPause }
     switch state {
     case .takenOver:
+      reportedWrite = nil
       session.report("key", "another process has taken over \(name)")
       return min(interval, Limits.Agent.longestRetryPause)
     case .registered:
-      session.report("key", "registered \(name)")
+      let wasLost: Bool = reportedWrite != nil && reportedWrite != registration.writtenAt
+      reportedWrite = registration.writtenAt
+      let line: String = "registered \(name)" + (wasLost ? " again, because it was lost" : "")
+      session.report("key", state: "registered", isNews: wasLost, line)
       session.reportReady()
       return interval
     }
   }
 
   private func keepAway() throws(RPCFailure) -> TimeSpan {
+    reportedWrite = nil
     if try registration.keepAway() { session.reportContact() }
     return interval
   }
@@ -145,7 +154,7 @@ private final class Registrar {
     // An election or the restart of a proxy may be over in time.
     while registration.mayExist, !isLate {
       do throws(RPCFailure) { try registration.remove() } catch {
-        if !isLate { reason = error.explained }
+        if !isLate { reason = session.explain(error) }
         if error.isLasting { break }
         session.loop.pause(Limits.Agent.retryPause) { isLate }
       }

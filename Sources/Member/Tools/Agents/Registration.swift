@@ -18,7 +18,7 @@ final class Registration {
   /// The leases that this process has had, oldest first. A restore can bring one back together with the key.
   private var ownLeases: [Int64] = []
   /// The revision of this process's last write; nil before the first, which replaces whatever is there.
-  private var writtenAt: Int64?
+  private(set) var writtenAt: Int64?
   /// What the first write has replaced.
   private var replaced: KeyValue?
 
