@@ -2,6 +2,7 @@
 
 usage: followed_files.py [part ...]
 """
+import fcntl
 import os
 import pathlib
 import shutil
@@ -143,6 +144,97 @@ def broken_neighbor():
     score.equal("a value that was not at fault is installed later", content(path), b"two")
 
 
+def crash_in_check(member, path):
+    put(member, b"k", b"on trial")
+    process = follower(member.endpoint, "k", path, "--check", "sleep 600")
+    assert until(lambda: content(path) == b"on trial"), process.tail()
+    process.kill()
+    delete(member, b"k")
+
+
+def repaired_file():
+    member = Server(OURS)
+    for before in (b"good", None):
+        path = new_file()
+        if before:
+            path.write_bytes(before)
+        crash_in_check(member, path)
+        path.write_bytes(b"repaired")
+        errors = once(member.endpoint, "k", path)[1]
+        score.equal("a repair after a crash is kept", ("is kept" in errors, content(path), os.listdir(path.parent).count(f".{path.name}.trial")),
+                    (True, b"repaired", 0))
+    put(member, b"k", b"repaired")
+    score.equal("--once checks content that was there already",
+                ([once(member.endpoint, "k", path, "--check", check)[0] for check in ("false", "true")], content(path)), ([1, 0], b"repaired"))
+
+
+def second_follower():
+    member, path = Server(OURS), new_file()
+    link = path.with_name("link")
+    link.symlink_to(path.name)
+    put(member, b"k", b"first")
+    put(member, b"other", b"second")
+    first = follower(member.endpoint, "k", path)
+    logs(first, "wrote")
+    second = follower(member.endpoint, "other", link)
+    score.check("it is refused", second.process.wait(30) != 0 and "another follow" in second.tail(), second.tail())
+    code, errors = once(member.endpoint, "other", path)
+    score.equal("so is --once with other content", (code, "another follow" in errors, content(path)), (1, True, b"first"))
+    score.equal("--once with the same content succeeds", once(member.endpoint, "k", path)[0], 0)
+    first.kill()
+    score.equal("the lock ends with its process", (once(member.endpoint, "other", path)[0], content(path)), (0, b"second"))
+
+
+def planted_files():
+    """The hidden files are real ones that get another owner, so only that owner tells them apart."""
+    def give_away(path):
+        path.parent.chmod(0o1777)
+        for hidden in path.parent.glob(".*"):
+            os.chown(hidden, 60001, 60001)
+
+    if os.geteuid() != 0:
+        print("SKIPPED planted_files: files of another user need root")
+        return
+    member = Server(OURS)
+    for mark in ("good", "absent"):
+        path = new_file()
+        if mark == "good":
+            path.write_bytes(b"planted")
+        crash_in_check(member, path)
+        give_away(path)
+        assert path.with_name(f".{path.name}.{mark}").exists()
+        with path.with_name(f".{path.name}.lock").open("w") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            once(member.endpoint, "k", path)
+            score.equal(f".{mark} is ignored", content(path), b"on trial")
+            put(member, b"k", b"new")
+            score.equal("and neither it nor a lock stops an update", (once(member.endpoint, "k", path, "--check", "true")[0], content(path)), (0, b"new"))
+    path = new_file()
+    register(member, b"a")
+    assert once(member.endpoint, *LIST, path)[0] == 0
+    give_away(path)
+    come_back_empty(member)
+    score.equal(".state causes no hold", ("register again" in once(member.endpoint, *LIST, path)[1], content(path)), (False, b""))
+
+
+def named_keys():
+    member = Server(OURS, flags=["--bcrypt-cost=4"])
+    registrar = FrontProcess([OURCTL, "--endpoints", member.endpoint, "register", "/s/a", "here", "--ttl=3s"], 0, wait=False)
+    logs(registrar, "registered")
+    delete(member, b"/s/a")
+    score.check("a lost key is logged", until(lambda: 'registered "/s/a" again' in registrar.tail()), registrar.tail())
+    registrar.kill()
+    client = Client(member.endpoint)
+    for name in ("root", "app"):
+        client.call("Auth/UserAdd", name=name, password="pw")
+    client.call("Auth/UserGrantRole", user="root", role="root")
+    client.call("Auth/AuthEnable")
+    for words, subject in ((["register", "k", "v"], 'key "k"'), (["follow", "k", new_file()], 'key "k"'),
+                           (["follow", "--once", *LIST, new_file()], 'prefix "/s/"')):
+        errors = run([OURCTL, "--endpoints", member.endpoint, "--user=app:pw", *map(str, words)])[2]
+        score.check(f"{words[0]} names what is denied", f"permission denied for the {subject}" in errors, errors)
+
+
 def lines():
     member, path = Server(OURS), new_file()
     reloads = path.with_name("reloads")
@@ -159,7 +251,7 @@ def lines():
     delete(member, b"/s/b")
     score.check("the last deregistration is not held", until(lambda: content(path) == b"") and "vanished" not in process.tail(), process.tail())
     score.equal("an entry is logged once", process.tail().count("left out"), 1)
-    for words in (["k", "--line", "{value}"], ["k", "--prefix", "--line", ""], ["k", "--check", ""]):
+    for words in (["k", "--line", "{value}"], ["k", "--prefix", "--line", ""], ["k", "--prefix", "--line", "{Value}"], ["k", "--check", ""]):
         score.check(f"{words} is refused", "Error: --" in once(member.endpoint, *words, path)[1])
 
 
@@ -172,18 +264,19 @@ def empty_cluster(binary=OURS):
     come_back_empty(member)
     logs(process, "register again")
     process.kill()
+    register(member, b"a")
     register(member, b"c")
     for _ in range(5):
         put(member, b"other", b"")
     process = follower(member.endpoint, *LIST, path)
     logs(process, "register again")
-    score.equal("a partial list is held, also after a restart at a higher revision", content(path), b"server a:80;\nserver b:80;\n")
-    register(member, b"d")
-    score.check("a complete one is not", until(lambda: content(path) == b"server c:80;\nserver d:80;\n", 15), process.tail())
+    score.equal("a list with a newcomer is held, also after a restart at a higher revision", content(path), b"server a:80;\nserver b:80;\n")
+    register(member, b"b")
+    score.check("a complete one is not", until(lambda: content(path) == b"server a:80;\nserver b:80;\nserver c:80;\n", 15), process.tail())
     process.process.terminate()
     process.process.wait(30)
-    delete(member, b"/s/c")
-    delete(member, b"/s/d")
+    for key in (b"/s/a", b"/s/b", b"/s/c"):
+        delete(member, key)
     errors = once(member.endpoint, *LIST, path)[1]
     score.equal("nor are deregistrations between two runs", ("register again" in errors, content(path)), (False, b""))
 
@@ -240,4 +333,5 @@ def permissions():
         score.check(f"{path.name} is refused", "not a regular file" in once(member.endpoint, "k", path)[1])
 
 
-score.run([stale_answers, check_and_roll_back, hanging_check, broken_neighbor, lines, empty_cluster, empty_go_cluster, services_stay_away, permissions])
+score.run([stale_answers, check_and_roll_back, hanging_check, broken_neighbor, repaired_file, second_follower, planted_files, named_keys, lines,
+           empty_cluster, empty_go_cluster, services_stay_away, permissions])

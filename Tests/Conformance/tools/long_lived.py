@@ -127,6 +127,50 @@ def stale_endpoint():
     score.check("the service is listed", until(lambda: held(Client(member.endpoint))), registrar.tail())
 
 
+class QueueRelay(SlowRelay):
+    """Becomes slow once a reply has named the holder of a lock, and notices when the client watches that key."""
+    holder, is_watched = None, False
+
+    def passed(self, piece, connection, is_reply):
+        if self.holder in piece and is_reply:
+            self.delay = 1.5
+        elif self.holder in piece:
+            self.delay, self.is_watched = 0, True
+
+
+def lock_beside_stale_mirror():
+    """The read of the queue is slow at the member, so it also goes to a mirror that has never seen the holder."""
+    member, ran = Server(OURS), pathlib.Path(scratch("ran"))
+    link, direct, client = etcd_proxy(member.endpoint), QueueRelay(member), Client(member.endpoint)
+    mirror = etcd_proxy(link.endpoint, "--mirror=all", "--stale=always")
+    assert until(lambda: value(fetch(f"http://{mirror.endpoint}/metrics")[1], "etcd_proxy_mirror_following") == 1), mirror.tail()
+    link.kill()
+    assert until(lambda: run([OURCTL, "--endpoints", mirror.endpoint, "get", "k"])[0] == 0), mirror.tail()
+    holder = tool(member.endpoint, "lock", "/held/lock")
+    [(direct.holder, _)] = until(lambda: held(client))
+    direct.open()
+    waiter = tool(f"{direct.endpoint},{mirror.endpoint}", "lock", "/held/lock", "--ttl=60", "touch", str(ran))
+    assert until(lambda: direct.is_watched or waiter.process.poll() is not None, 60), waiter.tail()
+    score.check("the second command waits", waiter.process.poll() is None and not ran.exists(), waiter.tail())
+    holder.process.send_signal(signal.SIGINT)
+    score.check("and runs once the lock is free", until(ran.exists, 60), waiter.tail())
+
+
+def watch_in_another_cluster():
+    member, other = Server(OURS), Server(OURS)
+    relay = ClosedRelay(member)
+    relay.open()
+    Client(member.endpoint).call("KV/Put", key=b"k", value=b"first")
+    for _ in range(3):
+        Client(other.endpoint).call("KV/Put", key=b"k", value=b"foreign")
+    watch = tool(relay.endpoint, "watch", "k", "--rev=1")
+    assert until(lambda: "first" in watch.text()), watch.tail()
+    relay.target = other.client
+    member.kill()
+    score.check("the watch ends with an error", until(watch.process.poll, 40) and "another cluster" in watch.text(), watch.tail())
+    score.check("and shows no event of that cluster", "foreign" not in watch.text(), watch.tail())
+
+
 def rotated_password():
     member, file = Server(OURS, flags=["--bcrypt-cost=4"]), pathlib.Path(scratch("password"))
     client = Client(member.endpoint)
@@ -179,4 +223,4 @@ def rotated_password():
                 (0, "k\nfourth\n", ""))
 
 
-score.run([frozen_members, frozen_go_members, slow_endpoints, stale_endpoint, rotated_password])
+score.run([frozen_members, frozen_go_members, slow_endpoints, stale_endpoint, lock_beside_stale_mirror, watch_in_another_cluster, rotated_password])
