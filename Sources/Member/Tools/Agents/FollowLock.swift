@@ -62,7 +62,8 @@ final class FollowLock {
   }
 
   private func isAtPath(_ descriptor: Int32) -> Bool {
-    var (opened, named) = (stat(), stat())
+    var opened = stat()
+    var named = stat()
     return fstat(descriptor, &opened) == 0 && lstat(path, &named) == 0 && opened.st_ino == named.st_ino
   }
 }
