@@ -116,7 +116,7 @@ def unprepared_clients(score):
 
     def mirror(*flags):
         front = etcd_proxy(member.endpoint, "--mirror=all", "--mirror-user=root:secret", *flags)
-        assert until(lambda: "etcd_proxy_mirror_following 1" in fetch(f"http://{front.endpoint}/metrics")[1]), front.tail()
+        assert until(lambda: "\netcd_proxy_mirror_following 1" in fetch(f"http://{front.endpoint}/metrics")[1]), front.tail()
         return front
 
     def used_mirror(*flags):

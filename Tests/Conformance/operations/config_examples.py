@@ -114,7 +114,7 @@ def proxy_file(score: Score) -> None:
     score.check("and cannot write", "readonly" in run([OURCTL, *CLIENT, "put", "a", "2"])[2])
     curl: list[str] = ["curl", "-sf", "--cacert", "ca.pem", "https://127.0.0.1:2379/metrics"]
     score.check("a client needs a certificate", run(curl)[0])
-    score.check("the mirror follows", until(lambda: "mirror_following 1" in run([*curl, "--cert", "client.pem", "--key", "client-key.pem"])[1]))
+    score.check("the mirror follows", until(lambda: "\netcd_proxy_mirror_following 1" in run([*curl, "--cert", "client.pem", "--key", "client-key.pem"])[1]))
 
 
 def readonly_proxy(score: Score) -> None:

@@ -130,7 +130,7 @@ def rights(score: Score) -> None:
             score.check("nor may one without a certificate", run(page)[0])
             if "mirror" in title:
                 page += ["--cert", f"{HERE}/client.pem", "--key", f"{HERE}/client-key.pem"]
-                score.check("the mirror signs in and follows", until(lambda: "etcd_proxy_mirror_following 1" in run(page)[1]), front.tail())
+                score.check("the mirror signs in and follows", until(lambda: "\netcd_proxy_mirror_following 1" in run(page)[1]), front.tail())
             front.kill()
         member.kill()
 

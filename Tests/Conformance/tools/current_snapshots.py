@@ -111,7 +111,7 @@ def mirror(score: Score) -> None:
     client: Client = Client(front.endpoint)
     score.equal("through a mirror", until(lambda: save(front.endpoint) == "current"), True)
     # A copy that the cluster has never confirmed has no age, and is not served in an outage.
-    assert until(lambda: "etcd_proxy_mirror_following 1" in run(["curl", "-s", front.endpoint + "/metrics"])[1])
+    assert until(lambda: "\netcd_proxy_mirror_following 1" in run(["curl", "-s", front.endpoint + "/metrics"])[1])
     next(member for member in cluster.members if member is not survivor).kill()
     assert until(lambda: client.attempt("KV/Range", key=b"key")[0] == "ok" and survivor.status().leader == 0)
     score.equal("without a quorum", [save(front.endpoint), save(front.endpoint, "--consistency=s")], ["refused", "current"])

@@ -457,7 +457,7 @@ def stale_mirror(score):
     port = free_port()
     front = FrontProcess([OURS, "proxy", "--listen-addr", "127.0.0.1:%d" % port, "--endpoints", cluster.endpoints, "--mirror", "all",
                           "--stale", "always", "--data-dir", scratch("proxy")], port)
-    assert until(lambda: "etcd_proxy_mirror_following 1" in run(["curl", "-s", front.endpoint + "/metrics"])[1], 60)
+    assert until(lambda: "\netcd_proxy_mirror_following 1" in run(["curl", "-s", front.endpoint + "/metrics"])[1], 60)
     # No metric shows that the answers are saved. They are requested as soon as the mirror follows.
     time.sleep(3)
     for member in cluster.members:

@@ -64,7 +64,7 @@ def stale_answers():
     put(member, b"k", b"old")
     link = etcd_proxy(member.endpoint)
     mirror = etcd_proxy(link.endpoint, "--readonly", "--mirror", "all", "--stale", "1h")
-    assert until(lambda: "etcd_proxy_mirror_following 1" in fetch(f"http://{mirror.endpoint}/metrics")[1]), mirror.tail()
+    assert until(lambda: "\netcd_proxy_mirror_following 1" in fetch(f"http://{mirror.endpoint}/metrics")[1]), mirror.tail()
     both = follower(f"{mirror.endpoint},{member.endpoint}", "k", path)
     logs(both, "wrote")
     link.kill()
