@@ -201,7 +201,8 @@ def inheritance():
         for number in (signal.SIGCHLD, signal.SIGPIPE):
             signal.signal(number, signal.SIG_IGN)
     script = b'echo "$0" > argument; echo $$ > child; exec sleep 120'
-    for name, tool in each_with("sh", "-c", script, b"\xff\xfe", variables={**CREDENTIALS, "ETCD_PASSWORD": "own", "RAW": os.fsdecode(b"\xff")}, prepare=careless):
+    given = {**CREDENTIALS, "ETCD_PASSWORD": "own", "RAW": os.fsdecode(b"\xff")}
+    for name, tool in each_with("sh", "-c", script, b"\xff\xfe", variables=given, prepare=careless):
         child = pathlib.Path("/proc", str(tool.pids("child")[0]))
         assert until(lambda child=child: (child / "comm").read_text() == "sleep\n" and state(child.name) == "S")
         variables = dict(entry.split(b"=", 1) for entry in (child / "environ").read_bytes().split(b"\0") if entry)
