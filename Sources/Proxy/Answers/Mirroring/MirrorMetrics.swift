@@ -10,11 +10,12 @@ extension MirrorHost {
   /// The clients that were active in the last five minutes, and could not read if an outage began now. Zero without `--stale`.
   package var unpreparedClients: Int { mirror.options.outageStaleness > .zero ? clients.unpreparedCount : 0 }
 
-  /// An outage cannot show a new copy until the permissions have been confirmed for it, which follows the load at once.
-  private var hasFirstReview: Bool {
-    guard mirror.options.outageStaleness > .zero else { return true }
+  /// An outage cannot show a new copy until its permissions are confirmed and the answers saved. Both follow the load at once.
+  private var isFitForOutage: Bool {
+    guard let answers = outage.answers else { return true }
     let knowsAuthentication: Bool = clients.isOpen || clients.all[.anonymous]?.explored != nil
-    return knowsAuthentication && mirror.permitted?.revision ?? 0 >= mirror.store.compactRevision
+    return answers.isRefreshed && knowsAuthentication
+      && mirror.permitted?.revision ?? 0 >= mirror.store.compactRevision
   }
 
   package func appendMetrics(to text: inout MetricsText) {
@@ -22,7 +23,7 @@ extension MirrorHost {
     text.gauge(
       "etcd_proxy_mirror_following",
       "1 if the cluster has confirmed within five seconds that the mirror's copy is current, 0 otherwise.",
-      isReceivingChanges && hasFirstReview ? 1 : 0)
+      isReceivingChanges && isFitForOutage ? 1 : 0)
     text.begin(
       "etcd_proxy_mirror_age_seconds", .gauge, "Upper bound on the staleness of the mirror, or +Inf if unknown."
     )

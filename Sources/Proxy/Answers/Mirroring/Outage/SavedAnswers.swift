@@ -28,6 +28,9 @@ package final class SavedAnswers: AnswerSource {
   /// By the path of a page, or the name of a method.
   private var answers: [String: Reply] = [:]
   private var nextRefresh: Instant?
+  private var openCalls: Int = 0
+  /// The first refresh has ended, whatever its outcome.
+  private(set) var isRefreshed: Bool = false
   /// It may be called after the host has gone.
   private let onNewAnswer: () -> Void
 
@@ -90,13 +93,16 @@ package final class SavedAnswers: AnswerSource {
   // MARK: Refreshing
 
   func tick() {
+    if nextRefresh != nil, openCalls == 0 { isRefreshed = true }
     guard host.isReceivingChanges, host.now >= nextRefresh ?? host.now else { return }
     let began: Instant = host.now
     nextRefresh = began + Limits.SavedAnswers.interval
     fetch(EtcdRPC.status, StatusRequest(), began, header: \.header)
     fetch(EtcdRPC.memberList, MemberListRequest(), began, header: \.header)
     for path in Self.pages where !members.servesOnlyGRPC {
+      openCalls += 1
       members.page(path).start(timeout: Limits.SavedAnswers.callTime) { [weak self] reply in
+        self?.openCalls -= 1
         guard reply.failure == nil, reply.status < 500, !reply.headers.contains("etcd-stale-seconds") else {
           return self?.retrySoon() ?? ()
         }
@@ -110,7 +116,9 @@ package final class SavedAnswers: AnswerSource {
     _ unary: Unary<Query, Response>, _ query: Query, _ began: Instant,
     header: @escaping (Response) -> ResponseHeader?
   ) {
+    openCalls += 1
     host.client.call(unary, query, deadline: began + Limits.SavedAnswers.callTime) { [weak self] result in
+      self?.openCalls -= 1
       switch result {
       case .success(let reply) where header(reply)?.staleSeconds ?? 0 == 0:
         self?.save(Reply(body: reply.encoded(), contentType: "", time: began), as: unary.method.name)
@@ -131,6 +139,7 @@ package final class SavedAnswers: AnswerSource {
   func removeAll() {
     answers = [:]
     nextRefresh = nil
+    isRefreshed = false
   }
 
   // MARK: The disk
