@@ -81,6 +81,20 @@ def stale_answers():
     score.equal("and a stale one from before does not win", (once(mirror.endpoint, "k", path)[0], content(path)), (0, b"restored"))
 
 
+def same_revision():
+    """Another history has reached the revision that the mirror holds."""
+    member, path = Server(OURS), new_file()
+    put(member, b"k", b"old")
+    link = etcd_proxy(member.endpoint)
+    mirror = etcd_proxy(link.endpoint, "--readonly", "--mirror", "all", "--stale", "1h")
+    assert until(lambda: "\netcd_proxy_mirror_following 1" in fetch(f"http://{mirror.endpoint}/metrics")[1]), mirror.tail()
+    link.kill()
+    come_back_empty(member)
+    put(member, b"k", b"restored")
+    assert once(member.endpoint, "k", path)[0] == 0
+    score.equal("the stale answer does not win", (once(mirror.endpoint, "k", path)[0], content(path)), (0, b"restored"))
+
+
 def checked(member, path):
     """The check and the command append what they see to a file each. The check hangs on the value `hang`."""
     checks, reloads = path.with_name("checks"), path.with_name("reloads")
@@ -333,5 +347,5 @@ def permissions():
         score.check(f"{path.name} is refused", "not a regular file" in once(member.endpoint, "k", path)[1])
 
 
-score.run([stale_answers, check_and_roll_back, hanging_check, broken_neighbor, repaired_file, second_follower, planted_files, named_keys, lines,
+score.run([stale_answers, same_revision, check_and_roll_back, hanging_check, broken_neighbor, repaired_file, second_follower, planted_files, named_keys, lines,
            empty_cluster, empty_go_cluster, services_stay_away, permissions])

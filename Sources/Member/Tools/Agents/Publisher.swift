@@ -50,20 +50,30 @@ final class Publisher {
     let header: ResponseHeader = reply.header ?? ResponseHeader()
     let entries: [KeyValue] = keys.entries(of: reply)
     let list = ListSummary(entries)
-    if let refusal = try refusal(of: list, header) { return refusal }
+    let content: Bytes? = keys.content(of: entries)
+    if let refusal = try refusal(of: list, content, header) { return refusal }
     keys.logLeftOut(of: reply)
     let now: Int64 = session.loop.wallSeconds
     var outcome: Outcome = .missing
-    if let content = keys.content(of: entries) { outcome = try install(content, header.revision, hasNews) }
+    if let content { outcome = try install(content, header.revision, hasNews) }
     if case .rejected = outcome {} else { check?.forgetRejection() }
     hold.release()
     remember(FollowedState(range: keys.checksum, header, list, after: state, now: now))
     return outcome
   }
 
-  private func refusal(of list: ListSummary, _ header: ResponseHeader) throws(Failure) -> Outcome? {
+  private func refusal(of list: ListSummary, _ content: Bytes?, _ header: ResponseHeader) throws(Failure)
+    -> Outcome?
+  {
     guard let fileTime = try file.modificationTime() else { return nil }
-    guard FollowedState.allows(header, after: state, fileTime: fileTime, now: session.loop.wallSeconds) else {
+    // Within one history, the revision of the file cannot have other content.
+    var isOtherHistory: Bool = false
+    if header.staleSeconds > 0, header.revision == state?.revision, state?.fileTime == fileTime, let content {
+      isOtherHistory = try !file.has(content)
+    }
+    guard !isOtherHistory,
+      FollowedState.allows(header, after: state, fileTime: fileTime, now: session.loop.wallSeconds)
+    else {
       hold.noteOutage()
       session.report("file", "a mirror's stale answer may be older than \(file.path), which stays as it is")
       return .older
