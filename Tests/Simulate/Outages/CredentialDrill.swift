@@ -78,6 +78,8 @@ final class CredentialDrill {
       readWhileRefused(for: .seconds(5), accessEndedBy: revision)
     }
     neighbor?.stop()
+    // A caller answers no pings between its requests, so the idle second mirror may have closed the connection.
+    if neighbor != nil { mirrors.dropFirst().first?.disconnect() }
     // The members release the neighbor's streams meanwhile.
     if neighbor != nil, !isAbrupt { sleep(.seconds(1)) }
     if !isAbrupt, loss != .anonymity { keepReading(as: [Self.running], for: Self.updateTime + .seconds(2)) }
