@@ -328,6 +328,10 @@ def ended_while_down(binary):
     member = secured_member(binary)
     front, names = mirror(member.endpoint, *CACHING), ["deleted-user", "revoked-user", "changed-user"]
     clock, tokens = readers_of(member, [front], names)
+    # A crash loses the users that were saved in the last two seconds.
+    folder = pathlib.Path(front.process.args[front.process.args.index("--data-dir") + 1], "mirror")
+    for name in ("app", *names):
+        assert until(lambda name=name: any(f'"name":"{name}"'.encode() in file.read_bytes() for file in folder.glob("*.db"))), front.tail()
     front.kill()
     ends = {name: clock.end_access(name) for name in names}
     front = restarted(front)
