@@ -22,7 +22,10 @@ struct OverloadDrill {
     chance.oneIn(world.plan.hasZones ? 4 : 1) ? chance.among(.processors, .processors, .links) : .links
 
   func run() {
-    let isCalm = poll(atMost: .seconds(20)) { world.nemesis.isIdle && world.isUndisturbed(for: .seconds(3)) }
+    let isCalm = poll(atMost: .seconds(20)) {
+      world.nemesis.isIdle && world.isUndisturbed(for: .seconds(3))
+        && !world.members.contains { $0.isDataVoter && $0.isStarting }
+    }
     guard isCalm, let leader = world.leader else { return }
     say("an overload of the \(bottleneck) begins")
     caller.use(leader)

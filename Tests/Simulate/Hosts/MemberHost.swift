@@ -38,6 +38,9 @@ class MemberHost: ServerHost {
   private var backend: (any Backend)?
   private var roles: RoleChecker = RoleChecker()
   private var hasCheckedStore: Bool = false
+  /// The value of `starts` when a process last began to serve clients.
+  private var servingStart: Int?
+  var isStarting: Bool { isRunning && servingStart != starts }
 
   init(_ name: String, isWitness: Bool) {
     self.isWitness = isWitness
@@ -125,6 +128,7 @@ class MemberHost: ServerHost {
   }
 
   override func log(_ line: String) {
+    if line.hasSuffix("ready to serve client requests") { servingStart = starts }
     super.log(line)
     ignoresForce = ignoresForce || line.contains("--force-new-cluster is ignored: the previous start")
   }
