@@ -22,10 +22,7 @@ struct OverloadDrill {
     chance.oneIn(world.plan.hasZones ? 4 : 1) ? chance.among(.processors, .processors, .links) : .links
 
   func run() {
-    let isCalm = poll(atMost: .seconds(20)) {
-      world.nemesis.isIdle && world.isUndisturbed(for: .seconds(3))
-        && !world.members.contains { $0.isDataVoter && $0.isStarting }
-    }
+    let isCalm = poll(atMost: .seconds(20)) { world.nemesis.isIdle && world.isUndisturbed(for: .seconds(3)) }
     guard isCalm, let leader = world.leader else { return }
     say("an overload of the \(bottleneck) begins")
     caller.use(leader)
@@ -68,7 +65,8 @@ struct OverloadDrill {
     let term = leader.replica?.node.term
     let reader = Caller("the overload drill's reader")
     reader.use(leader)
-    caller.use(chance.pick(world.members.filter(\.isDataVoter)) ?? leader)
+    let member = chance.pick(world.members.filter(\.isDataVoter)) ?? leader
+    caller.use(member.isStarting ? leader : member)
     var stream: Stream?
     defer {
       stream?.cancel()
