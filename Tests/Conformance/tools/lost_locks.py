@@ -123,10 +123,11 @@ def signals(score: Score) -> None:
     os.write(keyboard, b"typed\ntyped\n")
     score.equal("the command reads its terminal, and gets Ctrl-C once", (first + holder.process.stdout.read(), holder.end()[0]), ("interrupted\ntyped\n", 0))
 
-    holder = Holder(server, "lock", "sent", "--", "sh", "-c", "echo $PPID; exec sleep 30",
-                    wrapper=("setsid", "--ctty", "--wait", "env", "--default-signal"), stdin=pty.openpty()[1])
-    os.kill(int(holder.lines[0]), signal.SIGINT)
-    score.equal("on a terminal, SIGINT from a process is passed on", holder.end(), (255, "Error: signal: interrupt"))
+    # The command signals etcdctl as early as it can. A shell could lose a SIGINT that arrives while it executes another program.
+    for attempt in range(10):
+        holder = Holder(server, "lock", "sent", "--", "sh", "-c", "kill -INT $PPID; echo $$; read line </dev/tty", lines=0,
+                        wrapper=("setsid", "--ctty", "--wait", "env", "--default-signal"), stdin=pty.openpty()[1])
+        score.equal(f"on a terminal, SIGINT from a process is passed on ({attempt})", holder.end(), (255, "Error: signal: interrupt"))
 
     neighbor: str = '(sleep 0.5; (sleep 30 >&- 2>&- & echo $!)) & exec "$@"'
     holder = Holder(server, "lock", "neighbor", "--", "sh", "-c", "sleep 1; (sleep 100 >&- 2>&- & echo $!); exec sleep 100",

@@ -65,6 +65,8 @@ package final class Supervisor {
     let lists: [ExecList] = [command, environment.entries].map(execList)
     defer { lists.forEach(freeExecList) }
     let ownsOrphans: Bool = traits.contains(.ownsOrphans)
+    // Before the child exists, because it may at once cause a signal that is meant for it.
+    if ownsOrphans, let loop, Reaper.isInit(on: loop) { Self.keyboardSignals.forEach(SignalOrigin.observe) }
     let orphans: ProcessTree.Orphans =
       !ownsOrphans ? .none : Reaper.adoptsOthers ? .marked(environment.added) : .all
     var id: pid_t = 0
@@ -102,7 +104,6 @@ package final class Supervisor {
     exitWatch = SignalWatch(loop, SIGCHLD) { [weak self] in self?.poll() }
     // The child may have exited already.
     pollTimer = Timer(loop, after: .seconds(0)) { [weak self] in self?.poll() }
-    if traits.contains(.ownsOrphans) { for signal in Self.keyboardSignals { SignalOrigin.observe(signal) } }
   }
 
   deinit {
