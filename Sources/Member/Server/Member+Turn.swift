@@ -28,8 +28,8 @@ extension Member {
     context.completions.deliver()
   }
 
-  /// Called at the end of each turn of the loop.
-  func endTurn() {
+  /// Called in each turn of the loop, before the deferred work.
+  func advance() {
     let replica = driver.replica
     if let verdict = peers.input.verdict, exit == nil { follow(verdict) }
     if let join, let next = join.departure { stop(next == .removed ? .removed : .departed, then: next) }
@@ -41,7 +41,6 @@ extension Member {
       driver.run(apply: applyCommitted, handle)
       proveCurrent(now: loop.now)
       settleGracefulExit()
-      requests.responder.scheduler.step()
       catchWatchersUp()
       // Before the next slice of a compaction, which may remove key-value pairs that events need.
       services.deliverEvents()
@@ -51,13 +50,17 @@ extension Member {
       hashes.step()
       housekeeping.commitIfFull()
     }
+  }
+
+  /// Called at the end of each turn of the loop.
+  func endTurn() {
+    let replica: Replica = driver.replica
     services.deliverEvents()
     v2API?.deliverEvents()
     services.settle(canServe: replica.canServe)
     ports.clients.flush()
     ports.peers.flush()
     driver.store.endTurn()
-    requests.responder.endTurn()
     // Requests made after `driver.run` must not wait for the next event of the loop.
     if replica.hasWork, exit == nil { loop.post {} }
   }

@@ -191,6 +191,7 @@ final class Member {
 
   /// Runs the loop until the member has ended. Then ends the threads and closes the files.
   func run(_ wake: Wake) {
+    loop.onEventsHandled = { [unowned self] in advance() }
     loop.onTurnEnd = { [unowned self] in endTurn() }
     withExtendedLifetime(wake.watch(on: loop) { [unowned self] in handleWake() }) { loop.run() }
     for server in ports.servers { server.close() }

@@ -12,11 +12,6 @@ extension Limits.Page {
 }
 
 extension Limits.Range {
-  /// Time of one turn of the loop for ranges answered at once. Further ones are treated like large ranges, so that a
-  /// read of one key does not wait behind very many of them.
-  static var immediateTimePerTurn: TimeSpan { .milliseconds(5) }
-  /// Time of one turn that all large ranges share.
-  static var slicedTimePerTurn: TimeSpan { .microseconds(300) }
   /// Rows, and bytes, computed between two looks at the clock.
   package static var stepRows: Int { 128 }
   package static var stepBytes: Int { 64 * 1024 }

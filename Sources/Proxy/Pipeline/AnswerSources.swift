@@ -136,7 +136,6 @@ package final class AnswerSources {
     guard let mirrorHost else { return }
     mirrorHost.endTurn()
     watches?.endTurn()
-    mirror?.endTurn()
     v2Mirror?.endTurn()
   }
 

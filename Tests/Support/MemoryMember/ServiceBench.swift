@@ -57,7 +57,7 @@ final class ServiceBench {
   /// What a member does at the end of each turn, until nothing is left to do.
   func endTurn() {
     for _ in 0..<4 {
-      replica.responder?.scheduler.step()
+      while loop.runDeferred() {}
       services.sendRenewals()
       services.deliverEvents()
       services.settle(canServe: true)

@@ -20,8 +20,6 @@ package final class Responder {
   private var scratch = ByteWriter()
   /// Passed to every small range, and replaced when one has used it.
   private var spareWait: DiskWait = DiskWait()
-  /// Time that this turn spent on reads that were served at once.
-  private var turnReadTime = TimeSpan.zero
 
   package init(
     store: Store, rights: CallerRights?, status: any ServerStatus, accounting: any ReadAccounting,
@@ -35,8 +33,6 @@ package final class Responder {
     self.loop = loop
     self.requestBytes = requestBytes
   }
-
-  package func endTurn() { turnReadTime = .zero }
 
   /// Serves a read from the present state.
   package func serve(_ query: ReadQuery, for call: ServerCall) {
@@ -58,7 +54,8 @@ package final class Responder {
 
   /// Sends a range that fits into one slice at once, a larger one as fast as the client reads.
   private func serve(_ range: RangeRequest, _ call: ServerCall, began: Instant) throws(RPCStatus) {
-    if store.isLarge(range) || !call.exchange.canSend || hasReadEnough && !range.rangeEnd.isEmpty {
+    if store.isLarge(range) || !call.exchange.canSend || !range.rangeEnd.isEmpty && loop.isTurnSpent(at: began)
+    {
       return try scheduler.begin(range, call)
     }
     scratch.removeAll(keeping: Limits.Request.reusedReplyBytes)
@@ -73,7 +70,7 @@ package final class Responder {
     guard isWhole else { return try serveLater(range, call) }
     let byteCount = scratch.count - GRPC.prefixBytes
     call.reply(range: &scratch)
-    noteRead(.range(range), bytes: byteCount, took: loop.clock - began)
+    accounting.record(.range(range), bytes: byteCount, took: loop.clock - began)
   }
 
   /// For a range that is too long, or lacks a row in memory. A single key is simply served again, which saves the scheduler's turns. A
@@ -122,7 +119,9 @@ package final class Responder {
     var rules = TxnRules(skipsTopLevelRanges: false, needsReply: true)
     let isSliced = call.json == nil
     if isSliced {
-      if hasReadEnough || store.isLarge(txn) || !call.exchange.canSend { return try scheduler.begin(txn, call) }
+      if loop.isTurnSpent(at: began) || store.isLarge(txn) || !call.exchange.canSend {
+        return try scheduler.begin(txn, call)
+      }
       rules.replyBytes = replyBytes(call)
     } else {
       try store.checkReply(of: txn, requestBytes: requestBytes)
@@ -137,19 +136,11 @@ package final class Responder {
     response.header = status.header(revision: response.header?.revision ?? 0)
     response.omitFromKeys(byteCount: call.agreeToOmitPrefix())
     call.reply(response)
-    noteRead(.txn(txn), bytes: response.encodedSize, took: loop.clock - began)
-  }
-
-  private func noteRead(_ query: ReadQuery, bytes: Int, took: TimeSpan) {
-    turnReadTime = turnReadTime + took
-    accounting.record(query, bytes: bytes, took: took)
+    accounting.record(.txn(txn), bytes: response.encodedSize, took: loop.clock - began)
   }
 
   /// Largest reply that is built at once.
   private func replyBytes(_ call: ServerCall) -> Int {
     call.exchange.isCrowded ? Limits.Connection.crowdedReplyBytes : Limits.Range.sliceBytes
   }
-
-  /// Reads took so much time of this turn that further ranges have to wait in the scheduler.
-  private var hasReadEnough: Bool { turnReadTime > Limits.Range.immediateTimePerTurn }
 }
