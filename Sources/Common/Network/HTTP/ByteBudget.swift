@@ -22,6 +22,14 @@ package final class ByteBudget {
 
   package var isTight: Bool { used >= tight }
 
+  /// How much of a `SharedBody` a connection may copy at a time. The piece stays in memory if the client stops reading, so pieces shrink as
+  /// memory fills: ten thousand such clients do not make it tight.
+  var sharedPieceBytes: Int {
+    min(
+      max((tight / 2 - used) / 512, Limits.Connection.smallestSharedPieceBytes),
+      Limits.Connection.sendBatchBytes / 2)
+  }
+
   @inline(__always)
   func change(by count: Int) {
     used += count

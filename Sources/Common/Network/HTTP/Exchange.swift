@@ -139,6 +139,13 @@ extension Exchange {
     server.respond(self, status, withReplyFields(headers), body: body)
   }
 
+  /// A complete reply whose body is not copied for this exchange.
+  package func respond(_ status: Int, _ headers: HeaderList, sharing body: SharedBody) {
+    guard let server, !didSendHead else { return }
+    server.respond(self, status, withReplyFields(headers), sharing: body)
+    body.count(in: server.context.budget)
+  }
+
   /// A complete reply without a body. Under HTTP/2 it is a single HEADERS frame, as gRPC requires for a reply without messages.
   package func respondHead(_ status: Int, _ headers: HeaderList) {
     guard let server, !didSendHead else { return }

@@ -16,6 +16,8 @@ extension Limits.Client {
 extension Limits.Connection {
   /// Long output is framed, encrypted and sent in batches of this size, which stay in the CPU's cache between these steps.
   package static var sendBatchBytes: Int { 128 * 1024 }
+  /// See `ByteBudget.sharedPieceBytes`. HTTP/1.1 copies a shared body up to this size at once, which saves a system call.
+  static var smallestSharedPieceBytes: Int { 4 * 1024 }
   /// Producers wait while a connection has more unsent output than this.
   package static var outputHighWaterBytes: Int { 1024 * 1024 }
   /// Waiting producers go on below this.

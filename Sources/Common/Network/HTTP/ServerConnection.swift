@@ -29,6 +29,15 @@ package final class ServerConnection {
   /// The protocol, if it is known before the first byte.
   package enum Start { case sniff, http1, http2 }
 
+  package enum SharedBodyUse {
+    /// Copy the next piece to `output`.
+    case copy
+    /// The same under HTTP/2. Under HTTP/1.1 the owner calls `sendSharedOutput` instead.
+    case sendInPlace
+    /// Copy nothing, because the socket has not taken the previous piece.
+    case wait
+  }
+
   /// The way to the connection's end. A state is never followed by an earlier one.
   private enum State: Comparable {
     case open
@@ -171,22 +180,32 @@ package final class ServerConnection {
   /// Fills `output` with what may be sent now. True when `output` holds bytes.
   ///
   /// - Parameter bodyBytes: roughly the most that HTTP/2 frames in this call. The rest `waitsForOutput`.
+  /// - Parameter sharedBodies: how to treat a `SharedBody`. What is left of it `waitsForOutput`.
   @discardableResult
-  package func flush(bodyBytes: Int = .max) -> Bool {
+  package func flush(bodyBytes: Int = .max, sharedBodies: SharedBodyUse = .copy) -> Bool {
     isFlushWanted = false
     turn.begunCount = 0
     withExtendedLifetime(self) {
       if let h2 {
-        h2.flush(bodyBytes: bodyBytes)
+        h2.flush(bodyBytes: bodyBytes, sharedBytes: sharedBodies == .wait ? 0 : context.budget.sharedPieceBytes)
         if unsent.hasWaiters { wakeOutputWaiters(h2) }
         if hasReservationWaiters { admitWaiters() }
       } else if let h1 {
-        h1.flush()
+        h1.flush(sharedBytes: sharedBodies == .copy ? context.budget.sharedPieceBytes : 0)
         watchHead(isAwaited: h1.awaitsHead)
       }
     }
     noteOutput()
     return !output.isEmpty
+  }
+
+  /// True if the rest of an HTTP/1.1 reply follows `output`, also when the connection `wantsClose`.
+  package var hasSharedOutput: Bool { h1?.sharedBody != nil }
+
+  /// Offers that rest to `send`, which returns how many bytes it has sent. `output` must be empty.
+  package func sendSharedOutput(_ send: (ByteSpan) -> Int) {
+    assert(output.isEmpty)
+    h1?.readSharedBody(send)
   }
 
   /// Updates the budget. Call after sending output. `encrypted`: ciphertext that waits for the socket.
@@ -242,6 +261,7 @@ package final class ServerConnection {
     state = .lost
     h2?.close()
     h1?.close()
+    h1?.discardSharedBody()
     largeRequests.removeAll()
     turn.laterInput = []
     account(0)

@@ -148,14 +148,14 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     var didBegin = false
     while true {
       activity.requests &+= server.turn.begunCount
-      server.flush(bodyBytes: Limits.Connection.sendBatchBytes)
+      server.flush(bodyBytes: Limits.Connection.sendBatchBytes, sharedBodies: sharedBodyUse)
       didBegin = didBegin || server.turn.begunCount > 0
       let sent = send()
       server.noteOutput(encrypted: (tls?.output.count ?? 0) + socket.carriedBytes)
       if case .failed = sent { return close() }
       if sent == .partly { break }
       // Plaintext waited behind ciphertext. The socket has taken all of that, so no event would bring us back.
-      if !server.output.isEmpty { continue }
+      if !server.output.isEmpty || server.hasSharedOutput { continue }
       if server.wantsClose { return finish() }
       guard isFlushWanted || server.waitsForOutput else { break }
       isFlushWanted = false
@@ -198,13 +198,29 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
       owner.log.rejected(socket.peer, isPeerPort: port.isPeerPort, tls, error)
       return .failed(errno: 0)
     }
-    guard let tls else { return socket.send(server.output) }
+    guard let tls else { return sendPlaintext() }
     // Limit the ciphertext too: otherwise producers would never stop for a slow client.
     if !server.output.isEmpty, tls.output.count < Limits.Connection.outputHighWaterBytes {
       do throws(TLSError) { try tls.send(server.output, limit: limit) } catch { return .failed(errno: 0) }
     }
-    if server.wantsClose, server.output.isEmpty { tls.close() }
+    if server.wantsClose, server.output.isEmpty, !server.hasSharedOutput { tls.close() }
     return socket.send(tls.output)
+  }
+
+  private var sharedBodyUse: ServerConnection.SharedBodyUse {
+    guard let tls else { return .sendInPlace }
+    return tls.output.isEmpty ? .copy : .wait
+  }
+
+  private func sendPlaintext() -> Socket.Sent {
+    var sent: Socket.Sent = socket.send(server.output)
+    guard sent == .all, server.hasSharedOutput else { return sent }
+    server.sendSharedOutput { bytes in
+      var rest: ByteSpan = bytes
+      sent = socket.send(from: &rest)
+      return bytes.count - rest.count
+    }
+    return sent
   }
 
   /// Requests, messages of streams and bytes since the last call; nil if there were no requests.
@@ -262,7 +278,9 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   private func isStuck(at now: Instant) -> Bool {
     // A half-open link between members would take minutes to fill the kernel's buffer, and swallow their messages until then.
     let accepted: UInt64 = server.isLink ? socket.deliveredBytes : socket.sentBytes
-    let waits = !server.output.isEmpty || tls?.output.isEmpty == false || accepted < socket.sentBytes
+    let waits =
+      !server.output.isEmpty || server.hasSharedOutput || tls?.output.isEmpty == false
+      || accepted < socket.sentBytes
     let time: TimeSpan = server.wantsClose ? Limits.Connection.closingOutputTime : port.stalledOutputTime
     return sending.isStalled(accepted, isExpected: waits, for: time, at: now)
   }

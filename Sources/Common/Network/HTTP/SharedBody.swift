@@ -1,0 +1,49 @@
+import EtcdBase
+
+/// The body of a reply that many exchanges send. A connection keeps only its position in the body, and takes the next piece when its
+/// socket and its flow-control window have space, so a client that does not read costs at most one piece.
+///
+/// The body counts once in the `ByteBudget`, for as long as any connection has part of it left to send.
+package final class SharedBody {
+  package let bytes: Bytes
+  private var readerCount: Int = 0
+  /// Set while the body is counted.
+  private var budget: ByteBudget?
+
+  package init(_ bytes: Bytes) { self.bytes = bytes }
+
+  /// Call it once the new reader is in place, because exceeding the budget may end any call.
+  func count(in budget: ByteBudget) {
+    guard self.budget == nil, readerCount > 0 else { return }
+    self.budget = budget
+    budget.change(by: bytes.count)
+  }
+
+  /// The position of one reply in the body.
+  final class Reader {
+    private let body: SharedBody
+    private(set) var remainingBytes: Int
+
+    init(_ body: SharedBody) {
+      self.body = body
+      remainingBytes = body.bytes.count
+      body.readerCount += 1
+    }
+
+    deinit {
+      body.readerCount -= 1
+      if body.readerCount == 0 { body.budget.take()?.change(by: -body.bytes.count) }
+    }
+
+    /// The part of the body's memory for which this reply is responsible.
+    var shareBytes: Int { body.bytes.count / body.readerCount }
+
+    /// Offers the unsent bytes to `take`, which returns how many it has taken from their start.
+    func read(_ take: (ByteSpan) -> Int) {
+      let start: Int = body.bytes.count - remainingBytes
+      let taken: Int = body.bytes.withSpan { take($0.extracting(start...)) }
+      assert(taken >= 0 && taken <= remainingBytes)
+      remainingBytes -= taken
+    }
+  }
+}
