@@ -21,7 +21,7 @@ package final class EventLoop {
   private var deferred: DeferredQueue = DeferredQueue()
   private var turnStart: Instant = Instant(nanoseconds: 0)
   private var isInTurn: Bool = false
-  private var isStopping = false
+  package private(set) var isStopping = false
   private var cachedNow = Instant(nanoseconds: 0)
   private var isNowStale = true
   /// The start of the previous turn, or an earlier time. Bytes of connections accepted since then may not be read yet.

@@ -105,12 +105,12 @@ package final class ServerConnection {
 
   // MARK: Called by the owner
 
-  /// Processes received bytes. Calls the handler for each event.
-  package func receive(_ bytes: ByteSpan, at now: Instant) {
+  /// Processes received bytes. Calls the handler for each event. With `later`, only keeps them for `receiveLater`.
+  package func receive(_ bytes: ByteSpan, at now: Instant, later: Bool = false) {
     guard state < .ending, bytes.count > 0 else { return }
     self.now = now
     deadlines.keepalive.heard(at: now)
-    if turn.hasLaterInput || turn.isUsedUp {
+    if later || turn.hasLaterInput || turn.isUsedUp {
       turn.laterInput.append(contentsOf: bytes)
     } else if turn.isLimited {
       receiveInPieces(bytes)
@@ -250,6 +250,8 @@ package final class ServerConnection {
 
   /// The client has sent HTTP/2's SETTINGS frame, or a request.
   package var didBegin: Bool { h2?.didGreet ?? h1?.hadRequest ?? false }
+  /// The next input is expected to begin an HTTP/1.1 request.
+  package var awaitsRequestLine: Bool { h2 == nil && h1?.current == nil }
 
   /// When the client last sent anything.
   package var heardAt: Instant { deadlines.keepalive.lastHeard }

@@ -23,8 +23,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   /// Set after our last bytes are sent. The client has until `until` to read them. What it still sends is discarded, up to a
   /// total of `receivedBytes`.
   private var lingering: (until: Instant, receivedBytes: UInt64)?
-  /// The rest of the last read is processed in the next turn.
-  private var goesOn = false
+  private var waiting: Waiting = Waiting()
   /// The client's address as text; empty for a unix socket.
   package private(set) lazy var clientAddress =
     if case .unix = socket.peer.kind { "" } else { socket.peer.host }
@@ -40,6 +39,16 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   private let acceptedAt: Instant
   /// The connection has been drained because its port now requires TLS.
   private var isDrainedForTLS: Bool = false
+
+  /// What waits for `proceed`, besides the input that `server` has kept.
+  private struct Waiting {
+    var isEnlisted: Bool = false
+    /// Of the latest input.
+    var kind: TrafficKind = .push
+    /// The client has ended its direction with this `errno`.
+    var end: Int32?
+    var drains: Bool = false
+  }
 
   /// - Parameter tls: established.
   init(_ socket: Socket, _ port: Port, _ context: ServerContext, tls: TLSSession?, owner: HTTPServer) {
@@ -81,27 +90,56 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
 
   package func socketReceived(_ socket: Socket, _ bytes: ByteSpan) {
     if let lingering { return socket.receivedBytes > lingering.receivedBytes ? close() : () }
-    guard let tls else { return server.receive(bytes, at: socket.loop.now) }
+    let isLater: Bool = waiting.isEnlisted || owner.turns.defersInput
+    if waiting.isEnlisted { socket.pauseReading() }
+    defer { if isLater, server.turn.hasLaterInput { enlist(waiting.kind, bytes: bytes.count) } }
+    guard let tls else { return receive(bytes, isLater) }
     do throws(TLSError) {
-      try tls.receive(bytes) { server.receive($0, at: socket.loop.now) }
+      try tls.receive(bytes) { receive($0, isLater) }
     } catch {
       // Send the alert.
       _ = socket.send(tls.output)
       owner.log.rejected(socket.peer, isPeerPort: port.isPeerPort, tls, error)
       return close()
     }
-    if tls.isPeerClosed { inputEnded() } else { wantFlush() }
+    if tls.isPeerClosed { return socketEnded(socket, errno: 0) }
+    if !isLater || !tls.output.isEmpty { wantFlush() }
+  }
+
+  private func receive(_ bytes: ByteSpan, _ isLater: Bool) {
+    if !server.turn.hasLaterInput { waiting.kind = TrafficKind(bytes, beginsRequest: server.awaitsRequestLine) }
+    server.receive(bytes, at: socket.loop.now, later: isLater)
+  }
+
+  private func enlist(_ kind: TrafficKind, bytes: Int = 0) {
+    guard !isClosed, !exchange(&waiting.isEnlisted, with: true) else { return }
+    owner.turns.enlist(self, kind, bytes: bytes)
+  }
+
+  /// Goes on with what an earlier turn had no time for.
+  func proceed() {
+    waiting.isEnlisted = false
+    guard !isClosed else { return }
+    server.receiveLater(at: socket.loop.now)
+    if exchange(&waiting.drains, with: false) { drain() }
+    if !isClosed, !server.turn.hasLaterInput, let code = waiting.end.take() { return end(errno: code) }
+    if !isClosed { wantFlush() }
   }
 
   /// Processes the bytes that arrived before this object was made: plaintext, or with TLS the ciphertext after the handshake. The
   /// TLS session may hold some of it already.
   func begin(with first: Bytes) { first.withSpan { socketReceived(socket, $0) } }
 
-  package func socketEnded(_ socket: Socket, errno: Int32) { errno == 0 ? inputEnded() : close() }
+  package func socketEnded(_ socket: Socket, errno: Int32) {
+    guard waiting.isEnlisted || owner.turns.defersInput else { return end(errno: errno) }
+    waiting.end = errno
+    socket.pauseReading()
+    enlist(.end)
+  }
 
-  /// The client closed its direction. It may still wait for a reply.
-  private func inputEnded() {
-    if lingering != nil || !server.inputEnded(at: socket.loop.now) { return close() }
+  /// A client that has only closed its direction may still wait for a reply.
+  private func end(errno: Int32) {
+    if errno != 0 || lingering != nil || !server.inputEnded(at: socket.loop.now) { return close() }
     socket.pauseReading()
   }
 
@@ -135,10 +173,14 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
   private func wantFlush() {
     guard !isFlushWanted, !isClosed else { return }
     isFlushWanted = true
-    owner.connectionWantsFlush(self)
+    owner.turns.wantFlush(self)
   }
 
-  package func socketWritable(_ socket: Socket) { flush() }
+  package func socketWritable(_ socket: Socket) { owner.turns.defersOutput ? wantFlush() : flush() }
+
+  func outputKind(at now: Instant) -> TrafficKind {
+    now - server.heardAt < Limits.Server.replyTime ? waiting.kind : .push
+  }
 
   /// Sends the output. Called at the end of a turn, and when the socket accepts more.
   package func flush() {
@@ -146,7 +188,11 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     turnRequests = server.turn.begunCount
     guard !isClosed, lingering == nil else { return }
     var didBegin = false
-    while true {
+    for batch in 1... {
+      if batch > Limits.Server.batchesPerFlush {
+        wantFlush()
+        break
+      }
       activity.requests &+= server.turn.begunCount
       server.flush(bodyBytes: Limits.Connection.sendBatchBytes, sharedBodies: sharedBodyUse)
       didBegin = didBegin || server.turn.begunCount > 0
@@ -160,12 +206,12 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
       guard isFlushWanted || server.waitsForOutput else { break }
       isFlushWanted = false
     }
-    if server.turn.hasLaterInput { goOnNextTurn() }
+    if server.turn.hasLaterInput { enlist(waiting.kind) }
     // A pipelined request begins only after the previous reply is sent, when this turn's work is done. Start another turn without
     // waiting for an event.
     if didBegin { socket.loop.post {} }
     if server.hasReservationWaiters { checkReservations() }
-    if server.wantsRead, (tls?.output.count ?? 0) < Limits.Connection.outputHighWaterBytes {
+    if server.wantsRead, waiting.end == nil, (tls?.output.count ?? 0) < Limits.Connection.outputHighWaterBytes {
       if !socket.isReading { socket.resumeReading() }
     } else {
       socket.pauseReading()
@@ -182,15 +228,6 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
       }
     reservationTimer = timer
     if !timer.isRunning { timer.once(after: Limits.Connection.largeRequestCheckInterval) }
-  }
-
-  private func goOnNextTurn() {
-    guard !goesOn else { return }
-    goesOn = true
-    socket.loop.post { [self] in
-      goesOn = false
-      if !isClosed { server.receiveLater(at: socket.loop.now) }
-    }
   }
 
   private func send(encrypting limit: Int = Limits.Connection.sendBatchBytes) -> Socket.Sent {
@@ -287,6 +324,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
 
   /// Accepts no further request. Closes the connection after the replies to open ones.
   package func drain() {
+    guard !waiting.isEnlisted else { return waiting.drains = true }
     server.drain()
     // Closes a connection that has been silent for long.
     server.tick(at: socket.loop.now)
@@ -345,7 +383,7 @@ extension Connection: CarriedConnection {
 extension Connection: EvictableConnection {
   package func evictionRank(at now: Instant) -> EvictionRank? {
     if isClosed { return nil }
-    if server.activeCount > 0 {
+    if server.activeCount > 0 || server.turn.hasLaterInput {
       return port.isPeerPort && !server.isLink ? EvictionRank(.open, since: acceptedAt) : nil
     }
     if !server.didBegin { return EvictionRank(unfinishedSince: acceptedAt, now) }
