@@ -4,7 +4,7 @@ import Testing
 @testable import EtcdEvent
 
 /// Holds the thread for at least this long. A slow machine only makes a turn end after fewer such steps.
-func spin(_ span: TimeSpan) {
+private func spin(_ span: TimeSpan) {
   let end = EventLoop.clock + span
   while EventLoop.clock < end {}
 }

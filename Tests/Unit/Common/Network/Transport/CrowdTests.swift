@@ -61,3 +61,9 @@ import Testing
     #expect(order.firstIndex(of: 199) ?? .max < 110)
   }
 }
+
+/// A slow machine only makes a turn end after fewer such steps.
+private func spin(_ span: TimeSpan) {
+  let end = EventLoop.clock + span
+  while EventLoop.clock < end {}
+}
