@@ -40,8 +40,14 @@ extension Limits.Server {
 extension Limits.V2 {
   /// Watchers, about 300 bytes each and their connection. Another one is refused.
   static var watchers: Int { 100_000 }
-  /// Watchers notified per turn of the loop: a millisecond. Their event is encoded once.
-  static var notificationsPerTurn: Int { 500 }
+  /// Watchers that one step of deferred work visits.
+  package static var stepWatchers: Int { 32 }
+  /// Bytes of events after which such a step ends early.
+  static var stepBytes: Int { 64 * 1024 }
+  /// The longest listing that is kept for later requests.
+  static var keptListingBytes: Int { 16 * 1024 * 1024 }
+  /// How long it is kept.
+  static var keptListingTime: TimeSpan { .seconds(2) }
   /// Memory that a watcher counts for, besides its path.
   static var watcherOverheadBytes: Int { 300 }
 }

@@ -109,9 +109,6 @@ extension Limits.Snapshot {
 }
 
 extension Limits.V2 {
-  /// Encoded directories that wait for their clients. Above it, the client that has read nothing for longest is
-  /// dropped.
-  static var listedBytes: Int { 64 * 1024 * 1024 }
   /// Bytes of a form for each byte of the largest request. Each may be escaped as three, such as `%41`.
   static var formBytesPerRequestByte: Int { 3 }
   /// Bytes of a form besides keys and values: names of fields and flags.

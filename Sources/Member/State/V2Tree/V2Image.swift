@@ -34,7 +34,8 @@ package struct V2Image: Sendable {
   }
 
   private func digest(below node: V2Node) -> UInt64 {
-    (node.children ?? [:]).values.reduce(0) { sum, child in
+    (node.children ?? V2Children()).reduce(0) { sum, entry in
+      let child: V2Node = entry.node
       if child.path.hasReplacementCharacter { return sum }
       let content: Bytes = child.isDirectory ? [0] : [1] + child.value.comparableBytes
       return sum &+ UInt64(CRC32C.of(child.path.bytes + content)) &+ digest(below: child)
@@ -60,12 +61,12 @@ package struct V2Image: Sendable {
   private func writeChildren(of node: V2Node, to writer: inout JSONWriter) {
     guard let children = node.children else { return writer.null() }
     var isFirst = true
-    for (name, child) in children.sorted(by: { $0.key < $1.key }) {
+    for child in children {
       writer.raw(isFirst ? "{" : ",")
       isFirst = false
-      writer.string(name.text)
+      writer.string(child.name.text)
       writer.raw(":")
-      write(child, to: &writer)
+      write(child.node, to: &writer)
     }
     writer.endObject(isFirst)
   }

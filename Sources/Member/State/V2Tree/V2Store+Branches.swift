@@ -3,7 +3,7 @@ import EtcdBase
 // The tree is copied on write, so that a snapshot or a listing costs the loop nothing.
 //
 // `freeze` begins a new epoch. No node of an earlier epoch changes any more: a write first copies the nodes on its branch. The first write
-// to a directory thus copies the directory's table, but none of its children.
+// to a directory thus copies one chunk of its table, but none of its children.
 
 /// Large directories that were removed. Freeing them takes long, so the owner leaves it to a thread.
 package final class V2Removed: @unchecked Sendable {
@@ -14,7 +14,7 @@ package final class V2Removed: @unchecked Sendable {
 }
 
 extension V2Store {
-  /// From now on another thread may read the nodes that the tree has now.
+  /// From now on the nodes that the tree has now do not change, so another thread or a later turn may read them.
   func freeze() { epoch += 1 }
 
   /// The node at a path that exists, ready to be changed. Adds `change` to its counts and to those of the directories above it.
@@ -22,8 +22,8 @@ extension V2Store {
   func writable(_ path: String, adding change: V2Node.Counts = V2Node.Counts()) -> V2Node {
     var node: V2Node = writableRoot()
     node.counts = node.counts + change
-    for part in V2Path.parts(path.cleanPath) {
-      guard let child: V2Node = writableChild(V2Name(part), of: node) else { broken("no v2 node at \(path)") }
+    for name in V2Path.Names(path.cleanPath) {
+      guard let child: V2Node = writableChild(name, of: node) else { broken("no v2 node at \(path)") }
       child.counts = child.counts + change
       node = child
     }
@@ -40,19 +40,19 @@ extension V2Store {
     guard let child: V2Node = directory.children?[name] else { return nil }
     if child.epoch == epoch { return child }
     let copy: V2Node = child.copy(in: epoch)
-    directory.children?[name] = copy
+    directory.children?.set(name, copy)
     return copy
   }
 
   /// Removes the node at a path, and everything below it. The watchers of each path get `event`.
   func remove(_ node: V2Node, at path: String, announcing event: V2Event?) {
     if let event, !watchersByPath.isEmpty {
-      if node.children?.isEmpty == false { notifyBelow(node, event) }
+      if node.children?.isEmpty == false { notices.append(event, for: .below(node), deliveries: 1) }
       notify(event, at: node.path, isRemoval: true)
     }
     if node === root { return }
     let path: String = path.cleanPath
-    writable(V2Path.parent(path), adding: -node.counts).children?[V2Name(V2Path.split(path).name)] = nil
+    writable(V2Path.parent(path), adding: -node.counts).children?.remove(V2Path.name(path))
     if node.hasMore(than: Limits.V2.listedNodes, recursive: true) { removed?.directories.append(node) }
   }
 

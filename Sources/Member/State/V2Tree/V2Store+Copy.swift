@@ -98,6 +98,6 @@ extension V2Node {
     var hasher = Hasher()
     hasher.combine(path)
     hasher.combine(value)
-    return (children ?? [:]).values.reduce(hasher.finalize()) { $0 &+ $1.contentHash }
+    return (children ?? V2Children()).reduce(hasher.finalize()) { $0 &+ $1.node.contentHash }
   }
 }

@@ -1,19 +1,18 @@
 import EtcdBase
 
+// A write only queues a notice for each watched path that it concerns. The watchers are visited later, a few at a time, by
+// `nextNotifications`. A watcher gets only the notices that were queued after it began, so the delay changes nothing that it sees.
+
 /// A watch on a path, for one event or a stream of them.
 struct V2Watcher {
   var path: V2Name
   var recursive: Bool
   var stream: Bool
   var since: UInt64
+  /// The number of the first notice that may concern it.
+  var firstNotice: Int
   /// The last event that it got. A removal reaches a stream through its own path and those above.
   var lastIndex: UInt64 = 0
-  /// Notifications that its owner has not received yet.
-  var waiting = 0
-  /// True while it is in the list of its path. False after its last event, or if its owner is gone.
-  var isListed = false
-  /// Its owner is gone.
-  var isOwnerGone = false
   /// The watchers before and behind it at the same path, in order of creation.
   var before: Int?
   var after: Int?
@@ -23,15 +22,16 @@ struct V2Watcher {
 struct V2WatcherList {
   var first: Int
   var last: Int
+  var count: Int = 1
 }
 
 /// An event for a watcher.
 package struct V2Notification: Sendable, Equatable {
   package var watcher: Int
   package var event: V2Event
-  /// The watcher ends with this event: it wanted only one, or it is too far behind.
+  /// The watcher has ended, and the next watcher may get its number: it wanted only one event, or it is too far behind.
   package var isLast: Bool
-  /// Too many events waited, so the watcher ends without this one.
+  /// The watcher ends without this event.
   package var isMissed = false
 }
 
@@ -68,50 +68,33 @@ extension V2Store {
     if !stream, !past.isEmpty { return V2WatchStart(watcher: nil, startIndex: index, past: past) }
     let watcher = watchers.insert(
       V2Watcher(
-        path: V2Name(path), recursive: recursive, stream: stream, since: since, lastIndex: past.last?.index ?? 0
-      ))
+        path: V2Name(path), recursive: recursive, stream: stream, since: since,
+        firstNotice: notices.nextNumber, lastIndex: past.last?.index ?? 0))
     link(watcher)
     return V2WatchStart(watcher: watcher, startIndex: index, past: past)
   }
 
-  /// Removes a watcher whose owner is gone.
+  /// Ends a watcher, which gets no further notification.
   package func removeWatcher(_ watcher: Int) {
-    guard watchers.contains(watcher), !watchers[watcher].isOwnerGone else { return }
-    if watchers[watcher].isListed { unlink(watcher) }
-    if watchers[watcher].waiting == 0 {
-      watchers.remove(at: watcher)
-    } else {
-      watchers[watcher].isOwnerGone = true
+    guard watchers.contains(watcher) else { return }
+    let it: V2Watcher = watchers[watcher]
+    watchers.remove(at: watcher)
+    watcherCount -= 1
+    if notices.current?.nextWatcher == watcher { notices.current?.nextWatcher = it.after }
+    if let before = it.before { watchers[before].after = it.after }
+    if let after = it.after { watchers[after].before = it.before }
+    guard let place = watchersByPath.index(forKey: it.path) else { broken("a v2 watcher is in no list") }
+    watchersByPath.values[place].count -= 1
+    switch (it.before, it.after) {
+    case (nil, nil): watchersByPath.remove(at: place)
+    case (nil, let after?): watchersByPath.values[place].first = after
+    case (let before?, nil): watchersByPath.values[place].last = before
+    case (_?, _?): break
     }
   }
-
-  /// Returns up to `limit` notifications, oldest first. Each is returned once.
-  package func nextNotifications(limit: Int = .max) -> [V2Notification] {
-    if !hasNotifications { return [] }
-    let end = notificationsTaken + min(limit, notifications.count - notificationsTaken)
-    let taken = notifications[notificationsTaken..<end].filter { notice in
-      let isHeard = !watchers[notice.watcher].isOwnerGone
-      watchers[notice.watcher].waiting -= 1
-      if watchers[notice.watcher].waiting == 0, !watchers[notice.watcher].isListed {
-        watchers.remove(at: notice.watcher)
-      }
-      return isHeard
-    }
-    notificationsTaken = end
-    if notificationsTaken == notifications.count {
-      notifications.removeAll(keepingCapacity: notifications.count <= Limits.V2.historyEvents)
-      notificationsTaken = 0
-    }
-    return taken
-  }
-
-  package var hasNotifications: Bool { notificationsTaken < notifications.count }
-
-  // MARK: Lists of watchers
 
   private func link(_ watcher: Int) {
     let path = watchers[watcher].path
-    watchers[watcher].isListed = true
     watcherCount += 1
     guard let list = watchersByPath[path] else {
       watchersByPath[path] = V2WatcherList(first: watcher, last: watcher)
@@ -119,24 +102,72 @@ extension V2Store {
     }
     watchers[list.last].after = watcher
     watchers[watcher].before = list.last
-    watchersByPath[path]?.last = watcher
+    watchersByPath[path] = V2WatcherList(first: list.first, last: watcher, count: list.count + 1)
   }
 
-  private func unlink(_ watcher: Int) {
-    let it = watchers[watcher]
-    watchers[watcher].isListed = false
-    watchers[watcher].before = nil
-    watchers[watcher].after = nil
-    watcherCount -= 1
-    if let before = it.before { watchers[before].after = it.after }
-    if let after = it.after { watchers[after].before = it.before }
-    switch (it.before, it.after) {
-    case (nil, nil): watchersByPath[it.path] = nil
-    case (nil, let after?): watchersByPath[it.path]?.first = after
-    case (let before?, nil): watchersByPath[it.path]?.last = before
-    case (_?, _?): break
+  // MARK: Delivering
+
+  package var hasNotifications: Bool { !notices.isEmpty }
+
+  /// Visits up to `limit` watchers and removed nodes, and returns the notifications that result, oldest first. Each is returned once.
+  package func nextNotifications(limit: Int = .max) -> [V2Notification] {
+    var found: [V2Notification] = []
+    var visits: Int = 0
+    while visits < limit, hasNotifications {
+      visits += 1
+      if notices.current?.nextWatcher == nil { findWatchers() }
+      if let notification: V2Notification = visitWatcher() { found.append(notification) }
+    }
+    return found
+  }
+
+  /// Moves on to the next removed node, children before their directory, or else to the next notice.
+  private func findWatchers() {
+    switch notices.current?.walk.next() {
+    case .child(let entry)? where entry.node.isDirectory:
+      notices.current?.walk.enter(entry.node)
+      notices.current?.enteredPaths.append(entry.node.path)
+    case .child(let entry)?: selectWatchers(of: V2Name(entry.node.path))
+    case .end?:
+      if let path: String = notices.current?.enteredPaths.popLast() { selectWatchers(of: V2Name(path)) }
+    case nil: beginNotice()
     }
   }
+
+  private func beginNotice() {
+    switch notices.advance() {
+    case .path(let path, let isChanged)?:
+      notices.current?.isChanged = isChanged
+      selectWatchers(of: path)
+    case .ended(let path)?:
+      notices.current?.isMissed = true
+      selectWatchers(of: path)
+    case .below(let directory)?: notices.current?.walk.enter(directory)
+    case nil: break
+    }
+  }
+
+  private func selectWatchers(of path: V2Name) {
+    let first: Int? = watchersByPath[path]?.first
+    notices.current?.nextWatcher = first
+  }
+
+  private func visitWatcher() -> V2Notification? {
+    guard let watcher: Int = notices.current?.nextWatcher, let notice: V2Notices.Current = notices.current
+    else { return nil }
+    let it: V2Watcher = watchers[watcher]
+    // Those behind a watcher began even later.
+    let isTooNew: Bool = it.firstNotice > notice.number
+    notices.current?.nextWatcher = isTooNew ? nil : it.after
+    let isUnseen: Bool = notice.event.index >= it.since && notice.event.index > it.lastIndex
+    let isWanted: Bool = isUnseen && (it.recursive || notice.isChanged)
+    guard !isTooNew, isWanted || notice.isMissed else { return nil }
+    let isLast: Bool = !it.stream || notice.isMissed || notice.endsStreams
+    if isLast { removeWatcher(watcher) } else { watchers[watcher].lastIndex = notice.event.index }
+    return V2Notification(watcher: watcher, event: notice.event, isLast: isLast, isMissed: notice.isMissed)
+  }
+
+  // MARK: Queuing
 
   /// Adds an event to the history and notifies the watchers of its path and of all paths above.
   func record(_ event: V2Event) {
@@ -168,56 +199,13 @@ extension V2Store {
   /// These watchers would miss events, so they end without one.
   func endWatchers(because event: V2Event?) {
     let event = event ?? V2Event(.get, key: "/", modifiedIndex: index, createdIndex: index)
-    for list in watchersByPath.values.map(\.first) {
-      var next: Int? = list
-      while let watcher = next {
-        next = watchers[watcher].after
-        notifications.append(V2Notification(watcher: watcher, event: event, isLast: true, isMissed: true))
-        watchers[watcher].waiting += 1
-        unlink(watcher)
-      }
-    }
-  }
-
-  /// Notifies the watchers below a removed directory: children in order, and before their directories. There may be
-  /// very many nodes, so this visits the watchers.
-  func notifyBelow(_ directory: V2Node, _ event: V2Event) {
-    let prefix = directory.path == "/" ? "/" : directory.path + "/"
-    let watched = watchersByPath.keys.filter {
-      $0.text.startsWithBytes(of: prefix) && (try? find($0.text)) != nil
-    }
-    let paths = watched.map { (text: $0.text, parts: V2Path.parts($0.text).map { V2Name($0) }) }
-    for path in paths.sorted(by: { Self.isDeeperOrEarlier($0.parts, $1.parts) }) {
-      notify(event, at: path.text, isRemoval: true)
-    }
-  }
-
-  private static func isDeeperOrEarlier(_ a: [V2Name], _ b: [V2Name]) -> Bool {
-    for (one, other) in zip(a, b) where one != other { return one < other }
-    return a.count > b.count
+    for (path, list) in watchersByPath { notices.append(event, for: .ended(path), deliveries: list.count) }
   }
 
   func notify(_ event: V2Event, at path: String, isRemoval: Bool) {
     guard let list = watchersByPath[V2Name(path)] else { return }
     let isOwnPath = event.node.key.hasBytes(of: path)
     if !isOwnPath, V2Path.isHidden(event.node.key, from: path) { return }
-    var next: Int? = list.first
-    while let watcher = next {
-      let it = watchers[watcher]
-      next = it.after
-      if it.recursive || isOwnPath || isRemoval, event.index >= it.since, event.index > it.lastIndex {
-        deliver(watcher, event)
-      }
-    }
-  }
-
-  /// A watcher whose owner is too slow ends. As etcd 3.4: v2store/watcher.go, notify.
-  private func deliver(_ watcher: Int, _ event: V2Event) {
-    let isMissed = watchers[watcher].waiting >= Limits.V2.unreadEvents
-    let isLast = isMissed || !watchers[watcher].stream
-    notifications.append(V2Notification(watcher: watcher, event: event, isLast: isLast, isMissed: isMissed))
-    watchers[watcher].lastIndex = event.index
-    watchers[watcher].waiting += 1
-    if isLast { unlink(watcher) }
+    notices.append(event, for: .path(V2Name(path), isChanged: isOwnPath || isRemoval), deliveries: list.count)
   }
 }
