@@ -41,8 +41,7 @@ extension Member {
       driver.run(apply: applyCommitted, handle)
       proveCurrent(now: loop.now)
       settleGracefulExit()
-      catchWatchersUp()
-      // Before the next slice of a compaction, which may remove key-value pairs that events need.
+      // Before the deferred work, where a compaction may remove key-value pairs that these events need.
       services.deliverEvents()
       requests.compactions.step(hasWaitingCallers: replica.hasWaitingCallers)
       services.ledger.trimmer.step()
@@ -74,13 +73,6 @@ extension Member {
       log(.critical, "\(damage.reason). \(advice)")
       giveUp("\(damage.reason). \(advice)")
     }
-  }
-
-  private func catchWatchersUp() {
-    let hub = stateMachine.hub
-    guard hub.hasCatchingUp else { return }
-    hub.catchUp(from: stateMachine.store, into: &hub.output)
-    if hub.hasCatchingUp, !stateMachine.store.isHistoryWaitingForDisk { loop.post {} }
   }
 
   // MARK: Entries

@@ -193,6 +193,7 @@ final class Member {
   func run(_ wake: Wake) {
     loop.onEventsHandled = { [unowned self] in advance() }
     loop.onTurnEnd = { [unowned self] in endTurn() }
+    services.flushWatches { [unowned self] in ports.clients.flush() }
     withExtendedLifetime(wake.watch(on: loop) { [unowned self] in handleWake() }) { loop.run() }
     for server in ports.servers { server.close() }
     housekeeping.stop()

@@ -116,6 +116,9 @@ package final class ClientServices {
     watch.deliver()
   }
 
+  /// `flush` writes the output of all connections. Watchers that catch up need that within a turn.
+  package func flushWatches(with flush: @escaping () -> Void) { watch.flush = flush }
+
   package var watchTimes: WatchTimes { watch.times }
 
   /// Gives locks to the next callers, and updates the health service.
@@ -124,6 +127,7 @@ package final class ClientServices {
   /// defragmentation. As etcd 3.5: etcdserver/api/v3rpc/health.go.
   package func settle(canServe: Bool) {
     locks.settle()
+    watch.resumeCatchingUp()
     let isServing: Bool =
       canServe && (member.metrics.defragmentsUnderWay == 0 || !member.settings.stopsServingToDefragment)
     guard health.set(isServing: isServing) else { return }

@@ -30,6 +30,11 @@ package final class WatchService: Service {
   /// Ending a revoked stream calls `deliver` again.
   private var isCancelingRevoked: Bool = false
 
+  /// Serves the watchers that are behind, and removes those of closed streams.
+  private lazy var catchingUp: DeferredWork = DeferredWork(loop) { [unowned self] in catchUp() }
+  /// Writes the output of all connections now, instead of at the end of the turn.
+  package var flush: (() -> Void)?
+
   /// Calls back when everything is applied that was committed before, or with the reason for the failure.
   package typealias ReadIndex = (@escaping (RPCStatus?) -> Void) -> Void
 
@@ -95,6 +100,7 @@ package final class WatchService: Service {
         options: WatchOptions(request), requestedID: request.watchID)
       call.hold(Limits.Watch.watcherOverheadBytes + request.key.count + request.rangeEnd.count)
       call.send(WatchResponse(header: header, watchID: id, created: true))
+      resumeCatchingUp()
     } catch { refuse(error.reason) }
   }
 
@@ -138,15 +144,37 @@ package final class WatchService: Service {
   // MARK: Events
 
   /// Sends the events that the hub has gathered, in order, except to users who have lost the permission. That can end any stream.
+  ///
+  /// Call it between applying entries and the deferred work, where a compaction may remove the previous key-values of these events.
   package func deliver() {
     cancelRevoked()
-    guard !hub.output.isEmpty else { return }
+    if !hub.output.isEmpty { sendOutput() }
+    resumeCatchingUp()
+  }
+
+  /// Call it at the end of each turn too: the disk read or the deletion that watchers wait for may have ended.
+  package func resumeCatchingUp() { if hub.canCatchUp(from: store) { catchingUp.wake() } }
+
+  private func catchUp() -> Bool {
+    hub.catchUp(from: store, into: &hub.output)
+    cancelRevoked()
+    // A stream that got only one slice in each turn would never overtake a writer that adds more.
+    if !hub.output.isEmpty, sendOutput(), hub.hasCatchingUp { flush?() }
+    return hub.canCatchUp(from: store)
+  }
+
+  /// Returns true if the output of a stream has become full.
+  @discardableResult
+  private func sendOutput() -> Bool {
     var output = WatchOutput()
     swap(&output, &hub.output)
     let header = status.header()
     var ended: Set<WatcherName> = []
     let began: Instant = loop.clock
     var (emptyCount, eventCount): (Int, Int) = (0, 0)
+    var isFull: Bool = false
+    // The last encodings without and with previous key-values.
+    var latest: [WatchEncoding?] = [nil, nil]
     for delivery in output.deliveries {
       let events: Int = output.eventCount(of: delivery)
       hub.eventsSent(events)
@@ -156,23 +184,30 @@ package final class WatchService: Service {
         continue
       }
       if !ended.isEmpty, ended.contains(WatcherName(delivery)) { continue }
-      let encoding = WatchEncoding(delivery, of: output, header: header, largestBytes: hub.slice.responseBytes)
-      { store.previousRecord(of: $0) }
-      if let fault = encoding.fault {
+      let kind: Int = delivery.options.contains(.previousPair) ? 1 : 0
+      if latest[kind]?.reuse(for: delivery) != true {
+        latest[kind] = WatchEncoding(
+          delivery, of: output, header: header, largestBytes: hub.slice.responseBytes
+        ) { store.previousRecord(of: $0) }
+      }
+      if let fault = latest[kind]?.fault {
         ended.insert(WatcherName(delivery))
         end(delivery, fault, call)
         continue
       }
-      for message in encoding.messages(limit: messageLimit) {
-        call.send(byteCount: message.size) { encoding.encode(message, to: &$0) }
+      latest[kind]?.send(to: call, messageLimit: messageLimit)
+      if !call.canSend {
+        hub.setPaused(delivery.stream, true)
+        isFull = true
       }
-      if !call.canSend { hub.setPaused(delivery.stream, true) }
     }
+    latest = []
     times.observe(loop.clock - began, responses: output.deliveries.count, empty: emptyCount, events: eventCount)
     if hub.output.isEmpty {
       output.removeAll()
       hub.output = output
     }
+    return isFull
   }
 
   /// Ends a watcher whose events cannot be sent.
@@ -182,10 +217,7 @@ package final class WatchService: Service {
     case .pairCompacted(let revision):
       // The client may watch again from the revision in this message. It must be newer than the one that failed.
       let end = delivery.compacted(to: max(store.compactRevision, revision + 1))
-      let encoding = WatchEncoding(end, of: WatchOutput(), header: status.header())
-      for message in encoding.messages(limit: .max) {
-        call.send(byteCount: message.size) { encoding.encode(message, to: &$0) }
-      }
+      WatchEncoding(end, of: WatchOutput(), header: status.header()).send(to: call, messageLimit: .max)
     case .tooLarge:
       let reason: String = "etcdserver: the changes of one revision are too large to be watched at once"
       call.send(
@@ -196,8 +228,7 @@ package final class WatchService: Service {
   package func drained(_ call: ServerCall) {
     guard let stream = call.state as? WatchStreamState else { return }
     hub.setPaused(stream.id, false)
-    // This may be the end of a turn. The watchers catch up in the next one, which must not wait for an event.
-    loop.post {}
+    resumeCatchingUp()
   }
 
   package func cancelled(_ call: ServerCall) {
@@ -207,6 +238,15 @@ package final class WatchService: Service {
     calls[stream.id.index] = nil
     hub.closeStream(stream.id)
     call.state = nil
+    resumeCatchingUp()
+  }
+}
+
+extension WatchEncoding {
+  fileprivate func send(to call: ServerCall, messageLimit: Int) {
+    for message in messages(limit: messageLimit) {
+      call.send(byteCount: message.size) { encode(message, to: &$0) }
+    }
   }
 }
 

@@ -27,8 +27,7 @@ extension WatchHub {
   package func needsPrevious(of key: ByteSpan, isDelete: Bool, work: inout Int) -> Bool {
     guard hasPreviousReaders, work <= slice.matches else { return false }
     hits.removeAll(keepingCapacity: true)
-    index.match(key, into: &hits)
-    work += hits.count
+    work += index.match(key, suspended: Limits.Watch.examinedWatchers, into: &hits)
     return hits.contains {
       let it: Watcher = watchers[Int($0)]
       return readsPrevious(it.options) && !it.options.excludes(isDelete: isDelete)
