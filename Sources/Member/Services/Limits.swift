@@ -53,8 +53,12 @@ extension Limits.V2 {
 }
 
 extension Limits.Watch {
-  /// Bytes of a stream's message that are printed as JSON in one turn: some 10,000 deletions, or 3 ms.
+  /// Bytes of a stream's message that are printed as JSON in one step: some 10,000 deletions.
   package static var printedBytes: Int { 256 * 1024 }
+  /// Pieces of events whose JSON is kept for other streams, and their bytes in both forms. That holds a slice of history, or one value of
+  /// the largest default size.
+  static var keptPrintedPieces: Int { 8 }
+  static var keptPrintedBytes: Int { 4 * 1024 * 1024 }
   /// Events of one response that a lock or an election decodes. Beyond it they read their keys anew.
   static var internalEvents: Int { 16_384 }
   /// Memory that a watcher counts for, besides its keys, if no other one has the same keys.
