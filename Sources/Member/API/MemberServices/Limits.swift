@@ -45,8 +45,10 @@ extension Limits {
     /// Keys kept in order of creation for contested prefixes, about 150 bytes each. A prefix that would exceed this is
     /// refused.
     static var queuedKeys: Int { 500_000 }
-    /// Keys of a contested prefix scanned per turn: a fraction of a millisecond.
-    static var keysPerTurn: Int { 1_024 }
+    /// Keys of a contested prefix scanned in one step: a fraction of a millisecond.
+    static var keysPerStep: Int { 1_024 }
+    /// Callers that get the result of a search for a leader in one step.
+    static var callersPerStep: Int { 64 }
     /// Keys of callers that gave up, whose deletion could not be proposed yet. Further ones stay until their lease
     /// expires.
     static var pendingReleases: Int { 10_000 }

@@ -1,0 +1,71 @@
+import EtcdBackend
+import EtcdBase
+import EtcdEvent
+import EtcdInterfaces
+import EtcdMVCC
+import EtcdServices
+import EtcdWire
+
+/// Finds the leaders of elections as deferred work. All callers that ask for one name share a search, as its observers do when a leader resigns.
+///
+/// A search finds the key that is the oldest at its end. So it also answers a caller that arrives after it has begun.
+final class LeaderSearches {
+  typealias Caller = (KeyValue?, ResponseHeader) -> Void
+
+  private struct Answer {
+    let leader: KeyValue?
+    let header: ResponseHeader
+    var callers: ArraySlice<Caller>
+  }
+
+  private let store: Store
+  private unowned let status: any ReplicaStatus
+  private let loop: EventLoop
+  /// By the name of a search that has not ended.
+  private var callers: [Key: [Caller]] = [:]
+  /// The searches that do not wait for the disk, in rotation.
+  private(set) var ready: ArraySlice<OldestKeySearch> = []
+  private var answers: ArraySlice<Answer> = []
+  private lazy var work: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
+
+  init(_ store: Store, _ status: any ReplicaStatus, _ loop: EventLoop) {
+    self.store = store
+    self.status = status
+    self.loop = loop
+  }
+
+  func find(_ name: Bytes, then caller: @escaping Caller) {
+    let key: Key = Key(name)
+    if callers[key] == nil {
+      resume(
+        OldestKeySearch(store, name) { [unowned self] leader in
+          let waiting: [Caller] = callers.removeValue(forKey: key) ?? []
+          answers.append(Answer(leader: leader, header: status.header(), callers: waiting[...]))
+        })
+    }
+    callers[key, default: []].append(caller)
+  }
+
+  private func resume(_ search: OldestKeySearch) {
+    ready.append(search)
+    work.wake()
+  }
+
+  private func step() -> Bool {
+    if answers.isEmpty, let search: OldestKeySearch = ready.popFirst(), !search.step() {
+      if search.wait.isPending {
+        search.wait.whenOver { [weak self] in self?.resume(search) }
+      } else {
+        ready.append(search)
+      }
+    }
+    if let answer: Answer = answers.first {
+      let some: ArraySlice<Caller> = answer.callers.prefix(Limits.Lock.callersPerStep)
+      answers[answers.startIndex].callers = answer.callers.dropFirst(some.count)
+      if some.count == answer.callers.count { answers = answers.count > 1 ? answers.dropFirst() : [] }
+      for caller in some { caller(answer.leader, answer.header) }
+    }
+    if ready.isEmpty { ready = [] }
+    return !ready.isEmpty || !answers.isEmpty
+  }
+}
