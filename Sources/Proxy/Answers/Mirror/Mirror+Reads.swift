@@ -116,12 +116,14 @@ extension Mirror {
   /// True if the hub can serve this watcher without a gap. The request must be valid.
   package func canServe(_ watch: WatchCreateRequest, now: Instant) -> Bool {
     let key = watch.key.isEmpty ? [0] : watch.key
-    guard isReadable, !isStalled(now: now), options.coverage.contains(key, watch.rangeEnd) else { return false }
-    guard state == .following && !isClusterAway || options.allowsDuringOutage(age: age(now: now)) else {
-      return false
-    }
+    guard servesWatches(now: now), options.coverage.contains(key, watch.rangeEnd) else { return false }
     return watch.startRevision == 0
       || watch.startRevision > max(store.compactRevision, hub.compactedRevision - 1)
+  }
+
+  package func servesWatches(now: Instant) -> Bool {
+    guard isReadable, !isStalled(now: now) else { return false }
+    return state == .following && !isClusterAway || options.allowsDuringOutage(age: age(now: now))
   }
 
   // MARK: Confirmations

@@ -171,7 +171,6 @@ package final class Mirror {
   package func endTurn(now: Instant) -> Bool {
     store.backend.reapReads()
     let hasApplied: Bool = applyFetched(now: now)
-    if hub.hasCatchingUp { hub.catchUp(from: store, into: &hub.output) }
     // An outage may show a past revision for hours.
     let isCutting = upkeep.run(store, hub, historyTime: isClusterAway ? nil : options.historyTime, now: now)
     if let copy {
@@ -184,8 +183,12 @@ package final class Mirror {
       discardState(because: "the mirror's file is damaged", now: now)
     }
     store.backend.endTurn()
-    return hasApplied || isCutting || hub.hasCatchingUp && !store.isHistoryWaitingForDisk
+    return hasApplied || isCutting
   }
+
+  /// Takes one step for the watchers that are behind. Whoever empties the hub's output calls it, while `canCatchUp` is true.
+  package func catchUp() { if hub.hasCatchingUp { hub.catchUp(from: store, into: &hub.output) } }
+  package var canCatchUp: Bool { hub.hasCatchingUp && !store.isHistoryWaitingForDisk }
 
   // MARK: States
 

@@ -41,7 +41,7 @@ package final class MirrorHost {
   )
   /// Why the last read or watch of the mirror failed; nil once the cluster has confirmed the copy again.
   package private(set) var lastError: String?
-  private(set) var isClosed = false
+  package private(set) var isClosed = false
   let loop: EventLoop
   /// For calls that may outlive the host. Weak references to it would slow each read.
   private(set) lazy var unownedSelf: UnownedReference<MirrorHost> = UnownedReference(self)

@@ -23,6 +23,9 @@ extension Limits.GRPCProxy {
   static var permissionChecks: Int { 3 }
   /// Progress requests of one stream that wait. Further ones share their replies.
   static var owedProgressReplies: Int { 1_024 }
+  /// Watchers that are created, moved, removed or served between two looks at the clock, and the bytes that they may get.
+  static var watchersPerStep: Int { 32 }
+  static var eventBytesPerStep: Int { 256 * 1024 }
   /// Memory of a watch without its keys.
   static var watchOverheadBytes: Int { 256 }
   /// A watch's keys count this many times: in the tables, and twice on their way to the member. So the proxy reaches its own

@@ -108,7 +108,7 @@ final class MirroredStore {
   /// Carries out everything until nothing is left to do.
   func run() {
     while true {
-      while mirror.endTurn(now: now) {}
+      repeat { mirror.catchUp() } while mirror.endTurn(now: now) || mirror.canCatchUp
       deliver()
       let effects = mirror.removeEffects()
       if effects.isEmpty { return }
