@@ -106,7 +106,8 @@ extension Mirror {
   /// Without progress replies, a watch that is open has to stand in for the proof that no change is missing.
   private var assumesDelivery: Bool {
     !knowsProgress && !missesChanges && progressReplies == .useless && !isWaitingForDisk
-      && options.coverage.ranges.count == 1 && upstream?.fetch == nil && upstream?.isCreated == true
+      && options.coverage.ranges.count == 1 && upstream?.fetch == nil && upstream?.deletion == nil
+      && upstream?.isCreated == true
   }
   /// The assumption no longer counts once the upstream turns out to give proof.
   var assumed: (revision: Int64, at: Instant)? { knowsProgress ? nil : lineage.assumed }

@@ -166,13 +166,24 @@ package final class Mirror {
     hub.tick(now: now, into: &hub.output)
   }
 
-  /// Does a slice of the long work: watchers that are behind, the history's end, writes to disk. True if there is more to do at
-  /// once.
-  package func endTurn(now: Instant) -> Bool {
+  /// Takes one step of the long work: revisions that have waited, the rows of a large deletion, the history's end. True if another step
+  /// can follow at once.
+  package func step(now: Instant) -> Bool {
+    if applyWaiting(now: now) { return true }
+    guard store.isDeleting else { return upkeep.removeRows(store, now: now) }
+    store.continueDeletions()
+    return !store.isDeletionWaitingForDisk
+  }
+
+  /// Writes to disk, and finds out whether there is long work. If the result is true, the owner calls `step` until that returns false.
+  ///
+  /// - Parameter isStepping: the owner is still doing so.
+  package func endTurn(isStepping: Bool = false, now: Instant) -> Bool {
     store.backend.reapReads()
-    let hasApplied: Bool = applyFetched(now: now)
     // An outage may show a past revision for hours.
-    let isCutting = upkeep.run(store, hub, historyTime: isClusterAway ? nil : options.historyTime, now: now)
+    if !isClusterAway { upkeep.cut(store, hub, historyTime: options.historyTime, now: now) }
+    let hasSteps: Bool = !isStepping && step(now: now)
+    upkeep.run(store, now: now)
     if let copy {
       upkeep.commit(copy.store.backend, now: now)
       copy.store.backend.endTurn()
@@ -183,7 +194,7 @@ package final class Mirror {
       discardState(because: "the mirror's file is damaged", now: now)
     }
     store.backend.endTurn()
-    return hasApplied || isCutting
+    return hasSteps
   }
 
   /// Takes one step for the watchers that are behind. Whoever empties the hub's output calls it, while `canCatchUp` is true.
@@ -243,6 +254,8 @@ package final class Mirror {
   /// `new` then has the old keys.
   func replaceContent(with new: Store, setsAside: Bool = false) {
     let old = store.backend
+    // Otherwise the old store could commit nothing when it is closed.
+    store.finishDeletions()
     store.install(new)
     effects.append(.discard(old, keys: new, setsAside: setsAside))
   }

@@ -97,7 +97,8 @@ final class MirroredWatches {
   }
 
   func noteAtMember(_ group: WatchTable.GroupID, _ range: WatchTable.Range) {
-    let isCovered: Bool = mirror.options.coverage.contains(range.keys.key.isEmpty ? [0] : range.keys.key, range.keys.rangeEnd)
+    let isCovered: Bool = mirror.options.coverage.contains(
+      range.keys.key.isEmpty ? [0] : range.keys.key, range.keys.rangeEnd)
     if range.source == .any, isCovered { atMembers.insert(group) }
   }
 
@@ -236,8 +237,8 @@ final class MirroredWatches {
     mirror.hub.eventsSent(batch.output.eventCount(of: delivery))
     guard serves(delivery.watchID), !held.groups.contains(delivery.watchID) else { return nil }
     let encoding = WatchEncoding(delivery, of: batch.output, header: mirror.header) { change in
-        // The record is empty if the mirror has dropped its keys since the change.
-        mirror.store.previousRecord(of: change).flatMap { $0.isEmpty ? nil : $0 }
+      // The record is empty if the mirror has dropped its keys since the change.
+      mirror.store.previousRecord(of: change).flatMap { $0.isEmpty ? nil : $0 }
     }
     if let reply = encoding.decoded(), !reply.canceled { return deliver(reply, to: delivery.watchID) }
     // The cluster may still have the events that the mirror cannot deliver.

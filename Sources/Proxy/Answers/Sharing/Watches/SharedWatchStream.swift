@@ -180,7 +180,8 @@ final class SharedWatchStream: SharedStream {
   private func prove(_ header: ResponseHeader) {
     // The watches resume from this revision.
     hub.remember(header)
-    hub.progressed(session.progress, to: header.revision, answeredRequests: session.progressReplies, groups.keys)
+    hub.progressed(
+      session.progress, to: header.revision, answeredRequests: session.progressReplies, groups.keys)
   }
 
   // MARK: The stream

@@ -367,7 +367,9 @@ package final class SharedWatches: AnswerSource {
   func abandon(_ delivery: Delivery) { table.abandonFanOut(delivery.group) }
 
   private func perform(_ effects: [WatchTable.Effect], of delivery: Delivery) -> Delivery? {
-    for case .deliver in effects where exchange(&delivery.events.hasReceiver, with: true) { coalescedEvents += 1 }
+    for case .deliver in effects where exchange(&delivery.events.hasReceiver, with: true) {
+      coalescedEvents += 1
+    }
     perform(effects, reply: delivery.events.reply, delivery: delivery.events)
     return table.isFanningOut(delivery.group) ? delivery : nil
   }

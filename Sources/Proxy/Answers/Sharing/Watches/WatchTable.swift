@@ -363,7 +363,8 @@ package struct WatchTable {
   /// The member sent events of these revisions, in rising order. Begins their fan-out with at most `count` watchers.
   ///
   /// - Parameter complete: the source has proven that no other event up to this revision is missing.
-  mutating func events(_ id: GroupID, at revisions: [Int64], complete: Int64 = 0, count: Int = .max) -> [Effect] {
+  mutating func events(_ id: GroupID, at revisions: [Int64], complete: Int64 = 0, count: Int = .max) -> [Effect]
+  {
     guard let last = revisions.last, let shown = groups[id]?.position.shown else { return [] }
     groups[id]?.position.shown = max(shown, last, complete)
     return beginFanOut(id, revisions, complete: max(last, complete), count: count)
@@ -374,7 +375,9 @@ package struct WatchTable {
     beginFanOut(id, [], complete: revision, count: count)
   }
 
-  private mutating func beginFanOut(_ id: GroupID, _ revisions: [Int64], complete: Int64, count: Int) -> [Effect] {
+  private mutating func beginFanOut(_ id: GroupID, _ revisions: [Int64], complete: Int64, count: Int)
+    -> [Effect]
+  {
     guard let members: [WatcherID] = groups[id]?.watchers.sorted() else { return [] }
     fanOuts[id] = FanOut(revisions: revisions, complete: complete, unserved: members[...])
     return continueFanOut(id, count: count)
