@@ -199,7 +199,7 @@ package final class Mirror {
 
   /// Takes one step for the watchers that are behind. Whoever empties the hub's output calls it, while `canCatchUp` is true.
   package func catchUp() { if hub.hasCatchingUp { hub.catchUp(from: store, into: &hub.output) } }
-  package var canCatchUp: Bool { hub.hasCatchingUp && !store.isHistoryWaitingForDisk }
+  package var canCatchUp: Bool { hub.canCatchUp(from: store) }
 
   // MARK: States
 
