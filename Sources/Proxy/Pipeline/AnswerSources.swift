@@ -33,7 +33,8 @@ package final class AnswerSources {
     self.link = link
     forwarder = Forwarder(link, hasMetrics: settings.forwardsPages)
     memberList = ProxyMemberList(link, settings)
-    keyReads = settings.servesKeys && settings.servesJSON ? KeyReads(link) : nil
+    keyReads =
+      settings.servesKeys && settings.servesJSON ? KeyReads(link, hasTenants: features.hasTenants) : nil
     tenants = features.hasTenants ? Tenants(try .read(features.tenantsFile), link) : nil
     link.members.history.onReset = { [unowned self] in dropState(.historyChanged) }
     link.members.outage.onChange = { [unowned self] in verdictChanged() }

@@ -46,6 +46,17 @@ package final class Exchange: MessageStream {
   package var report: ExchangeReport = ExchangeReport()
   var memory: RequestMemory = RequestMemory()
 
+  /// Decides `canSend`.
+  package var replyReader: ReplyReader = .client
+
+  package enum ReplyReader {
+    case client
+    /// The handler collects the reply of a call for its own use, so a client that does not read must not hold the call up.
+    case handler
+    /// The handler has what it needs, and is about to cancel the call.
+    case nobody
+  }
+
   /// Fields added to the head of every reply, except a gRPC error.
   package var replyFields = HeaderList()
 
@@ -101,6 +112,7 @@ package final class Exchange: MessageStream {
     block = nil
     userData = nil
     tag = 0
+    replyReader = .client
     report.reset()
     if !replyFields.isEmpty { replyFields.removeAll() }
     server = nil
@@ -111,7 +123,10 @@ package final class Exchange: MessageStream {
 // Called by handlers.
 extension Exchange {
   /// True if body bytes may be written now. If false, `exchangeDrained` follows.
-  package var canSend: Bool { server?.hasSpace(for: self) ?? false }
+  package var canSend: Bool {
+    guard let server else { return false }
+    return replyReader == .client ? server.hasSpace(for: self) : replyReader == .handler
+  }
 
   /// True if this connection, or all together, hold so many unsent bytes that a reply should be produced in small pieces.
   package var isCrowded: Bool { server?.isCrowded ?? false }

@@ -58,6 +58,8 @@ extension Limits.Connection {
   static var idleHTTP2Time: TimeSpan { .seconds(30 * 60) }
   /// A connection with waiting output that reads none of it for this long is dropped. A debugger's pause is shorter.
   package static var stalledOutputTime: TimeSpan { .seconds(5 * 60) }
+  /// The same for a reply with a shared body, while such bodies fill the memory and further replies wait for it.
+  static var stalledSharedBodyTime: TimeSpan { .seconds(10) }
   /// Time for open calls after a GOAWAY. No reply takes longer, and watches reconnect.
   static var goAwayTime: TimeSpan { .seconds(10) }
   /// Pipelined HTTP/1.1 input kept while an earlier request is served. Above it, the socket is not read.

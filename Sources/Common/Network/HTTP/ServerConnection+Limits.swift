@@ -266,6 +266,7 @@ extension ServerConnection {
 
   func tickHTTP1() {
     guard let h1 else { return }
+    if h1.sharedBody?.isInTheWay(at: now) == true { return drop("too_much_held") }
     if let exchange = h1.current {
       // If the reply has begun, the request is a stream, which may pause.
       let mayRest = exchange.didSendHead && !exchange.didFinish && !h1.isUpgraded
@@ -287,6 +288,9 @@ extension ServerConnection {
       return wantFlush()
     }
     endStalledBodies(h2)
+    if h2.held.sharingStreams > 0, context.budget.isFullOfSharedBodies {
+      for stream in h2.streams.all where stream.sharedBody?.isInTheWay(at: now) == true { end(stream, h2) }
+    }
     let isStalled: Bool = deadlines.replies.isStalled(
       h2.sentDataFrames, isExpected: h2.held.pendingBytes > 0 || h2.held.sharingStreams > 0,
       for: Limits.Connection.stalledOutputTime, at: now

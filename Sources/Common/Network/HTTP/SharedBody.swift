@@ -16,13 +16,14 @@ package final class SharedBody {
   func count(in budget: ByteBudget) {
     guard self.budget == nil, readerCount > 0 else { return }
     self.budget = budget
-    budget.change(by: bytes.count)
+    budget.changeShared(by: bytes.count)
   }
 
   /// The position of one reply in the body.
   final class Reader {
     private let body: SharedBody
     private(set) var remainingBytes: Int
+    private var progress: ProgressWatch = ProgressWatch()
 
     init(_ body: SharedBody) {
       self.body = body
@@ -32,11 +33,17 @@ package final class SharedBody {
 
     deinit {
       body.readerCount -= 1
-      if body.readerCount == 0 { body.budget.take()?.change(by: -body.bytes.count) }
+      if body.readerCount == 0 { body.budget.take()?.changeShared(by: -body.bytes.count) }
     }
 
     /// The part of the body's memory for which this reply is responsible.
     var shareBytes: Int { body.bytes.count / body.readerCount }
+
+    /// True if the client has stopped reading, and ending its reply would free memory that others wait for. Ask at regular intervals.
+    func isInTheWay(at now: Instant) -> Bool {
+      progress.isStalled(UInt64(remainingBytes), for: Limits.Connection.stalledSharedBodyTime, at: now)
+        && body.budget?.isFullOfSharedBodies == true && shareBytes > Limits.Connection.smallestSharedPieceBytes
+    }
 
     /// Offers the unsent bytes to `take`, which returns how many it has taken from their start.
     func read(_ take: (ByteSpan) -> Int) {
