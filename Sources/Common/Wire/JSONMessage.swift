@@ -23,12 +23,19 @@ extension JSONMessage {
   /// The message as one JSON object without spaces.
   package func json(_ style: JSONPrinter.Style = .gateway) -> Bytes {
     var output = ByteWriter()
-    encoded().withSpan { bytes in
+    appendJSON(style, to: &output)
+    return output.bytes
+  }
+
+  /// Appends what `json` returns.
+  package func appendJSON(_ style: JSONPrinter.Style, to output: inout ByteWriter) {
+    WireWriter.withTemporary(count: encodedSize) {
+      encode(to: &$0)
+    } use: { bytes in
       do throws(DecodeError) {
         try JSONPrinter(style).append(bytes, as: Self.descriptor, to: &output)
       } catch { broken("\(Self.self) cannot be printed from its own bytes: \(error)") }
     }
-    return output.bytes
   }
 
   /// Creates a message from the first JSON value in `bytes`, as `JSONMapping` reads it.
