@@ -24,13 +24,14 @@ package struct RangePages {
 
   package mutating func add(_ pairs: [KeyValue]) {
     switch printer.format {
-    case .simple, .table: printer.lines(pairs)
-    case .fields: for pair in pairs { Output.write(printer.pairFields([pair])) }
-    case .protobuf: Output.write(RangeResponse(kvs: pairs).encoded())
+    case .simple, .fields, .table: for pair in pairs { printer.lines(pair) }
+    case .protobuf: Output.write { RangeResponse(kvs: pairs).append(to: &$0) }
     case .json:
       for pair in pairs {
-        Output.write(hasPairs ? "," : hasHeader ? ",\"kvs\":[" : "\"kvs\":[")
-        Output.write(pair.json(.go))
+        Output.write { output in
+          output.append(hasPairs ? "," : hasHeader ? ",\"kvs\":[" : "\"kvs\":[" as StaticString)
+          pair.appendJSON(.go, to: &output)
+        }
         hasPairs = true
       }
     }
