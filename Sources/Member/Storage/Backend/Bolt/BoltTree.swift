@@ -1,14 +1,14 @@
 import EtcdBase
 
 /// Numbers the pages, and collects their bytes in the pass that writes.
-struct BoltOutput {
+struct BoltOutput: ~Copyable {
   let writes: Bool
-  var output = Bytes()
+  var output: ByteWriter = ByteWriter()
   /// Number of the next page. The first two are the meta pages.
   private(set) var next: UInt64 = 2
 
   /// Numbers a page of `bytes` bytes, and writes it if this pass writes. `body` appends the part behind the header.
-  mutating func emit(_ flags: UInt16, count: Int, bytes: Int, _ body: (inout Bytes) -> Void) -> UInt64 {
+  mutating func emit(_ flags: UInt16, count: Int, bytes: Int, _ body: (inout ByteWriter) -> Void) -> UInt64 {
     let number = next
     let span = (bytes + BoltWriter.pageBytes - 1) / BoltWriter.pageBytes
     next += UInt64(span)
@@ -16,12 +16,12 @@ struct BoltOutput {
     let start = output.count
     appendHeader(to: &output, number, flags, count: count, overflow: span - 1)
     body(&output)
-    output.append(contentsOf: repeatElement(0, count: start + span * BoltWriter.pageBytes - output.count))
+    output.pad(to: start + span * BoltWriter.pageBytes)
     return number
   }
 }
 
-func appendHeader(to page: inout Bytes, _ number: UInt64, _ flags: UInt16, count: Int, overflow: Int) {
+func appendHeader(to page: inout ByteWriter, _ number: UInt64, _ flags: UInt16, count: Int, overflow: Int) {
   page.append(u64: number)
   page.append(u16: flags)
   page.append(u16: UInt16(count))
@@ -29,7 +29,7 @@ func appendHeader(to page: inout Bytes, _ number: UInt64, _ flags: UInt16, count
 }
 
 /// A tree built from the leaves up. A leaf is written when it is full, a branch when its children have numbers.
-struct BoltTree {
+struct BoltTree: ~Copyable {
   private var leaf = BoltLeaf()
   private var levels: [BoltBranch] = []
   private var hasEmitted = false
@@ -74,13 +74,13 @@ struct BoltTree {
 }
 
 /// The leaf being filled.
-private struct BoltLeaf {
+private struct BoltLeaf: ~Copyable {
   private var elements: [(flags: UInt32, key: Int, value: Int)] = []
-  private var body = Bytes()
+  private var body: ByteWriter = ByteWriter()
   private(set) var bytes = BoltPage.headerBytes
 
   var isEmpty: Bool { elements.isEmpty }
-  var firstKey: Bytes { elements.first.map { Bytes(body[..<$0.key]) } ?? [] }
+  var firstKey: Bytes { body.withSpan { Bytes($0.prefix(elements.first?.key ?? 0)) } }
 
   /// A large pair takes pages of its own. The rest of the last one is filled as usual.
   func hasRoom(_ count: Int) -> Bool {
@@ -93,29 +93,30 @@ private struct BoltLeaf {
     flags: UInt32, _ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, keepsValue: Bool
   ) {
     elements.append((flags, key.count, value.count))
-    body.append(contentsOf: key)
-    if keepsValue { body.append(contentsOf: value) }
+    body.append(key)
+    if keepsValue { body.append(value) }
     bytes += BoltPage.elementBytes + key.count + value.count
   }
 
   mutating func emit(_ pages: inout BoltOutput) -> UInt64 {
     let number = pages.emit(BoltPage.leaf, count: elements.count, bytes: bytes) { append(to: &$0) }
     elements.removeAll(keepingCapacity: true)
-    body.removeAll(keepingCapacity: true)
+    body.removeAll()
     bytes = BoltPage.headerBytes
     return number
   }
 
   /// With a header numbered 0, as in a bucket's value.
   var image: Bytes {
-    var image = Bytes()
+    var image = ByteWriter()
     appendHeader(to: &image, 0, BoltPage.leaf, count: elements.count, overflow: 0)
     append(to: &image)
     // Values that were not kept still count.
-    return image + repeatElement(0, count: bytes - image.count)
+    image.pad(to: bytes)
+    return image.bytes
   }
 
-  private func append(to page: inout Bytes) {
+  private func append(to page: inout ByteWriter) {
     var offset = 0
     for (place, element) in elements.enumerated() {
       page.append(u32: element.flags)
@@ -124,7 +125,7 @@ private struct BoltLeaf {
       page.append(u32: UInt32(element.value))
       offset += element.key + element.value
     }
-    page += body
+    body.withSpan { page.append($0) }
   }
 }
 
@@ -176,7 +177,7 @@ private struct BoltBranch {
         page.append(u64: child.number)
         offset += child.key.count
       }
-      for child in taken { page += child.key }
+      for child in taken { page.append(child.key) }
     }
     children.removeFirst(count)
     bytes = BoltPage.headerBytes

@@ -28,10 +28,7 @@ package struct TransferStamp: Equatable {
   }
 
   var bytes: Bytes {
-    var bytes: Bytes = Self.magic
-    bytes.append(u32: content)
-    bytes.append(u32: snapshot)
-    return bytes
+    Self.magic + Bytes(littleEndian: content) + Bytes(littleEndian: snapshot)
   }
 }
 
