@@ -28,12 +28,14 @@ extension JSONMessage {
   }
 
   /// Appends what `json` returns.
-  package func appendJSON(_ style: JSONPrinter.Style, to output: inout ByteWriter) {
+  package func appendJSON(
+    _ style: JSONPrinter.Style, to output: inout ByteWriter, drain: ((inout ByteWriter) -> Void)? = nil
+  ) {
     WireWriter.withTemporary(count: encodedSize) {
       encode(to: &$0)
     } use: { bytes in
       do throws(DecodeError) {
-        try JSONPrinter(style).append(bytes, as: Self.descriptor, to: &output)
+        try JSONPrinter(style, drain: drain).append(bytes, as: Self.descriptor, to: &output)
       } catch { broken("\(Self.self) cannot be printed from its own bytes: \(error)") }
     }
   }

@@ -15,8 +15,13 @@ package struct JSONPrinter {
   }
 
   private let style: Style
+  private let drain: ((inout ByteWriter) -> Void)?
 
-  package init(_ style: Style = .gateway) { self.style = style }
+  /// - Parameter drain: called between the elements of a list. It may remove the output so far, in order to send it.
+  package init(_ style: Style = .gateway, drain: ((inout ByteWriter) -> Void)? = nil) {
+    self.style = style
+    self.drain = drain
+  }
 
   /// Appends the message as one JSON object without spaces.
   package func append(
@@ -83,6 +88,7 @@ package struct JSONPrinter {
         var ahead = reader
         guard try ahead.tag() == field.tag else { break }
         reader = ahead
+        drain?(&output)
         output.append(0x2c)
       }
     }

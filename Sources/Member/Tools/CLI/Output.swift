@@ -18,13 +18,16 @@ package enum Output {
   private static let writer: Mutex<TransferBox<(Bytes, Int32) -> Void>> = Mutex(
     TransferBox { _ = BlockingIO.write($0, to: $1) })
 
-  /// Lets `append` encode into the buffer. It must not call `Output` itself.
+  /// Lets `append` encode into the buffer. It must not call `Output`, except for `drain`.
   package static func write(with append: (inout ByteWriter) -> Void) {
     waiting.withLock { waiting in
       append(&waiting)
-      if waiting.count >= kept { send(&waiting) }
+      drain(&waiting)
     }
   }
+
+  /// Sends the buffer if it is full. An encoder with much output calls this on the buffer that `write(with:)` has given it.
+  package static func drain(_ buffer: inout ByteWriter) { if buffer.count >= kept { send(&buffer) } }
 
   package static func line(with append: (inout ByteWriter) -> Void) {
     write { output in

@@ -1,5 +1,6 @@
 import EtcdBase
 import EtcdCLI
+import EtcdInternalClient
 import EtcdWire
 
 extension Printer {
@@ -18,6 +19,18 @@ extension Printer {
     try show(
       reply, "\(reply.deleted)", fields: headerFields(reply.header) + fieldLines(["Deleted": reply.deleted]))
     for pair in reply.prevKvs { lines(pair, prefix: "Prev") }
+  }
+
+  /// JSON is printed straight from the encoded `TxnResponse`: it names each range twice, and decoding would double its cost.
+  package func txn(encoded reply: Bytes) throws(Failure) {
+    guard format == .json, version == .standard else { return try txn(Client.decode(reply).reply()) }
+    var malformed: DecodeError?
+    Output.line { output in
+      do throws(DecodeError) {
+        try JSONPrinter(.go, drain: Output.drain).append(reply.span, as: TxnResponse.descriptor, to: &output)
+      } catch { malformed = error }
+    }
+    if let malformed { throw Failure(.error, RPCFailure(undecodable: malformed).explained) }
   }
 
   /// The formats in lines print the replies of the operations one after another.

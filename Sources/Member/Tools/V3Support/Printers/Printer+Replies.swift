@@ -11,7 +11,7 @@ extension Printer {
   ) throws(Failure) {
     guard format == .json else { return try show(fields: fields(), protobuf: reply.encoded(), simple: simple) }
     if let json: JSONValue = json() { return Output.line(json.serialized()) }
-    Output.line { reply.appendJSON(.go, to: &$0) }
+    Output.line { reply.appendJSON(.go, to: &$0, drain: Output.drain) }
   }
 
   /// Prints a reply whose simple form is one line.

@@ -112,7 +112,7 @@ package final class SavedAnswers: AnswerSource {
     }
   }
 
-  private func fetch<Query, Response>(
+  private func fetch<Query, Response: WireMessage>(
     _ unary: Unary<Query, Response>, _ query: Query, _ began: Instant,
     header: @escaping (Response) -> ResponseHeader?
   ) {
