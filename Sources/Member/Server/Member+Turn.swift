@@ -39,14 +39,15 @@ extension Member {
     if exit == nil {
       services.sendRenewals()
       driver.run(apply: applyCommitted, handle)
+      housekeeping.replicaJobs.resume()
       proveCurrent(now: loop.now)
       settleGracefulExit()
       // Before the deferred work, where a compaction may remove key-value pairs that these events need.
       services.deliverEvents()
-      requests.compactions.step(hasWaitingCallers: replica.hasWaitingCallers)
+      requests.compactions.resume(hasWaitingCallers: replica.hasWaitingCallers)
       services.ledger.trimmer.step()
       requests.admission.resumeWrites(now: loop.now)
-      hashes.step()
+      hashes.resume()
       housekeeping.commitIfFull()
     }
   }

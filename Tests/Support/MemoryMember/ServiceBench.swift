@@ -61,7 +61,7 @@ final class ServiceBench {
       services.sendRenewals()
       services.deliverEvents()
       services.settle(canServe: true)
-      hashes.step()
+      hashes.resume()
     }
   }
 }

@@ -64,7 +64,7 @@ extension Store {
   package func continueDeletions() {
     if isDeletionWaitingForDisk { return }
     writeRows(
-      budget: min(deletionSlice, Limits.Store.deletionSliceKeys) + exchange(&waitingRows.owedWork, with: 0),
+      budget: min(deletionSlice, Limits.Store.deletedRowsPerStep) + exchange(&waitingRows.owedWork, with: 0),
       waitingRows.wait)
   }
 

@@ -8,7 +8,7 @@ import EtcdStateMachine
 import EtcdTelemetry
 import EtcdWire
 
-/// Computes HashKV hashes, a slice a turn and one after another: each slice is as much work as a turn can take.
+/// Computes HashKV hashes, one after another, as a deferred job.
 package final class HashQueue {
   private struct Task {
     let computation: HashComputation
@@ -27,6 +27,7 @@ package final class HashQueue {
   private let metrics: Metrics
   /// Bounded by the calls that wait.
   private var tasks: [Task] = []
+  private lazy var work: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
 
   package init(_ member: MemberContext) {
     store = member.stateMachine.store
@@ -67,14 +68,17 @@ package final class HashQueue {
         Task(
           computation: computation, began: loop.now, isForClient: forClient, isCancelled: isCancelled,
           done: done))
+      work.wake()
     } catch { done(.failure(error)) }
   }
 
-  /// Computes one slice.
-  package func step() {
-    guard let task = tasks.first else { return }
+  /// Continues a hash that has waited for the disk or for a deletion. Call it in each turn.
+  package func resume() { if !tasks.isEmpty { work.wake() } }
+
+  private func step() -> Bool {
+    guard let task: Task = tasks.first else { return false }
     if step(task) { tasks.removeFirst() }
-    if tasks.first?.computation.isWaitingForDisk == false { loop.post {} }
+    return tasks.first?.computation.isBlocked == false
   }
 
   /// Returns true once the task is over.
@@ -82,7 +86,7 @@ package final class HashQueue {
     if task.isCancelled() { return true }
     do throws(RPCStatus) {
       let damagedReads: Int = store.damagedReads
-      let result: KVHash? = try task.computation.step(budgetRows: Limits.Store.hashedRowsPerTurn)
+      let result: KVHash? = try task.computation.step(budgetRows: Limits.Store.hashedRowsPerStep)
       if task.isForClient { try store.requireIntactReads(since: damagedReads) }
       guard let hash: KVHash = result else { return false }
       metrics.hashAtRevision.observe(loop.now - task.began)

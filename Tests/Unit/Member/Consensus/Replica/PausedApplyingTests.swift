@@ -31,6 +31,7 @@ import Testing
         if count == limit { replica.pauseApplying(now: now) }
       }
     }
+    replica.endBurstIfIdle()
     _ = replica.continueDeletions()
     return count
   }

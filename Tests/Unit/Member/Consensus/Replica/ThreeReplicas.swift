@@ -89,7 +89,8 @@ final class ThreeReplicas {
       while let entry = replica.applyNext(now: now) { entry.caller?.applied(entry.applied.result) }
     }
     carryOut(replica)
-    return isBusy
+    while replica.continueExpiry(now: now) {}
+    return isBusy || replica.hasWork
   }
 
   private func carryOut(_ replica: Replica) {
