@@ -41,8 +41,11 @@ extension Proposer {
 
   /// Asks the leader for the remaining time of a lease, and reads its keys from this member's store. `done` gets nil for a lease that does
   /// not exist. Without an answer, `failed` is called instead.
+  ///
+  /// - Parameter schedule: runs the step that copies the keys, now or later.
   package func timeToLive(
     _ request: LeaseTimeToLiveRequest, _ state: StateMachine, failed: @escaping () -> Void,
+    schedule: @escaping (@escaping () -> Void) -> Void = { $0() },
     _ done: @escaping (EncodedLease?) -> Void
   ) {
     ask([LeaseQuery(LeaseID(request.id), renews: false)]) { [unowned self] answers in
@@ -53,7 +56,9 @@ extension Proposer {
       guard request.keys else { return done(EncodedLease(times)) }
       awaitReadIndex { failure in
         guard failure == nil else { return failed() }
-        done(state.lessor.exists(LeaseID(request.id)) ? EncodedLease(times, keysIn: state.store) : nil)
+        schedule {
+          done(state.lessor.exists(LeaseID(request.id)) ? EncodedLease(times, keysIn: state.store) : nil)
+        }
       }
     }
   }

@@ -10,6 +10,7 @@ import EtcdWire
 package final class Responder {
   /// Sends what is too large for one turn.
   package let scheduler: ResponseScheduler
+  private let postponed: PostponedReplies
   private let store: Store
   private let rights: CallerRights?
   unowned let status: any ServerStatus
@@ -18,6 +19,7 @@ package final class Responder {
   /// `--max-request-bytes`.
   private let requestBytes: Int
   private var scratch = ByteWriter()
+  private var turnOfLongReply: UInt64?
   /// Passed to every small range, and replaced when one has used it.
   private var spareWait: DiskWait = DiskWait()
 
@@ -27,6 +29,7 @@ package final class Responder {
   ) {
     self.store = store
     scheduler = ResponseScheduler(store: store, status: status, accounting: accounting, loop: loop)
+    postponed = PostponedReplies(loop)
     self.rights = rights
     self.status = status
     self.accounting = accounting
@@ -36,6 +39,14 @@ package final class Responder {
 
   /// Serves a read from the present state.
   package func serve(_ query: ReadQuery, for call: ServerCall) {
+    // A mirror's state is fit to be shown only in the turn in which that was decided.
+    if case .txn(let txn) = query, !store.isCopy, call.json != nil || txn.comparesRanges {
+      return postponed.run(for: call) { [unowned self] in serveNow(query, for: call) }
+    }
+    serveNow(query, for: call)
+  }
+
+  private func serveNow(_ query: ReadQuery, for call: ServerCall) {
     if call.isFinished { return }
     do throws(RPCStatus) {
       try rights?.enforced?.requireRights(toRead: query, call)
@@ -54,8 +65,8 @@ package final class Responder {
 
   /// Sends a range that fits into one slice at once, a larger one as fast as the client reads.
   private func serve(_ range: RangeRequest, _ call: ServerCall, began: Instant) throws(RPCStatus) {
-    if store.isLarge(range) || !call.exchange.canSend || !range.rangeEnd.isEmpty && loop.isTurnSpent(at: began)
-    {
+    let mustYield: Bool = loop.isTurnSpent(at: began) && (!range.rangeEnd.isEmpty || isAnotherLongValue(range))
+    if mustYield || store.isLarge(range) || !call.exchange.canSend {
       return try scheduler.begin(range, call)
     }
     scratch.removeAll(keeping: Limits.Request.reusedReplyBytes)
@@ -69,8 +80,14 @@ package final class Responder {
     try store.requireIntactReads(since: damagedReads)
     guard isWhole else { return try serveLater(range, call) }
     let byteCount = scratch.count - GRPC.prefixBytes
+    if byteCount > Limits.Range.stepBytes { turnOfLongReply = loop.turns }
     call.reply(range: &scratch)
     accounting.record(.range(range), bytes: byteCount, took: loop.clock - began)
+  }
+
+  /// Finding the length takes a second lookup, which only a turn that has already sent a long response pays for.
+  private func isAnotherLongValue(_ range: RangeRequest) -> Bool {
+    turnOfLongReply == loop.turns && store.recordLength(of: range.key) ?? 0 > Limits.Range.stepBytes
   }
 
   /// For a range that is too long, or lacks a row in memory. A single key is simply served again, which saves the scheduler's turns. A
