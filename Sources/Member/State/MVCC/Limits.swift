@@ -67,8 +67,10 @@ extension Limits.Mirror {
 extension Limits.Page {
   /// Keys with a lease that one search for locks looks at: some 20 ms in all.
   static var leasedKeys: Int { 200_000 }
-  /// Of them in one step, and of one lease: as much as a small range.
-  static var leasedKeysPerStep: Int { 2_000 }
+  /// Of them in one step.
+  static var leasedKeysPerStep: Int { 256 }
+  /// Of them from one lease, whose keys are searched in one step.
+  static var keysOfLease: Int { 2_000 }
   /// Holders and waiters after which that search ends. They are sorted in one turn.
   static var foundLockKeys: Int { 10_000 }
   /// Deleted keys of a folder that are looked at to tell when it last had a key: a millisecond.

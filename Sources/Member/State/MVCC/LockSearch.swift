@@ -54,8 +54,8 @@ package final class LockSearch {
   }
 
   private func search(_ keys: LeasedKeys, of lease: LeaseID) {
-    if keys.count > Limits.Page.leasedKeysPerStep { isComplete = false }
-    for record in keys.all.prefix(Limits.Page.leasedKeysPerStep) {
+    if keys.count > Limits.Page.keysOfLease { isComplete = false }
+    for record in keys.all.prefix(Limits.Page.keysOfLease) {
       seenCount += 1
       guard record.key.starts(with: prefix), let length: Int = Self.prefixLength(of: record.key.span, lease),
         let state: KeyState = store.index.current(record.key)
