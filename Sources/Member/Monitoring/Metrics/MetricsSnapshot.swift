@@ -97,8 +97,7 @@ package struct MetricsSnapshot {
   /// Nanoseconds since 1970.
   package var startedWall: Int64 = 0
   package var wall: Int64 = 0
-  /// Memory of the C allocator.
-  let heap = ProcessFacts.heap
+  let heap: (resident: Int, mapped: Int) = ProcessFacts.dataBytes
 
   package init(counters: Metrics) { self.counters = counters }
 
