@@ -122,6 +122,9 @@ final class Member {
       replayedThrough: min(start.store.consistentIndex, start.raftLog.lastIndex))
     housekeeping = Housekeeping(
       context, driver, requests, services, v2API, checks, ports, peers, costs, recorder)
+    services.ledger.trimmer.onRest = { [weak self] in
+      if let self, exit == nil { self.requests.admission.resumeWrites(now: self.loop.now) }
+    }
   }
 
   var settings: Settings { context.settings }

@@ -28,8 +28,6 @@ extension Limits {
     static var followInterval: TimeSpan { .milliseconds(100) }
     /// Rows or leases read in one slice: a fraction of a millisecond.
     static var sliceRows: Int { 256 }
-    /// Slices grow to at most this size while the meter is lagging, so that writes cannot outrun it.
-    static var longestSliceRows: Int { 4_096 }
     /// Records added or removed by one log entry, as many as the operations of a client's transaction.
     static var recordsPerEntry: Int { 128 }
     /// The pause after a failed registration, which would otherwise be retried with every request.
