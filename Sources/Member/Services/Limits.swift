@@ -2,8 +2,8 @@ import EtcdBase
 import EtcdV2Tree
 
 extension Limits.Auth {
-  /// Streams and watchers whose permissions are checked in one step after users or roles have changed: about a millisecond.
-  static var reviewedWatchersPerStep: Int { 2_000 }
+  /// Streams and watchers whose permissions are checked between two looks at the clock.
+  static var reviewedWatchersPerStep: Int { 128 }
 }
 
 extension Limits.Page {

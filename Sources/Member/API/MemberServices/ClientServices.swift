@@ -13,13 +13,13 @@ import EtcdWire
 /// them.
 package final class ClientServices {
   private let deferredMessages: DeferredMessages
-  private let watch: WatchService
+  let watch: WatchService
   package let defragmenter: Defragmenter
   package let ledger: LedgerService
   let locks: LockDispatcher
   private let elections: ElectionService
-  /// The auth store's generation when the calls of Lock and Election were last checked.
-  private var checkedGeneration: UInt64 = 0
+  /// A user may have lost access since the calls of Lock and Election were last checked.
+  private var hasAccessLoss: Bool = false
   let renewals: LeaseRenewals
   private let authorizer: Authorizer
   private let health: HealthService
@@ -65,6 +65,7 @@ package final class ClientServices {
       LockService(status: member.status, dispatcher: locks),
       elections,
     ]
+    state.auth.observeLosses { [weak self] _ in self?.hasAccessLoss = true }
   }
 
   // MARK: Dispatchers
@@ -108,8 +109,7 @@ package final class ClientServices {
 
   /// Sends the events of this turn, after ending the calls that have lost their permission.
   package func deliverEvents() {
-    if checkedGeneration != authorizer.stateMachine.auth.generation {
-      checkedGeneration = authorizer.stateMachine.auth.generation
+    if exchange(&hasAccessLoss, with: false) {
       elections.failRevoked()
       locks.failRevoked()
     }

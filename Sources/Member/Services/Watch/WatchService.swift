@@ -19,7 +19,8 @@ package final class WatchService: Service {
   private let store: Store
   private let hub: WatchHub
   private let rights: CallerRights?
-  private let review: WatchReview?
+  private(set) var review: WatchReview?
+  private lazy var reviewJob: DeferredWork = DeferredWork(loop) { [unowned self] in continueReview() }
   private unowned let status: any ServerStatus
   private let loop: EventLoop
   private let readIndex: ReadIndex?
@@ -46,12 +47,12 @@ package final class WatchService: Service {
     self.store = store
     self.hub = hub
     self.rights = rights
-    review = rights.map { WatchReview($0, hub) }
     self.status = status
     internalWatches = InternalWatches(hub, loop)
     self.loop = loop
     self.messageLimit = messageLimit
     self.readIndex = readIndex
+    review = rights.map { WatchReview($0, hub) { [weak self] in self?.reviewJob.wake() } }
   }
 
   package func receive(_ message: ByteSpan, for call: ServerCall) throws(RPCStatus) {
@@ -79,6 +80,7 @@ package final class WatchService: Service {
   private func create(_ request: WatchCreateRequest, _ stream: StreamID, _ call: ServerCall) throws(RPCStatus) {
     // Earlier events go first: the header of the reply has a later revision.
     deliver()
+    if let review { cancel(review.refusedWatchers(of: call)) }
     guard !call.isFinished else { return }
     let began: Instant = loop.clock
     defer { times.creations.observe(loop.clock - began) }
@@ -114,12 +116,24 @@ package final class WatchService: Service {
     call.send(WatchResponse(header: status.header(), watchID: watchID, canceled: true, cancelReason: reason))
   }
 
-  /// Cancels watchers whose user was deleted, has a new password, or has lost the permission.
+  private func continueReview() -> Bool {
+    guard let review else { return false }
+    deliver()
+    if hub.output.isEmpty { cancel(review.step(calls)) }
+    return review.isDue
+  }
+
+  /// Cancels the revoked watchers that have responses waiting, and drops those.
   private func cancelRevoked() {
-    guard let review, review.isDue, !isCancelingRevoked else { return }
+    if let review, !isCancelingRevoked { cancel(review.screenOutput(calls)) }
+  }
+
+  /// Cancels watchers whose user was deleted, has a new password, or has lost the permission.
+  private func cancel(_ watchers: [WatchReview.Revoked]) {
+    guard !watchers.isEmpty else { return }
     isCancelingRevoked = true
     defer { isCancelingRevoked = false }
-    for revoked in review.step(calls) {
+    for revoked in watchers {
       if revoked.reason.needsNewToken {
         // The token belongs to the stream. Clients can resume the watchers of a failed stream, but not a watcher that was canceled.
         revoked.call.refuse(revoked.reason)
@@ -127,7 +141,6 @@ package final class WatchService: Service {
         cancel(revoked.watchID, revoked.call, reason: revoked.reason.description)
       }
     }
-    if review.isDue { loop.post {} }
   }
 
   /// The reply has at least the newest revision of the time of the request. API servers of Kubernetes hold lists back until their caches have
@@ -236,6 +249,7 @@ package final class WatchService: Service {
     if call.state != nil { deliver() }
     guard let stream = call.state as? WatchStreamState else { return }
     calls[stream.id.index] = nil
+    review?.closed(stream)
     hub.closeStream(stream.id)
     call.state = nil
     resumeCatchingUp()

@@ -1,3 +1,4 @@
+import EtcdBase
 import EtcdStateMachine
 import EtcdWatchers
 
@@ -7,11 +8,11 @@ final class WatchStreamState {
   let id: StreamID
   /// The user who created the newest watcher; nil if authentication was off for all of them.
   var user: Credential?
-  /// What the user may do, as of the auth store's `generation`. All watchers but the unchecked ones are within it.
+  /// What the user may do, as of the auth store's `generation`.
   var access: StandingAccess = .unrestricted
   var generation: UInt64 = 0
-  /// The IDs of watchers that have not been checked since `access` changed.
-  var unchecked: [Int64] = []
+  /// The names under which `WatchReview` finds it.
+  var reviewedUsers: [Key] = []
 
   init(_ id: StreamID) { self.id = id }
 }

@@ -102,9 +102,7 @@ package final class LedgerService {
     case .unrestricted: return
     case .refused(let status): throw status
     case .limited(_, let write):
-      guard
-        write.contains(key: prefix, rangeEnd: [])
-          || write.keyRanges.contains(where: { $0.key.starts(with: prefix) })
+      guard write.containsKey(withPrefix: prefix)
       else { throw .permissionDenied }
     }
   }

@@ -20,9 +20,10 @@ extension AuthStore {
   func deleteUser(_ request: AuthUserDeleteRequest) throws(RPCStatus) -> AuthUserDeleteResponse {
     if isEnabled, request.name == Self.root { throw .invalidAuthManagement }
     let key = Key(request.name)
-    guard users.removeValue(forKey: key) != nil else { throw .userNotFound }
+    guard let user = users.removeValue(forKey: key) else { throw .userNotFound }
+    for role in user.record.roles { removeHolder(key, of: role) }
     backend.delete(.authUsers, key.bytes)
-    advance(restricting: [key])
+    advance(restricting: [.user(key)])
     tokens.forget(user: request.name)
     return AuthUserDeleteResponse()
   }
@@ -32,14 +33,14 @@ extension AuthStore {
   {
     guard var record = users[Key(request.name)]?.record else { throw .userNotFound }
     record.password = hash(request.password, request.hashedPassword)
-    putWithNewPassword(record, restricting: [Key(request.name)])
+    putWithNewPassword(record, restricting: [.user(Key(request.name))])
     tokens.forget(user: request.name)
     return AuthUserChangePasswordResponse()
   }
 
-  private func putWithNewPassword(_ record: AuthUser, restricting restricted: [Key] = []) {
+  private func putWithNewPassword(_ record: AuthUser, restricting losses: [AccessLoss] = []) {
     put(record)
-    advance(restricting: restricted)
+    advance(restricting: losses)
     users[Key(record.name)]?.passwordSetAt = revision
   }
 
@@ -71,7 +72,8 @@ extension AuthStore {
     record.roles.append(request.role)
     record.roles.sort(by: precedes)
     put(record)
-    advance()
+    addHolder(Key(request.user), of: request.role)
+    advance(restricting: request.role == Self.root ? [.newRoot(Key(request.user))] : [])
     return AuthUserGrantRoleResponse()
   }
 
@@ -80,7 +82,8 @@ extension AuthStore {
     guard var record = users[Key(request.name)]?.record else { throw .userNotFound }
     guard record.removeRole(request.role) else { throw .roleNotGranted }
     put(record)
-    advance(restricting: [Key(request.name)])
+    removeHolder(Key(request.name), of: request.role)
+    advance(restricting: [.user(Key(request.name))])
     return AuthUserRevokeRoleResponse()
   }
 }
