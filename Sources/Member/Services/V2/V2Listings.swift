@@ -16,8 +16,8 @@ package final class V2Listings {
   private let long: Queue
 
   package init(_ server: any V2KeyServer) {
-    short = Queue(server)
-    long = Queue(server)
+    short = Queue(server, waitsForMemory: false)
+    long = Queue(server, waitsForMemory: true)
   }
 
   /// The number of texts that have been printed.
@@ -49,6 +49,7 @@ private final class Queue {
   }
 
   private unowned let server: any V2KeyServer
+  private let waitsForMemory: Bool
   private var groups: [V2Listing.Query: Group] = [:]
   /// The queries of `groups`, oldest first.
   private var order: ArraySlice<V2Listing.Query> = []
@@ -61,8 +62,12 @@ private final class Queue {
   private(set) var printCount: Int = 0
   private lazy var job: DeferredWork = DeferredWork(server.loop) { [unowned self] in step() }
   private lazy var release: Timer = Timer(server.loop) { [unowned self] in kept = nil }
+  private lazy var memoryCheck: Timer = Timer(server.loop) { [unowned self] in job.wake() }
 
-  init(_ server: any V2KeyServer) { self.server = server }
+  init(_ server: any V2KeyServer, waitsForMemory: Bool) {
+    self.server = server
+    self.waitsForMemory = waitsForMemory
+  }
 
   func add(_ reader: Reader, _ listing: V2Listing) {
     if let body: SharedBody = keptBody(for: listing) { return reply(to: reader, body, index: listing.index) }
@@ -92,7 +97,21 @@ private final class Queue {
     return true
   }
 
+  /// While the oldest group waits for memory, further equal reads join it, so one text serves them all.
+  private var mustWait: Bool {
+    guard waitsForMemory, let query: V2Listing.Query = order.first,
+      let readers: [Reader] = groups[query]?.readers,
+      let waiting: Reader = readers.last(where: { !$0.call.isOver })
+    else { return false }
+    let isTight: Bool = waiting.call.exchange.connection?.context.budget.isTight == true
+    return isTight && server.loop.now - readers[0].began < Limits.V2.memoryWaitTime
+  }
+
   private func beginGroup() -> Bool {
+    if mustWait {
+      memoryCheck.once(after: Limits.V2.memoryCheckInterval)
+      return false
+    }
     guard let query: V2Listing.Query = order.popFirst(), let group: Group = groups.removeValue(forKey: query)
     else { return false }
     readers = group.readers.filter { !$0.call.isOver }[...]
