@@ -3,7 +3,7 @@ import EtcdBase
 /// A file or directory of the v2 tree. As etcd 3.4: v2store/node.go.
 ///
 /// Other threads may read a node of an earlier epoch, so the store changes only a copy of it: see `V2Store+Branches`. They never read
-/// `counts` and `due`.
+/// `counts`, `due` and `knownHash`.
 final class V2Node: @unchecked Sendable {
   /// Of a node and everything below it.
   struct Counts: Equatable {
@@ -28,6 +28,8 @@ final class V2Node: @unchecked Sendable {
   var counts: Counts
   /// This node's valid entry in the expiry queue. Older entries are ignored.
   var due: V2Due?
+  /// The hash of the content, or 0 if it was not computed since the node was last made writable.
+  var knownHash: Int = 0
   private(set) var epoch: Int = 0
 
   convenience init(path: String, value: String = "", isDirectory: Bool, index: UInt64, expiry: Int64? = nil) {

@@ -32,12 +32,14 @@ extension V2Store {
 
   func writableRoot() -> V2Node {
     if root.epoch != epoch { root = root.copy(in: epoch) }
+    root.knownHash = 0
     return root
   }
 
   /// - Parameter directory: it is writable.
   func writableChild(_ name: V2Name, of directory: V2Node) -> V2Node? {
     guard let child: V2Node = directory.children?[name] else { return nil }
+    child.knownHash = 0
     if child.epoch == epoch { return child }
     let copy: V2Node = child.copy(in: epoch)
     directory.children?.set(name, copy)

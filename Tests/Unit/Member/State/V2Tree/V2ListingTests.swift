@@ -54,6 +54,25 @@ extension V2Listing {
     #expect(try !covers())
   }
 
+  @Test func `the hash of a copy follows each event`() throws {
+    func copy() throws -> V2Store {
+      let copy = V2Store()
+      _ = copy.install(V2Copy(try store.get("/1", recursive: true)), followedBy: [])
+      return copy
+    }
+    for path in ["/1/a/b/c", "/1/a/d", "/1/e"] { _ = try store.set(path, value: "x") }
+    let follower = try copy()
+    let writes: [() throws -> V2Event] = [
+      { try store.update("/1/a/b/c", value: "y") }, { try store.set("/1/a/f/g", value: "x") },
+      { try store.set("/1/e", value: "y") }, { try store.delete("/1/a/b", recursive: true) },
+    ]
+    for write in writes {
+      let before = follower.contentHash
+      #expect(follower.follow(try write()))
+      #expect(try follower.contentHash == copy().contentHash && follower.contentHash != before)
+    }
+  }
+
   @Test func `children stay in order through many changes, and a copy stays as it was`() {
     var random = SeededRandom(seed: 3)
     var children = V2Children()
