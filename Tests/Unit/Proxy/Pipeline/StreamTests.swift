@@ -56,7 +56,9 @@ import Testing
     #expect(try revisions(delivery.encoded([.noPuts], from: 0)) == [3])
     #expect(try revisions(delivery.encoded([.noDeletes], from: 1)) == [2, 4])
     #expect(
-      try WatchResponse(decoding: Bytes(delivery.encoded([], from: 0).bytes)).events.allSatisfy { $0.prevKv == nil })
+      try WatchResponse(decoding: Bytes(delivery.encoded([], from: 0).bytes)).events.allSatisfy {
+        $0.prevKv == nil
+      })
     let full = delivery.encoded([.previousPair], from: 0)
     #expect(try WatchResponse(decoding: Bytes(full.bytes)).events == reply.events)
     #expect(full.fragments(limit: 1 << 20) == [0..<full.bytes.count])
