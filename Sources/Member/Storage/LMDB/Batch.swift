@@ -67,8 +67,9 @@ final class Batch: @unchecked Sendable {
   }
 
   func change(_ bucket: Bucket, _ key: Bytes, _ change: Change) {
-    changes[Int(bucket.rawValue)][Key(key)] = change
+    let replaced: Change? = changes[Int(bucket.rawValue)].updateValue(change, forKey: Key(key))
     operations += 1
+    if case .put(let value)? = replaced { estimatedBytes -= key.count + value.count + Self.rowOverhead }
     if case .put(let value) = change { estimatedBytes += key.count + value.count + Self.rowOverhead }
   }
 
