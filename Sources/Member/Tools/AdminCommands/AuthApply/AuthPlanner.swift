@@ -67,12 +67,14 @@ struct AuthPlanner {
   // MARK: Steps
 
   private func additions(to role: AuthFile.Role) -> [AuthStep] {
-    let present = state.roles[role.name] ?? []
+    let presentByKey: [Bytes: [Permission]] = Dictionary(grouping: state.roles[role.name] ?? [], by: \.key)
+    let wantedByKey: [Bytes: [Permission]] = Dictionary(grouping: role.permissions, by: \.key)
     var steps: [AuthStep] = state.roles[role.name] == nil ? [.addRole(role.name)] : []
     for wanted in role.permissions {
+      let present: [Permission] = presentByKey[wanted.key] ?? []
       if let other = present.first(where: { $0.hasRange(of: wanted) && $0 != wanted }) {
         // A grant replaces only the first permission with its key, and Go etcd does not keep their order.
-        if (present + role.permissions).count(where: { $0.key == wanted.key }) > 2 {
+        if present.count + wantedByKey[wanted.key, default: []].count > 2 {
           steps.append(.revokePermission(other, role: role.name))
         }
       } else if present.contains(wanted) {
@@ -105,9 +107,9 @@ struct AuthPlanner {
     // Go etcd 3.5 reports a permission for the role root that cannot be revoked.
     for role in file.roles where role.name != .root {
       // One revocation removes all permissions with its range.
-      var settled = role.permissions
-      for permission in state.roles[role.name] ?? [] where !settled.contains(where: permission.hasRange) {
-        settled.append(permission)
+      var settled: Set<[Bytes]> = Set(role.permissions.map { [$0.key, $0.rangeEnd] })
+      for permission in state.roles[role.name] ?? []
+      where settled.insert([permission.key, permission.rangeEnd]).inserted {
         steps.append(.revokePermission(permission, role: role.name))
       }
     }
