@@ -48,7 +48,7 @@ extension Limits.V2 {
   static var keptListingBytes: Int { 16 * 1024 * 1024 }
   /// How long it is kept.
   static var keptListingTime: TimeSpan { .seconds(2) }
-  /// The longest time for which a long listing waits while memory is tight. Clients that do not read would otherwise hold it up for good.
+  /// The longest time for which a long listing waits for memory. Clients that do not read would otherwise hold it up for good.
   static var memoryWaitTime: TimeSpan { .seconds(1) }
   /// How often it looks at the memory meanwhile.
   static var memoryCheckInterval: TimeSpan { .milliseconds(20) }

@@ -103,8 +103,8 @@ private final class Queue {
       let readers: [Reader] = groups[query]?.readers,
       let waiting: Reader = readers.last(where: { !$0.call.isOver })
     else { return false }
-    let isTight: Bool = waiting.call.exchange.connection?.context.budget.isTight == true
-    return isTight && server.loop.now - readers[0].began < Limits.V2.memoryWaitTime
+    let isFull: Bool = waiting.call.exchange.connection?.context.budget.isFullOfSharedBodies == true
+    return isFull && server.loop.now - readers[0].began < Limits.V2.memoryWaitTime
   }
 
   private func beginGroup() -> Bool {
