@@ -65,6 +65,8 @@ struct Plan {
 
   /// The run has neither faults nor the usual clients, so the `CredentialDrill` of its ending comes at once.
   var hasOnlyEnding: Bool = false
+  /// The run has the `CrowdDrill` in place of faults and the usual clients.
+  var hasCrowds: Bool = false
   /// Before the first fault, clients write more than the members or their links can handle.
   var beginsWithOverload: Bool = chance.oneIn(4)
   var faults: [Fault] = Plan.drawFaults()
@@ -79,6 +81,7 @@ struct Plan {
     switch arguments.mode {
     case .faults: if proxyCount >= 2, !usesLeasing, chance.oneIn(4) { pairMirrors() }
     case .outages: arrangeForOutages(proxyCount: max(arguments.proxies ?? 3, 2))
+    case .crowds: arrangeForCrowds()
     case .scenes: scene?.arrange(&self)
     case .accidents: arrangeForAccidents(proxyCount: arguments.proxies ?? 1)
     case .restores: arrangeForRestores(proxyCount: arguments.proxies ?? 1)
@@ -165,6 +168,20 @@ struct Plan {
     memberOptions = drawn.memberOptions
     memberOptions.keep(only: "bcrypt-cost", "auth-token", "auth-token-ttl", "max-concurrent-streams")
     pairMirrors()
+  }
+
+  private mutating func arrangeForCrowds() {
+    let drawn = self
+    simplify()
+    hasCrowds = true
+    proxyCount = 1
+    heartbeatInterval = .milliseconds(50)
+    usesAuthentication = drawn.usesAuthentication
+    hasTenants = false
+    memberOptions["bcrypt-cost"] = "4"
+    memberOptions["auth-token-ttl"] = "3600"
+    memberOptions["threads"] = chance.among("1", "1", "2")
+    for knob in [Knob.readSliceRows, .watchSliceRows] { knobs[knob] = drawn.knobs[knob] }
   }
 
   private mutating func arrangeForAccidents(proxyCount: Int) {
