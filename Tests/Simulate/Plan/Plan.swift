@@ -91,6 +91,8 @@ struct Plan {
     case .benchmark: arrangeForBenchmark()
     }
     if hasChurn { knobs[.deletionSliceKeys] = 1 }
+    // A step takes almost no simulated time, so a whole job would end in the turn in which it began.
+    if knobs[.deletionSliceKeys] != nil { knobs[.deferredNanoseconds] = 1 }
     hasWitness = hasWitness && memberCount > 1
     usesLeasing = usesLeasing && proxyCount > 0
     usesAuthentication = usesAuthentication && !usesLeasing

@@ -1,7 +1,8 @@
 /// A size or an interval that no flag sets, and that the simulator makes small so that rare paths become common.
 package enum Knob: CaseIterable, Sendable {
   case walSegmentBytes, raftMessageBytes, inflightMessages, deletionSliceKeys, watchSliceRows,
-    watchFragmentBytes, watchResponseBytes, leaseCheckpointSeconds, readSliceRows, savedPasswordCost
+    watchFragmentBytes, watchResponseBytes, leaseCheckpointSeconds, readSliceRows, savedPasswordCost,
+    deferredNanoseconds
 
   package static let settings: PerProcess<[Knob: Int]> = PerProcess { [:] }
 

@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdPlatform
 
 /// A job that its loop runs in small steps, after the requests, timers and messages of a turn. Releasing it ends it.
 ///
@@ -55,7 +56,8 @@ struct DeferredQueue {
 
   /// The time that makes a quarter of a turn whose other work took `others`.
   static func share(beside others: TimeSpan) -> TimeSpan {
-    min(
+    if let time = Knob.deferredNanoseconds.value { return TimeSpan(nanoseconds: Int64(time)) }
+    return min(
       max(TimeSpan(nanoseconds: others.nanoseconds / 3), Limits.Turn.leastDeferredTime),
       Limits.Turn.mostDeferredTime)
   }
