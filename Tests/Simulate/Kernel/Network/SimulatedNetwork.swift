@@ -99,7 +99,8 @@ final class SimulatedNetwork: Network, @unchecked Sendable {
   }
 
   func send(_ descriptor: Int32, _ bytes: UnsafeRawBufferPointer) -> Int {
- socket(descriptor, after: machine.clientWriteTime).send(bytes) }
+    socket(descriptor, after: machine.clientWriteTime).send(bytes)
+  }
   func finishSending(_ descriptor: Int32) { socket(descriptor).finishSending() }
 
   func close(_ descriptor: Int32) {
