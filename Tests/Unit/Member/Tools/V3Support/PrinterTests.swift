@@ -50,7 +50,8 @@ struct PrinterTests {
   }
 
   @Test func `leases are listed in hex, and as numbers in JSON`() throws {
-    let reply = LeaseLeasesResponse(header: ResponseHeader(revision: 3), leases: [LeaseStatus(id: 26), LeaseStatus(id: -1)])
+    let reply = LeaseLeasesResponse(
+      header: ResponseHeader(revision: 3), leases: [LeaseStatus(id: 26), LeaseStatus(id: -1)])
     #expect(
       try Printed { try Printer(format: .simple).leases(reply) }.output
         == "found 2 leases\n000000000000001a\n-000000000000001\n")
@@ -61,7 +62,8 @@ struct PrinterTests {
 
   @Test func `the JSON of a large transaction is sent while it is printed`() throws {
     let range = RangeResponse(header: header, kvs: Array(repeating: pair, count: 4_000))
-    let reply = TxnResponse(header: header, succeeded: true, responses: [ResponseOp(response: .responseRange(range))])
+    let reply = TxnResponse(
+      header: header, succeeded: true, responses: [ResponseOp(response: .responseRange(range))])
     var largestBuffer: Int = 0
     let printed = try Printed {
       // Other tests have used the buffer.
@@ -73,11 +75,12 @@ struct PrinterTests {
     #expect(largestBuffer < printed.bytes.count / 2)
   }
 
-  @Test(arguments: [
-    ([], #""""#), ([0x07, 0x0D, 0x1B, 0x20], #""\a\r\x1b ""#), ([0xC2, 0xA0], #""\u00a0""#),
-    ([0xF0, 0x9F, 0x98, 0x80], "\"😀\""), ([0xF4, 0x8F, 0xBF, 0xBF], #""\U0010ffff""#),
-    ([0xE2, 0x82, 0x61], #""\xe2\x82a""#), ([0xED, 0xA0, 0x80], #""\xed\xa0\x80""#),
-  ] as [(Bytes, String)])
+  @Test(
+    arguments: [
+      ([], #""""#), ([0x07, 0x0D, 0x1B, 0x20], #""\a\r\x1b ""#), ([0xC2, 0xA0], #""\u00a0""#),
+      ([0xF0, 0x9F, 0x98, 0x80], "\"😀\""), ([0xF4, 0x8F, 0xBF, 0xBF], #""\U0010ffff""#),
+      ([0xE2, 0x82, 0x61], #""\xe2\x82a""#), ([0xED, 0xA0, 0x80], #""\xed\xa0\x80""#),
+    ] as [(Bytes, String)])
   func `characters of each length and broken ones are quoted as in Go`(_ bytes: Bytes, _ text: String) {
     #expect(goQuoted(bytes) == text)
   }
