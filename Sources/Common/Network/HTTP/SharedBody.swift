@@ -16,8 +16,11 @@ package final class SharedBody {
   func count(in budget: ByteBudget) {
     guard self.budget == nil, readerCount > 0 else { return }
     self.budget = budget
-    budget.changeShared(by: bytes.count)
+    budget.changeShared(by: countedBytes(in: budget))
   }
+
+  /// A single reply is sent however large it is.
+  private func countedBytes(in budget: ByteBudget) -> Int { min(bytes.count, budget.tightBytes) }
 
   /// The position of one reply in the body.
   final class Reader {
@@ -33,7 +36,9 @@ package final class SharedBody {
 
     deinit {
       body.readerCount -= 1
-      if body.readerCount == 0 { body.budget.take()?.changeShared(by: -body.bytes.count) }
+      if body.readerCount == 0, let budget = body.budget.take() {
+        budget.changeShared(by: -body.countedBytes(in: budget))
+      }
     }
 
     /// The part of the body's memory for which this reply is responsible.
