@@ -230,6 +230,7 @@ final class Member {
     }
     driver.carryOut(handle)
     requests.compactions.stop()
+    hashes.stop()
     requests.admission.stop()
     services.stop()
     certificates.stop()

@@ -27,6 +27,7 @@ package final class HashQueue {
   private let metrics: Metrics
   /// Bounded by the calls that wait.
   private var tasks: [Task] = []
+  private var isStopped: Bool = false
   private lazy var work: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
 
   package init(_ member: MemberContext) {
@@ -75,8 +76,11 @@ package final class HashQueue {
   /// Continues a hash that has waited for the disk or for a deletion. Call it in each turn.
   package func resume() { if !tasks.isEmpty { work.wake() } }
 
+  /// Reads no further row: the member may be stopping because its store is damaged.
+  package func stop() { isStopped = true }
+
   private func step() -> Bool {
-    guard let task: Task = tasks.first else { return false }
+    guard !isStopped, let task: Task = tasks.first else { return false }
     if step(task) { tasks.removeFirst() }
     return tasks.first?.computation.isBlocked == false
   }
