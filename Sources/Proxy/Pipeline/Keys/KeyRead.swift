@@ -185,8 +185,9 @@ final class KeyRead: Listed {
       // A mirror may have served the read with a token that members no longer accept.
       let known: RPCStatus? =
         Self.authenticationErrors.first { reason.hasSuffix($0.message) }
-      guard known != nil || wasCarrier else {
-        sharingKey = nil
+      // The token and the limits were those of another request.
+      guard wasCarrier else {
+        if known == nil { sharingKey = nil }
         break
       }
       let error: RPCStatus = known ?? RPCStatus(.resourceExhausted, reason)

@@ -95,8 +95,7 @@ final class KeyReads: ProxyState {
       if let head = wait.head { request.calls.countShared(head) }
       return wait.add(request)
     }
-    let wait = SharedWait(key, startRevision: request.startRevision, self)
-    wait.add(request)
+    let wait = SharedWait(key, for: request, self)
     if let key { joinableWaits[key] = wait }
     wait.begin()
   }

@@ -22,14 +22,16 @@ final class SharedWait: SharedCall {
   /// Of the call; nil until it has been admitted.
   private(set) var head: CallHead?
   private var ending: Ending?
-  /// The carrier at the end, which may have left since.
-  private var lastCarrier: ObjectIdentifier?
+  /// The only request for which a refusal counts. A later carrier has the token of a read that may be long past.
+  private weak var firstCarrier: KeyRead?
 
   private static let method: EtcdWire.Method = EtcdRPC.method("/etcdserverpb.Watch/Watch")
 
-  init(_ key: Key?, startRevision: Int64, _ reads: KeyReads) {
-    self.startRevision = startRevision
+  init(_ key: Key?, for request: KeyRead, _ reads: KeyReads) {
+    startRevision = request.startRevision
+    firstCarrier = request
     super.init(key, reads)
+    add(request)
   }
 
   func admits(startRevision: Int64) -> Bool {
@@ -72,11 +74,13 @@ final class SharedWait: SharedCall {
   private func end(_ ending: Ending) {
     guard self.ending == nil else { return }
     self.ending = ending
-    lastCarrier = carrier.map(ObjectIdentifier.init)
     reads.wake(self)
   }
 
-  override func carrierLeft() { if ending == nil { reads.wake(self) } }
+  override func carrierLeft() {
+    firstCarrier = nil
+    if ending == nil { reads.wake(self) }
+  }
 
   override func step() -> Bool {
     guard let ending else {
@@ -86,7 +90,7 @@ final class SharedWait: SharedCall {
     reads.forget(self)
     carrier.take()?.calls.cancel()
     return release(Limits.KeyReads.wakesPerStep) {
-      $0.watchEnded(ending, watchedFrom: startRevision, wasCarrier: ObjectIdentifier($0) == lastCarrier)
+      $0.watchEnded(ending, watchedFrom: startRevision, wasCarrier: $0 === firstCarrier)
     }
   }
 }
