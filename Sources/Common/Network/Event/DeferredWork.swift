@@ -34,24 +34,29 @@ package final class DeferredWork {
 
 /// The deferred jobs of one loop, and their share of each turn.
 struct DeferredQueue {
-  private var steps: [() -> Bool] = []
+  /// A bare closure would be wrapped in another thunk each time it enters or leaves the array, so each step would need more time and stack.
+  struct Job {
+    let step: () -> Bool
+  }
+
+  private var jobs: [Job] = []
   private var next: Int = 0
   /// When the jobs last had to stop. The loop has not slept since.
   var stoppedAt: Instant?
 
-  var isEmpty: Bool { next == steps.count }
+  var isEmpty: Bool { next == jobs.count }
 
-  mutating func append(_ step: @escaping () -> Bool) { steps.append(step) }
+  mutating func append(_ job: Job) { jobs.append(job) }
 
-  mutating func takeFirst() -> (() -> Bool)? {
+  mutating func takeFirst() -> Job? {
     guard !isEmpty else { return nil }
-    let step: () -> Bool = exchange(&steps[next], with: { false })
+    let job: Job = exchange(&jobs[next], with: Job { false })
     next += 1
-    if next * 2 >= steps.count {
-      steps.removeFirst(next)
+    if next * 2 >= jobs.count {
+      jobs.removeFirst(next)
       next = 0
     }
-    return step
+    return job
   }
 
   /// The time that makes a quarter of a turn whose other work took `others`.

@@ -128,7 +128,7 @@ package final class EventLoop {
   /// Runs `step` as deferred work until it returns false. A job that runs again and again is a `DeferredWork`.
   package func deferSteps(_ step: @escaping () -> Bool) {
     thread.assertIsCurrent()
-    deferred.append(step)
+    deferred.append(DeferredQueue.Job(step: step))
   }
 
   /// Gives the deferred work its share of this turn: at least one step. Returns whether some is left.
@@ -137,8 +137,8 @@ package final class EventLoop {
     guard !deferred.isEmpty else { return false }
     var time: Instant = isNowStale ? now : clock
     let end: Instant = time + DeferredQueue.share(beside: time - (deferred.stoppedAt ?? turnStart))
-    while time < end, let step = deferred.takeFirst() {
-      if step() { deferred.append(step) }
+    while time < end, let job = deferred.takeFirst() {
+      if job.step() { deferred.append(job) }
       time = clock
     }
     deferred.stoppedAt = deferred.isEmpty ? nil : time

@@ -27,6 +27,18 @@ private func spin(_ span: TimeSpan) {
     loop.close()
   }
 
+  @Test func `a job may take any number of steps without using up the stack`() {
+    let loop = EventLoop()
+    var left = 200_000
+    loop.deferSteps {
+      left -= 1
+      return left > 0
+    }
+    for _ in 0..<200_000 where left > 0 { loop.turn(waits: false) }
+    #expect(left == 0)
+    loop.close()
+  }
+
   @Test func `an endless job gets a step in every turn, even a spent one, and the turn still ends`() {
     let loop = EventLoop()
     var steps = 0
