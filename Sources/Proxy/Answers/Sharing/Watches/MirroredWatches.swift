@@ -175,7 +175,7 @@ final class MirroredWatches {
   /// Passes on the events that the mirror has gathered, while the turn has time. Deferred work does the rest.
   func deliver() {
     // A watcher that is told of an event may create another one.
-    guard !isDelivering else { return }
+    guard !isDelivering, !host.isClosed else { return }
     while hasDeliveries, !hub.link.loop.isTurnSpent { deliverNext() }
     if hasDeliveries || mirror.canCatchUp { work.wake() }
   }

@@ -21,7 +21,7 @@ package final class SharedWatches: AnswerSource {
   private var outageClients: ObjectTable<DownstreamWatch> = ObjectTable()
   private(set) var table = WatchTable()
   private var owners: ShardedDictionary<WatchTable.WatcherID, any WatchOwner> = ShardedDictionary()
-  /// Watchers of streams that have ended. Deferred work removes them.
+  /// Watchers of streams that have ended. Deferred work removes those for which their turn has no time.
   private var departed: [WatchTable.WatcherID] = []
   let steps: StepQueue
   private let permissions: PermissionChecks
@@ -122,10 +122,11 @@ package final class SharedWatches: AnswerSource {
     clients[ObjectIdentifier(client)] = nil
     outageClients[ObjectIdentifier(client)] = nil
     if clients.isEmpty { mirrored?.clock.stop() }
-    if departed.isEmpty, !watchers.isEmpty {
-      steps.append { [weak self] in self?.removeDeparted(Limits.GRPCProxy.watchersPerStep) ?? false }
-    }
+    let isUnderWay: Bool = !departed.isEmpty
     departed += watchers
+    while !departed.isEmpty, !link.loop.isTurnSpent { _ = removeDeparted(Limits.GRPCProxy.watchersPerStep) }
+    guard !isUnderWay, !departed.isEmpty else { return }
+    steps.append { [weak self] in self?.removeDeparted(Limits.GRPCProxy.watchersPerStep) ?? false }
   }
 
   /// Returns true if more remain.
