@@ -3,15 +3,20 @@ import EtcdEvent
 
 /// The tasks of many clients, which take their steps in rotation as one deferred job.
 final class StepQueue {
+  /// A bare closure would get another thunk each time that it is queued again, so each step would need more time and stack.
+  private struct QueuedTask {
+    let step: () -> Bool
+  }
+
   private let loop: EventLoop
-  private var tasks: ArraySlice<() -> Bool> = []
+  private var tasks: ArraySlice<QueuedTask> = []
   private lazy var work: DeferredWork = DeferredWork(loop) { [weak self] in self?.step() ?? false }
 
   init(_ loop: EventLoop) { self.loop = loop }
 
   /// Runs `step` as deferred work until it returns false.
   func append(_ step: @escaping () -> Bool) {
-    tasks.append(step)
+    tasks.append(QueuedTask(step: step))
     work.wake()
   }
 
@@ -30,9 +35,9 @@ final class StepQueue {
 
   private func step() -> Bool {
     guard !tasks.isEmpty else { return false }
-    let task: () -> Bool = exchange(&tasks[tasks.startIndex], with: { false })
+    let task: QueuedTask = exchange(&tasks[tasks.startIndex], with: QueuedTask { false })
     tasks = tasks.count == 1 ? [] : exchange(&tasks, with: []).dropFirst()
-    if task() { tasks.append(task) }
+    if task.step() { tasks.append(task) }
     return !tasks.isEmpty
   }
 }
