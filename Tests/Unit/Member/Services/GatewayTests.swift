@@ -356,7 +356,8 @@ private let closing: Bytes = [0x88, 2, 0x03, 0xe8]
   @Test func `equal events are printed once for all watchers`() throws {
     let method = try #require(Method.atGateway("/v3/watch"))
     var printed = PrintedEvents()
-    let (first, second) = (KVEvent(kv: KeyValue(key: [1])), KVEvent(kv: KeyValue(key: [2])))
+    let first = KVEvent(kv: KeyValue(key: [1]))
+    let second = KVEvent(kv: KeyValue(key: [2]))
     for id in 0..<20 as Range<Int64> {
       let events = id % 2 == 0 ? [first, second] : [second, first]
       let head = WatchResponse(header: ResponseHeader(revision: id + 1), watchID: id, events: [events[0]])

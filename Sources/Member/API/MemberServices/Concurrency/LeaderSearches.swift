@@ -12,7 +12,7 @@ import EtcdWire
 final class LeaderSearches {
   typealias Caller = (KeyValue?, ResponseHeader) -> Void
 
-  private struct Answer {
+  private struct Reply {
     let leader: KeyValue?
     let header: ResponseHeader
     var callers: ArraySlice<Caller>
@@ -25,7 +25,7 @@ final class LeaderSearches {
   private var callers: [Key: [Caller]] = [:]
   /// The searches that do not wait for the disk, in rotation.
   private(set) var ready: ArraySlice<OldestKeySearch> = []
-  private var answers: ArraySlice<Answer> = []
+  private var replies: ArraySlice<Reply> = []
   private lazy var work: DeferredWork = DeferredWork(loop) { [unowned self] in step() }
 
   init(_ store: Store, _ status: any ReplicaStatus, _ loop: EventLoop) {
@@ -40,7 +40,7 @@ final class LeaderSearches {
       resume(
         OldestKeySearch(store, name) { [unowned self] leader in
           let waiting: [Caller] = callers.removeValue(forKey: key) ?? []
-          answers.append(Answer(leader: leader, header: status.header(), callers: waiting[...]))
+          replies.append(Reply(leader: leader, header: status.header(), callers: waiting[...]))
         })
     }
     callers[key, default: []].append(caller)
@@ -52,20 +52,20 @@ final class LeaderSearches {
   }
 
   private func step() -> Bool {
-    if answers.isEmpty, let search: OldestKeySearch = ready.popFirst(), !search.step() {
+    if replies.isEmpty, let search: OldestKeySearch = ready.popFirst(), !search.step() {
       if search.wait.isPending {
         search.wait.whenOver { [weak self] in self?.resume(search) }
       } else {
         ready.append(search)
       }
     }
-    if let answer: Answer = answers.first {
-      let some: ArraySlice<Caller> = answer.callers.prefix(Limits.Lock.callersPerStep)
-      answers[answers.startIndex].callers = answer.callers.dropFirst(some.count)
-      if some.count == answer.callers.count { answers = answers.count > 1 ? answers.dropFirst() : [] }
-      for caller in some { caller(answer.leader, answer.header) }
+    if let reply: Reply = replies.first {
+      let some: ArraySlice<Caller> = reply.callers.prefix(Limits.Lock.callersPerStep)
+      replies[replies.startIndex].callers = reply.callers.dropFirst(some.count)
+      if some.count == reply.callers.count { replies = replies.count > 1 ? replies.dropFirst() : [] }
+      for caller in some { caller(reply.leader, reply.header) }
     }
     if ready.isEmpty { ready = [] }
-    return !ready.isEmpty || !answers.isEmpty
+    return !ready.isEmpty || !replies.isEmpty
   }
 }

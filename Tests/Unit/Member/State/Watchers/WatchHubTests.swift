@@ -97,7 +97,8 @@ import Testing
 
   @Test func `a write does not visit the watchers that are behind`() throws {
     var world = WatchWorld()
-    let (slow, quick) = (world.hub.openStream(now: start), world.hub.openStream(now: start))
+    let slow = world.hub.openStream(now: start)
+    let quick = world.hub.openStream(now: start)
     for stream in Array(repeating: slow, count: 100) + [quick] {
       _ = try world.hub.create(on: stream, key: "a".bytes, rangeEnd: "b".bytes, startRevision: 0)
     }
@@ -135,7 +136,8 @@ import Testing
     try #require(world.output.deliveries.count == 5)
     var shared = encoding(world.output.deliveries[0])
     for delivery in world.output.deliveries.dropFirst() {
-      let (isReused, own) = (shared.reuse(for: delivery), encoding(delivery))
+      let isReused = shared.reuse(for: delivery)
+      let own = encoding(delivery)
       #expect(isReused)
       for limit in [1, 10_000] {
         #expect(
