@@ -49,7 +49,7 @@ extension V2Store {
   /// Removes the node at a path, and everything below it. The watchers of each path get `event`.
   func remove(_ node: V2Node, at path: String, announcing event: V2Event?) {
     if let event, !watchersByPath.isEmpty {
-      if node.children?.isEmpty == false { notices.append(event, for: .below(node), deliveries: 1) }
+      if node.children?.isEmpty == false { notifyBelow(node, event) }
       notify(event, at: node.path, isRemoval: true)
     }
     if node === root { return }

@@ -202,6 +202,14 @@ extension V2Store {
     for (path, list) in watchersByPath { notices.append(event, for: .ended(path), deliveries: list.count) }
   }
 
+  /// Queues the removal of a directory for the watchers below it. A large directory is not walked if none of its keys is watched.
+  func notifyBelow(_ directory: V2Node, _ event: V2Event) {
+    let prefix: String = directory.path + "/"
+    let isWorthChecking: Bool = watchersByPath.count < directory.counts.files
+    if isWorthChecking, !watchersByPath.keys.contains(where: { $0.text.startsWithBytes(of: prefix) }) { return }
+    notices.append(event, for: .below(directory), deliveries: 1)
+  }
+
   func notify(_ event: V2Event, at path: String, isRemoval: Bool) {
     guard let list = watchersByPath[V2Name(path)] else { return }
     let isOwnPath = event.node.key.hasBytes(of: path)

@@ -58,6 +58,15 @@ import Testing
     #expect(told() == [4, 5, 3, 1, 2, 0].map { "\(watchers[$0]):delete /1/d last" })
   }
 
+  @Test func `a removed directory is walked only if a key below it is watched`() throws {
+    for number in 0..<20 { for name in ["a", "ab"] { _ = try store.set("/1/\(name)/\(number)", value: "x") } }
+    let below = try watch("/1/ab/7")
+    _ = try store.delete("/1/a", recursive: true)
+    #expect(!store.hasNotifications)
+    _ = try store.delete("/1/ab", recursive: true)
+    #expect(told() == ["\(below):delete /1/ab last"])
+  }
+
   @Test func `expiry is an event too`() throws {
     let poll = try watch("/1/a")
     store.unixNow = 1_800_000_000_000_000_000
