@@ -117,8 +117,8 @@ package struct HeaderList: Sendable, ExpressibleByDictionaryLiteral {
     for index in first + 1..<fields.count where !nameEquals(index, name) {
       let field: Field = fields[index]
       let text: Range<Int32> = field.start..<field.end
-      var bytes: MutableSpan<UInt8> = storage.mutableSpan
-      for place in 0..<text.count { bytes[Int(end) + place] = bytes[Int(text.lowerBound) + place] }
+      // Not through `storage.mutableSpan`: Swift 6.3 then optimizes away the copy-on-write of `fields`.
+      for place in 0..<text.count { storage[Int(end) + place] = storage[Int(text.lowerBound) + place] }
       fields[kept] = field.moved(by: end - text.lowerBound)
       (kept, end) = (kept + 1, end + Int32(text.count))
     }
