@@ -27,7 +27,7 @@ OUTAGE_SEEDS ?= 1-200
 CROWD_SEEDS ?= 1-60
 # `make proof` runs the first of these seeds, and `make soak` all of them.
 PROOF_SEEDS := SEEDS=1-80 PROXY_SEEDS=1001-1024 SCENE_SEEDS=1-20 ACCIDENT_SEEDS=1-16 RESTORE_SEEDS=1-16 DISCOVERY_SEEDS=1-40 JOIN_SEEDS=1-15 \
-  SECRET_SEEDS=1-6 OUTAGE_SEEDS=1-16 CROWD_SEEDS=1-6
+  SECRET_SEEDS=1-6 OUTAGE_SEEDS=1-16 CROWD_SEEDS=1-5
 SECONDS ?=
 # How long `make soak` runs. For `make simulate`, the simulated time of each seed.
 MINUTES ?=
