@@ -21,6 +21,7 @@ package final class HistoryTrimmer {
   private unowned let storage: any StoreMaintenance
   private var scan: HistoryScan?
   private lazy var planning: DeferredWork = DeferredWork(member.loop) { [unowned self] in
+    guard !member.status.isStopping else { return false }
     if let quota = state.quota.limitBytes, prepare(quota: quota), plan(quota: quota) { return true }
     onRest()
     return false
