@@ -213,7 +213,7 @@ final class MirroredWatches {
     swap(&batch.output, &mirror.hub.output)
     batch.number += 1
     batch.next = 0
-    batch.complete = mirror.hub.hasCatchingUp ? nil : mirror.shownRevision
+    batch.complete = mirror.hub.counters.slowWatchers > 0 ? nil : mirror.shownRevision
     batch.waitingForProgress = exchange(&waitingForProgress, with: [])
     batch.isOver = false
   }
