@@ -324,7 +324,8 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
 
   /// Accepts no further request. Closes the connection after the replies to open ones.
   package func drain() {
-    guard !waiting.isEnlisted else { return waiting.drains = true }
+    waiting.drains = waiting.isEnlisted
+    guard !waiting.drains else { return }
     server.drain()
     // Closes a connection that has been silent for long.
     server.tick(at: socket.loop.now)
