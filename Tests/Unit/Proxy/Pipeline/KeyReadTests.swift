@@ -168,7 +168,8 @@ import Testing
       }
       return KeyPage(built, for: query, history: "h", earlier: earlier)
     }
-    let (a, b) = (KeyValue(key: [0x61], modRevision: 2), KeyValue(key: [0x62], modRevision: 3, value: [0xFF]))
+    let a = KeyValue(key: [0x61], modRevision: 2)
+    let b = KeyValue(key: [0x62], modRevision: 3, value: [0xFF])
     let whole: KeyPage = try page([RangeResponse(header: ResponseHeader(revision: 3), kvs: [a, b], count: 2)])
     let split: KeyPage = try page(
       [RangeResponse(header: ResponseHeader(revision: 4), kvs: [a]), RangeResponse(kvs: [b], count: 2)],

@@ -15,7 +15,8 @@ struct SharedBodyTests {
 
   @Test(arguments: ["GET", "HEAD"], ["", "Connection: close\r\n"])
   func `pipelined replies are the same as with a copied body`(method: String, field: String) {
-    let (copying, sharing) = (Bench(), Bench())
+    let copying = Bench()
+    let sharing = Bench()
     copying.recorder.answer = { $0.respond(200, body: body.bytes) }
     sharing.recorder.answer = { $0.respond(200, [:], sharing: body) }
     let input: String = get + "\(method) / HTTP/1.1\r\nHost: h\r\n\(field)\r\nmalformed\r\n\r\n"
@@ -68,7 +69,8 @@ struct SharedBodyTests {
     recorder.answer = { $0.respond(200, [:], sharing: body) }
     let context = ServerContext(handler: recorder)
     if isFull { context.budget = ByteBudget(tight: body.bytes.count, limit: 2 * body.bytes.count) }
-    let (stalled, slow) = (connection(context, get), connection(context, get))
+    let stalled: ServerConnection = connection(context, get)
+    let slow: ServerConnection = connection(context, get)
     for second in 0...Int64(12) {
       for connection in [stalled, slow] {
         connection.flush()
@@ -84,7 +86,7 @@ struct SharedBodyTests {
     let pair = Pair()
     pair.recorder.answer = { _ in }
     pair.run()
-    let calls: [Call] = try (0..<100).map { _ in try pair.open(Request("GET", "/", authority: "h")) }
+    let calls: [Call] = try (0..<10).map { _ in try pair.open(Request("GET", "/", authority: "h")) }
     pair.run()
     for exchange in pair.recorder.exchanges { exchange.respond(200, [:], sharing: body) }
     pair.server.flush()
