@@ -167,6 +167,8 @@ final class MirroredWatches {
   /// Advances all watches to the mirror's revision, as soon as they have its events.
   private func refreshPositions() {
     if waitingForProgress.isEmpty { waitingForProgress.append { _ in } }
+    // Watches that move next need this even in a spent turn. An idle mirror takes only this step.
+    if !isDelivering, !host.isClosed { deliverNext() }
     deliver()
   }
 
