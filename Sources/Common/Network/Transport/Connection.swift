@@ -319,7 +319,9 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
       !server.output.isEmpty || server.hasSharedOutput || tls?.output.isEmpty == false
       || accepted < socket.sentBytes
     let time: TimeSpan = server.wantsClose ? Limits.Connection.closingOutputTime : port.stalledOutputTime
-    return sending.isStalled(accepted, isExpected: waits, for: time, at: now)
+    // The client is not to blame while the connection waits behind a crowd.
+    let isOurDelay: Bool = isFlushWanted && owner.turns.isOutputBehind
+    return sending.isStalled(accepted, isExpected: waits && !isOurDelay, for: time, at: now)
   }
 
   /// Accepts no further request. Closes the connection after the replies to open ones.

@@ -56,8 +56,10 @@ final class ConnectionTurns {
 
   // MARK: Output
 
+  var isOutputBehind: Bool { !output.isEmpty }
+
   /// A socket with new space must wait for `flush`.
-  var defersOutput: Bool { isLimited && (!output.isEmpty || loop.isTurnSpent) }
+  var defersOutput: Bool { isLimited && (isOutputBehind || loop.isTurnSpent) }
 
   func wantFlush(_ connection: Connection) { dirty.append(connection) }
 
