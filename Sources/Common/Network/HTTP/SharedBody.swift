@@ -46,7 +46,9 @@ package final class SharedBody {
 
     /// True if the client has stopped reading, and ending its reply would free memory that others wait for. Ask at regular intervals.
     func isInTheWay(at now: Instant) -> Bool {
-      progress.isStalled(UInt64(remainingBytes), for: Limits.Connection.stalledSharedBodyTime, at: now)
+      // Taking a few bytes now and then is no progress.
+      let frames: UInt64 = UInt64(remainingBytes / Limits.HTTP2.frameBytes)
+      return progress.isStalled(frames, for: Limits.Connection.stalledSharedBodyTime, at: now)
         && body.budget?.isFullOfSharedBodies == true && shareBytes > Limits.Connection.smallestSharedPieceBytes
     }
 
