@@ -64,6 +64,8 @@ package final class V2Watches {
 
   /// Sends the first events that the tree has gathered, and the others as deferred work. Called at the end of each turn.
   package func deliver() {
+    // Ending streams does not relieve watchers that are visited in vain, so the writers have to wait.
+    while server.tree.isOverrun { _ = step() }
     if server.tree.hasNotifications, step() { delivery.wake() }
   }
 

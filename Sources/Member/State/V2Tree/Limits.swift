@@ -8,7 +8,7 @@ extension Limits {
     /// Events that may wait for a watcher that does not read. One that is further behind ends. As etcd 3.4: v2store/watcher_hub.go.
     package static var unreadEvents: Int { 100 }
     /// Deliveries that queued events may still need: about a second of work. Beyond it, the streams that cause most of them end.
-    static var owedDeliveries: Int { 1_000_000 }
+    package static var owedDeliveries: Int { 1_000_000 }
     /// Bytes of a queued event's values that count as one delivery, which limits the queue to about 128 MB of them.
     static var bytesPerDelivery: Int { 128 }
     /// Nodes that take about a millisecond to read and encode, or to free.

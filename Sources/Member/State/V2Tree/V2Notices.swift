@@ -42,6 +42,7 @@ struct V2Notices {
 
   private var count: Int { newer.count + older.count }
   var isEmpty: Bool { current == nil && count == 0 }
+  var isOverrun: Bool { count > Limits.V2.unreadEvents && weight > Limits.V2.owedDeliveries }
 
   mutating func append(_ event: V2Event, for audience: V2Notice.Audience, deliveries: Int) {
     let valueBytes: Int = (event.node.value?.utf8.count ?? 0) + (event.previous?.value?.utf8.count ?? 0)
@@ -57,10 +58,10 @@ struct V2Notices {
     current = nil
     if older.isEmpty { older = exchange(&newer, with: []).reversed() }
     let waiting: Int = count
+    let wasOverrun: Bool = isOverrun
     guard let notice: V2Notice = older.popLast() else { return nil }
-    let isOverrun: Bool = waiting > Limits.V2.unreadEvents && weight > Limits.V2.owedDeliveries
     let isCause: Bool = notice.weight * waiting * 2 >= weight
-    current = Current(event: notice.event, number: nextNumber - waiting, endsStreams: isOverrun && isCause)
+    current = Current(event: notice.event, number: nextNumber - waiting, endsStreams: wasOverrun && isCause)
     weight -= notice.weight
     return notice.audience
   }

@@ -13,16 +13,19 @@ struct V2Watcher {
   var firstNotice: Int
   /// The last event that it got. A removal reaches a stream through its own path and those above.
   var lastIndex: UInt64 = 0
-  /// The watchers before and behind it at the same path, in order of creation.
+  /// The watchers before and behind it in the list of its path.
   var before: Int?
   var after: Int?
 }
 
-/// The watchers of one path, as a linked list.
+/// The watchers of one path, as a linked list. The recursive ones come first, so that an event below the path visits no others. Each kind
+/// is in the order of creation.
 struct V2WatcherList {
-  var first: Int
-  var last: Int
-  var count: Int = 1
+  var first: Int?
+  var last: Int?
+  var lastRecursive: Int?
+  var count: Int = 0
+  var recursiveCount: Int = 0
 }
 
 /// An event for a watcher.
@@ -84,30 +87,46 @@ extension V2Store {
     if let before = it.before { watchers[before].after = it.after }
     if let after = it.after { watchers[after].before = it.before }
     guard let place = watchersByPath.index(forKey: it.path) else { broken("a v2 watcher is in no list") }
-    watchersByPath.values[place].count -= 1
-    switch (it.before, it.after) {
-    case (nil, nil): watchersByPath.remove(at: place)
-    case (nil, let after?): watchersByPath.values[place].first = after
-    case (let before?, nil): watchersByPath.values[place].last = before
-    case (_?, _?): break
-    }
+    var list: V2WatcherList = watchersByPath.values[place]
+    list.count -= 1
+    if it.recursive { list.recursiveCount -= 1 }
+    if list.first == watcher { list.first = it.after }
+    if list.last == watcher { list.last = it.before }
+    if list.lastRecursive == watcher { list.lastRecursive = it.before }
+    if list.count == 0 { watchersByPath.remove(at: place) } else { watchersByPath.values[place] = list }
   }
 
   private func link(_ watcher: Int) {
-    let path = watchers[watcher].path
-    watcherCount += 1
-    guard let list = watchersByPath[path] else {
-      watchersByPath[path] = V2WatcherList(first: watcher, last: watcher)
-      return
+    let path: V2Name = watchers[watcher].path
+    let isRecursive: Bool = watchers[watcher].recursive
+    var list: V2WatcherList = watchersByPath[path] ?? V2WatcherList()
+    let before: Int? = isRecursive ? list.lastRecursive : list.last
+    let after: Int? = isRecursive ? firstPlainWatcher(of: list) : nil
+    watchers[watcher].before = before
+    watchers[watcher].after = after
+    if let before { watchers[before].after = watcher } else { list.first = watcher }
+    if let after { watchers[after].before = watcher } else { list.last = watcher }
+    if isRecursive {
+      list.lastRecursive = watcher
+      list.recursiveCount += 1
     }
-    watchers[list.last].after = watcher
-    watchers[watcher].before = list.last
-    watchersByPath[path] = V2WatcherList(first: list.first, last: watcher, count: list.count + 1)
+    list.count += 1
+    watchersByPath[path] = list
+    watcherCount += 1
+  }
+
+  /// The first one that is not recursive.
+  private func firstPlainWatcher(of list: V2WatcherList) -> Int? {
+    guard let last: Int = list.lastRecursive else { return list.first }
+    return watchers[last].after
   }
 
   // MARK: Delivering
 
   package var hasNotifications: Bool { !notices.isEmpty }
+
+  /// True if the caller must take notifications at once, because the queue would otherwise grow without bound.
+  package var isOverrun: Bool { notices.isOverrun }
 
   /// Visits up to `limit` watchers and removed nodes, and returns the notifications that result, oldest first. Each is returned once.
   package func nextNotifications(limit: Int = .max) -> [V2Notification] {
@@ -156,12 +175,15 @@ extension V2Store {
     guard let watcher: Int = notices.current?.nextWatcher, let notice: V2Notices.Current = notices.current
     else { return nil }
     let it: V2Watcher = watchers[watcher]
-    // Those behind a watcher began even later.
-    let isTooNew: Bool = it.firstNotice > notice.number
-    notices.current?.nextWatcher = isTooNew ? nil : it.after
+    // Both conditions also hold for the remaining watchers of this kind.
+    guard it.firstNotice <= notice.number, it.recursive || notice.isChanged else {
+      let next: Int? = it.recursive ? watchersByPath[it.path].flatMap(firstPlainWatcher) : nil
+      notices.current?.nextWatcher = next
+      return nil
+    }
+    notices.current?.nextWatcher = it.after
     let isUnseen: Bool = notice.event.index >= it.since && notice.event.index > it.lastIndex
-    let isWanted: Bool = isUnseen && (it.recursive || notice.isChanged)
-    guard !isTooNew, isWanted || notice.isMissed else { return nil }
+    guard isUnseen || notice.isMissed else { return nil }
     let isLast: Bool = !it.stream || notice.isMissed || notice.endsStreams
     if isLast { removeWatcher(watcher) } else { watchers[watcher].lastIndex = notice.event.index }
     return V2Notification(watcher: watcher, event: notice.event, isLast: isLast, isMissed: notice.isMissed)
@@ -213,7 +235,10 @@ extension V2Store {
   func notify(_ event: V2Event, at path: String, isRemoval: Bool) {
     guard let list = watchersByPath[V2Name(path)] else { return }
     let isOwnPath = event.node.key.hasBytes(of: path)
+    let isChanged: Bool = isOwnPath || isRemoval
+    let deliveries: Int = isChanged ? list.count : list.recursiveCount
+    guard deliveries > 0 else { return }
     if !isOwnPath, V2Path.isHidden(event.node.key, from: path) { return }
-    notices.append(event, for: .path(V2Name(path), isChanged: isOwnPath || isRemoval), deliveries: list.count)
+    notices.append(event, for: .path(V2Name(path), isChanged: isChanged), deliveries: deliveries)
   }
 }

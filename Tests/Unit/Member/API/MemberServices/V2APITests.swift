@@ -156,6 +156,15 @@ private final class V2Bench {
     #expect(replies.allSatisfy { !$0.contains("secret") && $0.hasSuffix("0\r\n\r\n") })
   }
 
+  @Test func `events that no watcher wants do not pile up beyond the limit`() throws {
+    let tree = bench.api.tree
+    for _ in 0..<2_000 { _ = try tree.watch("/1/a", recursive: false, stream: false, since: 1_000_000) }
+    for _ in 0..<(Limits.V2.owedDeliveries / 2_000 + 3) { _ = try tree.set("/1/a", value: "x") }
+    #expect(tree.isOverrun)
+    bench.api.deliverEvents()
+    #expect(!tree.isOverrun && tree.watcherCount == 2_000)
+  }
+
   @Test func `a full disk refuses writes and still takes deletions`() {
     _ = server.form("PUT", "/v2/keys/a", "value=1")
     bench.replica.refusesWrites = true

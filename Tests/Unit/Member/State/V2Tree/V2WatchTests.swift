@@ -67,6 +67,25 @@ import Testing
     #expect(told() == ["\(below):delete /1/ab last"])
   }
 
+  @Test func `a write below a path queues nothing unless a watcher of it is recursive`() throws {
+    _ = try watch("/1/d")
+    store.removeWatcher(try watch("/1/d", recursive: true))
+    _ = try store.set("/1/d/a", value: "x")
+    #expect(!store.hasNotifications)
+  }
+
+  @Test func `an event below a path visits only its recursive watchers`() throws {
+    let plain = try (0..<50).map { _ in try watch("/1/d") }
+    let streams = try (0..<3).map { _ in try watch("/1/d", recursive: true, stream: true) }
+    store.removeWatcher(streams[2])
+    _ = try store.set("/1/d/a", value: "x")
+    #expect(store.nextNotifications(limit: 5).map(\.watcher) == [streams[0], streams[1]])
+    #expect(!store.hasNotifications)
+    _ = try store.update("/1/d")
+    _ = try watch("/1/d", recursive: true)
+    #expect(store.nextNotifications().map(\.watcher) == [streams[0], streams[1]] + plain)
+  }
+
   @Test func `expiry is an event too`() throws {
     let poll = try watch("/1/a")
     store.unixNow = 1_800_000_000_000_000_000
