@@ -264,6 +264,8 @@ package final class V2Mirror {
   private func forgetTree(now: Instant) {
     tree.breakHistory()
     historyStart = lastEvent
+    // Its reply may date from before the refusal.
+    load = nil
     (isLoaded, isExact) = (false, false)
     nextLoad = now + Limits.Mirror.refusalPause
   }
