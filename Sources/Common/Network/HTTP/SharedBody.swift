@@ -1,4 +1,5 @@
 import EtcdBase
+import EtcdCompression
 
 /// The body of a reply that many exchanges send. A connection keeps only its position in the body, and takes the next piece when its
 /// socket and its flow-control window have space, so a client that does not read costs at most one piece.
