@@ -55,7 +55,8 @@ final class KeyRead: Listed {
     self.calls = calls
     self.sharingKey = sharingKey
     self.reads = reads
-    expectedBytes = query.expectedBytes
+    // A short list must not wait for memory because of a guess. A long one is postponed once its size shows.
+    expectedBytes = reads.queue.budget.isFullOfSharedBodies ? 0 : query.expectedBytes
     credentials = calls.exchange.headers["authorization"].flatMap { BasicCredentials($0) }
     knownTags = EntityTag.known(in: calls.exchange.headers.values("if-none-match") + [query.tags])
   }
