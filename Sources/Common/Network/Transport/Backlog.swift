@@ -57,7 +57,7 @@ enum TrafficKind: Equatable {
   /// Frames or a body, by the bit length of their size.
   case bytes(Int)
   case end
-  /// Output for a client that has been waiting for a while, such as events.
+  /// Output that replies to no recent input, such as events.
   case push
 
   init(_ input: ByteSpan, beginsRequest: Bool) {

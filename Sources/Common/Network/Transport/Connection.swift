@@ -45,6 +45,8 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     var isEnlisted: Bool = false
     /// Of the latest input.
     var kind: TrafficKind = .push
+    /// Of the latest request or message, until a later flush has sent something. However late a reply is, it must not queue behind pushes.
+    var replyKind: TrafficKind = .push
     /// The client has ended its direction with this `errno`.
     var end: Int32?
     var drains: Bool = false
@@ -178,9 +180,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
 
   package func socketWritable(_ socket: Socket) { owner.turns.defersOutput ? wantFlush() : flush() }
 
-  func outputKind(at now: Instant) -> TrafficKind {
-    now - server.heardAt < Limits.Server.replyTime ? waiting.kind : .push
-  }
+  var outputKind: TrafficKind { server.turn.begunCount > 0 ? waiting.kind : waiting.replyKind }
 
   /// Sends the output. Called at the end of a turn, and when the socket accepts more.
   package func flush() {
@@ -188,6 +188,7 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
     turnRequests = server.turn.begunCount
     guard !isClosed, lingering == nil else { return }
     var didBegin = false
+    let sentBefore: UInt64 = socket.sentBytes
     for batch in 1... {
       if batch > Limits.Server.batchesPerFlush {
         wantFlush()
@@ -205,6 +206,9 @@ package final class Connection: SocketDelegate, ServerConnectionOwner, Listed {
       if server.wantsClose { return finish() }
       guard isFlushWanted || server.waitsForOutput else { break }
       isFlushWanted = false
+    }
+    if turnRequests > 0 || socket.sentBytes != sentBefore {
+      waiting.replyKind = turnRequests > 0 ? waiting.kind : .push
     }
     if server.turn.hasLaterInput { enlist(waiting.kind) }
     // A pipelined request begins only after the previous reply is sent, when this turn's work is done. Start another turn without

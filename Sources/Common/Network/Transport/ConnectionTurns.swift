@@ -89,7 +89,7 @@ final class ConnectionTurns {
     let hasTime: Bool = count == 0 && exchange(&outputTurn, with: loop.turns) != loop.turns
     let end: Instant = hasTime ? time + Limits.Turn.promptTime : time
     while true {
-      for connection in dirty[count...] { output.add(connection, connection.outputKind(at: time)) }
+      for connection in dirty[count...] { output.add(connection, connection.outputKind) }
       dirty.removeSubrange(count...)
       guard time < end || !isTimed, let connection = output.take(at: time) else { break }
       dirty.append(connection)

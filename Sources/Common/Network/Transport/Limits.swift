@@ -116,6 +116,4 @@ extension Limits.Server {
   static var flushesPerCheck: Int { 8 }
   /// Batches that one connection sends before the others get a chance.
   static var batchesPerFlush: Int { 4 }
-  /// Output for a client that has been silent for longer is a push, not a reply.
-  static var replyTime: TimeSpan { .milliseconds(200) }
 }
