@@ -24,7 +24,7 @@ def limits(programs):
         "over 10,000 rows read by a write": v3("txn", success=[small, {"request_range": span("/k/0", limit=10_001)}]),
         "65 MiB returned by a write": v3("txn", success=[small, {"request_range": span("/big/")}]),
         "65 MiB kept with ignore_value": v3("txn", success=[{"request_put": {"key": b64(f"/big/{i}"), "ignore_value": True}} for i in range(65)]),
-        "65 MiB sorted by value": v3("range", **span("/big/", sort_target="VALUE", sort_order="ASCEND", limit=1)),
+        "65 MiB sorted by value": v3("range", **span("/big/", sort_target="VALUE", sort_order="ASCEND")),
         "a v2 form of 4.6 MiB": ("PUT", "/v2/keys/a", "value=" + "x" * (3 * (3 << 19) + 65_537), form),
         "a v2 key at depth 401": ("PUT", "/v2/keys" + "/a" * 401, "value=1", form),
     }

@@ -125,11 +125,11 @@ private final class V2Bench {
     finishDeferredWork()
     let expected = String(utf8: try tree.get("/1/d").clientLine())
     for reply in (early + late).map({ MemoryClient.Reply($0.output()) }) {
-      #expect(reply.body == expected && reply.head.contains("X-Etcd-Index: \(tree.index)\r"), "\(reply.head)")
+      #expect(reply.body == expected && reply.head.contains("X-Etcd-Index: \(tree.index)\r\n"), "\(reply.head)")
     }
     _ = try tree.set("/1/elsewhere", value: "x")
     let again = server.request("GET", "/v2/keys/d")
-    #expect(again.body == expected && again.head.contains("X-Etcd-Index: \(tree.index)\r"), "\(again.head)")
+    #expect(again.body == expected && again.head.contains("X-Etcd-Index: \(tree.index)\r\n"), "\(again.head)")
     #expect(bench.api.listings.printCount == 1 && bench.api.metrics.requests["GET"]?.durations.count == 21)
     _ = try tree.delete("/1/d/new")
     let last = crowd(1, "/v2/keys/d")[0]
