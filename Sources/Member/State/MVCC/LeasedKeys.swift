@@ -11,14 +11,6 @@ struct LeasedKeys {
 
   var all: some Sequence<KeyRecord> { chunks.joined() }
 
-  /// Faster than `all` for many keys.
-  func forEach(_ visit: (KeyRecord) -> Void) {
-    for chunk in chunks {
-      KeyRecord.preload(count: chunk.count) { chunk[$0] }
-      for record in chunk { visit(record) }
-    }
-  }
-
   /// The records from `key` on.
   func records(from key: Bytes) -> some Sequence<KeyRecord> {
     let place: Place = key.withUnsafeBytes { find($0) }

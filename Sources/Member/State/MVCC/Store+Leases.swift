@@ -13,7 +13,7 @@ extension Lessor: KnownLeases {}
 extension Store {
   /// Visits the keys of a lease in bytewise order.
   package func forEachKey(of lease: LeaseID, _ visit: (ByteSpan) -> Void) {
-    leasedKeys[lease]?.forEach { if exists($0) { visit($0.key.span) } }
+    for record in (leasedKeys[lease] ?? LeasedKeys()).all where exists(record) { visit(record.key.span) }
   }
 
   /// Visits the leases in this range that have keys.

@@ -102,10 +102,7 @@ extension KeyIndex {
       guard !isLast, let next = place.leaf.next else { return nil }
       if left <= 0 { return Bytes(next.record(0).key) }
       place = Place(leaf: next, position: 0)
-      guard at == nil, next.liveTotal == 0 else {
-        KeyRecord.preload(count: next.count, next.record)
-        continue
-      }
+      guard at == nil, next.liveTotal == 0 else { continue }
       // Millions of deleted keys may follow. The counts lead past them.
       guard let key: Bytes = liveKey(rank: rank(Bytes(place.record.key))) else { return nil }
       if case .before(let end) = range.end, compareBytes(key, end) >= 0 { return nil }

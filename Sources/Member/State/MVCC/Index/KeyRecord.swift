@@ -141,22 +141,6 @@ package struct KeyRecord: Hashable {
     return true
   }
 
-  /// Brings records into the CPU's cache before they are visited. They lie all over the heap, and a visitor would wait for one at a time,
-  /// whereas the loads of this short loop overlap.
-  @inline(__always)
-  static func preload(count: Int, _ record: (Int) -> KeyRecord) {
-    var bits: Int64 = 0
-    for position in 0..<count {
-      let head: UnsafeMutablePointer<Head> = record(position).head
-      bits |= head.pointee.modifiedMain | Int64(head.pointee.length)
-    }
-    use(bits)
-  }
-
-  /// Keeps the compiler from removing the loads that gave the value.
-  @inline(never) @_optimize(none)
-  static func use(_ value: Int64) {}
-
   private func setModified(_ revision: Revision, isTombstone: Bool, isLeased: Bool) {
     head.pointee.modifiedMain = revision.main
     head.pointee.modifiedSub = Self.narrow(revision.sub) | (isTombstone ? Self.topBit : 0)
